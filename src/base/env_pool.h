@@ -34,7 +34,7 @@ uint32_t env_pool_threads(const struct env_pool *pool);
 /* Call `run` once for each index below `count`. Each free thread takes the lowest one left. */
 void env_pool_run(struct env_pool *pool, uint32_t count, env_pool_fn run, void *data);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Join the threads, free the pool and set `*pool` to NULL. It may already be NULL. */
 void env_pool_destroy(struct env_pool **pool);
 
 #endif

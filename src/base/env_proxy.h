@@ -13,7 +13,7 @@
 
 #define ENV_PROXY_LIST_MAX (256u << 10) /* More than Linux allows for a variable. */
 
-/* Append the hosts that are reached directly, in the form of CURLOPT_NOPROXY, and a zero.
+/* Append the hosts that are reached directly, in the form of CURLOPT_NOPROXY, and a NUL.
  * ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err env_proxy_exceptions(struct buffer *out);
 

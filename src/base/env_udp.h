@@ -50,7 +50,7 @@ bool env_udp_peer_ip(const struct env_udp *udp, const struct env_peer *peer, str
  * connected socket. */
 void env_udp_send(struct env_udp *udp, const struct env_peer *to, struct bytes datagram);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Close and free the socket, and set `*udp` to NULL. It may already be NULL. */
 void env_udp_destroy(struct env_udp **udp);
 
 #endif

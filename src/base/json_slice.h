@@ -15,7 +15,8 @@
 /* The text of the member `key`, which needs no escapes, of the object `text`; empty if absent. */
 struct bytes json_slice_member(struct bytes text, const char *key);
 
-/* Take the next element off `rest`, which is an array at first; false after the last one. */
+/* Consume the next element of `rest`, which is initially a whole JSON array. Returns false after
+ * the last element. */
 bool json_slice_next(struct bytes *rest, struct bytes *out_element);
 
 #endif

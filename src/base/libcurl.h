@@ -7,7 +7,8 @@
 #ifndef BASE_LIBCURL_H
 #define BASE_LIBCURL_H
 
-#define CURL_DISABLE_TYPECHECK /* Its macros do not work with function pointers. */
+/* libcurl's type-checking macros do not work with function pointers. */
+#define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 
 #include "base/err.h"

@@ -28,7 +28,7 @@ static bool begins_with(struct bytes text, uint8_t first, uint8_t second)
     return text.size >= 2 && text.base[0] == first && text.base[1] == second;
 }
 
-/* The unit of UTF-16 at `at`. */
+/* Return the UTF-16 code unit at `at`. */
 static uint32_t unit_at(struct bytes text, size_t at, bool is_little)
 {
     uint32_t first = text.base[at];

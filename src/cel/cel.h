@@ -70,13 +70,14 @@ uint32_t cel_program_depth(const struct cel_program *program);
 /* Does the expression read variable `index`? A transition rule is one that reads `oldSelf`. */
 bool cel_program_uses(const struct cel_program *program, size_t index);
 
-/* Does it select this field of variable `index`, as in `a.field`, `a.?field` or `has(a.field)`? */
+/* Whether the expression selects this field of variable `index`, as in `a.field`, `a.?field` or
+ * `has(a.field)`. */
 bool cel_program_selects(const struct cel_program *program, size_t index, const char *field);
 
 struct cel_evaluation {
     /* One for each variable. NULL is optional.none() if its type is optional, else unbound. */
     const struct doc *const *values;
-    const struct cel_host *host; /* If set, it is asked instead of `values`. */
+    const struct cel_host *host; /* If set, variables are read from it instead of `values`. */
     struct arena *arena;         /* For the result and intermediate values. */
     struct meter *meter;         /* May be NULL. */
     uint64_t cost_max;

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "schema/syntax.h"
 
-/* Bounds on a value. Those of an optional describe what it wraps. */
+/* Size bounds of a value. For an optional, they describe the wrapped value. */
 struct bounds {
     uint64_t size, key_size, element_size;
 };

@@ -133,7 +133,7 @@ static struct cel_value evaluate_call(struct evaluator *evaluator, const struct 
         if (arguments[i].kind == CEL_ERROR) {
             return arguments[i];
         }
-        /* These two do not evaluate their alternative unless they need it. */
+        /* or() and orValue() evaluate their argument only if the optional is empty. */
         if (i == 0 && arguments[0].kind == CEL_OPTIONAL && arguments[0].count > 0 &&
             (text_is(node->name, "or") || text_is(node->name, "orValue"))) {
             return text_is(node->name, "or") ? arguments[0] : arguments[0].items[0];

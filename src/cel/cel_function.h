@@ -101,7 +101,7 @@ struct cel_value cel_function_to_string(struct cel_context *context, struct cel_
 struct cel_value cel_function_sort(
     struct cel_context *context, struct cel_value *pairs, size_t count);
 
-/* Is it an absolute URL or an absolute path? */
+/* Whether `text` is an absolute URL or an absolute path. */
 bool cel_function_is_url(struct bytes text);
 
 #endif

@@ -64,7 +64,8 @@ static struct cel_value have_same_keys(
     return result;
 }
 
-/* Each item after those of `list` replaces the earlier one with its keys, or is appended. */
+/* Merge the items after those of `list`: each replaces an earlier item with the same keys, or is
+ * appended. */
 static struct cel_value merge(
     struct cel_context *context, struct cel_value list, struct cel_value *items, size_t count)
 {
@@ -255,7 +256,7 @@ static struct cel_value distinct(const struct cel_call *call)
     return status.kind == CEL_ERROR ? status : cel_list(items, count);
 }
 
-/* slice(), or with one argument reverse(). */
+/* Implements slice(), and reverse() if there is only one argument. */
 static struct cel_value slice(const struct cel_call *call)
 {
     struct cel_value list = call->arguments[0], *items;

@@ -159,7 +159,7 @@ static struct cel_value contains(const struct cel_call *call)
     return cel_bool(inner.bits >= outer.bits && ip_compare(&inner.ip, &outer.ip) == 0);
 }
 
-/* ip() or masked(), by the kind of the result. */
+/* Implements ip() if the variant is CEL_IP, and masked() otherwise. */
 static struct cel_value derive(const struct cel_call *call)
 {
     struct prefix prefix = prefix_of(call->arguments[0]);

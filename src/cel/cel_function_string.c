@@ -97,7 +97,7 @@ static struct cel_value index_of(const struct cel_call *call)
     if (!call->variant) {
         at = search(string, part, at);
     }
-    /* Counting down from 0 gives NOT_FOUND. */
+    /* Decrementing past 0 wraps around to NOT_FOUND. */
     for (; call->variant && at != NOT_FOUND; at--) {
         if (!cel_step(call->context, part.count / CEL_BYTES_PER_STEP + (at % 4 == 0))) {
             return cel_aborted();
@@ -110,7 +110,7 @@ static struct cel_value index_of(const struct cel_call *call)
     return cel_int(at == NOT_FOUND ? -1 : (int64_t)cel_size(slice(string, 0, at)));
 }
 
-/* The variant is the first of the letters that change case. */
+/* Flip the case of ASCII letters. The variant is 'A' for lowerAscii() and 'a' for upperAscii(). */
 static struct cel_value change_case(const struct cel_call *call)
 {
     struct cel_value string = call->arguments[0];

@@ -45,7 +45,7 @@ static bool read_zone(struct bytes text, int64_t at, int64_t *out_offset)
     return true;
 }
 
-/* Days from 1 January of the year -399, which starts a cycle of leap years, to that of `year`. */
+/* Days from the start of year -399, which begins a leap year cycle, to the start of `year`. */
 static int64_t days_before(int64_t year)
 {
     int64_t years = year + 399;

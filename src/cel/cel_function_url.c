@@ -26,7 +26,7 @@ static struct bytes after(struct bytes text, size_t size)
     return bytes_of(text.base + size, text.size - size);
 }
 
-/* Take what precedes the first of `separators` off `rest`; the separator stays. */
+/* Consume and return the text of `rest` up to, but excluding, the first of `separators`. */
 static struct bytes take_until(struct bytes *rest, const char *separators)
 {
     struct bytes part = bytes_of(rest->base, 0);

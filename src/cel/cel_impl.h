@@ -89,7 +89,7 @@ struct cel_program {
     struct arena arena;
     struct cel_node *root;
     struct cel_node *first_with_regex;
-    const struct cel_type **variable_types; /* NULL for those that are not read. */
+    const struct cel_type **variable_types; /* NULL for variables that are not read. */
     size_t variables_count;
     size_t locals_count;
     uint64_t cost;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What Kubernetes checks and prepares beyond types: list and map literals have one element type,
- * and literal patterns, format strings and arguments of conversions are valid.
+ * Kubernetes' checks beyond type checking: list and map literals must have one element type, and
+ * literal patterns, format strings and conversion arguments must be valid. Literal patterns are
+ * compiled here.
  */
 #include "cel/cel_impl.h"
 

@@ -361,7 +361,7 @@ static struct cel_node *parse_selection(
     return node;
 }
 
-/* The dotted name that `node` spells; empty if it is no such name. */
+/* Return the dotted name that `node` represents; empty if it is not a name. */
 static struct bytes type_name(struct parser *parser, const struct cel_node *node)
 {
     struct bytes outer;
@@ -461,7 +461,7 @@ static struct cel_node *parse_unary(struct parser *parser)
     return count % 2 == 1 ? add(parser, call, operand) : operand;
 }
 
-/* The precedence of the next token, or -1 if it is no binary operator. */
+/* The precedence of the next token, or -1 if it is not a binary operator. */
 static int precedence_of(const struct parser *parser)
 {
     for (size_t level = 0; level < COUNT(operators); level++) {

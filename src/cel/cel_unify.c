@@ -92,7 +92,7 @@ const struct cel_type *cel_type_resolve(
 
 enum relation { SAME, AS_GENERAL, CONTAINS };
 
-/* Is `a` the same as `b`, at least as general as `b`, or does it contain the parameter `b`? */
+/* Test `relation`: `a` equals `b`, is at least as general as `b`, or contains the parameter `b`. */
 static bool relates(struct cel_compiler *compiler, const struct cel_type *a, enum relation relation,
     const struct cel_type *b, unsigned depth)
 {

@@ -7,7 +7,7 @@
  * and `&&` can discard it. Exceeding a limit cannot be discarded: it is recorded in the context.
  *
  * Owner    the context's arena, the program and the documents that the value came from.
- * Limit    CEL_DEPTH_MAX containers in one another can be compared or formatted.
+ * Limit    CEL_DEPTH_MAX nested containers can be compared or formatted.
  */
 #ifndef CEL_CEL_VALUE_H
 #define CEL_CEL_VALUE_H
@@ -59,11 +59,11 @@ struct cel_host {
 struct cel_context {
     struct arena *arena;
     uint64_t cost_left;          /* In the units of Kubernetes. */
-    uint64_t steps_left;         /* Bounds the work that those units do not count. */
+    uint64_t steps_left;         /* Bounds the work that the cost model does not count. */
     enum err failure;            /* The first limit that was exceeded, or ERR_OK. */
     const char *reason;          /* Names that limit. */
     const struct cel_host *host; /* May be NULL. */
-    struct meter *meter;         /* Also gets the steps. May be NULL. */
+    struct meter *meter;         /* Steps are also charged to this meter. May be NULL. */
     uint64_t pins;
 };
 
@@ -118,7 +118,7 @@ static inline struct cel_value cel_error(const char *text)
     return cel_text(CEL_ERROR, bytes_of_string(text));
 }
 
-/* What a function returns after the context has recorded a failure. */
+/* The value to return after the context has recorded a failure. */
 static inline struct cel_value cel_aborted(void)
 {
     return cel_error("a limit was exceeded");

@@ -78,7 +78,8 @@ static bool is_true(struct cel_value value)
     return value.kind == CEL_BOOL && value.boolean;
 }
 
-/* Does `list` have `element`? The search starts at `start`, so equal orders take linear time. */
+/* Whether `list` contains `element`. The search begins at `start`, so that comparing two lists in
+ * the same order takes linear time. */
 static struct cel_value contains(struct cel_context *context, struct cel_value list,
     struct cel_value element, size_t start, unsigned depth)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a CEL value to a document, for the patches that mutating policies compute. */
+/* Converts a CEL value to a document, for the patches that mutating policies compute. */
 #include "cel/cel_value.h"
 
 #include "base/auto.h"

@@ -97,7 +97,7 @@ struct cel_value cel_read_duration(struct bytes text)
         .kind = CEL_DURATION, .integer = (int64_t)(is_negative ? -total : total)};
 }
 
-/* Units by their abbreviations, or by the beginning of their names; 0 for another word. */
+/* Return the nanoseconds in a unit, given its abbreviation or name; 0 for an unknown word. */
 static int64_t nanos_of_word(struct bytes word)
 {
     static const struct {

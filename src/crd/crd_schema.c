@@ -94,7 +94,8 @@ static const struct cel_type *declared_type(const struct crd_node *node, struct 
     return child != NULL && child->has_cel_type ? &child->cel : NULL;
 }
 
-/* Rules see name and generateName, and the rest only if the schema declares those two. */
+/* Rules can always read metadata.name and generateName. They can read other declared metadata
+ * fields only if the schema declares both of these. */
 static const struct cel_type *metadata_field(const struct cel_type *object, struct bytes name)
 {
     static const struct cel_type name_type = {

@@ -213,7 +213,7 @@ static void visit_list(struct crd_check *check, const struct crd_node *node, str
     }
 }
 
-/* As in Kubernetes, an object that had duplicates before an update may have any after it. */
+/* Check lists for duplicates. As in Kubernetes, they are allowed if the old object had any. */
 static void check_lists(
     struct crd_check *check, const struct crd_node *root, struct crd_value value)
 {

@@ -295,7 +295,7 @@ static void check_part(struct definition *definition, const struct doc *version,
 
 /* -- Versions ---------------------------------------------------------------------------------- */
 
-/* The text goes into an HTTP header. */
+/* Validate a deprecation warning, which is sent in an HTTP header. */
 static void check_warning(
     struct issues *issues, const struct doc *version, const struct location *above)
 {

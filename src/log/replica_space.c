@@ -20,7 +20,8 @@ void replica_space_hear(struct remote *remote, struct bytes payload)
     }
 }
 
-/* A new leader serves no reads until its barrier, and with it every older entry, is committed. */
+/* Whether a new leader may be waiting for these entries. It serves no reads until its barrier entry
+ * and all earlier entries are committed. */
 static bool is_needed_by_new_leader(const struct message_append *append, const struct run *run)
 {
     struct entry first;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the contexts in tls.c share with the sessions in tls_session.c.
+ * Declarations shared by the contexts in tls.c and the sessions in tls_session.c.
  *
  * Thread   any; the rules are read-only once a session uses them.
  */
@@ -19,20 +19,20 @@ enum {
     PROTOCOLS_SIZE_MAX = TLS_PROTOCOLS_MAX * (1 + PROTOCOL_SIZE_MAX),
 };
 
-/* Of the sessions that share an SSL_CTX; lives as long as that. */
+/* The settings for all sessions of one SSL_CTX. They live as long as the SSL_CTX. */
 struct tls_rules {
     struct tls_acceptance acceptance;
     bool trusts_anybody;
-    char host[HOST_SIZE_MAX + 1]; /* "": peers are judged by their role. */
+    char host[HOST_SIZE_MAX + 1]; /* If empty, peers are verified by their role. */
     size_t protocols_size;
-    uint8_t protocols[PROTOCOLS_SIZE_MAX]; /* Each with its size in front. */
+    uint8_t protocols[PROTOCOLS_SIZE_MAX]; /* Length-prefixed ALPN protocol names. */
 };
 
-/* What new sessions take; those that stand keep what they took. */
+/* The configuration for new sessions. Existing sessions keep the one that they started with. */
 struct tls_context {
-    struct gate *gate; /* Closed while the next is replaced. */
+    struct gate *gate; /* Closed while `ssl_ctx` and `rules` are replaced. */
     SSL_CTX *ssl_ctx;
-    struct tls_rules *rules; /* The SSL_CTX's. */
+    struct tls_rules *rules; /* Owned by `ssl_ctx`. */
 };
 
 /* OpenSSL calls this in place of X509_verify_cert(), with the rules as `data`. A result of 0 ends

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * OpenSSL reads and writes through a BIO of our own that borrows the fed chunk and appends to the
- * caller's buffer. Without read-ahead OpenSSL takes record after record out of the chunk and keeps
- * an unfinished one itself, so nothing of the chunk has to be copied aside.
+ * OpenSSL reads and writes through a custom BIO that borrows the caller's input and appends to the
+ * caller's output buffer. Without read-ahead, OpenSSL consumes one record at a time and buffers an
+ * incomplete one itself, so the session never has to copy the input.
  */
 #include "security/tls_impl.h"
 
@@ -15,7 +15,7 @@
 #include "base/check.h"
 
 enum {
-    /* Header, explicit nonce (TLS 1.2), inner type, tag: what a record adds at most. */
+    /* The maximum overhead of a record: header, explicit nonce (TLS 1.2), inner type and tag. */
     RECORD_OVERHEAD = 5 + 8 + 1 + 16,
     /* Room for an answer to the peer's key update that goes out with the next write. */
     WRITE_SLACK = 64,
@@ -23,18 +23,18 @@ enum {
     PEER_TAIL_SIZE = sizeof(struct pki_identity) - offsetof(struct pki_identity, fingerprint),
 };
 
-/* `error` is set once and stays; `is_ready` never goes back. */
+/* `error` keeps the first failure. Once set, `is_ready` is never cleared. */
 struct tls_session {
     SSL *ssl;
     struct buffer *output;
-    struct bytes input;    /* What is left of the fed chunk. */
-    size_t handshake_size; /* Bytes taken in before the session was ready. */
+    struct bytes input;    /* The unread part of the caller's input. */
+    size_t handshake_size; /* Bytes received before the handshake completed. */
     bool is_ready;
     bool is_closed;      /* We have sent close_notify. */
-    bool is_peer_closed; /* The peer has. */
-    enum err bio_error;  /* Why the BIO failed; ERR_OK: it did not. */
+    bool is_peer_closed; /* The peer has sent close_notify. */
+    enum err bio_error;  /* The BIO's error, or ERR_OK. */
     char protocol[PROTOCOL_SIZE_MAX + 1];
-    struct pki_identity *peer; /* NULL once it is packed. */
+    struct pki_identity *peer; /* NULL once it is stored in `packed_peer`. */
     uint8_t *packed_peer;
     size_t packed_size;
     struct error refusal; /* Why we do not accept the peer's certificate. */
@@ -124,7 +124,7 @@ int tls_session_verify_peer(X509_STORE_CTX *store, void *data)
 
 /* -- Sessions -- */
 
-/* Keep the reason why OpenSSL failed, and say it in our words. */
+/* Translate OpenSSL's failure into `session->error`. */
 static enum err fail(struct tls_session *session)
 {
     unsigned long foreign = ERR_peek_last_error();
@@ -166,7 +166,7 @@ static void become_ready(struct tls_session *session)
     session->is_ready = true;
 }
 
-/* Move the handshake on as far as the input allows. */
+/* Advance the handshake as far as the input allows. */
 static enum err shake_hands(struct tls_session *session)
 {
     int result;
@@ -190,7 +190,7 @@ static enum err start(
     CHECK(CRYPTO_THREAD_run_once(&once, init_once) == 1);
     ERR_clear_error();
     gate_enter(context->gate);
-    rules = context->rules; /* The session's SSL_CTX keeps them alive. */
+    rules = context->rules; /* The session's SSL_CTX keeps the rules alive. */
     takes_anonymous = (rules->acceptance.roles & TLS_ACCEPT(PKI_ROLE_ANONYMOUS)) != 0;
     session->ssl = SSL_new(context->ssl_ctx);
     gate_leave(context->gate);
@@ -280,7 +280,7 @@ static enum err read_once(SSL *ssl, uint8_t *base, size_t size, size_t *out_size
     return result == SSL_ERROR_WANT_READ ? ERR_OK : ERR_TLS;
 }
 
-/* Decrypt into `base` until it is full, or the input is used up, or something ended. */
+/* Decrypt into `base` until it is full, the input runs out, or the session closes or fails. */
 static enum err read_records(
     struct tls_session *session, uint8_t *base, size_t size, size_t *out_size)
 {
@@ -298,7 +298,7 @@ static enum err read_records(
     } else if (err != ERR_OK) {
         fail(session);
     }
-    /* What was authentic before a failure is still given out; the next call reports. */
+    /* Return data that was authenticated before a failure. The next call reports the error. */
     if (done == 0 && session->error.code != ERR_OK) {
         return session->error.code;
     }
@@ -366,7 +366,7 @@ static enum err write_record(struct tls_session *session, const uint8_t *base, s
     return ERR_OK;
 }
 
-/* Small parts are gathered into full records; large ones are encrypted from where they lie. */
+/* Small parts are coalesced into full records; large ones are encrypted without copying. */
 static enum err write_parts(struct tls_session *session, const struct bytes *parts, size_t count)
 {
     uint8_t staged[TLS_RECORD_SIZE_MAX];
@@ -434,7 +434,7 @@ void tls_session_close(struct tls_session *session)
     }
     session->is_closed = true;
     ERR_clear_error();
-    /* Where the output has no room, the peer will see a cut instead of an end. */
+    /* If the output buffer is full, the peer sees a truncated stream instead of close_notify. */
     (void)SSL_shutdown(session->ssl);
     ERR_clear_error();
 }

@@ -23,7 +23,7 @@
 #define ORIGIN_SEED_SIZE 16
 #define ORIGIN_SILENT UINT64_MAX /* No heartbeat is known. */
 
-/* What triggered a reconcile. These numbers are stored, so only append. */
+/* The trigger of a reconcile. These numbers are stored, so only append. */
 enum origin_trigger {
     ORIGIN_CHANGE = 1, /* The entries that the header lists as causes. */
     ORIGIN_TIME = 2,

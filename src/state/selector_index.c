@@ -8,7 +8,8 @@ enum role { ROLE_SELECTS = 1, ROLE_ADOPTABLE = 2, ROLE_SCALES = 4 };
 
 static unsigned roles_of(const struct object *object)
 {
-#define PREFIX(text) text, sizeof text /* With the zero that follows the resource in a key. */
+/* The size includes the NUL that follows the resource in a key. */
+#define PREFIX(text) text, sizeof text
     static const struct {
         const char *prefix;
         size_t size;
@@ -62,7 +63,7 @@ static void update_selector(const struct update *update)
     bool finds_pods;
 
     if (labels.left == 0 && text_is(update->key.resource, "services")) {
-        return; /* It selects nothing, while a workload may have matchExpressions. */
+        return; /* The Service selects nothing. A workload could still have matchExpressions. */
     }
     set_scope(key, update->key.resource, update->key.namespace);
     (void)index_selector(update->object, key + SCOPE_END, &finds_pods);
@@ -167,7 +168,7 @@ struct bytes selector_index_labels(const struct object *object)
     struct bytes selector = object_peek_value(object, "spec", "selector");
     struct pack_reader reader;
 
-    /* In the core group, whose keys begin with a zero, a selector is a plain map. */
+    /* In the core group, whose keys begin with a NUL, a selector is a plain map. */
     if (selector.size == 0 || object_key_encoded(object).base[0] == '\0') {
         return selector;
     }
@@ -175,7 +176,8 @@ struct bytes selector_index_labels(const struct object *object)
     return pack_enter(&reader, "matchLabels") ? pack_read_value(&reader) : bytes_of(NULL, 0);
 }
 
-/* Nearly every workload has another value, and hardly any selector consists of these alone. */
+/* Revision hash labels are not worth indexing: nearly every workload has a different value, and
+ * selectors rarely use them alone. */
 bool selector_index_has_label(struct bytes key)
 {
     return !text_is(key, "pod-template-hash") && !text_is(key, "controller-revision-hash");

@@ -51,8 +51,8 @@ void selector_index_walk_orphans(struct index_walk *walk, const struct view *vie
 void selector_index_walk_unindexed(struct index_walk *walk, const struct view *view,
     const struct schema_kind *kind, struct bytes namespace);
 
-/* Replace `walk`, which has not begun, by a walk over the objects with this label if they are
- * fewer. Returns whether it did. */
+/* Replace the unstarted `walk` with a walk over the objects that have this label, if that is
+ * shorter. Returns whether it was replaced. */
 bool selector_index_narrow(struct index_walk *walk, const struct view *view,
     const struct schema_kind *kind, struct bytes namespace, struct bytes key, struct bytes value);
 

@@ -46,7 +46,8 @@ static const struct object *target_of(const struct search *search, const struct 
     return target;
 }
 
-/* Find the selectors that have the same keys as that of `example`, and the object's values. */
+/* Find the selectors that have the same label keys as the selector of `example`, and whose values
+ * match the labels of `search->object`. */
 static void find_values(struct search *search, const struct object *example)
 {
     struct labels labels = read_labels(selector_index_labels(example));
@@ -71,7 +72,7 @@ static void find_values(struct search *search, const struct object *example)
     }
 }
 
-/* Go through the sets of keys that are filed under the label in the search's key. */
+/* Call find_values() for each set of selector keys indexed under the label in `search->key`. */
 static void find_keys(struct search *search)
 {
     const struct object *entry;
@@ -154,7 +155,7 @@ void selector_index_walk_unindexed(struct index_walk *walk, const struct view *v
     walk_label(walk, view, kind, index_labels_all(namespace, hash));
 }
 
-/* How many objects a walk finds that has not begun. */
+/* Return the number of objects that an unstarted walk would yield. */
 static uint64_t count(const struct index_walk *walk, const struct view *view)
 {
     const struct object_map *entries = &view_index(view)->map;

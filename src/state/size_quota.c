@@ -12,14 +12,15 @@ enum { RESERVE_PARTS = 8, CERTIFICATE_OBJECT_MAX = 16 << 10 };
 /* How many eighths of the limit a command may use beyond it. */
 enum reserve { RESERVE_COMMON = 1, RESERVE_CLEANUP = 2, RESERVE_SYSTEM = 3 };
 
-/* What the operations of a command add up to. */
+/* The combined effect of a command's operations. */
 struct effect {
     int64_t growth;  /* Bytes. */
     bool needs_room; /* Some operation is not allowed to use the reserve. */
     bool deletes;    /* It deletes an object or marks it for deletion, which cannot be repeated. */
     bool creates_deadline, updates_deadline; /* These refer to RollbackDeadlines. */
     int64_t event_growth;                    /* The part of `growth` that is new Events. */
-    enum reserve reserve;                    /* The largest that one of the operations may use. */
+    /* The largest reserve that any of the operations may use. */
+    enum reserve reserve;
 };
 
 uint64_t size_quota_usage(const struct object_map *map)

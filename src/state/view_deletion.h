@@ -13,7 +13,7 @@
 /* The first byte of their index entries. These values follow those of enum index_by. */
 enum view_deletion_mark { VIEW_DELETION_FINALIZERS = 10, VIEW_DELETION_TIMESTAMP };
 
-/* What the entries are found by. The key's name is ignored. */
+/* Return the index hash of the key's namespace, group and resource. Its name is ignored. */
 static inline struct bytes view_deletion_scope(
     const struct object_key *key, uint8_t out_hash[INDEX_LABEL_SIZE])
 {

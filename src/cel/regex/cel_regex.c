@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a pattern to its program (Thompson's construction). */
+/* Compiles a pattern into a program (Thompson's construction). */
 #include "cel/regex/cel_regex_impl.h"
 
 #include <stdlib.h>
@@ -76,7 +76,8 @@ static void emit(const struct regex_node *node, struct regex_instruction *code)
     }
 }
 
-/* Note what a match can start with, by following all instructions that consume nothing. */
+/* Find the characters that can start a match, by following all instructions that consume
+ * nothing. */
 static void find_starts(struct cel_regex *regex)
 {
     /* An instruction is expanded once, and pushes at most two. */

@@ -24,7 +24,7 @@ struct cel_regex;
 MUST_USE enum err cel_regex_create(
     struct bytes pattern, struct cel_regex **out_regex, struct error *error);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Free the expression and set the pointer to NULL. It may already be NULL. */
 void cel_regex_destroy(struct cel_regex **regex);
 
 /* Instructions of the compiled expression. */

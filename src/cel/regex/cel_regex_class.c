@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 
-enum { UNICODE_CLASS_SIZE = 256 /* Compiling one takes as long as this many instructions. */ };
+enum { UNICODE_CLASS_SIZE = 256 /* The cost of compiling a Unicode class, in instructions. */ };
 
 /* A class that is being read. */
 struct members {
@@ -161,7 +161,7 @@ static bool read_named(struct regex_parser *parser, bool is_in_brackets, struct 
     return false;
 }
 
-/* After the opening bracket. A closing bracket that comes first is a member. */
+/* Parse a character class after its "[". A "]" in the first position is a literal. */
 static void read_brackets(struct regex_parser *parser, struct members *members)
 {
     bool is_negated = cel_regex_take(parser, "^");
@@ -189,7 +189,7 @@ static struct regex_class *add_class(struct regex_parser *parser, struct regex_s
     return class;
 }
 
-/* RE2 compiles `text`, which matches one character, by itself. */
+/* Add a class for `text`, a pattern that matches one character, by compiling it with RE2. */
 static const struct regex_class *add_unicode_class(struct regex_parser *parser, struct bytes text)
 {
     static const char flag[] = {'(', '?', 'i', ')'};

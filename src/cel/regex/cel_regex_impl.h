@@ -20,7 +20,7 @@ struct regex_set {
 
 struct regex_class {
     struct regex_set set;
-    struct cel_re2 *unicode;      /* If set, it decides about all characters beyond ASCII. */
+    struct cel_re2 *unicode;      /* If set, it is used to match all non-ASCII characters. */
     struct bytes source;          /* The pattern of `unicode`; valid only during parsing. */
     struct regex_class *next;     /* Links the classes that have `unicode`. */
     struct regex_class *previous; /* Links all classes. */
@@ -37,7 +37,7 @@ enum regex_opcode {
     REGEX_SPLIT
 };
 
-/* What holds at a position of the text. */
+/* Zero-width assertions that can hold at a position in the text. */
 enum regex_condition {
     REGEX_TEXT_START = 1 << 0,
     REGEX_TEXT_END = 1 << 1,
@@ -55,7 +55,7 @@ struct regex_instruction {
         const struct regex_class *class;
         enum regex_condition condition;
         struct {
-            int32_t first, second; /* A jump has only the first; a split prefers it. */
+            int32_t first, second; /* Targets. A jump uses only `first`; a split prefers it. */
         };
     };
 };
@@ -68,7 +68,7 @@ struct cel_regex {
     bool has_conditions;
     /* These describe matches that start after the beginning of the text. */
     bool may_be_empty;
-    bool is_anchored; /* No such match is possible. */
+    bool is_anchored; /* A match can start only at the beginning of the text. */
     struct regex_set starts;
 };
 
@@ -138,8 +138,8 @@ bool cel_regex_take(struct regex_parser *parser, const char *prefix);
 /* Consume the pattern up to and including `end`. */
 void cel_regex_skip_to(struct regex_parser *parser, char end);
 
-/* Consume a dot, a class, or a character that may be escaped. With `is_quoted` it is a character.
- */
+/* Consume a dot, a class, or a possibly escaped character. With `is_quoted`, read the next
+ * character as a literal. */
 struct regex_instruction cel_regex_read_class(struct regex_parser *parser, bool is_quoted);
 
 #endif

@@ -167,10 +167,10 @@ static struct regex_instruction read_leaf(struct regex_parser *parser)
     return cel_regex_read_class(parser, false);
 }
 
-/* After "(?". Returns whether a group follows. */
+/* Parse the flags after "(?". Returns whether a group follows. */
 static bool read_flags(struct regex_parser *parser)
 {
-    static const char *const letters[] = {"i", "m", "s", "U"}; /* As enum regex_flag. */
+    static const char *const letters[] = {"i", "m", "s", "U"}; /* In enum regex_flag order. */
     bool is_cleared = false;
     size_t size;
 
@@ -188,7 +188,8 @@ static bool read_flags(struct regex_parser *parser)
 
 static struct regex_node *read_choice(struct regex_parser *parser, unsigned depth);
 
-/* After "(". NULL for flags without a group, which hold until the enclosing group ends. */
+/* Parse a group after its "(". Returns NULL for bare flags such as "(?i)", which apply until the
+ * enclosing group ends. */
 static struct regex_node *read_group(struct regex_parser *parser, unsigned depth)
 {
     unsigned flags = parser->flags;

@@ -88,7 +88,7 @@ static bool report(struct cel_regex_search *search)
     return !search->is_stopped;
 }
 
-/* Add the threads that `thread` becomes before it consumes a character. */
+/* Add all threads that are reachable from `thread` without consuming a character. */
 static inline void add_thread(struct cel_regex_search *search, struct threads *threads,
     struct thread thread, unsigned conditions)
 {
@@ -141,8 +141,8 @@ static bool accepts(
     return position->is_member;
 }
 
-/* Move `threads` over the character at `position`. Returns the thread that has matched before it,
- * which ends all that are less preferred; or NULL. */
+/* Advance `threads` over the character at `position` into `next`. If a thread has already reached
+ * REGEX_MATCH, drop those of lower priority and return it. Otherwise return NULL. */
 static const struct thread *advance(struct cel_regex_search *search, const struct threads *threads,
     struct position *position, struct threads *next, unsigned next_conditions)
 {
@@ -169,7 +169,7 @@ static bool may_start(const struct cel_regex *regex, const struct position *posi
            regex_set_has(&regex->starts, regex_member_of(position->character));
 }
 
-/* Pass over the ASCII characters that start no match. */
+/* Skip the ASCII characters that cannot start a match. */
 static struct position skip(struct cel_regex_search *search, size_t offset)
 {
     struct bytes text = search->text;

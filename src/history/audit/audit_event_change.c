@@ -102,7 +102,7 @@ static bool is_terminating(const struct object *object)
     return pack_enter(&reader, "metadata") && pack_enter(&reader, "deletionTimestamp");
 }
 
-/* Controllers and nodes record no request: name the one that would have made the change. */
+/* Controllers and nodes record no request, so infer one that would have made the change. */
 static void infer_request(const struct change *change, struct audit_request *request)
 {
     CHECK(change->before != NULL || change->after != NULL);

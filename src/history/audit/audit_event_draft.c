@@ -20,7 +20,7 @@ bool audit_draft_select(struct audit_source *source, struct audit_draft *draft)
     request->user = GET_TEXT(&source->user, UserInfo.username);
     request->groups = GET(&source->user, UserInfo.groups);
     request->name = draft->is_name_in_uri ? draft->name : bytes_of(NULL, 0);
-    /* Kubernetes takes /api/v1/namespaces/NAME as a request in that namespace. */
+    /* Kubernetes treats /api/v1/namespaces/NAME as a request in that namespace. */
     if (request->group.size == 0 && text_is(request->resource, "namespaces")) {
         request->namespace = request->name;
     }

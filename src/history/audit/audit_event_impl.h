@@ -15,7 +15,7 @@
 #define AUDIT_ARENA_MAX ((size_t)512 << 20)
 #define AUDIT_TRUNCATED "audit.k8s.io/truncated"
 
-/* What all events of one entry share. */
+/* The data that all events of one entry share. */
 struct audit_source {
     const struct audit_policy *policy;
     const struct audit_entry *entry;

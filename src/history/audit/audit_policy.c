@@ -332,8 +332,8 @@ struct audit_verdict audit_policy_evaluate(
 
 /* -- Warnings ---------------------------------------------------------------------------------- */
 
-/* Count the resource patterns of a rule that are among `words`, and all of them in `out_total`.
- * A whole group counts as one pattern. */
+/* Return how many resource patterns of a rule are in `words`. `out_total` gets the number of all
+ * its patterns, where a whole API group counts as one. */
 static uint32_t count_patterns(
     const struct doc *rule, const char *const *words, uint32_t *out_total)
 {

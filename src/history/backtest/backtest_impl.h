@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Inside a backtest. Private to the files backtest*.c.
+ * Internal declarations of the backtest. Private to the files backtest*.c.
  */
 #ifndef HISTORY_BACKTEST_BACKTEST_IMPL_H
 #define HISTORY_BACKTEST_BACKTEST_IMPL_H

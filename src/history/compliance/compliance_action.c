@@ -27,7 +27,7 @@ static enum err read_resource(
 {
     action->group = bytes_of_string(kind->group);
     action->resource = bytes_of_string(kind->plural);
-    /* "pods/exec" is meant as in a Role, and not as a pod with that name. */
+    /* As in a Role, "pods/exec" means a subresource, not a pod named "exec". */
     if (action->subresource.size == 0 && schema_subresource_find(kind, action->name) != NULL) {
         action->subresource = action->name;
         action->name = bytes_of(NULL, 0);

@@ -58,7 +58,8 @@ static struct doc decode(struct tree *work, int kind, const struct object *objec
     return doc;
 }
 
-/* Extend `allowed` by the rules of a role. It is null, true, or a list of resource names. */
+/* Add the access that a role's rules grant to `allowed`, which is null (none), true (all objects)
+ * or a list of resource names. */
 static void evaluate_rules(
     const struct search *search, struct tree *work, const struct doc *role, struct doc *allowed)
 {
@@ -147,7 +148,7 @@ static enum err update_cluster_roles(struct search *search)
     return doc_copy(&next, &search->role_arena, &search->cluster_roles);
 }
 
-/* What the role of a binding allows. */
+/* Return the access that a binding's role grants, in the form of evaluate_rules(). */
 static struct doc evaluate_role(
     const struct search *search, struct tree *work, const struct object *binding)
 {
@@ -404,7 +405,8 @@ static bool has_namespace(const struct search *search)
     const struct schema_kind *kind =
         registry_kind_named(search->compliance->query->types, search->compliance->question->type);
 
-    if (kind != NULL && kind->builtin == KIND_NAMESPACE) { /* Namespace X counts as inside X. */
+    /* A Namespace object counts as being in its own namespace. */
+    if (kind != NULL && kind->builtin == KIND_NAMESPACE) {
         return text_is(action->verb, "get") || text_is(action->verb, "update") ||
                text_is(action->verb, "patch") || text_is(action->verb, "delete");
     }

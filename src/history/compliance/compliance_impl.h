@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the queries of compliance.h share.
+ * Declarations shared by the queries of compliance.h.
  *
  * Owner    compliance.c; only the files compliance*.c include this.
  */

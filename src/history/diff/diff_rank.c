@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which fields of a diff matter most to a reader.
+ * Orders the fields of a diff by their importance to a reader.
  */
 #include "history/diff/diff.h"
 

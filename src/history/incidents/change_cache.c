@@ -8,14 +8,15 @@
 #include "base/map.h"
 #include "state/origin.h"
 
-enum { STATE_INTERVAL = 64 /* Changes between two kept states. */ };
+enum { STATE_INTERVAL = 64 /* Changes between two cached states. */ };
 
 enum {
     BEFORE_GROUPS = offsetof(struct entry_header, actor.groups),
     AFTER_GROUPS = offsetof(struct entry_header, actor.groups_count)
 };
 
-/* What the changes of one entry share. The header lacks its groups, which are most of its size. */
+/* The header and origin that the changes of one entry share. The user's groups are omitted, because
+ * they take up most of a header. */
 struct author {
     uint8_t header_start[BEFORE_GROUPS];
     uint8_t header_end[sizeof(struct entry_header) - AFTER_GROUPS];
@@ -32,11 +33,12 @@ struct change_cache {
     struct buffer all; /* Pointers to the changes, which hold references to their objects. */
     /* For each object's key and each resource's key prefix, a buffer with its part of `all`. */
     struct map lists;
-    struct buffer states; /* Array of struct object_map: before every STATE_INTERVAL-th change. */
+    /* Array of struct object_map: the state before every STATE_INTERVAL-th change. */
+    struct buffer states;
     struct object_map latest;
     const struct kept_change *last;
     struct arena arena;
-    size_t size; /* Of the objects. */
+    size_t size; /* Total bytes of the cached objects. */
 };
 
 static struct past_change **changes_of(const struct buffer *list, size_t *out_count)

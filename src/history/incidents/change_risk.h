@@ -21,7 +21,7 @@ enum {
 
 struct change_risk_context {
     struct bytes program; /* The container's command line. */
-    struct bytes message; /* Its termination message. */
+    struct bytes message; /* The container's termination message. */
 };
 
 /* `name` is the variable or file under which the container sees the value. */

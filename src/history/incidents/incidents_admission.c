@@ -113,7 +113,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     return field == NULL || !text_begins(field->path, "metadata.") ? WEIGHT_SPECIFIC : WEIGHT_NONE;
 }
 
-/* -- What a policy or webhook depends on ------------------------------------------------------- */
+/* -- Dependencies of a policy or webhook ------------------------------------------------------- */
 
 /* `data` is the rule's namespace selector. */
 static enum incident_weight weigh_namespace(struct incident_dependency *dependency,

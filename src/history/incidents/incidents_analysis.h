@@ -29,7 +29,7 @@ struct incident_candidate {
     uint64_t first, last; /* The revisions that an undo must cover. */
     struct bytes key;
     struct bytes field;  /* Empty: the object was created or deleted. */
-    struct bytes effect; /* What an evaluation before and after the change showed; or empty. */
+    struct bytes effect; /* The change's effect, found by evaluating both states; or empty. */
     /* Key of a workload whose pods keep the bad value even after `rollback --restart`. */
     struct bytes reader;
     struct doc item;      /* As in the history query; null: the user may not see it. */
@@ -136,7 +136,8 @@ enum incident_weight incidents_best(const struct incident_analysis *analysis);
 /* Return the last revision that is known to have worked; later changes are suspects. */
 uint64_t incidents_unproven(const struct incident_analysis *analysis);
 
-/* The revision just after the last healthy start. */
+/* Return the revision just after the baseline pod became ready. Without a baseline, return the
+ * revision that created `analysis->holder`. */
 uint64_t incidents_healthy_start(const struct incident_analysis *analysis);
 
 /* Weighs a change by its time. `is_live`: running containers are affected by it. */
@@ -218,7 +219,7 @@ struct incident_route {
 struct incident_route *incidents_find_routes(
     struct incident_search *search, struct bytes namespace, uint64_t revision, struct arena *arena);
 
-/* -- Dependencies, each in the file of its name ------------------------------------------------ */
+/* -- Dependencies, one source file for each ---------------------------------------------------- */
 
 void incidents_examine_template(struct incident_analysis *analysis);
 void incidents_examine_config(struct incident_analysis *analysis);
@@ -270,7 +271,7 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
 
 /* The changes that one command or sync made in a namespace. */
 struct incident_release {
-    struct doc objects; /* By key: whether it must be restored with the cause. */
+    struct doc objects; /* Maps each object's key to whether it must be restored with the cause. */
     uint64_t first, last;
     struct bytes tool;
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a pod depends on besides its template: ConfigMaps, Secrets, claims, its service account, the
- * network policies that limit its egress, and cluster DNS.
+ * Examines a pod's dependencies other than its template: ConfigMaps, Secrets, claims, its service
+ * account, the network policies that limit its egress, and cluster DNS.
  */
 #include "history/incidents/incidents_analysis.h"
 
@@ -46,7 +46,8 @@ static bool uses_key(const struct incident_reference *reference, struct bytes pa
     return key.size > 0 && (reference->key.size == 0 || bytes_are_equal(key, wanted));
 }
 
-/* Whether the command line names other files of the volume, and nothing names this one. */
+/* Whether the file `key` appears unused: the command line names other files of the volume, but
+ * neither the pod nor any of the files mentions `key`. */
 static bool is_unread(
     const struct incident_analysis *analysis, const struct object *object, struct bytes key)
 {
@@ -116,7 +117,7 @@ static enum incident_weight weigh_reference(struct incident_dependency *dependen
     const struct incident_references *references = dependency->data;
     enum incident_weight best = WEIGHT_NONE;
 
-    /* What happened to an earlier object of this name no longer matters. */
+    /* Changes to an earlier object with the same name no longer matter. */
     dependency->is_done |= change->after == NULL;
     for (uint32_t i = 0; i < references->count; i++) {
         const struct incident_reference *reference = &references->items[i];

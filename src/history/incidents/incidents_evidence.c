@@ -340,7 +340,8 @@ static void read_spec(struct incident_analysis *analysis, const struct object *w
 
 /* -- The baseline ------------------------------------------------------------------------------ */
 
-/* When the container started, if this version of the pod has worked until `seen_ms`; else 0. */
+/* Return the container's start time if the pod has succeeded, or is ready and had run for
+ * `proof_ms` by `seen_ms`. Otherwise return 0. */
 static uint64_t proven_since(
     const struct evidence *evidence, const struct object *pod, uint64_t seen_ms)
 {

@@ -54,8 +54,7 @@ static bool is_recorded(struct incident_analysis *analysis, const struct inciden
     return false;
 }
 
-/* An operator wrote the object: the change to blame, and to undo, is that of its custom resource.
- */
+/* If an operator wrote the object, blame and undo the change to its custom resource instead. */
 static void follow_owner(struct incident_analysis *analysis, struct incident_candidate *cause)
 {
     const struct doc *steps =
@@ -87,7 +86,7 @@ static void follow_owner(struct incident_analysis *analysis, struct incident_can
     }
 }
 
-/* The namespace controller deleted the object: the change to blame is the namespace's deletion. */
+/* If the namespace controller deleted the object, blame the deletion of the namespace. */
 static enum incident_weight weigh_namespace(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {
@@ -149,8 +148,8 @@ static const char *confidence_of(const struct incident_analysis *analysis)
     return cause->weight == WEIGHT_CERTAIN && !analysis->is_repeated ? "certain" : "likely";
 }
 
-/* The undo also covers other untested values of the field, and equally likely edits of the object.
- */
+/* Extend the revision range to undo, so that it covers the object's other candidate changes that
+ * affect the same field or are equally likely. */
 static void widen(const struct incident_analysis *analysis, struct incident_candidate *cause)
 {
     for (uint32_t i = 1; i < analysis->count; i++) {

@@ -120,7 +120,7 @@ struct object *incidents_get(struct incident_search *search, struct bytes key, u
 const struct view *incidents_view(struct incident_search *search, enum builtin kind,
     struct bytes namespace, uint64_t revision, struct view **out_read);
 
-/* Add the objects of that view that are of the kind and namespace to `map`. */
+/* Add the objects of a kind and namespace, as incidents_view() reads them, to `map`. */
 void incidents_load(struct incident_search *search, enum builtin kind, struct bytes namespace,
     uint64_t revision, struct object_map *map);
 
@@ -170,14 +170,14 @@ struct view *incidents_state(
 uint64_t incidents_before_entry(struct incident_search *search, uint64_t revision);
 
 /*
- * past_changes() on the retained part of `walk`, which skips the rest of the entry that contains
- * `after`. The callback may end it with ERR_CANCELED.
+ * Like past_changes(), but limited to the retained log. The walk starts with the entry after the
+ * one that contains revision `walk.after`. The callback may return ERR_CANCELED to stop it.
  */
 void incidents_walk(struct incident_search *search, struct past_walk walk);
 
 #define INCIDENT_PODS_HASH_SIZE 8
 
-/* Iterates in key order over pods of a namespace, among them all that belong to one workload. */
+/* Iterates in key order over all pods of a workload, and possibly other pods of its namespace. */
 struct incident_pods {
     const struct view *state;
     struct incident_cursor cursor;
@@ -192,7 +192,7 @@ struct object *incidents_pods_next(struct incident_pods *pods);
 
 /* -- incidents_scan.c, incidents_merge.c ------------------------------------------------------- */
 
-/* Fill the list with the intervals that reach into the period. */
+/* Fill `search->list` with the intervals that overlap the period. */
 void incidents_scan(struct incident_search *search);
 
 /* How long an interval must last to be an incident. */

@@ -17,7 +17,8 @@ struct mutation {
     struct doc namespace_labels;
 };
 
-/* Controllers, the scheduler and the service account plugin set these for each pod. */
+/* Whether the field is expected to differ between pods: it is outside the spec, or is set by a
+ * controller, the scheduler or the service account plugin. */
 static bool is_individual(struct bytes path)
 {
     static const char *const parts[] = {"spec.nodeName", "spec.hostname", "kube-api-access",
@@ -92,7 +93,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
             !label_selector_matches(&selector, &mutation->namespace_labels))) {
         return WEIGHT_NONE;
     }
-    /* A rule for this namespace is more likely than one for all. */
+    /* A rule that selects this namespace is a likelier cause than a cluster-wide one. */
     dependency->risk = RISK_HIGH + (dependency->kind == KIND_LIMIT_RANGE || tree_count(scope) > 0);
     return mutation->weight;
 }

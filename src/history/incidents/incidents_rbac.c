@@ -117,7 +117,7 @@ static void prepare(struct review *review)
     incidents_fail(search, err == ERR_CANCELED ? ERR_OK : err);
 }
 
-/* The rules that only `before` gives to the account. */
+/* Return the service account's rules in `before` that neither `after` nor `review->now` grants. */
 static struct doc find_lost(struct review *review, struct bytes namespace,
     const struct rbac *before, const struct rbac *after)
 {

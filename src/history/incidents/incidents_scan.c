@@ -51,7 +51,8 @@ static bool has_grown(const struct past_change *change, const char *first, const
            object_peek_int(change->before, first, second);
 }
 
-/* A long rollout always lacks some replica. Each step of it starts the grace period again. */
+/* Whether a rollout has advanced. Each step restarts the grace period, because some replica is
+ * unavailable throughout a long rollout. */
 static bool is_progress(const struct past_change *change)
 {
     return change->before == NULL || has_grown(change, "status", "updatedReplicas") ||

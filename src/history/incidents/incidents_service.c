@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Why a Service has no endpoints: its selector, the labels of its pods, or the workload behind it.
- */
+/* Finds why a Service has no endpoints: its selector, the labels of its pods, or their workload. */
 #include "history/incidents/incidents_analysis.h"
 
 #include "base/auto.h"

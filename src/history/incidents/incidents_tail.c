@@ -12,8 +12,8 @@
 
 enum {
     TAIL_READS = 3,         /* After this many reads of a bucket, its tail is cached. */
-    PERIOD_READS_MIN = 64,  /* The same for the period, plus one read for ... */
-    ENTRIES_PER_READ = 512, /* ... this many of its entries, which take as long to replay. */
+    PERIOD_READS_MIN = 64,  /* The minimum number of reads before the whole period is cached. */
+    ENTRIES_PER_READ = 512, /* Replaying this many entries costs about as much as one read. */
     PERIOD_ENTRIES_MAX = 1 << 20,
     CACHED_SIZE_MAX = 128 << 20
 };
@@ -29,7 +29,8 @@ struct bucket {
 
 struct incident_tail {
     struct past_point start, period_start; /* The caches cover the entries after these points. */
-    struct past_point points_start;        /* One of the two. */
+    /* `points` begins after this: `start` or `period_start`. */
+    struct past_point points_start;
     struct buffer points; /* Array of struct past_point, one per entry with operations. */
     bool has_points;
     bool has_clock_step; /* The clock went back, so `points` is not sorted by time. */
@@ -256,7 +257,8 @@ static void fill(struct incident_search *search, struct bucket *bucket,
     }
 }
 
-/* Count a read of `scope`, and fill the caches that it makes worthwhile. NULL: it has none. */
+/* Count a read of `scope`, and fill its bucket's caches once it has been read often enough. Returns
+ * the bucket, or NULL if the read cannot be cached. */
 static const struct bucket *find_bucket(
     struct incident_search *search, const struct past_scope *scope, uint64_t revision)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which changes of a workload itself can cause which symptom. */
+/* Rates how well changes to a workload itself explain its symptom. */
 #include "history/incidents/incidents_analysis.h"
 
 #include "base/text.h"
@@ -186,7 +186,7 @@ static bool works_elsewhere(const struct incident_analysis *analysis, const stru
         struct bytes body = object_body(pod);
 
         if (memmem(body.base, body.size, image->text, image->count) == NULL) {
-            continue; /* This is much cheaper than finding the fields. */
+            continue; /* A byte search is much cheaper than parsing the pod. */
         }
         pod_facts_read(pod, &info);
         if (info.is_ready && info.restarts == 0 &&

@@ -274,7 +274,7 @@ static bool needs_deletion(const struct undo *undo, const struct incident *origi
     if (bytes_are_equal(workload, cause->reader) || (is_origin && cause->needs_restart)) {
         return true;
     }
-    /* The next attempt of a pod that backs off may be five minutes away. */
+    /* A pod in back-off may not be retried for another five minutes. */
     return undo->reverts_cause &&
            (symptom == SYMPTOM_IMAGE_PULL || symptom >= SYMPTOM_CRASH_LOOP || info.restarts > 1);
 }

@@ -161,7 +161,8 @@ struct search {
     bool is_ambiguous;
 };
 
-/* GKE's events name no field manager. Such a record must at least not be later than the change. */
+/* Whether the record matches the change's field manager. GKE's records name none, and match unless
+ * they are more than MIRROR_AUDIT_WINDOW_MS later than the change. */
 static bool fits_manager(const struct record *record, const struct mirror_audit_change *change)
 {
     if (record->manager.size == 0) {

@@ -24,7 +24,7 @@ struct blame {
     struct places places; /* Maps a path to its index in `fields`. */
     struct doc *who;      /* The author of each field; null until it is found. */
     uint32_t pending;     /* Number of fields without an author yet. */
-    struct doc deleted;   /* Who deleted the object, or null. */
+    struct doc deleted;   /* The author of the object's deletion, or null. */
     uint64_t initial;     /* The revision at which a mirror first imported the object, or 0. */
 };
 

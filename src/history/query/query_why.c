@@ -134,8 +134,9 @@ static struct object_key_bytes reconciled_key(
     return key;
 }
 
-/* An operator records no causes. It most likely acted on the custom resource that controls the
- * object, or on the one whose status it wrote. False if this is no such write. */
+/* Infer the cause of a write by an operator, which records none. It is most likely the custom
+ * resource that controls the object, or whose status was written. Returns false for other
+ * writes. */
 static bool infer_cause(
     const struct causal_chain *chain, const struct past_change *change, struct target *target)
 {

@@ -30,7 +30,7 @@
 MUST_USE enum err query_why_run(const struct history_query *history_query, struct bytes key,
     uint64_t to, struct arena *arena, struct doc *out_result);
 
-/* Walks changes as past_changes() does, but faster. It keeps its errors to itself. */
+/* A faster, cached substitute for past_changes(). It does not return errors. */
 struct query_why_cache {
     void (*walk)(void *data, const struct past_walk *walk);
     void *data;

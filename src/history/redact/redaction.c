@@ -27,7 +27,7 @@ void redaction_deinit(struct redaction *redaction)
     arena_deinit(&redaction->arena);
 }
 
-/* Scan again without the objects that still have a value. */
+/* Scan again, excluding the live objects that still contain a value to redact. */
 static enum err leave_out_live(struct redaction *redaction)
 {
     const struct redaction_copy *copies = (const void *)redaction->copies.base;

@@ -33,7 +33,7 @@ struct redaction_options {
     struct bytes key;      /* The object's encoded key. */
     struct bytes fields;   /* Keys or paths, separated by commas. */
     uint64_t to;           /* Only values that the object had up to this revision; 0: any. */
-    bool keeps_live;       /* Leave out the objects that still have a value. */
+    bool keeps_live;       /* Skip live objects that still contain one of the values. */
     bool has_replacements; /* The cluster's storage format supports replacements and masks. */
     value_search_gunzip_fn gunzip;
     /* Return the encryption key with this ID in `view`, or NULL if it is unavailable. */
@@ -68,7 +68,7 @@ struct redaction_copy {
 
 struct redaction_entry {
     uint64_t index;
-    struct bytes remains; /* What is kept of the body; goes into struct purge. */
+    struct bytes remains; /* The retained part of the body, for struct purge. */
     bool is_stripped;     /* It has no replacement: all its data is erased. */
     bool has_body;        /* It was not purged before. */
 };

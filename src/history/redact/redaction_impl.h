@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of a redaction share.
+ * Declarations shared by the parts of the redaction planner.
  *
  * Owner    redaction.c; only the files redaction*.c include this.
  */

@@ -259,7 +259,8 @@ static enum err mask_operation(
     }
     *is_masked = true;
     operation->payload = payload.masked;
-    if (payload.has_key && change != NULL) { /* A delta would no longer find the key. */
+    /* A delta with a masked map key would not apply, so store the whole object. */
+    if (payload.has_key && change != NULL) {
         operation->kind = OPERATION_PUT;
         operation->uid = object_uid(change->after);
         operation->payload = after.masked.size > 0 ? after.masked : object_body(change->after);
@@ -385,7 +386,8 @@ static enum err scan_operations(struct scan *scan, const struct archive_entry *e
 
 /* -- Other entries ----------------------------------------------------------------------------- */
 
-/* Other servers may retain an entry that this one has dropped, so its replacement counts too. */
+/* Scan the replacement body of an entry that this server has dropped, because other servers may
+ * still retain the entry. */
 static enum err scan_dropped(struct scan *scan, uint64_t index, struct bytes remains)
 {
     AUTO(command_body_deinit) struct command_body body = {0};

@@ -25,7 +25,7 @@ static void enter(struct string_walk *walk, bool is_map)
     walk->frames[walk->depth++] = (struct string_walk_frame){.count = count, .is_map = is_map};
 }
 
-/* Count the next value in its container, which is returned; NULL: it is at the top level. */
+/* Advance to the next value, and return its container's frame; NULL at the top level. */
 static struct string_walk_frame *begin_value(struct string_walk *walk)
 {
     struct string_walk_frame *frame;

@@ -32,11 +32,11 @@ typedef enum err (*tombstone_mask_fn)(void *data, const struct tombstone_mask *m
 
 /*
  * Call `on_mask` for each mask in the body of a marker entry. An error from the callback stops the
- * call and is returned. ERR_MALFORMED: it is no tombstone.
+ * call and is returned. ERR_MALFORMED: it is not a tombstone.
  */
 MUST_USE enum err tombstone_decode(struct bytes body, tombstone_mask_fn on_mask, void *data);
 
-/* Write what replaces the whole current string of `walk`. Keys stay unique. */
+/* Write the placeholder for the whole current string of `walk`. Map keys stay unique. */
 void tombstone_write_placeholder(const struct string_walk *walk, struct pack_writer *writer);
 
 /*

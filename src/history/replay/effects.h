@@ -44,7 +44,8 @@ bool effects_has(const struct effects *effects, uint64_t index);
 /* `out_copy` is overwritten. ERR_NO_MEMORY. */
 MUST_USE enum err effects_copy(const struct effects *effects, struct effects *out_copy);
 
-/* Prepend the entries of `earlier`, if it reaches the first entry that is covered. */
+/* Extend `effects` backwards with the older entries of `earlier`. Does nothing unless `earlier`
+ * covers entry `effects->after`, so that the combined range has no gap. */
 void effects_extend(struct effects *effects, const struct effects *earlier);
 
 #endif

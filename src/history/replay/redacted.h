@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What remains of purged entry bodies, as later entries record it.
+ * Reads the retained parts of purged entry bodies, which later entries record.
  *
  * A redaction records a replacement: the same body with REDACTED_VALUE in place of the erased
  * values. A purge records only which objects the operations affected. Such an object appears as a

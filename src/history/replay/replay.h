@@ -16,7 +16,7 @@
 
 struct replay;
 
-/* What an entry did. */
+/* The result of applying an entry. */
 struct replay_step {
     struct entry_header header; /* Set only for a command; points into the entry. */
     enum err outcome;           /* ERR_OK, or why it was rejected and changed nothing. */

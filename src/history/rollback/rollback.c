@@ -260,7 +260,7 @@ static bool prepare_undelete(struct rollback_planner *planner,
     case KIND_REPLICA_SET:
         rollback_siblings_shrink(planner->tree, source->then, source->now, &step->wanted);
         break;
-    case KIND_CRON_JOB: /* Do not let it catch up on missed schedules. */
+    case KIND_CRON_JOB: /* A recreated CronJob must not run its missed schedules. */
         doc_path_set(planner->tree, &step->wanted, "status", NULL);
         doc_path_set(planner->tree, &step->wanted, "status lastScheduleTime", &now);
         step->keeps_status = true;

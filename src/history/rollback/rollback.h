@@ -41,9 +41,9 @@ struct rollback_options {
     bool deletes_claims; /* With is_exact: also delete new claims that have a volume. */
 };
 
-/* What the log shows about PersistentVolumes after the target state. */
+/* The history of PersistentVolumes since the target state, as read from the log. */
 struct rollback_volume_history {
-    uint64_t revision;        /* Changes up to this one have been examined. */
+    uint64_t revision;        /* Changes up to this revision have been examined. */
     struct object_map reused; /* Volumes that were deleted, or had a new claim, in that time. */
 };
 
@@ -110,7 +110,7 @@ enum rollback_effect {
     ROLLBACK_REFUSES_PODS   /* A quota or admission refuses new pods of a workload. */
 };
 
-/* Something that follows from a plan without being one of its steps. */
+/* An indirect effect of a plan, as opposed to one of its steps. */
 struct rollback_consequence {
     enum rollback_effect effect;
     uint32_t pods; /* How many pods are restarted or deleted. */

@@ -9,7 +9,7 @@
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
-/* What happens to the pods of one workload, or to one pod without a controller. */
+/* The plan's effect on the pods of one workload, or on one pod without a controller. */
 struct workload {
     const struct object *object;
     uint32_t deleted;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What rollback_consequences.c and rollback_consequences_storage.c share.
+ * Declarations shared by the files rollback_consequences*.c.
  *
  * Owner    rollback_consequences.c.
  * Thread   any: pure functions.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which PersistentVolumeClaims lose their data in a rollback, or could get another claim's data. */
+/* Finds the PersistentVolumeClaims that lose their data in a rollback, or could get another claim's
+ * data. */
 #include "history/rollback/rollback_consequences_impl.h"
 
 #include "base/auto.h"

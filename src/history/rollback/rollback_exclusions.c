@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a rollback leaves alone: excluded objects, and fields that keep their current value.
+ * Defines the objects that a rollback skips, and the fields that keep their current value.
  *
  * Replica counts are in rollback_replicas.c. Two more rules are in rollback.c: objects with a
  * controller in their ownerReferences are left to that controller, and a PersistentVolumeClaim
@@ -45,7 +45,7 @@ bool rollback_excludes_object(const struct rollback_subject *subject)
     }
     if (subject->then == NULL &&
         flowcontrol_defaults_find(subject->kind->builtin, subject->key.name) != NULL) {
-        return true; /* An upgrade has added it, and the leader would recreate it. */
+        return true; /* An upgrade added this default object, and the leader would recreate it. */
     }
     /* The server maintains the default RBAC objects, but a deleted one may be recreated. */
     return (subject->kind->builtin == KIND_CONFIG_MAP &&

@@ -219,7 +219,8 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
     }
     expected = rollback_restorable_fields(tree, step->kind, &step->old);
     if (step->verb == ROLLBACK_DELETE && step->kind->builtin == KIND_SECRET) {
-        doc_path_set(tree, &expected, "data", NULL); /* Deleting must not reveal the values. */
+        /* A deletion request must not reveal the Secret's values. */
+        doc_path_set(tree, &expected, "data", NULL);
         doc_path_set(tree, &expected, "metadata annotations", NULL);
         tree_set(tree, &request, "withoutValues", doc_bool(true));
     }

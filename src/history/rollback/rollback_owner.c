@@ -140,7 +140,8 @@ enum rollback_owner rollback_owner_classify(const struct rollback_source *source
     struct object_key key;
 
     if (kind == NULL) {
-        return ROLLBACK_OWNER_EXISTS; /* Like the garbage collector, assume that it exists. */
+        /* Like the garbage collector, assume that an owner of an unknown kind exists. */
+        return ROLLBACK_OWNER_EXISTS;
     }
     key = key_of(kind, namespace, owner);
     verdict = classify_directly(source, scope, kind, &key, owner);

@@ -20,7 +20,7 @@ static enum err hash_step(
     enum err err = object_key_encode(&step->key, &key);
 
     for (size_t i = 0; err == ERR_OK && i < count; i++) {
-        /* The ID must not depend on whether the garbage collector has deleted it yet. */
+        /* The ID must not depend on whether the object has been garbage-collected yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
             struct doc fields = rollback_restorable_fields(tree, step->kind, documents[i]);
             err = tree->err == ERR_OK ? doc_json_encode(&fields, DOC_JSON_CANONICAL, &text)

@@ -41,7 +41,7 @@ static const struct doc *planned_autoscaler(
                : NULL;
 }
 
-/* Who decides the replica count after the rollback; empty: the user does. */
+/* Name the autoscaler or tool that sets the replica count after the rollback; empty if none. */
 static struct bytes find_scaler(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *target)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which objects a rollback plans: those of its scope, and what comes back with them.
+ * Selects the objects to plan: those in the scope, and the dependents recreated with them.
  */
 #include "history/rollback/rollback_impl.h"
 
@@ -154,7 +154,7 @@ static enum err plan_namespace(struct rollback_planner *planner, struct bytes na
     return err == ERR_OK ? plan_custom_kinds(planner, namespace) : err;
 }
 
-/* Plan what comes back with a recreated CRD or custom resource, which may own anything. */
+/* Plan the dependents of a recreated CRD or custom resource, which may be of any kind. */
 static enum err plan_custom_dependents(
     struct rollback_planner *planner, const struct rollback_scope *scope, const struct doc *wanted)
 {
@@ -238,7 +238,7 @@ static enum err plan_named(
     if (rollback_rank(kind) > 0 && !begin_search(planner, searched, kind, scope->namespace)) {
         return ERR_OK;
     }
-    /* Controllers deleted its dependents later than `after`; they come back too. */
+    /* Also restore the dependents, which controllers deleted later than `after`. */
     whole.after = NULL;
     rest.source = &whole;
     if (is_custom(kind)) {

@@ -240,8 +240,8 @@ static bool is_same_run(const struct origin_look *look, const uint8_t *seed, uin
     return look->seen == seen && memcmp(look->seed, seed, sizeof look->seed) == 0;
 }
 
-/* The webhook results of an entry. Separate decisions of one run each have their own: those of the
- * entries that follow are added, so that one replay serves them all. */
+/* Load an entry's recorded webhook results into `cache`. Also load those of later entries from the
+ * same reconcile run, so that the run has to be repeated only once. */
 static enum err restore_results(
     const struct checker *checker, const struct queued *queued, struct webhook_cache *cache)
 {
@@ -314,8 +314,9 @@ static struct bytes output_at(const struct checker *checker, uint32_t place)
     return bytes_of(NULL, 0);
 }
 
-/* The scheduler skips pods that it remembers as unschedulable. The replay has no such memory and
- * may report on them too, which moves the later commands of the run. */
+/* Whether the repeated scheduler run produced `operations` at a position after `place`. The live
+ * scheduler skips pods that it has cached as unschedulable. The replay lacks that cache, so it may
+ * emit extra commands for them. */
 static bool is_output_later(const struct checker *checker, uint32_t place, struct bytes operations)
 {
     if (checker->tried != &scheduler_reactor) {

@@ -12,7 +12,7 @@
 #include "base/buffer.h"
 #include "base/error.h"
 
-/* The content of each part is PEM again. */
+/* Each part is a PEM block whose content is itself PEM. */
 enum key_bundle_part {
     KEY_BUNDLE_CA,              /* A copy of the adopted CA certificates. */
     KEY_BUNDLE_SERVICE_ACCOUNT, /* The key that signs tokens, then keys that only verify. */

@@ -51,7 +51,7 @@ static struct bytes read_value(struct tree *tree, const struct doc *secret, cons
     return doc_bytes(&copy);
 }
 
-/* The prefix keeps whoever may write these Secrets from joining any other group. */
+/* Extra groups need a fixed prefix, so that writing such a Secret cannot grant arbitrary groups. */
 static bool read_groups(struct bytes list, struct bootstrap_token *token)
 {
     struct bytes group;

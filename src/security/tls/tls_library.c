@@ -31,7 +31,7 @@ static bool is_among(const OSSL_ALGORITHM *algorithm, const char *const *names)
     return false;
 }
 
-/* Copy the algorithms that have one of the names, and `property`. */
+/* Copy the algorithms that are listed in `names` and have `property`. */
 static bool choose(
     int operation, const char *const *names, const char *property, OSSL_ALGORITHM *out_chosen)
 {

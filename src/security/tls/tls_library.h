@@ -14,8 +14,8 @@
 
 #include <openssl/types.h>
 
-/* NULL, which stands for the default context, if OpenSSL is newer, if the system has configured
- * other providers, or without memory. */
+/* Return the library context. It is NULL, meaning the default context, if OpenSSL is 3.2 or later,
+ * other providers are configured, or memory runs out. */
 OSSL_LIB_CTX *tls_library(void);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the registry caches with the object of a CRD or of its tombstone.
+ * The data that the type registry caches on a CRD object or its tombstone.
  *
  * The names are read at first use, and are all that discovery, quotas and owner references need.
  * The schemas are compiled only when an object of the kind is read or written, so hundreds of
@@ -24,8 +24,8 @@ struct registry_entry {
     bool is_established; /* Its names were accepted. If false, nothing else is set. */
 };
 
-/* Never NULL. An object that is no valid CRD, or one that names a built-in resource or the group
- * of reckon's own objects, is not established. */
+/* Never returns NULL. The entry is not established if the object is not a valid CRD, or if it names
+ * a built-in resource or the group of reckon's own objects. */
 const struct registry_entry *registry_entry_of(struct object *definition);
 
 /* The compiled CRD; NULL if it is not established or cannot be compiled. */

@@ -150,8 +150,8 @@ static const struct registry_entry *find_kind(struct registry_walk *walk, struct
     return entry;
 }
 
-/* A CRD's name nearly always begins with its kind in lower case, but for a final "y". This searches
- * the CRDs with such names, and only then all the others. */
+/* Find the CRD of `kind`. Its name nearly always begins with the lower-case kind minus any final
+ * "y", so CRDs with that prefix are searched first. */
 static const struct registry_entry *find_definition(
     struct registry_walk *walk, const struct view *view, struct bytes group, struct bytes kind)
 {
