@@ -43,6 +43,7 @@ struct core {
     bool is_reset;              /* Changes are missing before the next batch. */
     bool is_erasing;            /* Data was erased from the log since the last batch. */
     bool is_closed;
+    bool is_destroyed;       /* The last receipt frees the struct. */
     struct beacon disk_full; /* 1 while it is. */
     bool has_joined;
     bool is_alone;        /* As of the last turn. */
@@ -59,12 +60,26 @@ struct core {
 
 /* -- The feed ---------------------------------------------------------------------------------- */
 
+static void free_after_last_receipt(struct core *core)
+{
+    for (unsigned i = 0; i < core->subscribers_count; i++) {
+        if (core->subscribers[i].deliveries > 0) {
+            return;
+        }
+    }
+    free(core);
+}
+
 static void on_delivery_returned(struct env_job *job)
 {
     struct delivery *delivery = LIST_ITEM(job, struct delivery, job);
+    struct core *core = delivery->subscriber->core;
 
     delivery->subscriber->deliveries--;
     free(delivery);
+    if (core->is_destroyed) {
+        free_after_last_receipt(core);
+    }
 }
 
 static void on_delivered(struct env_job *job)
@@ -606,5 +621,7 @@ void core_destroy(struct core **pointer)
     request_metrics_destroy(&core->request_metrics);
     webhook_client_metrics_destroy(&core->webhook_metrics);
     fairness_metrics_destroy(&core->fairness_metrics);
-    free(core);
+    /* A front may have handled a batch after the last turn of this loop. */
+    core->is_destroyed = true;
+    free_after_last_receipt(core);
 }

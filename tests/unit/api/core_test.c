@@ -259,6 +259,29 @@ static void a_busy_front_without_connections_holds_up_no_other(void **cmocka_sta
     tear_down();
 }
 
+/* At shutdown, a front's thread can handle its last batch after the core's loop has stopped. */
+static void a_receipt_may_arrive_after_the_core_is_destroyed(void **cmocka_state)
+{
+    struct change_list changes = {0};
+    struct posix_world late;
+    (void)cmocka_state;
+
+    set_up();
+    posix_world_init(&late);
+    view_unref(core_subscribe(bench.core, late.env, on_batch, NULL));
+    for (int i = 0; i < 2; i++) {
+        put(bench.state, "a", &changes);
+        core_applied(bench.core, &changes);
+        change_list_clear(&changes);
+        posix_world_run_for(&bench.world, 1);
+    }
+    posix_world_deinit(&late);
+    assert_int_equal(bench.batches, 2);
+    core_destroy(&bench.core);
+    change_list_deinit(&changes);
+    tear_down();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -267,6 +290,7 @@ int main(void)
         cmocka_unit_test(the_changes_of_a_turn_come_as_one_batch),
         cmocka_unit_test(who_is_alone_knows_what_is_newest),
         cmocka_unit_test(a_busy_front_without_connections_holds_up_no_other),
+        cmocka_unit_test(a_receipt_may_arrive_after_the_core_is_destroyed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
