@@ -76,7 +76,8 @@ static void enqueue_shared_services(
     }
 }
 
-/* Enqueue the Service of a deleted slice, so that the slice is recreated. */
+/* Enqueue the Service of a deleted slice, so that the slice is recreated. Updates are ignored,
+ * because a change does not say whether this controller made it. */
 static void enqueue_service_of_slice(const struct change *change, struct reactor_touch *touch)
 {
     struct object_key key = lookup_key(change->after != NULL ? change->after : change->before);
@@ -84,6 +85,17 @@ static void enqueue_service_of_slice(const struct change *change, struct reactor
     if (change->after == NULL &&
         object_peek_label(change->before, bytes_of_string(SLICE_LABELS_SERVICE), &key.name)) {
         key.group = bytes_of(NULL, 0);
+        key.resource = bytes_of_string("services");
+        lookup_touch(touch, &key);
+    }
+}
+
+/* Enqueue the Service of a deleted Endpoints object, so that the object is recreated. */
+static void enqueue_service_of_endpoints(const struct change *change, struct reactor_touch *touch)
+{
+    if (change->after == NULL) {
+        struct object_key key = lookup_key(change->before);
+
         key.resource = bytes_of_string("services");
         lookup_touch(touch, &key);
     }
@@ -105,6 +117,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         break;
     case KIND_ENDPOINT_SLICE:
         enqueue_service_of_slice(change, touch);
+        break;
+    case KIND_ENDPOINTS:
+        enqueue_service_of_endpoints(change, touch);
         break;
     default:
         break;
@@ -167,4 +182,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor endpoint_reactor = {
-    .name = "endpointslice-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "endpointslice-controller", .version = 4, .on_change = on_change, .react = react};

@@ -43,6 +43,13 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         key = lookup_key(change->after != NULL ? change->after : change->before);
         key.resource = bytes_of_string("endpoints");
         lookup_touch(touch, &key);
+    } else if (kind->builtin == KIND_ENDPOINT_SLICE && change->after == NULL) {
+        struct bytes name;
+
+        if (object_peek_label(change->before, bytes_of_string(SLICE_LABELS_SERVICE), &name)) {
+            key = lookup_key_in(KIND_ENDPOINTS, lookup_key(change->before).namespace, name);
+            lookup_touch(touch, &key);
+        }
     }
 }
 

@@ -6,6 +6,7 @@
  * into slices that are being written anyway, then into the fullest slice with room for all of them,
  * then into new slices.
  */
+#include "base/pack.h"
 #include "base/text.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
@@ -155,6 +156,16 @@ static void keep_endpoints(struct slices *slices, struct slice *slice)
     }
 }
 
+/* Reads only the address type, so that the slices of the other family are not decoded. */
+static bool has_family(const struct object *slice, int family)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_body(slice));
+    return pack_enter(&reader, "addressType") &&
+           text_is(pack_read_str(&reader, SIZE_MAX), families[family]);
+}
+
 static enum err read_slices(struct slices *slices)
 {
     const struct endpoint_set *set = slices->set;
@@ -168,13 +179,11 @@ static enum err read_slices(struct slices *slices)
         struct slice *slice;
         struct doc doc;
 
-        if (!text_is(key.resource, "endpointslices")) {
+        if (!text_is(key.resource, "endpointslices") || !has_family(object, slices->family)) {
             continue;
         }
         err = object_doc_of(object, builtin_kind(KIND_ENDPOINT_SLICE), 0, set->input->arena, &doc);
-        if (err != ERR_OK ||
-            !text_is(GET_TEXT(&doc, EndpointSlice.addressType), families[slices->family]) ||
-            !slice_labels_is_managed_by(&doc, SLICE_LABELS_CONTROLLER)) {
+        if (err != ERR_OK || !slice_labels_is_managed_by(&doc, SLICE_LABELS_CONTROLLER)) {
             continue;
         }
         slice = add_slice(slices);
@@ -183,7 +192,6 @@ static enum err read_slices(struct slices *slices)
         }
         slice->doc = doc;
         slice->group = group_of(set, GET(&doc, EndpointSlice.ports));
-        keep_endpoints(slices, slice);
     }
     return err;
 }
@@ -409,6 +417,9 @@ static enum err decide_family(struct endpoint_set *set, struct reaction *reactio
         }
     }
     err = read_slices(&slices);
+    for (uint32_t i = 0; err == ERR_OK && i < slices.count; i++) {
+        keep_endpoints(&slices, &slices.items[i]);
+    }
     for (uint32_t i = 0; err == ERR_OK && i < set->groups_count; i++) {
         err = place_group(&slices, i);
     }
@@ -422,6 +433,21 @@ static enum err decide_family(struct endpoint_set *set, struct reaction *reactio
     return decide(&slices);
 }
 
+/* Delete the slices of a family that the Service does not have. */
+static enum err delete_family(struct endpoint_set *set, struct reaction *reaction, int family)
+{
+    struct slices slices = {.set = set, .family = family};
+    enum err err = read_slices(&slices);
+
+    for (uint32_t i = 0;
+         err == ERR_OK && i < slices.count && reaction->decisions_count < REACTOR_DECISIONS_MAX - 1;
+         i++) {
+        err = reaction_decide(
+            reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), slices.items[i].doc);
+    }
+    return err;
+}
+
 enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction)
 {
     const struct doc *given = GET(&set->service, Service.spec.ipFamilies);
@@ -432,6 +458,8 @@ enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *react
 
         if (given == NULL ? family == 0 : tree_has(given, &name)) {
             err = decide_family(set, reaction, family);
+        } else {
+            err = delete_family(set, reaction, family);
         }
     }
     return err;

@@ -161,3 +161,17 @@ TEST_WITH(slices_that_somebody_else_manages_are_left_alone, setup, teardown)
     slice = crew_rig_get(&rig, "endpointslices", "theirs");
     assert_string_equal(crew_rig_text(&rig, &slice, "endpoints.0.addresses.0"), "10.9.9.9");
 }
+
+TEST_WITH(the_slices_of_a_removed_family_are_deleted, setup, teardown)
+{
+    struct doc slice;
+
+    put_service("a: b", "IPv4, IPv6");
+    put_pods(1, 3);
+    assert_sizes(3, 3, 0);
+    put_service("a: b", "IPv4");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "endpointslices"), 1);
+    slice = crew_rig_nth(&rig, "endpointslices", 0);
+    assert_string_equal(crew_rig_text(&rig, &slice, "addressType"), "IPv4");
+}

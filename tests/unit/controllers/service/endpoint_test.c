@@ -204,3 +204,35 @@ TEST(a_service_without_pods_has_an_empty_slice)
     assert_int_equal(crew_rig_count(&rig, "endpoints"), 0);
     crew_rig_deinit(&rig);
 }
+
+TEST(deleted_endpoints_are_recreated)
+{
+    struct crew_rig rig;
+
+    crew_rig_lead(&rig, reactors, 1);
+    put_service(&rig, "}]}");
+    crew_rig_settle(&rig);
+    crew_rig_drop(&rig, "endpoints", "web");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "endpoints"), 1);
+    crew_rig_deinit(&rig);
+}
+
+TEST(a_deleted_mirrored_slice_is_recreated)
+{
+    static const struct reactor *const both[] = {&endpoint_reactor, &endpoint_mirror_reactor};
+    struct crew_rig rig;
+    struct doc slice;
+
+    crew_rig_lead(&rig, both, 2);
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Endpoints, metadata: {name: web}, subsets: "
+                       "[{addresses: [{ip: 10.0.0.1}], ports: [{port: 80}]}]}");
+    crew_rig_settle(&rig);
+    slice = crew_rig_nth(&rig, "endpointslices", 0);
+    crew_rig_drop(&rig, "endpointslices", crew_rig_text(&rig, &slice, "metadata.name"));
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "endpointslices"), 1);
+    crew_rig_deinit(&rig);
+}
