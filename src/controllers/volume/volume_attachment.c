@@ -79,6 +79,19 @@ static void enqueue_attached(
     }
 }
 
+/* A quick test that allows false positives. The claim of a generic ephemeral volume is named
+ * POD-VOLUME, and that name does not appear in the pod. */
+static bool may_use_claim(const struct object *pod, struct bytes claim)
+{
+    struct bytes volumes = object_peek_value(pod, "spec", "volumes"), name = lookup_key(pod).name;
+
+    if (claim.size > name.size && claim.base[name.size] == '-' &&
+        memcmp(claim.base, name.base, name.size) == 0) {
+        return true;
+    }
+    return volumes.size > 0 && memmem(volumes.base, volumes.size, claim.base, claim.size) != NULL;
+}
+
 /* Enqueue the nodes whose pods may be waiting for a volume that has just been detached. */
 static void enqueue_next(
     const struct object *attachment, const struct view *view, struct reactor_touch *touch)
@@ -102,10 +115,7 @@ static void enqueue_next(
     }
     lookup_list(&list, view, KIND_POD, namespace);
     while ((pod = view_list_next(&list)) != NULL) {
-        struct bytes volumes = object_peek_value(pod, "spec", "volumes");
-
-        if (volumes.size > 0 &&
-            memmem(volumes.base, volumes.size, claim.base, claim.size) != NULL) {
+        if (may_use_claim(pod, claim)) {
             enqueue_node(object_peek_text(pod, "spec", "nodeName"), touch);
         }
     }

@@ -192,3 +192,23 @@ TEST_WITH(a_volume_that_needs_no_attachment_gets_none, setup, teardown)
     crew_rig_settle(&rig);
     assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
 }
+
+TEST_WITH(an_ephemeral_volume_is_attached_after_another_node_detaches_it, setup, teardown)
+{
+    struct doc attachment;
+
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolume, metadata: {name: pv}, spec: "
+                       "{accessModes: [ReadWriteOnce], claimRef: {namespace: default, name: "
+                       "q-data}, csi: {driver: d, volumeHandle: v}}}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: q-data}, "
+                       "spec: {volumeName: pv}, status: {phase: Bound}}");
+    volume_rig_pod(&rig, "p", "q-data", ", nodeName: n1");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Pod, metadata: {name: q}, spec: {nodeName: n2, "
+                       "containers: [{name: c, image: i}], volumes: [{name: data, ephemeral: "
+                       "{volumeClaimTemplate: {spec: {}}}}]}}");
+    crew_rig_settle(&rig);
+    crew_rig_drop(&rig, "pods", "p");
+    unmount("n1");
+    attachment = crew_rig_nth(&rig, ATTACHMENTS, 0);
+    assert_string_equal(crew_rig_text(&rig, &attachment, "spec.nodeName"), "n2");
+}
