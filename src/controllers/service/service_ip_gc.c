@@ -3,6 +3,8 @@
  * Two controllers for ClusterIPs. One releases the IPAddress objects whose Service is gone. The
  * other delays the deletion of a ServiceCIDR until none of its addresses is in use.
  */
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
 #include "base/ip.h"
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
@@ -19,27 +21,45 @@
 #include "state/object_peek.h"
 #include "writer/admission/service_alloc.h"
 
-#define GROUP "networking.k8s.io"
 #define FINALIZER "networking.k8s.io/service-cidr-finalizer"
 
-enum { RETRY_MS = 10000 };
+enum { RETRY_MS = 10000, ADDRESSES_MEMORY_MAX = 1 << 20 };
 
 /* -- Addresses --------------------------------------------------------------------------------- */
 
-/* A deleted or changed Service may no longer use its previous ClusterIP. */
+/* Enqueue both names that the IPAddress of each ClusterIP can have (service_alloc.h). */
+static void enqueue_addresses(const struct object *service, struct reactor_touch *touch)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ADDRESSES_MEMORY_MAX};
+    struct bytes packed = object_peek_value(service, "spec", "clusterIPs");
+    struct doc addresses;
+
+    if (packed.size == 0 || doc_msgpack_decode(packed, &arena, &addresses, NULL) != ERR_OK) {
+        return;
+    }
+    FOR_EACH (address, &addresses) {
+        struct object_key key = lookup_cluster_key(KIND_IP_ADDRESS, doc_bytes(address));
+        char canonical[IP_TEXT_MAX];
+        struct ip ip;
+
+        if (ip_read(key.name, &ip)) {
+            lookup_touch(touch, &key);
+            ip_write(&ip, canonical);
+            key.name = bytes_of_string(canonical);
+            lookup_touch(touch, &key);
+        }
+    }
+}
+
+/* A deleted or changed Service may no longer use its previous ClusterIPs. */
 static void on_service_changed(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    struct object_key key = object_key_of(GROUP, "ipaddresses", "", "");
-
     (void)view;
     if (kind->builtin == KIND_IP_ADDRESS && change->after != NULL) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_SERVICE && change->before != NULL) {
-        key.name = object_peek_text(change->before, "spec", "clusterIP");
-        if (key.name.size > 0 && !text_is(key.name, "None")) {
-            lookup_touch(touch, &key);
-        }
+        enqueue_addresses(change->before, touch);
     }
 }
 
@@ -59,7 +79,7 @@ static enum err release_address(const struct reactor_input *input, struct reacti
 }
 
 const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
-    .version = 1,
+    .version = 2,
     .on_change = on_service_changed,
     .react = release_address};
 

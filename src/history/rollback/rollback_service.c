@@ -57,18 +57,14 @@ static bool give_up(const struct review *review, struct bytes what, bool is_requ
 
 static bool is_address_taken(const struct review *review, const struct doc *address)
 {
-    struct object_key key = object_key_of("networking.k8s.io", "ipaddresses", "", "");
-    const struct object *object;
-    bool is_stale = true;
+    bool is_taken = false;
 
-    key.name = doc_bytes(address);
-    object = view_get(review->now, &key);
-    if (object != NULL && review->tree->err == ERR_OK &&
-        !tree_has(GET(&review->subject->is, Service.spec.clusterIPs), address)) {
-        review->tree->err =
-            service_alloc_is_stale(review->now, object, review->tree->arena, &is_stale);
+    if (review->tree->err == ERR_OK) {
+        review->tree->err = service_alloc_is_address_taken(review->now,
+            GET(&review->subject->is, Service.spec.clusterIPs), doc_bytes(address),
+            review->tree->arena, &is_taken);
     }
-    return !is_stale;
+    return is_taken;
 }
 
 static void review_addresses(const struct review *review, struct doc *service)

@@ -8,6 +8,9 @@
  * same address or port: one of the two entries fails and is rebuilt from a newer view. An
  * allocation whose Service is gone, or no longer uses it, is taken over.
  *
+ * A Service keeps the client's spelling of an IPv6 address, and its IPAddress has the canonical
+ * name. An IPAddress created below cluster level 8 has the client's spelling as its name.
+ *
  * Owner    the caller's storage; documents and operations belong to the tree's arena.
  * Thread   any: a pure function of its input; randomness comes from `seed`.
  * Promise  the Service that is passed in is not modified.
@@ -54,6 +57,11 @@ struct doc service_alloc_address(
  */
 MUST_USE enum err service_alloc_is_stale(
     const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale);
+
+/* Whether `address` is allocated and is not in the list `own`, which may be NULL. Errors as above.
+ */
+MUST_USE enum err service_alloc_is_address_taken(const struct view *view, const struct doc *own,
+    struct bytes address, struct arena *arena, bool *out_is_taken);
 
 /* Whether a Service other than `service` uses the node port. Errors as above. */
 MUST_USE enum err service_alloc_is_port_taken(const struct view *view,

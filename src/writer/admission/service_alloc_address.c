@@ -13,6 +13,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/validation/validate.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "state/view_resource.h"
 
@@ -164,6 +165,31 @@ struct doc service_alloc_address(
     return doc;
 }
 
+/* Return the canonical form, stored in `text`, or `address` itself if it is malformed. */
+static struct bytes canonical_of(struct bytes address, char text[IP_TEXT_MAX])
+{
+    struct ip ip;
+
+    if (!ip_read(address, &ip)) {
+        return address;
+    }
+    ip_write(&ip, text);
+    return bytes_of_string(text);
+}
+
+/* Whether the list contains the address in any spelling. */
+static bool has_address(const struct doc *list, struct bytes address)
+{
+    char one[IP_TEXT_MAX], other[IP_TEXT_MAX];
+
+    FOR_EACH (item, list) {
+        if (bytes_are_equal(canonical_of(doc_bytes(item), one), canonical_of(address, other))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err service_alloc_is_stale(
     const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale)
 {
@@ -182,13 +208,28 @@ enum err service_alloc_is_stale(
     }
     err = service_alloc_holder(view, GET_TEXT(parent, ParentReference.namespace),
         GET_TEXT(parent, ParentReference.name), arena, &spec);
-    *out_is_stale = err == ERR_OK;
-    FOR_EACH (item, GET_LIST(&spec, ServiceSpec.clusterIPs)) {
-        if (bytes_are_equal(doc_bytes(item), key.name)) {
-            *out_is_stale = false;
+    *out_is_stale = err == ERR_OK && !has_address(GET(&spec, ServiceSpec.clusterIPs), key.name);
+    return err;
+}
+
+enum err service_alloc_is_address_taken(const struct view *view, const struct doc *own,
+    struct bytes address, struct arena *arena, bool *out_is_taken)
+{
+    char text[IP_TEXT_MAX];
+    const struct object_key keys[] = {key_of(canonical_of(address, text)), key_of(address)};
+    bool is_stale = true;
+
+    for (size_t i = 0; is_stale && i < sizeof keys / sizeof keys[0]; i++) {
+        const struct object *object = view_get(view, &keys[i]);
+        enum err err =
+            object == NULL ? ERR_OK : service_alloc_is_stale(view, object, arena, &is_stale);
+
+        if (err != ERR_OK) {
+            return err;
         }
     }
-    return err;
+    *out_is_taken = !is_stale && !has_address(own, address);
+    return ERR_OK;
 }
 
 /* Allocate the address. Returns false if it is in use. */
@@ -272,6 +313,25 @@ static void refuse(struct allocation *allocation, struct bytes address, const ch
         GET(allocation->spec, ServiceSpec.clusterIPs), detail);
 }
 
+/* Like take(), for an address that need not be canonical. */
+static bool take_any_spelling(struct allocation *allocation, struct bytes address)
+{
+    const struct view *view = allocation->grant->view;
+    char text[IP_TEXT_MAX];
+    struct doc name;
+    bool is_taken = false;
+
+    allocation->err =
+        service_alloc_is_address_taken(view, NULL, address, allocation->tree->arena, &is_taken);
+    if (allocation->err != ERR_OK || is_taken) {
+        return false;
+    }
+    /* An older leader would delete an IPAddress whose name differs from the Service's spelling. */
+    name = tree_copy_text(
+        allocation->tree, view_level(view) < LEVEL_0_5 ? address : canonical_of(address, text));
+    return allocation->tree->err == ERR_OK && take(allocation, doc_bytes(&name));
+}
+
 /* Allocate the address that the client requested. */
 static void take_requested(
     struct allocation *allocation, const struct ranges *ranges, struct bytes address)
@@ -287,7 +347,7 @@ static void take_requested(
     }
     if (!is_inside) {
         refuse(allocation, address, "the provided network does not match the current range");
-    } else if (!take(allocation, address) && allocation->err == ERR_OK) {
+    } else if (!take_any_spelling(allocation, address) && allocation->err == ERR_OK) {
         refuse(allocation, address, "provided IP is already allocated");
     }
 }
@@ -510,7 +570,8 @@ static void take_addresses(struct allocation *allocation, const struct ranges *r
     }
 }
 
-/* Release the addresses that the Service no longer has. */
+/* Release the addresses that the Service no longer has. An IPAddress whose name is spelled
+ * differently may belong to another Service, so the repair controller deletes it if it is stale. */
 static void release(struct allocation *allocation)
 {
     const struct doc *before = GET(allocation->before, ServiceSpec.clusterIPs);

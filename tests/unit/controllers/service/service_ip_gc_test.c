@@ -90,3 +90,21 @@ TEST(a_range_stays_while_it_is_needed)
     assert_int_equal(tree_count(tree_at(&range, "metadata.finalizers")), 0);
     crew_rig_deinit(&rig);
 }
+
+TEST(both_addresses_are_kept_and_released_in_any_spelling)
+{
+    struct crew_rig rig;
+
+    crew_rig_lead(&rig, reactors, 2);
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {clusterIP: "
+                       "10.96.0.7, clusterIPs: [10.96.0.7, 'FD00::0010'], ports: [{port: 80}]}}");
+    put_address(&rig, "10.96.0.7");
+    put_address(&rig, "fd00::10");
+    put_address(&rig, "FD00::0010");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 3);
+    crew_rig_drop(&rig, "services", "web");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 0);
+    crew_rig_deinit(&rig);
+}

@@ -318,3 +318,48 @@ TEST(an_allocation_takes_little_memory_however_large_its_command_is)
     assert_int_equal(grant.count, 2);
     crew_rig_deinit(&rig);
 }
+
+static void assert_allocated(struct crew_rig *rig, const char *address)
+{
+    char spec[100], message[200];
+
+    snprintf(spec, sizeof spec, "{\"clusterIP\":\"%s\"}", address);
+    snprintf(message, sizeof message,
+        "Invalid value: [\"%s\"]: failed to allocate IP %s: provided IP is already allocated",
+        address, address);
+    assert_refused(rig, spec, "spec.clusterIPs", message);
+}
+
+TEST(an_address_is_allocated_once_in_any_spelling)
+{
+    struct crew_rig rig;
+    struct doc service;
+
+    init(&rig, "'fd00::/112'");
+    service = make(&rig, "a", "{\"clusterIP\":\"fd00::0010\"}");
+    assert_true(is_first(&service, "spec.clusterIPs", "fd00::0010"));
+    assert_allocated(&rig, "fd00::10");
+    assert_allocated(&rig, "FD00::10");
+    change(&rig, "a", "{\"type\":\"ExternalName\"}");
+    make(&rig, "b", "{\"clusterIP\":\"FD00::10\"}");
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 1);
+    crew_rig_deinit(&rig);
+}
+
+TEST(a_stored_address_with_a_noncanonical_name_is_kept_and_released)
+{
+    struct crew_rig rig;
+
+    init(&rig, "'fd00::/112'");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Service, metadata: {name: a}, spec: {clusterIP: "
+                       "'fd00::0010', clusterIPs: ['fd00::0010']}}");
+    crew_rig_put(&rig, "{apiVersion: networking.k8s.io/v1, kind: IPAddress, metadata: {name: "
+                       "'fd00::0010', labels: {ipaddress.kubernetes.io/managed-by: "
+                       "ipallocator.k8s.io}}, spec: {parentRef: {resource: services, namespace: "
+                       "default, name: a}}}");
+    change(&rig, "a", "{\"clusterIP\":\"fd00::0010\",\"ports\":[{\"port\":80}]}");
+    assert_allocated(&rig, "fd00::0010");
+    change(&rig, "a", "{\"type\":\"ExternalName\"}");
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 0);
+    crew_rig_deinit(&rig);
+}
