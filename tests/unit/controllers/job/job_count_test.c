@@ -62,7 +62,6 @@ static struct job_pass read_pods(int64_t indexes)
     struct job_pass pass = {.input = &input,
         .reaction = &reaction,
         .kind = builtin_kind(KIND_JOB),
-        .pod_kind = builtin_kind(KIND_POD),
         .completions = indexes > 0 ? indexes : -1,
         .is_indexed = indexes > 0};
 
