@@ -86,7 +86,8 @@ def all_errors_are_reported_and_nothing_changes(cluster):
             "name or namespace is invalid", "secret/s2 -n small", "exceeded quota: one")
     expect(cluster.data_of("fine") is None and not cluster.exists("/api/v1/namespaces/small"),
            "nothing was written")
-    has(cluster.apply([config_map("elsewhere", "default")], "-n", "shop", code=1), 'is not "shop"')
+    has(cluster.apply([config_map("elsewhere", "default")], "-n", "shop", code=1),
+        'does not match the requested "shop"')
     has(cluster.apply(release[1:2], "--force-conflicts"), "data.key: theirs → mine")
     cluster.call("POST", "/record/apply", {"items": release[:1], "dry_run": True}, code=400)
     cluster.call("POST", "/record/apply?dryRun=All", {"items": release[:1]}, code=400)
