@@ -33,16 +33,20 @@ static const struct doc *bounded_list(struct validation *validation, const struc
     return tree_count(list) > count_max ? NULL : list;
 }
 
-/* Unlike checked_unique(), this also reports repeated empty values. */
+/* Unlike checked_unique(), this also reports repeated empty values. Quadratic time is acceptable,
+ * because bounded_list() has limited the length. */
 static void check_unique(struct validation *validation, const struct doc *list,
     const struct location *at, field_id field)
 {
-    struct places seen = places_of_member(&validation->tree, list, field_key(field));
-
     FOR_EACH_AT (item, element, list, at) {
         struct doc name = doc_string(field_get_text(item, field));
 
-        validate_unique_text(validation, &name, &element, &seen);
+        for (uint32_t k = 0; k < element.index; k++) {
+            if (bytes_are_equal(doc_bytes(&name), field_get_text(&list->elements[k], field))) {
+                issues_duplicate(validation->issues, &element, &name);
+                break;
+            }
+        }
     }
 }
 
