@@ -18,7 +18,7 @@ set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 set(RECKON_SANITIZE "" CACHE STRING "Sanitizers: \"address,undefined\", \"thread\" or empty")
-option(RECKON_OPTIMIZE "Sanitizer builds have -g1, that of ASan also -O1; turn it off for a debugger" ON)
+option(RECKON_OPTIMIZE "Make sanitizer builds fast; turn it off for a debugger or UBSan's messages" ON)
 option(RECKON_FUZZ "Build the libFuzzer targets (needs Clang)" OFF)
 option(RECKON_CHECK "Also run the tests of the presets tsan and clang (set by ./check)" OFF)
 # Newer compilers add warnings, which must not break the build for users.
@@ -29,7 +29,7 @@ add_compile_options(-Wall -Wextra $<$<BOOL:${RECKON_STRICT}>:-Werror> -Wshadow
     "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes;-Wold-style-definition>"
     -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla -Wformat=2
     -Wno-missing-field-initializers -fno-strict-aliasing -fno-omit-frame-pointer
-    -fstack-protector-strong -g)
+    -fstack-protector-strong -g -pipe)
 # Servers on different architectures must compute the same state from the same log.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     add_compile_options(-fsigned-char)
@@ -55,6 +55,14 @@ endif()
 # With -O1 the sanitized servers and simulations take half the CPU time.
 if(RECKON_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND RECKON_OPTIMIZE)
     add_compile_options(-O1)
+    # The shared library spends a tenth of a program's time on finding its thread-local variables.
+    add_link_options(-static-libasan)
+    # UBSan's messages would be half of each program, and slow down every link and every start. A
+    # failed check traps instead, and ASan prints its source line.
+    add_compile_options(-fsanitize-undefined-trap-on-error)
+    add_link_options(-fno-sanitize=undefined)
+    add_library(asan_options OBJECT tests/support/sanitizer/asan_options.c)
+    link_libraries($<TARGET_OBJECTS:asan_options>)
 endif()
 # Line tables are all that a sanitizer's report needs, and they compile and link much faster.
 if(RECKON_SANITIZE AND RECKON_OPTIMIZE)
@@ -137,6 +145,11 @@ set_target_properties(cli PROPERTIES SOURCES "${cli_sources}")
 add_executable(reckon src/cli/main.c)
 target_link_libraries(reckon PRIVATE cli)
 include(profile)
+# The tests under TSan spend most of their time in these modules.
+if(RECKON_SANITIZE STREQUAL "thread" AND RECKON_OPTIMIZE)
+    target_compile_options(base PRIVATE -O1)
+    target_compile_options(log PRIVATE -O1)
+endif()
 
 add_subdirectory(packaging)
 

@@ -128,7 +128,7 @@ class Layout:
             "mediaType": "application/vnd.oci.image.manifest.v1+json",
             "config": config,
             "layers": [self.blob("application/vnd.oci.image.layer.v1.tar+gzip",
-                                 gzip.compress(layer, mtime=0)) for layer in layers],
+                                 gzip.compress(layer, 1, mtime=0)) for layer in layers],
         })
         manifest["annotations"] = {"org.opencontainers.image.ref.name": tag}
         self.manifests.append(manifest)

@@ -25,7 +25,7 @@ def seconds(year: int) -> int:
 
 
 def offset(zone: zoneinfo.ZoneInfo, at: int) -> int:
-    shift = datetime.datetime.fromtimestamp(at, UTC).astimezone(zone).utcoffset()
+    shift = datetime.datetime.fromtimestamp(at, zone).utcoffset()
     return 0 if shift is None else int(shift.total_seconds())
 
 
