@@ -66,6 +66,5 @@ void audit_rig_await(struct reckon_rig *rig, int number)
 {
     uint64_t index = reckon_rig_figure(rig, number, "appliedIndex");
 
-    while (reckon_rig_figure(rig, number, "auditIndex") < index) {
-    }
+    (void)reckon_rig_await_figure(rig, number, "auditIndex", index);
 }

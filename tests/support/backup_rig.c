@@ -7,11 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <time.h>
 
 #include <cmocka.h>
 
-enum { PATIENCE_S = 120, TEXT_MAX = 1 << 20 };
+enum { TEXT_MAX = 1 << 20 };
 
 void backup_rig_init(struct backup_rig *rig, const char *program)
 {
@@ -57,11 +56,8 @@ uint64_t backup_rig_put(struct backup_rig *rig, int number, const char *name, co
 void backup_rig_await(struct backup_rig *rig, int number)
 {
     uint64_t index = reckon_rig_figure(&rig->reckon, number, "appliedIndex");
-    time_t deadline = time(NULL) + PATIENCE_S;
 
-    while (reckon_rig_figure(&rig->reckon, number, "backupIndex") < index) {
-        assert_true(time(NULL) < deadline);
-    }
+    (void)reckon_rig_await_figure(&rig->reckon, number, "backupIndex", index);
 }
 
 size_t backup_rig_find(

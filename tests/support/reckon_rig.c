@@ -14,7 +14,9 @@
 
 #include <cmocka.h>
 
-enum { WORDS_MAX = 32, WAIT_S = 180 };
+#include "support/polling.h"
+
+enum { WORDS_MAX = 32 };
 
 static void remove_tree(const char *path)
 {
@@ -164,11 +166,31 @@ void reckon_rig_start_cluster(struct reckon_rig *rig, int count)
     }
 }
 
+static void print_daemon_log(const struct reckon_rig *rig, int number)
+{
+    char text[400];
+    FILE *file;
+
+    snprintf(text, sizeof text, "%s/%d.trace", rig->dir, number);
+    file = fopen(text, "r");
+    assert_non_null(file);
+    while (fgets(text, sizeof text, file) != NULL) {
+        fputs(text, stderr);
+    }
+    fclose(file);
+}
+
 int reckon_rig_stop(struct reckon_rig *rig, int number, int signal)
 {
+    int code;
+
     assert_int_not_equal(rig->servers[number].pid, 0);
     assert_int_equal(kill(rig->servers[number].pid, signal), 0);
-    return reckon_rig_await_end(rig, number);
+    code = reckon_rig_await_end(rig, number);
+    if (code != 0 && signal == SIGTERM) {
+        print_daemon_log(rig, number);
+    }
+    return code;
 }
 
 /* -- Subcommands ------------------------------------------------------------------------------- */
@@ -255,7 +277,7 @@ int reckon_rig_run(struct reckon_rig *rig, ...)
 
 void reckon_rig_wait(struct reckon_rig *rig, const char *text, ...)
 {
-    time_t deadline = time(NULL) + WAIT_S;
+    time_t start = time(NULL);
     va_list list;
     int code;
 
@@ -266,7 +288,7 @@ void reckon_rig_wait(struct reckon_rig *rig, const char *text, ...)
         if (code == 0 && strstr(rig->out, text) != NULL) {
             return;
         }
-    } while (time(NULL) < deadline);
+    } while (polling_pause(start));
     fail_msg("waited in vain for: %s\nlast: exit code %d\n%s%s", text, code, rig->out, rig->err);
 }
 
@@ -291,6 +313,20 @@ uint64_t reckon_rig_figure(struct reckon_rig *rig, int number, const char *name)
     at = strstr(rig->out, key);
     assert_non_null(at);
     return strtoull(at + strlen(key), NULL, 10);
+}
+
+uint64_t reckon_rig_await_figure(
+    struct reckon_rig *rig, int number, const char *name, uint64_t minimum)
+{
+    time_t start = time(NULL);
+    uint64_t value;
+
+    while ((value = reckon_rig_figure(rig, number, name)) < minimum) {
+        if (!polling_pause(start)) {
+            fail_msg("%s did not reach %llu: %s", name, (unsigned long long)minimum, rig->out);
+        }
+    }
+    return value;
 }
 
 static uint64_t offline_figure(struct reckon_rig *rig, int number, const char *quoted_name)

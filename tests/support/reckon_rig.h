@@ -69,4 +69,8 @@ const char *reckon_rig_token(struct reckon_rig *rig, int number);
 /* A figure in the status of server `number`. */
 uint64_t reckon_rig_figure(struct reckon_rig *rig, int number, const char *name);
 
+/* Wait until that figure is at least `minimum`, and return it. */
+uint64_t reckon_rig_await_figure(
+    struct reckon_rig *rig, int number, const char *name, uint64_t minimum);
+
 #endif

@@ -657,9 +657,10 @@ def no_sleeps(tree):
     shell_sleep = re.compile(r"^\s*(sleep)\s+[\d.$]", re.MULTILINE)
     python_sleep = re.compile(r"\b(time\.sleep)\(")
     for source in tree.c_files("tests"):
-        yield from source.findings(c_sleep, "{}() as synchronisation")
+        if source.path != "tests/support/polling.h":
+            yield from source.findings(c_sleep, "{}() as synchronisation")
     for source in tree.files((".py", ".sh", ""), "tests"):
-        # polling.py pauses between two checks of a condition.
+        # Like polling.h, polling.py pauses between two checks of a condition.
         if source.parts[1] != "tidy" and source.path != "tests/e2e/polling.py":
             yield from source.findings(shell_sleep, "{} as synchronisation", source.text)
             yield from source.findings(python_sleep, "{}() as synchronisation", source.text)

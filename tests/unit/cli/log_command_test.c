@@ -176,8 +176,7 @@ static void a_flipped_byte_is_found_and_the_entry_named(void **cmocka_state)
 
     (void)cmocka_state;
     fill(1);
-    while (reckon_rig_figure(&rig, 1, "archivedIndex") < 4) {
-    }
+    (void)reckon_rig_await_figure(&rig, 1, "archivedIndex", 4);
     assert_int_equal(reckon_rig_run(&rig, "object", "put", "/a/b/c", DATA, NULL), 0);
     assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
     assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--offline", DATA, NULL), 0);

@@ -78,8 +78,7 @@ TEST_WITH(a_new_member_starts_where_it_joined, setup, teardown)
     reckon_rig_start_cluster(&rig, 1);
     audit_rig_put(&rig, 1, "early");
     start(2, reckon_rig_token(&rig, 1), "log");
-    while (reckon_rig_figure(&rig, 2, "auditIndex") == 0) {
-    }
+    (void)reckon_rig_await_figure(&rig, 2, "auditIndex", 1);
     audit_rig_put(&rig, 2, "late");
     audit_rig_await(&rig, 2);
     assert_int_equal(count("log", CREATED("early")), 0);

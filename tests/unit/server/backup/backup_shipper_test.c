@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "support/backup_rig.h"
+#include "support/polling.h"
 #include "unit/unit.h"
 
 static struct backup_rig rig;
@@ -36,15 +37,13 @@ static void start_restored(int number)
     assert_int_equal(reckon_rig_start(&rig.reckon, number, NULL, NULL), RECKON_RIG_SERVING);
 }
 
-enum { PATIENCE_S = 120 };
-
 static void await_objects(const char *prefix, size_t count_min, size_t count_max)
 {
-    time_t deadline = time(NULL) + PATIENCE_S;
+    time_t start = time(NULL);
     size_t count;
 
     while ((count = backup_rig_find(&rig, prefix, NULL)) < count_min || count > count_max) {
-        assert_true(time(NULL) < deadline);
+        assert_true(polling_pause(start));
         assert_int_equal(RUN("status", DATA(1)), 0);
     }
 }
@@ -158,7 +157,7 @@ TEST_WITH(only_one_cluster_continues_a_backup, setup, teardown)
 TEST_WITH(the_age_survives_a_new_leader, setup, teardown)
 {
     char away[BACKUP_RIG_PATH_SIZE];
-    time_t deadline = time(NULL) + PATIENCE_S;
+    time_t start = time(NULL);
     uint64_t age_s;
 
     backup_rig_start(&rig, 1, NULL, NULL);
@@ -170,9 +169,7 @@ TEST_WITH(the_age_survives_a_new_leader, setup, teardown)
     backup_rig_start(&rig, 1, NULL, NULL);
     reckon_rig_wait(
         &rig.reckon, "since", "object", "get", "reckon.dev/backuplags//current", DATA(1), NULL);
-    while ((age_s = reckon_rig_figure(&rig.reckon, 1, "backupAgeSeconds")) < 2) {
-        assert_true(time(NULL) < deadline);
-    }
+    age_s = reckon_rig_await_figure(&rig.reckon, 1, "backupAgeSeconds", 2);
     assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
     backup_rig_start(&rig, 1, NULL, NULL);
     await_failure(1, rig.url);
@@ -180,6 +177,6 @@ TEST_WITH(the_age_survives_a_new_leader, setup, teardown)
     assert_int_equal(unlink(rig.url), 0);
     assert_int_equal(rename(away, rig.url), 0);
     while (RUN("object", "get", "reckon.dev/backuplags//current", DATA(1)) == 0) {
-        assert_true(time(NULL) < deadline + PATIENCE_S);
+        assert_true(polling_pause(start));
     }
 }

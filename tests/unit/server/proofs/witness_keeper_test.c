@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "support/polling.h"
 #include "support/reckon_rig.h"
 #include "unit/unit.h"
 
@@ -57,8 +58,11 @@ static void copy(const char *from, const char *to)
 /* Wait until the witness has accepted a checkpoint of the whole log. */
 static void await_all(void)
 {
+    time_t start = time(NULL);
+
     while (
         reckon_rig_figure(&rig, 1, "witnessIndex") != reckon_rig_figure(&rig, 1, "appliedIndex")) {
+        assert_true(polling_pause(start));
     }
 }
 
