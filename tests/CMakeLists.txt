@@ -16,7 +16,11 @@ set(cluster_load ${computes} COST -2)
 set(waits TIMEOUT ${test_timeout} RESOURCE_GROUPS waits:1 COST 100)
 
 set(RECKON_SEEDS 15 CACHE STRING "How many seeds each simulation test runs, at most 50")
-option(RECKON_LONG "Also run the slow cases of tests/e2e/limits" OFF)
+option(RECKON_LONG "Also run the slow cases of tests/e2e/limits, and the full static analysis" OFF)
+set(length "")
+if(RECKON_LONG)
+    set(length --long)
+endif()
 
 # Unit tests whose code runs on more than one thread: ./check runs them under TSan as well.
 set(thread_tests "^base/(beacon|env|trace|queue|run)" "^log/(archive|journal|store|storage|run|recent)"

@@ -9,5 +9,5 @@ foreach(what python types)
     set_tests_properties(lint/${what} PROPERTIES LABELS lint ${computes} SKIP_RETURN_CODE 77)
 endforeach()
 # clang-tidy starts first and uses the CPU time that the other tests leave, so it may end last.
-add_test(NAME lint/c COMMAND nice -n 19 ${lint} c)
+add_test(NAME lint/c COMMAND nice -n 19 ${lint} ${length} c)
 set_tests_properties(lint/c PROPERTIES LABELS lint TIMEOUT 7200 COST 1000 SKIP_RETURN_CODE 77)

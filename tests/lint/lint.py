@@ -2,11 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the linters on files that are not listed in before.txt.
 
-    lint.py [--root DIR] [--build DIR] c|python|types
+    lint.py [--root DIR] [--build DIR] [--long] c|python|types
 
 c runs clang-tidy with the tree's .clang-tidy on the sources that are built, python runs flake8, and
 types runs mypy on tools and benchmarks. Exits 1 if there is a finding, and 77 (ctest: skipped)
 without the linter.
+
+The static analyzer explores the paths of a function until a budget is spent. The most recently
+changed sources get its full default budget, and with --long all do.
 """
 
 import argparse
@@ -14,6 +17,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import sys
@@ -24,6 +28,10 @@ SKIPPED = 77
 # The analyzer makes hundreds of megabytes of small allocations. Huge pages cut its time by a
 # quarter.
 ENVIRONMENT = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ}
+RECENT_SOURCES = 40
+# The default is 225,000 nodes per function, which takes six times as long.
+SHORT_ANALYSIS = ["--extra-arg=" + one
+                  for one in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
 
 
 def new_files(root: pathlib.Path, ending: str) -> List[str]:
@@ -48,14 +56,34 @@ def run(command: List[str], root: pathlib.Path) -> bool:
     return done.returncode == 0
 
 
-def lint_c(program: str, root: pathlib.Path, build: pathlib.Path) -> bool:
+def recently_changed(root: pathlib.Path, files: List[str]) -> List[str]:
+    """Return the RECENT_SOURCES newest of `files`, or all of them if git cannot tell."""
+    try:
+        changed = [path for words in (["ls-files", "--others", "--exclude-standard"],
+                                      ["diff", "--name-only", "HEAD"],
+                                      ["log", "--name-only", "--format=", "--max-count=200"])
+                   for path in subprocess.check_output(
+                       ["git", *words], cwd=root, text=True).split()]
+    except (OSError, subprocess.CalledProcessError):
+        return files
+    return [path for path in dict.fromkeys(changed) if path in files][:RECENT_SOURCES]
+
+
+def lint_c(program: str, root: pathlib.Path, build: pathlib.Path, is_long: bool) -> bool:
     commands = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
-    built = {os.path.realpath(os.path.join(one["directory"], one["file"])) for one in commands}
-    files = [path for path in new_files(root, ".c") if str((root / path).resolve()) in built]
-    print("%d new sources" % len(files))
+    # The flags are passed directly, because clang-tidy would parse all commands for every file.
+    flags = {os.path.relpath(os.path.realpath(one["file"]), root.resolve()):
+             shlex.split(one["command"].partition(" -o ")[0])[1:] for one in commands}
+    files = [path for path in new_files(root, ".c") if path in flags]
+    full = files if is_long else recently_changed(root, files)
+    print("%d new sources, %d of them with the analyzer's full budget" % (len(files), len(full)))
+
+    def check(path: str) -> bool:
+        budget = [] if path in full else SHORT_ANALYSIS
+        return run([program, "--quiet", *budget, path, "--", *flags[path]], root)
+
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        return all(list(pool.map(
-            lambda path: run([program, "--quiet", "-p", str(build), path], root), files)))
+        return all(list(pool.map(check, files)))
 
 
 def check_types(program: str, root: pathlib.Path) -> bool:
@@ -74,6 +102,7 @@ def main() -> int:
     parser.add_argument("--root", type=pathlib.Path,
                         default=pathlib.Path(__file__).resolve().parents[2], help="the tree")
     parser.add_argument("--build", type=pathlib.Path, help="a build folder, for c")
+    parser.add_argument("--long", action="store_true", help="the full analysis of every source")
     parser.add_argument("what", choices=["c", "python", "types"])
     options = parser.parse_args()
     names = {"c": ["clang-tidy-14", "clang-tidy"], "python": ["flake8"], "types": ["mypy"]}
@@ -82,7 +111,7 @@ def main() -> int:
         print("there is no %s" % names[options.what][-1])
         return SKIPPED
     if options.what == "c":
-        is_clean = lint_c(program, options.root, options.build.resolve())
+        is_clean = lint_c(program, options.root, options.build.resolve(), options.long)
     elif options.what == "python":
         files = new_files(options.root, ".py")
         is_clean = not files or run([program, "--max-line-length=100", *files], options.root)
