@@ -24,11 +24,13 @@ endforeach()
 
 e2e_test(reactors reactor)
 
+foreach(cluster one_node two_nodes three_servers)
+    e2e_test(shared_${cluster} fixtures/shared_cluster ${cluster})
+endforeach()
+
 # Tests that take no further arguments. Each script's docstring says what it covers.
-foreach(name past up volumes csi mounts pods streams debug mistakes lost_node cut_off slow_clients
-        node_limits
-        services expose names workloads pull_secrets sealed renewal rollback node history quotas
-        autoscaling)
+foreach(name past up streams debug mistakes lost_node cut_off slow_clients services names
+        pull_secrets sealed renewal rollback node history autoscaling)
     e2e_test(${name} ${name})
 endforeach()
 e2e_test(incidents incidents)
@@ -37,7 +39,6 @@ add_test(NAME e2e/outages COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/te
 set_tests_properties(e2e/outages PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77
     ENVIRONMENT "${sanitizer_environment}")
 e2e_test(devices devices)
-e2e_test(pod_resources pod_resources)
 # A node that has crun instead of runc.
 e2e_test(crun crun)
 # `reckon fork`, which copies a cluster for experiments.
@@ -59,10 +60,6 @@ if(RECKON_CHECK)
             ${PROJECT_SOURCE_DIR}/build/release/reckon)
         set_tests_properties(e2e/${name} PROPERTIES LABELS e2e ${cluster_load} SKIP_RETURN_CODE 77)
     endforeach()
-    set(length "")
-    if(RECKON_LONG)
-        set(length --long)
-    endif()
     foreach(name agent controller history outbound server)
         add_test(NAME e2e/${name}_limits COMMAND ${Python3_EXECUTABLE}
             ${CMAKE_CURRENT_SOURCE_DIR}/limits/${name}_limits_test.py
@@ -79,7 +76,6 @@ e2e_test(access_webhooks identity/access_webhooks)
 e2e_test(admission_webhooks webhooks/admission_webhooks)
 e2e_test(conversion_webhooks webhooks/conversion_webhooks)
 e2e_test(extensions webhooks/extensions)
-e2e_test(tunnel webhooks/tunnel)
 e2e_test(admission_policies policies/admission_policies)
 e2e_test(backtest policies/backtest)
 e2e_test(apply apply/apply)
@@ -88,7 +84,6 @@ e2e_test(releases apply/releases)
 e2e_test(audit_reports audit/reports)
 e2e_test(signing_keys identity/signing_keys)
 e2e_test(packaged host/packaged)
-e2e_test(two_nodes host/two_nodes)
 e2e_test(settings setup/settings)
 e2e_test(failed_start setup/failed_start)
 e2e_test(kubectl_habits setup/kubectl_habits)

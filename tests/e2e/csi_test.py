@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A CSI driver, deployed as a DaemonSet that registers on every node.
 
-    csi_test.py RECKON
-
 The driver (csi_driver.py) uses the real gRPC library. The test simulates its sidecars, such as
-external-attacher, with kubectl. Exits 77 (ctest: skipped) if a prerequisite is missing.
+external-attacher, with kubectl.
 """
 
 import http.client
 import json
 import os
 import subprocess
-import sys
-import tempfile
 import threading
 
 import machine
@@ -228,31 +223,18 @@ def moves(here):
                "nothing is attached any more")
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    found = subprocess.run([PYTHON, "-c", "import grpc"], check=False, capture_output=True)
-    if not kubectls or found.returncode != 0:
-        print("kubectl or Python's gRPC is not installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-csi-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        install(here, podInfoOnMount=True, volumeLifecycleModes=["Persistent", "Ephemeral"])
-        registers(here)
-        attacher = Attacher(here)
-        put(here, "StorageClass", "grows", "storage.k8s.io/v1", provisioner=DRIVER,
-            allowVolumeExpansion=True)
-        mounts(here)
-        grows(here)
-        moves(here)
-        attacher.over.set()
-        here.k("delete", "daemonset", "driver", expect="deleted")
-        here.until(lambda: not drivers_of(here, "node1"), "the driver has left")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    if subprocess.run([PYTHON, "-c", "import grpc"], check=False).returncode != 0:
+        print("not tested: Python's gRPC is not installed")
+        return
+    install(here, podInfoOnMount=True, volumeLifecycleModes=["Persistent", "Ephemeral"])
+    registers(here)
+    attacher = Attacher(here)
+    put(here, "StorageClass", "grows", "storage.k8s.io/v1", provisioner=DRIVER,
+        allowVolumeExpansion=True)
+    mounts(here)
+    grows(here)
+    moves(here)
+    attacher.over.set()
+    here.k("delete", "daemonset", "driver", expect="deleted")
+    here.until(lambda: not drivers_of(here, "node1"), "the driver has left")

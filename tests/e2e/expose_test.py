@@ -1,11 +1,6 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Services through kubectl, and API access from pods. Allocated addresses stay unique while three
 servers assign them and the leader is killed.
-
-    expose_test.py RECKON
-
-Exits 77 (ctest: skipped) if a prerequisite is missing.
 """
 
 import concurrent.futures
@@ -16,7 +11,6 @@ import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 import urllib.request
 
 import machine
@@ -122,23 +116,9 @@ def addresses_stay_different(here):
         raise SystemExit("other addresses are noted: %s" % sorted(known))
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-expose-") as folder, \
-            machine.Machine(sys.argv[1], folder, registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        here.k("apply", "-f", machine.MANIFEST, expect="created")
-        here.k("rollout", "status", "deployment/" + NAME, expect="successfully rolled out")
-        works_with_kubectl(here)
-        pods_find_the_api(here)
-        addresses_stay_different(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    here.k("apply", "-f", machine.MANIFEST, expect="created")
+    here.k("rollout", "status", "deployment/" + NAME, expect="successfully rolled out")
+    works_with_kubectl(here)
+    pods_find_the_api(here)
+    addresses_stay_different(here)

@@ -16,16 +16,19 @@ import signal
 import ssl
 import subprocess
 import sys
+import tempfile
 import urllib.request
 
 import polling
 import traces
+from fixtures import api_wait
 
 TIMEOUT_S = 180
 WAIT = "--timeout=%ds" % TIMEOUT_S
 TOP = os.path.realpath(os.path.join(os.path.dirname(__file__), "..", ".."))
 MANIFEST = os.path.join(TOP, "docs/examples/httpd2-deploy1.yaml")
 TOOLS = ["docker-registry", "skopeo", "busybox", "runc", "conmon", "unshare", "ip"]
+CRASH = re.compile(rb"(ERROR: \w+Sanitizer|reckon: check failed: ).{,4000}", re.DOTALL)
 
 
 def image():
@@ -119,6 +122,7 @@ class Machine:
         self.network = traces.network()
         self.text = ""
         self.up = None
+        self.apis = {}  # By the text of the kubeconfig, which changes when certificates rotate.
 
     # -- Beginning and end -----------------------------------------------------------------------
 
@@ -197,12 +201,19 @@ class Machine:
         code = self.up.wait(timeout=TIMEOUT_S)
         self.up = None
         self.stop_registry()
+        self.check_crashes()
         self.check_logs()
         found = traces.find(self.data)
         now = traces.network()
         if code != 0 or found or now != self.network:
             raise SystemExit("reckon up ended with %d and left:\n%s\nnetwork:\n%s" % (
                 code, "\n".join(found), "\n".join(now)))
+
+    def check_crashes(self):
+        """A server or agent that crashes is restarted, so the test may not have noticed."""
+        for name in glob.glob(os.path.join(self.data, "*.trace")):
+            if report := CRASH.search(traces.read(name)):
+                raise SystemExit("%s: %s" % (name, report[0].decode(errors="replace")))
 
     def check_logs(self):
         """Every entry that was made can be read, and what a reactor decided says why."""
@@ -332,11 +343,14 @@ class Machine:
 
     def get(self, *words):
         """The items of a list, or the object."""
+        wait = api_wait.current()
+        if wait is not None and (found := wait.get(self.api_client(), words)) is not None:
+            return found
         value = json.loads(self.k("get", *words, "-o", "json", tells=False))
         return value.get("items", value)
 
     def until(self, claim, what):
-        polling.until(claim, what, TIMEOUT_S)
+        api_wait.until(claim, what, TIMEOUT_S)
 
     def expect_nodes(self):
         """All take pods: they are ready, and the taint of a node that is not has gone."""
@@ -360,6 +374,13 @@ class Machine:
 
     # -- The API without kubectl -----------------------------------------------------------------
 
+    def api_client(self):
+        text = traces.read(self.config).decode()
+        if text not in self.apis:
+            self.apis[text] = api_wait.Api(re.search(r'server: "?https://([^\s"]+)', text)[1],
+                                           self.tls())
+        return self.apis[text]
+
     def tls(self):
         """How Python presents the administrator's certificate."""
         with open(self.config, encoding="utf-8") as file:
@@ -367,8 +388,10 @@ class Machine:
         paths = {}
         for name in ("certificate-authority-data", "client-certificate-data", "client-key-data"):
             paths[name] = os.path.join(self.folder, name)
-            with open(paths[name], "wb") as file:
+            # Another thread may be reading the file.
+            with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as file:
                 file.write(base64.b64decode(re.search(name + r": (\S+)", text).group(1)))
+            os.replace(file.name, paths[name])
         context = ssl.create_default_context(cafile=paths["certificate-authority-data"])
         context.load_cert_chain(paths["client-certificate-data"], paths["client-key-data"])
         return context

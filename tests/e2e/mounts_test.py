@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Image and block volumes, with real containers and kubectl.
 
-    mounts_test.py RECKON
-
 Files in an image volume can be read, but not written or executed. A missing image or path is
 reported with Kubernetes' message. A block volume appears as a device in the container. The node
-reports volume usage. Exits 77 (ctest: skipped) if a prerequisite is missing.
+reports volume usage.
 """
 
 import json
 import os
 import subprocess
-import sys
-import tempfile
 
 import machine
 
@@ -145,23 +140,8 @@ def figures_of_claims(here):
     here.k("delete", "pod/full", "pvc/data", expect="deleted")
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-mounts-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        an_image_is_a_volume(here)
-        what_is_missing_says_why(here)
-        a_disk_is_a_device(here)
-        figures_of_claims(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    an_image_is_a_volume(here)
+    what_is_missing_says_why(here)
+    a_disk_is_a_device(here)
+    figures_of_claims(here)

@@ -1,17 +1,10 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Real nodes keep running pods and enforcing NetworkPolicies beside objects that are very large or
 beyond a limit, and those objects get Warning events.
-
-    node_limits_test.py RECKON
-
-Exits 77 (ctest: skipped) if kubectl is missing.
 """
 
 import json
 import os
-import sys
-import tempfile
 
 import machine
 import services_test
@@ -76,24 +69,9 @@ def policies_work_beside_large_pods(here):
     expect_reachable(here, True)
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-limits-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        here.k("apply", "-f", machine.MANIFEST, expect="created")
-        here.k("rollout", "status", services_test.NAME, expect="successfully rolled out")
-        expect_reachable(here, True)
-        too_many_volumes_are_reported(here)
-        policies_work_beside_large_pods(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    here.k("apply", "-f", machine.MANIFEST, expect="created")
+    here.k("rollout", "status", services_test.NAME, expect="successfully rolled out")
+    expect_reachable(here, True)
+    too_many_volumes_are_reported(here)
+    policies_work_beside_large_pods(here)

@@ -1,20 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """With real containers: in-place resize, user namespaces, Localhost seccomp profiles, and what
 the kubelet does about host ports, extended resources and container states.
-
-    pod_resources_test.py RECKON
-
-Exits 77 (ctest: skipped) if something is missing.
 """
 
 import json
 import os
 import subprocess
-import sys
-import tempfile
 
-import machine
 from csi_test import WAIT, WAITING, put, ready
 from devices_test import container, inside, restart_agent, same
 
@@ -186,21 +178,6 @@ def like_the_kubelet(here):
         here.k("get", "--raw", "/api/v1/nodes/node1/proxy/" + path, expect=text, tells=False)
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("kubectl is not installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-resources-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        for check in (resizes, resizes_within_limits, user_namespaces, seccomp, like_the_kubelet):
-            check(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    for check in (resizes, resizes_within_limits, user_namespaces, seccomp, like_the_kubelet):
+        check(here)

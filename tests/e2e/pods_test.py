@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Interactions between the containers of a pod, with real containers and kubectl.
 
-    pods_test.py RECKON
-
 An init container writes environment variables for the others. One container's exit code restarts
-all containers of the pod. Exits 77 (ctest: skipped) if a prerequisite is missing.
+all containers of the pod.
 """
 
 import json
 import os
-import sys
-import tempfile
 
 import machine
 
@@ -72,21 +67,6 @@ def all_containers_begin_again(here):
     here.k("delete", "pod", "worker", expect="deleted")
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-pods-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        variables_come_from_a_file(here)
-        all_containers_begin_again(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    variables_come_from_a_file(here)
+    all_containers_begin_again(here)

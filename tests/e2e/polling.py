@@ -7,22 +7,23 @@ PAUSE_MIN_S = 0.005
 PAUSE_MAX_S = 1.0
 
 
-def attempts(timeout_s: float):
+def attempts(timeout_s: float, pause=time.sleep):
     """Yield once per attempt; the last one starts after `timeout_s` seconds.
 
-    The pause between attempts is an eighth of the time spent so far. A short wait therefore ends
-    promptly, and a long one leaves the CPU to other tests.
+    The pause between attempts is a quarter of the time spent so far, and at least as long as the
+    last attempt. A short wait therefore ends promptly, and a long one leaves the CPU to others.
     """
     start = time.monotonic()
     while (elapsed := time.monotonic() - start) < timeout_s:
         yield
-        time.sleep(min(max(elapsed / 8, PAUSE_MIN_S), PAUSE_MAX_S))
+        attempt_s = time.monotonic() - start - elapsed
+        pause(min(max(elapsed / 4, attempt_s, PAUSE_MIN_S), PAUSE_MAX_S))
     yield
 
 
-def until(condition, what: str, timeout_s: float):
+def until(condition, what: str, timeout_s: float, pause=time.sleep):
     """Call `condition` until it returns something true, and return that."""
-    for _ in attempts(timeout_s):
+    for _ in attempts(timeout_s, pause):
         if found := condition():
             return found
     raise SystemExit("timed out waiting until " + what)

@@ -1,21 +1,15 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """ResourceQuotas and LimitRanges, with kubectl and three servers.
 
-    quotas_test.py RECKON
-
 Many clients create pods on three servers at once. The quota is reached but never exceeded, and its
 usage is always correct, even after deletions. A controller creates as many pods as fit and reports
-the rest. Containers get a LimitRange's defaults. Exits 77 (ctest: skipped) if a prerequisite is
-missing.
+the rest. Containers get a LimitRange's defaults.
 """
 
 import concurrent.futures
 import json
 import os
 import subprocess
-import sys
-import tempfile
 
 import machine
 
@@ -101,21 +95,8 @@ def containers_get_what_they_lack(here):
     here.k("describe", "limitrange", "bounds", expect=r"Container +cpu +- +500m +200m +200m")
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-quotas-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=3, nodes=1) as here:
-        here.kubectl = kubectls[-1]
-        for test in (a_quota_is_never_exceeded, an_owner_makes_what_fits,
-                     containers_get_what_they_lack):
-            print("--- %s" % test.__name__, flush=True)
-            test(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    for test in (a_quota_is_never_exceeded, an_owner_makes_what_fits,
+                 containers_get_what_they_lack):
+        print("--- %s" % test.__name__, flush=True)
+        test(here)

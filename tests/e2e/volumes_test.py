@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Persistent volumes, with real containers and kubectl.
 
-    volumes_test.py RECKON
-
 A pod writes to a claim and is deleted, the node's agent is killed, and the next pod reads the data
 on the same node. Each pod of a StatefulSet keeps its own volume. A claim that cannot be provisioned
-reports why. Exits 77 (ctest: skipped) if a prerequisite is missing.
+reports why.
 """
 
 import json
 import os
 import signal
-import sys
-import tempfile
 
 import machine
 
@@ -120,23 +115,8 @@ def says_why(here):
     here.k("delete", "pod/waiting", "pvc/lost", expect="deleted")
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-volumes-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        data_comes_back(here)
-        says_why(here)
-        a_set_keeps_its_data(here)
-        goes_with_its_claim(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    data_comes_back(here)
+    says_why(here)
+    a_set_keeps_its_data(here)
+    goes_with_its_claim(here)

@@ -1,21 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Workloads other than Deployments, with real containers and kubectl.
 
-    workloads_test.py RECKON [PART...]
-
 Covers kubectl's output for each kind, a Job whose pods fail before they succeed, a Job from a
 CronJob's template, a DaemonSet on a node that joins later, StatefulSet names and ordering, a drain
-that waits for a PodDisruptionBudget, a ReplicationController, and preemption. PART selects among
-words, jobs, daemons, sets, budgets, controllers and priorities. Exits 77 (ctest: skipped) if a
-prerequisite is missing.
+that waits for a PodDisruptionBudget, a ReplicationController, and preemption.
 """
 
 import json
 import os
 import signal
-import sys
-import tempfile
 
 import machine
 
@@ -283,23 +276,8 @@ PARTS = {
 }
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-workloads-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1, nodes=2,
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        for part in sys.argv[2:] or PARTS:
-            for test in PARTS[part]:
-                print("--- %s" % test.__name__, flush=True)
-                test(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    for part in PARTS.values():
+        for test in part:
+            print("--- %s" % test.__name__, flush=True)
+            test(here)

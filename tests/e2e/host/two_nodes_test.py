@@ -1,11 +1,6 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """An agent that knows one of three servers learns the others, and doctor tests the path between
 the pods of two nodes.
-
-    two_nodes_test.py RECKON
-
-Exits 77 (ctest: skipped) if a prerequisite is missing.
 """
 
 import json
@@ -13,13 +8,9 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
-import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import workload  # noqa: E402
+import machine
+import workload
 
 
 def check_learning(here):
@@ -61,20 +52,6 @@ def check_doctor(here):
         "trouble: pod near cannot reach the pod %s on node node2" % far["status"]["podIP"])
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-two-nodes-") as folder, \
-            machine.Machine(sys.argv[1], folder, registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        check_learning(here)
-        check_doctor(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    check_learning(here)
+    check_doctor(here)

@@ -210,6 +210,7 @@ class RoutedMachine(machine.Machine):
         self.stop_registry()
         self.stop_server()
         self.until(self.remove_cgroups, "the cgroups are empty")
+        self.check_crashes()
 
     def remove_cgroups(self):
         for top in [*glob.glob("/sys/fs/cgroup/*/" + self.cgroup), "/sys/fs/cgroup/" + self.cgroup]:

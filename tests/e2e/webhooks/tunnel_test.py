@@ -1,25 +1,16 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A server without a route to a pod reaches it through its node's agent: as a webhook, as an
 extension API server, and through the proxies of pods and Services.
-
-    tunnel_test.py RECKON
-
-Exits 77 (ctest: skipped) if a prerequisite is missing.
 """
 
 import json
 import os
 import shutil
 import subprocess
-import sys
-import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import webhook_cluster  # noqa: E402
-import webhook_server  # noqa: E402
+import machine
+import webhook_cluster
+import webhook_server
 
 SERVICE = {"namespace": "default", "name": "hook"}
 
@@ -87,24 +78,16 @@ def proxies(here):
     here.k("get", "--raw", base + "pods/hook:1/proxy/", code=1, expect="connection refused")
 
 
-def main():
-    machine.enter()
-    with tempfile.TemporaryDirectory() as folder, \
-            machine.Machine(sys.argv[1], folder, 1, 1, int(machine.image()[1])) as here:
-        here.kubectl = machine.kubectls()[-1]
-        here.expect_nodes()
-        bundle = start_pod(here)
-        no_route = ["to", here.pods("app=hook")[0]["status"]["podIP"], "unreachable"]
-        subprocess.run(["ip", "rule", "add", *no_route], check=True)
-        calls_the_webhook(here, bundle)
-        asks_the_extension_server(here, bundle)
-        proxies(here)
-        subprocess.run(["ip", "rule", "del", *no_route], check=True)
-        here.k("delete", "pod", "hook")
-        here.until(lambda: "8443" not in here.k("get", "endpoints", "hook", tells=False),
-                   "the Service leads nowhere")
-        here.k("create", "configmap", "late", code=1,
-               expect='no endpoints available for service "hook"')
-
-
-main()
+def run(here):
+    bundle = start_pod(here)
+    no_route = ["to", here.pods("app=hook")[0]["status"]["podIP"], "unreachable"]
+    subprocess.run(["ip", "rule", "add", *no_route], check=True)
+    calls_the_webhook(here, bundle)
+    asks_the_extension_server(here, bundle)
+    proxies(here)
+    subprocess.run(["ip", "rule", "del", *no_route], check=True)
+    here.k("delete", "pod", "hook")
+    here.until(lambda: "8443" not in here.k("get", "endpoints", "hook", tells=False),
+               "the Service leads nowhere")
+    here.k("create", "configmap", "late", code=1,
+           expect='no endpoints available for service "hook"')
