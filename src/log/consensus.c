@@ -119,7 +119,7 @@ static void commit_previous_members(struct consensus *consensus, uint64_t before
     }
     AUTO(run_unref) struct run *run = store_find(consensus->store, before, &position);
     if (run == NULL) {
-        return; /* It is already applied and archived, so libraft knows. */
+        return; /* The entry is applied and archived, so libraft knows it is committed. */
     }
     run_entry(run, position, &entry);
     set_committed_members(consensus, before, entry.body);
@@ -325,7 +325,8 @@ enum err consensus_step(struct consensus *consensus, struct input *input)
         if (consensus->is_stopped) {
             drop(next);
         } else {
-            /* A refusal means lost leadership, which on_updated has reported. */
+            /* libraft refuses a queued input if leadership was lost. on_updated has already
+             * reported that, so the error is ignored. */
             (void)process_input(consensus, next);
         }
         run_unref(&next->run);
@@ -382,7 +383,7 @@ void consensus_commit_members(struct consensus *consensus, uint64_t index, struc
         }
         return;
     }
-    /* libraft takes or releases the copy that it is given. */
+    /* Decode a separate copy of the membership, because libraft takes ownership of it. */
     if (consensus_decode_members(encoded, &input.event.configuration.conf) != ERR_OK) {
         consensus->callbacks.on_failed(
             consensus->data, ERR_CORRUPT, "cannot decode the committed membership");

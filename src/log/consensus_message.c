@@ -87,8 +87,9 @@ static void receive_append_result(struct consensus *consensus, uint64_t id, stru
     }
     /* A rejection from a later term must reach libraft, whatever the match index is. */
     if (result.rejected != 0 && result.term == consensus_term(consensus)) {
-        /* libraft stops replicating if a rejection takes it below the match index. That happens if
-         * a later success overtook the rejection, or if the hint is the start of a long term. */
+        /* libraft stops replicating if a rejection moves it below the follower's match index. So
+         * drop a rejection that a later success has overtaken, and clamp the conflict hint, which
+         * can point far back to the start of a term. */
         if (result.rejected <= match) {
             return;
         }
@@ -177,7 +178,8 @@ static void receive_timeout_now(struct consensus *consensus, uint64_t id, struct
     struct message_timeout_now timeout;
     struct input input = {.message = {.type = RAFT_TIMEOUT_NOW}};
 
-    /* A sole voter would become leader without a new term, so it waits for its timer instead. */
+    /* A sole voter ignores TimeoutNow and waits for its election timer, because libraft would make
+     * it leader without starting a new term. */
     if (message_timeout_now_get(payload, &timeout) != ERR_OK ||
         members_is_sole_voter(&consensus->members, consensus->options.id)) {
         return;

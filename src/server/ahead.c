@@ -107,7 +107,7 @@ void ahead_destroy(struct ahead **pointer)
     }
     ahead_forget(ahead);
     env_worker_destroy(&ahead->worker);
-    while (ahead->works.next != &ahead->works) { /* Left over if the event loop has stopped. */
+    while (ahead->works.next != &ahead->works) { /* Jobs remain if the event loop has stopped. */
         work_free(LIST_ITEM(ahead->works.next, struct work, link));
     }
     free(ahead);

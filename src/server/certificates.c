@@ -163,7 +163,8 @@ static enum err set_tls(
                                      : tls_context_renew(certificates->tls, &options, error);
 }
 
-/* A full disk must not keep the server from running: the pair is then used from memory. */
+/* Issue and save this server's certificate and key. If the disk is full, use them from memory and
+ * retry later, so that the server can still run. */
 static enum err make_own(struct certificates *certificates, struct pair *pair, struct error *error)
 {
     const struct certificates_options *options = &certificates->options;
@@ -343,8 +344,9 @@ void certificates_follow(struct certificates *certificates, struct state_machine
 
 /* -- Time -------------------------------------------------------------------------------------- */
 
-/* The API's certificates date from `issued_ms`, so a clock that was corrected in either direction
- * since can invalidate them even while the server's own is still good. */
+/* Whether renewal is due. The API's certificates were issued at `issued_ms` and are checked
+ * separately: a clock jump in either direction can invalidate them while the peer certificate is
+ * still valid. */
 static bool is_due(const struct certificates *certificates)
 {
     const struct certificates_options *options = &certificates->options;

@@ -281,7 +281,7 @@ static void start_scrape(
     }
     metrics = GET(&doc, HorizontalPodAutoscaler.spec.metrics);
     pods = read_selector(view, key.namespace, &doc, &scrape->arena);
-    scrape->open = 1; /* An extra count, so that nothing is published before all are sent. */
+    scrape->open = 1; /* Prevents publishing until all requests have been sent. */
     for (uint32_t i = 0; i < tree_count(metrics) && i < AUTOSCALER_METRICS_MAX; i++) {
         struct query *query = &scrape->queries[scrape->count++];
 

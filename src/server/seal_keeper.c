@@ -94,7 +94,7 @@ static enum err propose(struct seal_keeper *keeper, struct writing *writing)
         .actor = buffer_bytes(&keeper->actor),
         .causes = buffer_bytes(&keeper->causes),
         .body = buffer_bytes(&keeper->body),
-        .is_bound = true, /* Not forwarded to a new leader, which decides by itself. */
+        .is_bound = true, /* Do not forward this to a new leader, which runs its own scan. */
         .on_done = on_done};
     client_make_id(keeper->env, &keeper->proposal.id);
     err = replica_propose(keeper->replica, &keeper->proposal);

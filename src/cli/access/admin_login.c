@@ -19,7 +19,8 @@ struct lookup {
     struct error error;
 };
 
-/* Of several files in $KUBECONFIG, the first one is used. */
+/* Choose the kubeconfig: the flag's value, else the first file in $KUBECONFIG, else
+ * ~/.kube/config. */
 static void find_path(const struct arguments *arguments, char out_path[PATH_MAX])
 {
     const char *list = getenv("KUBECONFIG"), *home = getenv("HOME");

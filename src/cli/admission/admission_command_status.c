@@ -39,7 +39,8 @@ static const struct doc *find_suspension(
     return found;
 }
 
-/* `part` is the webhook, or the spec of the policy. */
+/* Add a table row for `rule`, a webhook configuration or a policy. `part` is one of the
+ * configuration's webhooks, or the policy's spec. */
 static void add_row(struct status *status, const char *resource, const struct doc *rule,
     const struct doc *part, const char *note)
 {

@@ -29,7 +29,8 @@ static void add_target(
     tree_append(tree, targets, target);
 }
 
-/* Error messages name a webhook, not its configuration, so either name will do. */
+/* Add the webhook configurations and policies called `name` to `targets`. A configuration also
+ * matches by the name of one of its webhooks, because error messages show only that name. */
 static void find_named(struct admission_command *command, struct bytes name, struct doc *targets)
 {
     for (size_t i = 0; admission_suspension_resources[i] != NULL; i++) {

@@ -200,7 +200,8 @@ static enum exit_code run(const struct arguments *arguments, enum query_verb ver
         (void)fprintf(stderr, "reckon audit %s: %s\n", query_verb_name(verb), problem);
         return EXIT_CODE_USAGE;
     }
-    /* The namespace of a kubeconfig's context must not narrow a report unnoticed. */
+    /* Without -n, report on all namespaces. Defaulting to the kubeconfig's namespace would silently
+     * leave out results. */
     completed.all_namespaces |= arguments->namespace == NULL;
     return history_command_run(&completed, verb, NULL, object, on_answered);
 }

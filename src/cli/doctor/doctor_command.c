@@ -351,7 +351,7 @@ static enum err check_nodes(struct console *console, struct report *report, stru
     }
     print_finding(report, &finding);
     if (nodes.addressed_count == 0) {
-        return ERR_OK; /* No agent has ever run pods. */
+        return ERR_OK; /* No node has an address, so skip the network checks. */
     }
     check_networks(&nodes, report);
     return check_api(console, report, error);

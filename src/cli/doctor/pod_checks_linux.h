@@ -18,7 +18,8 @@
 /* Whether `dir` is the data directory of an agent that has joined. */
 bool pod_checks_is_node(const char *dir);
 
-/* Run the checks for the agent in `dir`. One that has no target reports that it was not tested. */
+/* Run the checks for the agent in `dir`. A check with nothing to connect to reports that it was not
+ * tested. */
 void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data);
 
 #endif

@@ -33,8 +33,8 @@ struct envtest_flags {
     bool skips_service_accounts;
 };
 
-/* Read `--name=value` and `--name value` up to the NULL in `argv`. Each flag that is ignored, and
- * would make a difference, gets a line in `warnings`. */
+/* Parse `--name=value` and `--name value` from the NULL-terminated `argv`. Adds a line to
+ * `warnings` for each ignored flag that would have changed the behavior. */
 void envtest_flags_read(char *const *argv, struct envtest_flags *out_flags, FILE *warnings);
 
 /* Whether `argv` invokes reckon as envtest's etcd or kube-apiserver. */

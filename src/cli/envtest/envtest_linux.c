@@ -60,7 +60,8 @@ static void print_quoted(FILE *file, const char *word)
     fputc('\'', file);
 }
 
-/* envtest runs each program with --help first, and looks for flags in the output. */
+/* Write a shell script that runs the command `words`. The script answers --help itself, because
+ * envtest first runs each program with --help and searches the output for flags. */
 static bool write_script(const char *name, const char *const *words)
 {
     FILE *file = fopen(name, "we");

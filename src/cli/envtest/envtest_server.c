@@ -109,7 +109,8 @@ static enum err start_nodes(struct test_server *server, struct error *error)
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
 }
 
-/* The loop runs only after the server has written the administrator's certificate. */
+/* Start the simulated nodes. They need the admin certificate, which the server has written by the
+ * time the event loop runs. */
 static void on_loop_started(void *data)
 {
     struct error error = {0};

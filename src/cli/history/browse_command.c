@@ -21,7 +21,7 @@ struct ui {
     struct browse_team *team;
     struct browse_http *http;
     struct env_process *opener;
-    bool is_stopping;   /* A signal arrived. Ctrl-C also ends kubectl, which is then no error. */
+    bool is_stopping;   /* A signal arrived. Ctrl-C also stops kubectl, so its exit is expected. */
     struct error error; /* Set if the command stops because of a failure. */
 };
 

@@ -78,7 +78,8 @@ static bool is_custom_read(const struct url *url)
     return !is_watch && count <= (count > 5 && text_is(url->segments[3], "namespaces") ? 7 : 5);
 }
 
-/* A followed log would occupy a connection for as long as the container runs. */
+/* Whether the request reads a pod's log without `follow`. Following is not allowed, because it
+ * would occupy a connection for as long as the container runs. */
 static bool is_pod_log(const struct route *route, const struct url *url)
 {
     return strcmp(route->subresource->name, "log") == 0 && url_parameter(url, "follow").size == 0;

@@ -21,7 +21,9 @@ enum {
     WORDS_MAX = 56,
     TIMEOUT_S = 300,
     POLL_MS = 2000,
-    HEALTHY_POLLS = 3 /* A container that crashes can be ready for a moment. */
+    /* Consecutive healthy polls required, because a crashing container can be ready for a
+     * moment. */
+    HEALTHY_POLLS = 3
 };
 
 struct undoing {

@@ -17,10 +17,8 @@
 #include "base/siphash.h"
 #include "log/archive.h"
 
-/*
- * How many entries to feed in before the first whose outcome matters. A proposal expects revisions
- * that were current shortly before it.
- */
+/* How many earlier entries to pass to log_outcome_step() before the first entry of interest. Recent
+ * ones suffice, because preconditions name revisions that were current shortly before. */
 #define LOG_OUTCOME_AHEAD 2048u
 #define LOG_OUTCOME_KEYS_MAX (1u << 20)
 

@@ -315,8 +315,8 @@ static bool wait_until_erased(struct redacting *redacting)
     return is_purged;
 }
 
-/* Erase from snapshots first: as long as the entries hold the values, a failed run can be
- * repeated. */
+/* Erase the values from snapshots first and from log entries last. A failed run can then be
+ * repeated, because the values can still be found in the entries. */
 static enum err erase(struct redacting *redacting)
 {
     const struct redaction *redaction = &redacting->redaction;

@@ -404,8 +404,8 @@ static enum err await_deletion(struct rollback *rollback, const struct doc *chan
                      (const char *)object.base, &rollback->error);
 }
 
-/* Recreate the `objects` as they were at revision `to`. No dry run has listed what this destroys,
- * so --delete-data does not apply. */
+/* Recreate `objects` as they were at revision `to`. --delete-data is not passed on, because no dry
+ * run has shown the user which data this request would destroy. */
 static enum err recreate(struct rollback *rollback, struct doc objects, int64_t to)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};

@@ -370,7 +370,7 @@ static int compare_items(const void *first, const void *second)
         return a->group->level < b->group->level ? -1 : 1;
     }
     if (a->group != b->group) {
-        return a->group < b->group ? -1 : 1; /* The order of the source's lists. */
+        return a->group < b->group ? -1 : 1; /* Keep the order in which the source listed them. */
     }
     return a->depth != b->depth ? (a->depth < b->depth ? -1 : 1) : (a > b) - (a < b);
 }
@@ -512,7 +512,8 @@ static void add_context(
     }
 }
 
-/* Tell a dry run what the requests before it would have created. */
+/* Add to a dry-run request the objects that it depends on and that earlier requests would have
+ * created: ServiceCIDRs, CRDs, namespaces and owners. */
 static void assume(struct import_plan *plan, uint32_t first, uint32_t end, struct doc *request)
 {
     struct doc context = doc_array(), assumed = doc_array(), namespaces = doc_array();

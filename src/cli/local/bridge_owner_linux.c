@@ -106,7 +106,8 @@ static void add_marked(void *data, const struct rtnetlink_link *link)
     }
 }
 
-/* Returns whether there is something to report in `out_text`. */
+/* Remove the bridge if no process holds its lock. Returns true if removal was attempted; `out_text`
+ * then describes the result. */
 static bool remove_if_dead(const struct up_record *record, char *out_text, size_t size)
 {
     AUTO(bridge_owner_unlock) struct bridge_lock lock = {0};

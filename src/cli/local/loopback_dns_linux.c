@@ -41,7 +41,8 @@ static void find_resolvers(const char *path, struct resolvers *resolvers)
     }
 }
 
-/* A DNS server without records, which forwards to the address that it listens on. */
+/* Start a DNS server on `address` that forwards queries to the same address. This is not a loop,
+ * because relay() makes the forwarder use another network namespace. */
 static void listen_at(struct env *env, const struct dns_table *table, const char *address)
 {
     struct dns_server_options options = {.env = env, .address = address, .table = table};
@@ -63,7 +64,7 @@ static void listen_at(struct env *env, const struct dns_table *table, const char
  * namespace where it was created, so only the upstream sockets end up in the machine's. */
 static _Noreturn void relay(const struct resolvers *resolvers, int machine_netns, int ready)
 {
-    uint8_t seed[SIPHASH_KEY_SIZE] = {0}; /* The table stays empty. */
+    uint8_t seed[SIPHASH_KEY_SIZE] = {0}; /* No random seed is needed for an empty table. */
     struct dns_table *table;
     struct env *env;
 

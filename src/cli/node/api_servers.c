@@ -80,8 +80,8 @@ static bool is_in(const struct host_list *list, struct bytes address)
 enum err api_servers_merge(const struct host_list *known, struct bytes local,
     struct bytes endpoints, const char *in_use, struct buffer *out)
 {
-    /* The node derives its own IP from the first address, so the local server is put first only if
-     * it is not listed yet. */
+    /* Put the local server first if it is not listed yet. Otherwise keep the order, because the
+     * node derives its own IP from the first address. */
     bool is_local_placed = endpoints.size > 0 ? has_line(endpoints, local) : is_in(known, local);
     enum err err = is_local_placed ? ERR_OK : add_line(out, local);
     struct bytes rest = endpoints;
@@ -103,7 +103,7 @@ enum err api_servers_merge(const struct host_list *known, struct bytes local,
 
 /* -- Sources ----------------------------------------------------------------------------------- */
 
-/* Only the slices that the servers' own controller maintains. */
+/* Whether `key` names an EndpointSlice that the servers maintain for default/kubernetes. */
 static bool is_api_slice(struct bytes key)
 {
     return text_is(key, SLICE_KEY) || text_begins(key, SLICE_KEY "-v4-") ||

@@ -75,7 +75,7 @@ void text_table_end_line(struct text_table *table)
 
 static enum err write_line(const struct text_table *table, struct bytes line, struct buffer *out)
 {
-    unsigned missing = 0; /* Blanks before the next cell that is not empty. */
+    unsigned missing = 0; /* Padding to write before the next non-empty cell. */
     enum err err = ERR_OK;
     struct bytes cell;
 

@@ -78,7 +78,8 @@ static enum err check(
                          : err;
 }
 
-/* Drop damaged files with a warning, except for the message `reported`, which the caller prints. */
+/* Remove damaged files from `source->history`, with a warning for each. A warning equal to
+ * `reported` is omitted, because the caller prints that message. */
 static enum err drop_damaged(
     struct backup_source *source, const char *reported, struct error *error)
 {

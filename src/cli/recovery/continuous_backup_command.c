@@ -73,7 +73,8 @@ static enum err select_next(struct backup_source *source, struct error *error)
     return ERR_NOT_FOUND;
 }
 
-/* Where the selected timeline branched off; zeros for the first. */
+/* The backup object that records where the selected timeline branched off; zeroed if there is
+ * none. */
 static struct backup_name start_of(const struct backup_source *source)
 {
     const struct backup_name *start =
@@ -182,7 +183,7 @@ enum exit_code run_backup_list(const struct arguments *arguments)
 
 /* -- reckon backup verify ---------------------------------------------------------------------- */
 
-/* `out_mark` gets the snapshot's position. */
+/* Verify a snapshot and its parts, and set `out_mark` to its position in the log. */
 static enum err verify_snapshot(struct backup_source *source, const struct backup_name *name,
     struct archive_mark *out_mark, struct error *error)
 {
@@ -238,7 +239,8 @@ static enum err verify_range(struct backup_source *source, const struct backup_r
     return ERR_OK;
 }
 
-/* A gap is reported, and the ranges after it are verified too. */
+/* Verify the selected timeline. A gap is reported and sets `*has_gaps`, but does not stop the
+ * verification. */
 static enum err verify_timeline(
     struct backup_source *source, const struct when *since, bool *has_gaps, struct error *error)
 {

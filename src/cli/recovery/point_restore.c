@@ -32,7 +32,7 @@ struct restoring {
     const char *address;
     struct when when;
     const struct when *target; /* NULL: the end of the backup. */
-    struct backup_range range; /* Its base is where the restored history starts. */
+    struct backup_range range; /* The restored history starts at `range.base`. */
     struct backup_name start;  /* The snapshot from which the server starts; zeros: none. */
     struct archive *archive;
     struct run *run; /* Entries that are not in the archive yet. */
@@ -199,7 +199,8 @@ static enum err store_base(struct restoring *restoring, struct error *error)
     }
     view = replay_view(replay);
     err = snapshot_writer_begin(&draft, view, restoring->range.base.time_ms);
-    /* The state's own index is that of its last command, which can be earlier. */
+    /* Use the Raft snapshot's index. The view's index is that of the last command entry, which can
+     * be lower. */
     draft.head.index = restoring->mark.index;
     while (err == ERR_OK && !is_done) {
         err = snapshot_writer_store(&draft, ops, restoring->archive, &is_done);

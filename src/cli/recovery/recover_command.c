@@ -88,7 +88,7 @@ static enum err write_recovery(struct recovery *recovery, struct error *error)
     if (err != ERR_OK) {
         return error_set(error, err, "cannot remove the other members: %s", err_text(err));
     }
-    data_log_close(&recovery->server.log); /* The store takes the lock over. */
+    data_log_close(&recovery->server.log); /* Release the lock, which store_open() needs. */
     err = store_open(recovery->env, &options, &store, &start, error);
     if (err != ERR_OK) {
         return err;
@@ -127,7 +127,8 @@ static enum err choose_address(
     return ERR_OK;
 }
 
-/* Recovering beside running members would leave two clusters with one CA. */
+/* Fail if another member is still running, because recovery would then leave two clusters that
+ * share a CA. */
 static enum err check_others_are_down(const struct stopped_server *server, struct error *error)
 {
     bool has_leader = false;

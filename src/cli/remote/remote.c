@@ -168,7 +168,8 @@ static enum err use_credentials(struct remote *remote, struct error *error)
     return err == ERR_OK ? set_header(remote, error) : err;
 }
 
-/* `out_after_ms` is when the plugin has to run again; 0: only after a 401. */
+/* Parse the ExecCredential that the plugin printed. `out_after_ms` is the delay until the plugin
+ * must run again, or 0 if the credential has no expiry time. */
 static enum err read_credential(struct remote *remote, uint64_t *out_after_ms, struct error *error)
 {
     struct client_config *config = &remote->config;

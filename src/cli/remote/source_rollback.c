@@ -206,7 +206,7 @@ static enum err delete_object(
     SET_FIELD(tree, &preconditions, Preconditions.resourceVersion, doc_string(revision));
     SET_FIELD(tree, &options, DeleteOptions.preconditions, preconditions);
     SET_FIELD(tree, &options, DeleteOptions.propagationPolicy, doc_text("Background"));
-    if (source->is_dry_run) { /* Kubernetes ignores the query of a deletion that has a body. */
+    if (source->is_dry_run) { /* Kubernetes ignores ?dryRun if a DELETE has a body. */
         SET_FIELD(tree, &options, DeleteOptions.dryRun, tree_strings(tree, all));
     }
     return request_for(
@@ -218,7 +218,8 @@ static bool is_deletion(const struct doc *change)
     return text_is(tree_text(change, "action"), "delete");
 }
 
-/* A refused write is repeated if the object has a new resourceVersion, as after a status update. */
+/* Patch or delete the live object if it still matches the plan. A rejected write is retried if the
+ * resourceVersion has changed meanwhile, for example through a status update. */
 static enum err modify(struct source *source, const struct doc *change)
 {
     struct error refusal = {0};

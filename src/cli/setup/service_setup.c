@@ -159,7 +159,7 @@ enum err service_setup_allow_writing(
     snprintf(file, sizeof file, DROP_IN_DIR, setup->subcommand->words);
     (void)!env_dir_make(setup->env, file);
     snprintf(file, sizeof file, DROP_IN_DIR "/%s.conf", setup->subcommand->words, name);
-    /* With "-", the service also starts while the directory is missing. */
+    /* The "-" prefix lets the service start even if the directory does not exist. */
     snprintf(text, sizeof text, "[Service]\nReadWritePaths=\"-%s\"\n", real);
     err = data_dir_write_path(setup->env, file, bytes_of_string(text), error);
     return err == ERR_OK ? service_setup_run(setup->env, reload, NULL, error) : err;

@@ -191,7 +191,8 @@ static enum err create_token(const struct setup *setup, const char *resource, ui
     return err == ERR_OK ? join_token_create(&console, resource, out_token, error) : err;
 }
 
-/* A server's machine gets the token for its own node from that server. */
+/* Configure and start the agent. If this machine also runs a server, that server issues the agent's
+ * join token. */
 static enum err start_agent(struct setup *setup, bool is_server, struct error *error)
 {
     enum err err = copy_flags(setup->arguments, &setup->agent, error);
@@ -391,7 +392,8 @@ static enum err read_token(struct setup *setup, struct error *error)
     return ERR_OK;
 }
 
-/* A service that belongs to another cluster would start, and ignore the token. */
+/* If the service has already joined a cluster, check that the token is for that cluster. The
+ * service would otherwise start and silently ignore the token. */
 static enum err check_cluster(
     const struct setup *setup, const struct service_setup *service, struct error *error)
 {

@@ -69,7 +69,8 @@ void default_data_find(struct env *env, const struct default_data_variables *var
             found = find_server(env, parent);
         }
     } else if (uses_server_port) {
-        /* These flags may refer to a cluster on other machines. */
+        /* With any of these flags the cluster may be remote, so do not default to a local
+         * server. */
         bool is_remote = arguments->server != NULL || arguments->cert != NULL ||
                          arguments->key != NULL || arguments->ca != NULL ||
                          arguments->login != NULL || arguments->context != NULL;

@@ -63,8 +63,8 @@ static void fill_random(void *data, void *base, size_t size)
     env_random(data, base, size);
 }
 
-/* Validate DRA and admission objects, which reckon would misinterpret if they were invalid. Other
- * kinds tolerate the errors that Kubernetes has accepted. */
+/* Validate DRA and admission objects, which reckon would misinterpret if they were invalid. Objects
+ * of other kinds are copied without validation. */
 static enum err validate(struct writing *writing, const struct schema_kind *kind,
     const struct doc *doc, struct error *error)
 {

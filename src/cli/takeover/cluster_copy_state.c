@@ -168,7 +168,7 @@ static enum err build(struct building *building, const struct view *view, struct
         digest_add(&building->stat.digest, object);
     }
     building->stat.count = building->map.count;
-    building->stat.index = 2; /* libraft never sends a snapshot of index 1 to a new member. */
+    building->stat.index = 2; /* Not 1: libraft never sends a new member a snapshot at index 1. */
     return err;
 }
 

@@ -182,7 +182,7 @@ void etcd_layout_seed(uint64_t revision, uint8_t out_file[ETCD_LAYOUT_SEED_SIZE]
     put_meta(put_page(out_file + PAGE, 1, TYPE_META), 1);
     (void)put_page(out_file + (size_t)FREELIST_PAGE * PAGE, FREELIST_PAGE, TYPE_FREELIST);
     at = put_page(out_file + (size_t)ROOT_PAGE * PAGE, ROOT_PAGE, TYPE_LEAF);
-    /* An inline bucket is a header of zeros and a leaf. */
+    /* bbolt stores an inline bucket as a zeroed bucket header followed by a leaf page. */
     at = put_element(
         at, true, bytes_of_string("meta"), (size_t)3 * HEADER + key.size + REVISION_SIZE);
     at = put_element(put_page(at + HEADER, 0, TYPE_LEAF), false, key, REVISION_SIZE);

@@ -27,7 +27,7 @@ __attribute__((format(printf, 3, 4))) void findings_add(
 /* Format an object's name for a finding, such as "deployments.apps shop/web". */
 const char *findings_name(struct findings *findings, const struct object *object);
 
-/* Print the sections from `first` on, and forget all lines. */
+/* Print the findings of kind `first` and all later kinds, then clear the findings of every kind. */
 void findings_flush(struct findings *findings, enum finding first, FILE *file);
 
 #endif

@@ -181,7 +181,8 @@ static bool translate(struct translation *translation, enum component component,
     return false;
 }
 
-/* The settings that follow from the absence of a flag, or from the certificate. */
+/* Add the settings that do not map directly to a flag, such as those implied by a missing flag or
+ * by the SANs of the API server's certificate (`api_names`). */
 static void add_implied(struct translation *translation, struct bytes api_names)
 {
     static const char service[] = "kubernetes.default.svc.";

@@ -57,7 +57,8 @@ static enum err lock(struct migration *migration)
     if (err == ERR_BUSY) {
         return error_set(&migration->error, err, "another takeover or handback is running here");
     }
-    /* A lost SSH connection must not leave the cluster without an API. */
+    /* Ignore SIGHUP, so that a lost SSH connection cannot interrupt the migration while the API is
+     * down. */
     return err == ERR_OK ? env_posix_on_signal(migration->env, SIGHUP, ignore_signal, NULL) : err;
 }
 

@@ -36,7 +36,7 @@ struct migration_step {
 struct migration_plan {
     const char *name;  /* The subcommand, and the progress file's key for its next step. */
     const char *title; /* The capitalized name, for messages. */
-    const struct migration_step *steps; /* The first changes nothing in the cluster. */
+    const struct migration_step *steps; /* The first step does not modify the cluster. */
     unsigned count;
     migration_fn open;        /* Runs first in every invocation. */
     migration_fn allow_abort; /* Fails if an abort could lose data. */
@@ -111,8 +111,8 @@ const char *migration_join_address(struct migration *migration, const char *host
 /* The host of an address or URL; "" if it has none. */
 const char *migration_host(struct migration *migration, struct bytes address);
 
-/* Call `check` until it gives ERR_OK. ERR_CANCELED ends the wait. ERR_PENDING means waiting for
- * another machine, without a limit. Other errors are tolerated for five minutes. */
+/* Poll `check` until it returns ERR_OK or ERR_CANCELED. ERR_PENDING (waiting for another machine)
+ * is retried indefinitely, and other errors for five minutes. */
 MUST_USE enum err migration_wait(struct migration *migration, migration_fn check);
 
 /* A condition for migration_wait(): ERR_OK if this machine's API server is ready. */

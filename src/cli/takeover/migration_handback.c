@@ -13,7 +13,8 @@
 #include "server/data_dir.h"
 #include "server/recovery/removal_marker.h"
 
-/* Created once, so that a copy and an abort cannot both succeed. */
+/* The etcd key that holds COPIED or ABORTED. The first write wins, so a copy and an abort cannot
+ * both succeed. */
 #define OUTCOME_KEY "/reckon/outcome"
 #define COPIED "copied"
 #define ABORTED "aborted"
@@ -172,8 +173,9 @@ static enum err check_snapshot(struct migration *migration)
                : error_set(&migration->error, ERR_UNAVAILABLE, "etcd has not written a snapshot");
 }
 
-/* The seed is not in etcd's Raft log, so a member that joins later must get the database instead of
- * the log. A restart from a snapshot discards the beginning of the log, which ensures that. */
+/* Start etcd on the seed database and wait for a snapshot. The seed is not in etcd's Raft log, so
+ * members that join later must receive the whole database. Restarting from the snapshot forces
+ * that, because it discards the start of the log. */
 static enum err seed_etcd(struct migration *migration)
 {
     enum err err = write_seed(migration);
@@ -248,7 +250,8 @@ static enum err publish_log_end(struct migration *migration, const char *end)
     return etcd_put(&migration->etcd, log_key(migration, bytes_of_string(migration->name)), end);
 }
 
-/* The newest of all logs has every committed entry. */
+/* Publish this server's last log position, and find the highest one among all machines. That
+ * machine's log contains every committed entry. */
 static enum err find_newest_log(struct migration *migration)
 {
     const struct doc *machines = machines_of(migration);
@@ -270,7 +273,8 @@ static enum err find_newest_log(struct migration *migration)
     return err;
 }
 
-/* Entries that a restarted server has added would be missing from another machine's copy. */
+/* Save the stopped server's last log position. Fail if it differs from the one saved earlier: the
+ * server has run again, and a copy made by another machine would lack its new entries. */
 static enum err record_log_end(struct migration *migration)
 {
     const char *end;

@@ -193,7 +193,8 @@ static struct doc find_machines(
     return machines;
 }
 
-/* Nothing has renewed kubeadm's certificates since the takeover. */
+/* Report a blocker if kubeadm's certificates have expired or the cluster CA was rotated. These
+ * certificates are not renewed after a takeover. */
 static enum err check_certificates(struct migration *migration)
 {
     static const char *const flags[] = {"cert-file", "peer-cert-file", "tls-cert-file",

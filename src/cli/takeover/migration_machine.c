@@ -17,10 +17,10 @@
 
 enum {
     POLL_MS = 200,
-    NOTICE_MS = 5000, /* A longer wait prints its reason. */
+    NOTICE_MS = 5000, /* Print the reason for a wait after this long. */
     WAIT_MS = 300000,
     STOP_MS = 90000,
-    PRESENT_MS = 15000, /* How long a machine's announcement counts. */
+    PRESENT_MS = 15000, /* A machine counts as present for this long after announcing itself. */
     CLOCK_SKEW_MS = 300000,
     CERTIFICATE_MS = 24 * 3600 * 1000
 };
@@ -303,7 +303,8 @@ enum err migration_stop_pods(struct migration *migration, enum component first, 
     return err == ERR_OK ? env_dir_sync(migration->env, migration->manifests) : err;
 }
 
-/* The kubelet ignores the temporary file because its name begins with a dot. */
+/* Start a static pod by writing its manifest atomically. The temporary file's name begins with a
+ * dot, so that the kubelet ignores it. */
 enum err migration_start_pod(
     struct migration *migration, enum component component, struct bytes manifest)
 {

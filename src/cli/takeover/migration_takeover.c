@@ -235,7 +235,8 @@ static const char *token_path(struct migration *migration)
     return migration_format(migration, "%s/server.token", migration_get(migration, "configDir"));
 }
 
-/* This machine has the CA's key, so it can act as an administrator of the new cluster. */
+/* Create a join token on the first server, authenticating with an admin certificate that this
+ * machine signs with its own copy of the CA key. */
 static enum err create_token(struct migration *migration)
 {
     AUTO(console_close) struct console console = {0};

@@ -73,7 +73,8 @@ static enum err order_certificates(
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
 }
 
-/* A trial certificate reveals a CA that has expired, is constrained or cannot sign. */
+/* Issue and verify a test certificate, to detect a CA that has expired, is constrained or cannot
+ * sign. */
 static enum err check_ca(struct env *env, const struct authority *ca, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = PKI_PEM_SIZE_MAX};

@@ -12,8 +12,8 @@
 #include "server/remote/json_poster.h"
 #include "server/seal_file.h"
 
-/* The query window must exceed the longest pause. Ongoing incidents are found regardless of their
- * start. */
+/* How far back each query looks. This must exceed PAUSE_MS_MAX, so that no incident falls between
+ * two queries. Ongoing incidents are found even if they began earlier. */
 #define PERIOD "-1h"
 
 enum {
@@ -33,7 +33,7 @@ struct incident_monitor {
     struct env_worker *worker; /* NULL without a webhook. */
     struct beacon stop;
     uint64_t scraped_until_ms, started_ms, pause_ms;
-    /* A job owns these while it runs. */
+    /* While the query or post job runs, only that job may access these fields. */
     struct past_job query;
     struct env_job post;
     struct view *view;
@@ -150,7 +150,8 @@ static void on_incidents_found(struct past_job *job, enum err result)
     monitor->total = monitor->alerts.total;
     pause_ms = pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX;
     monitor->pause_ms = pause_ms > settings->interval_ms ? pause_ms : settings->interval_ms;
-    /* Alertmanager gets an empty list too, so that a wrong URL shows before the first incident. */
+    /* Post to Alertmanager even if there are no alerts, so that a wrong URL is noticed before the
+     * first incident. */
     if (settings->webhook != NULL && (!settings->is_receiver || monitor->alerts.has_news)) {
         monitor->post = (struct env_job){.run = post_alerts, .on_done = on_alerts_posted};
         env_worker_submit(monitor->worker, &monitor->post);

@@ -59,7 +59,7 @@ static const char *stamp_of(const struct audit_file *file, const char *name)
 struct pruning {
     const struct audit_file *file;
     uint64_t count;                     /* Rotated files that were not visited yet. */
-    char oldest[TIMESTAMP_MS_SIZE + 1]; /* The stamp of the oldest one that may stay. */
+    char oldest[TIMESTAMP_MS_SIZE + 1]; /* Files with an earlier timestamp are deleted. */
 };
 
 static void on_name_counted(void *data, const char *name)
@@ -69,7 +69,8 @@ static void on_name_counted(void *data, const char *name)
     pruning->count += stamp_of(pruning->file, name) != NULL;
 }
 
-/* Names come in order, so the oldest file is first. */
+/* Delete a rotated file if it exceeds the count or age limit. Names arrive sorted, so the oldest
+ * files are deleted first. */
 static void on_name_pruned(void *data, const char *name)
 {
     struct pruning *pruning = data;
@@ -125,8 +126,8 @@ static enum err rotate(struct audit_file *file)
 
 /* -- Writing ----------------------------------------------------------------------------------- */
 
-/* The size of the whole lines that fit in a file of `used` bytes. An empty file takes at least
- * one. */
+/* The number of bytes of whole `lines` that fit in a file that already has `used` bytes. An empty
+ * file always accepts one line, even if it exceeds the limit. */
 static size_t fitting_size(const struct audit_file *file, uint64_t used, struct bytes lines)
 {
     uint64_t limit = file->options.size_max;

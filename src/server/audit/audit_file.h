@@ -22,7 +22,8 @@ struct audit_file_options {
     uint64_t age_max_ms;  /* How long rotated files are kept. */
 };
 
-/* Create the file and its directories if they are missing. A full disk is no error yet. */
+/* Create the file and its directories if they are missing. A full disk does not make this call
+ * fail. */
 MUST_USE enum err audit_file_create(struct env *env, const struct audit_file_options *options,
     struct audit_sink **out_sink, struct error *error);
 

@@ -55,8 +55,10 @@ struct audit_shipper {
         uint64_t base;   /* After ERR_GONE: the entry after which replay is possible. */
     } outcome;
 
-    uint64_t floor, floor_ms; /* While history is fetched: the oldest entry, and when it arrived. */
-    uint64_t behind_ms;       /* Wall time of the oldest undelivered entry; 0: there is none. */
+    /* The oldest retained index and when it last changed, to detect that fetching old entries from
+     * peers has stalled. */
+    uint64_t floor, floor_ms;
+    uint64_t behind_ms; /* Wall time of the oldest undelivered entry; 0: there is none. */
     struct error failure;
     uint64_t retry_ms, pause_ms, remind_ms;
     uint64_t events, errors, lost_entries, lost_last;
@@ -177,7 +179,8 @@ static enum err read_batch(struct past_job *job, const struct past_log *log)
     return err == ERR_OK ? ERR_GONE : err;
 }
 
-/* A server that has installed a Raft snapshot fetches the entries before it from the others. */
+/* Whether missing entries may still arrive. After installing a Raft snapshot, a server fetches the
+ * earlier entries from its peers. */
 static bool expects_history(struct audit_shipper *shipper)
 {
     uint64_t now_ms = env_now_ms(shipper->options.env);
@@ -337,7 +340,8 @@ static enum err read_cursor_file(struct audit_shipper *shipper, struct error *er
     return ERR_OK;
 }
 
-/* Move to the replicated cursor, unless it lies in the range that this process has delivered. */
+/* Resume delivery at the cursor in the replicated state. Keep the current position instead if the
+ * cursor lies within the range that this process has already delivered. */
 static void follow_cursor(struct audit_shipper *shipper)
 {
     const struct object *object =
@@ -357,7 +361,8 @@ static void follow_cursor(struct audit_shipper *shipper)
     shipper->saved = index;
 }
 
-/* Saving a replicated cursor adds a log entry, which must not trigger another save. */
+/* Whether the cursor needs saving at `index`. A replicated cursor may lag by one entry, because
+ * saving it adds a log entry, which would otherwise trigger another save. */
 static bool is_unsaved(const struct audit_shipper *shipper, uint64_t index)
 {
     return !shipper->has_cursor || index > shipper->saved + (is_shared(shipper) ? 1 : 0);

@@ -38,7 +38,7 @@ static enum err write_list(struct bytes lines, struct buffer *body)
     return err;
 }
 
-/* ERR_TOO_BIG: the response has the code 413. ERR_INVALID: 400 or 422. */
+/* Returns ERR_TOO_BIG for HTTP status 413, and ERR_INVALID for 400 or 422. */
 static enum err post(struct audit_webhook *webhook, struct bytes lines, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = lines.size + sizeof LIST_HEAD + 1};

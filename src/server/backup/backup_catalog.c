@@ -385,7 +385,7 @@ static void extend(const struct backup_history *history, struct backup_range *ra
     range->has_gap = range->has_gap || newest->index > range->end.index;
 }
 
-/* Without any snapshot the CA is missing, so nothing can be restored. */
+/* A history without snapshots has no restorable range, because only snapshots contain the CA. */
 bool backup_history_next(const struct backup_history *history, struct backup_range *range)
 {
     if (history->snapshots_count > 0 && range->end.index == 0) {

@@ -48,11 +48,9 @@ const struct backup_name *backup_catalog_last(
 /* The newest timeline that had begun at `when` (NULL: now); 0: none. */
 uint64_t backup_catalog_timeline(const struct backup_catalog *catalog, const struct when *when);
 
-/*
- * Call `on_name` for each object that no recovery point since `cutoff_ms` needs, in an order in
- * which deleting can stop anywhere. The timeline `current` keeps its newest snapshot. An error of
- * the callback ends the call.
- */
+/* Call `on_name` for each object that is not needed to restore any point since `cutoff_ms`. The
+ * order makes it safe to interrupt the deletion at any time. The timeline `current` keeps its
+ * newest snapshot. An error from the callback ends the call. */
 MUST_USE enum err backup_catalog_expire(const struct backup_catalog *catalog, uint64_t current,
     uint64_t cutoff_ms, backup_store_name_fn on_name, void *data);
 

@@ -35,7 +35,7 @@ enum err backup_fence_check(struct backup_store *store, uint64_t timeline, struc
         store->options.url, name);
 }
 
-/* An object that another cluster wrote after `timeline` was made; NULL: none. */
+/* Find a backup object that another cluster wrote after `timeline` was created, or return NULL. */
 static const struct backup_name *find_rival(
     const struct backup_catalog *catalog, const struct backup_name *timeline)
 {

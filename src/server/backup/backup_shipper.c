@@ -29,7 +29,8 @@ static void reset_task(struct backup_task *task)
     task->next_ms = task->backoff_ms = 0;
 }
 
-/* Another leader may have shipped meanwhile, so nothing is known about the destination. */
+/* Forget the upload progress, because another leader may have written to the destination
+ * meanwhile. */
 static void reset(struct backup_shipper *shipper, uint64_t term, const struct backup_name *timeline)
 {
     shipper->term = term;

@@ -47,7 +47,7 @@ struct backup_log {
     uint64_t first_ms;       /* The time of the upload's oldest new entry. */
     bool has_purge;          /* The upload has a new purge or redaction entry. */
     uint64_t erased;         /* The upload's last entry whose body was erased, or 0. */
-    uint64_t covered;        /* The newest snapshot's entry when the upload started. */
+    uint64_t covered;        /* The shipper's `snapshot_index` when this upload started. */
 };
 
 struct backup_snapshots {

@@ -292,7 +292,8 @@ static void on_tip_read(struct log_cursor *cursor, enum err result)
     }
 }
 
-/* This server now has every entry that was committed before the listing. */
+/* Leadership is confirmed, so this server has every entry committed before the destination was
+ * listed. Compare the newest backed-up entry with the local log to decide where to resume. */
 static void on_confirmed(struct replica_read *read, enum err result)
 {
     struct backup_shipper *shipper = LIST_ITEM(read, struct backup_shipper, log.read);

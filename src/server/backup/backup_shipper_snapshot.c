@@ -14,8 +14,11 @@
 #include "security/pki.h"
 
 enum {
-    CLEANUP_RETRY_MS = 60000, /* After a lasting error, such as a missing permission. */
-    LOG_WAIT_MS = 3000        /* A snapshot that overtakes the log would look like a gap. */
+    /* The retry delay for retention after a persistent error, such as a missing permission. */
+    CLEANUP_RETRY_MS = 60000,
+    /* How long a snapshot upload waits for the log upload to reach its index. A snapshot ahead of
+     * the log would look like a gap in the backup. */
+    LOG_WAIT_MS = 3000
 };
 
 static struct backup_shipper *shipper_of(struct env_job *job)
@@ -260,7 +263,8 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
     bool is_due = shipper->snapshot_index == 0 ||
                   env_wall_ms(env) >= shipper->snapshot_ms + shipper->options.settings.snapshot_ms;
 
-    /* Retention gets its turn first, unless it keeps failing. */
+    /* Request the periodic snapshot. If a retention run is due too, let it go first, unless the
+     * last attempt failed or there is no snapshot yet. */
     if (is_due && shipper->snapshot_wanted <= shipper->snapshot_index &&
         (shipper->snapshot_index == 0 || env_now_ms(env) < snapshots->cleanup_ms ||
             snapshots->task.failure.code != ERR_OK)) {

@@ -164,7 +164,7 @@ static bool add_content_md5(const struct s3 *s3, struct curl_slist **headers, st
     uint8_t digest[EVP_MAX_MD_SIZE];
     size_t size = 0;
 
-    /* The property selects MD5 also where OpenSSL prefers its FIPS provider. */
+    /* The "-fips" property makes MD5 available even if OpenSSL defaults to its FIPS provider. */
     return EVP_Q_digest(NULL, "MD5", "-fips", body.base, body.size, digest, &size) == 1 &&
            base64_encode(bytes_of(digest, size), &text) == ERR_OK &&
            add_header(s3, headers, "content-md5", buffer_bytes(&text));

@@ -66,7 +66,8 @@ static void propose(struct config_keeper *keeper, const struct cluster_config *c
     }
 }
 
-/* Ignore a flag that predates a widening of the pod CIDR, so that the server can still start. */
+/* If --cluster-cidr lies inside the cluster's pod CIDR, warn and keep the wider range. A server
+ * whose flag was not updated after the range was widened can then still start. */
 static void keep_wider(const struct ip_network *present, struct ip_network *desired)
 {
     if (desired->bits > present->bits && ip_network_contains(present, &desired->base)) {

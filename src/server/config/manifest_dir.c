@@ -19,7 +19,7 @@ enum {
     LIST_ARENA_MAX = 32 << 20,
     FILE_ARENA_MAX = 256 << 20,
     FIRST_PAUSE_MS = 200,
-    RETRY_PASSES = 8 /* Between attempts at an unchanged file whose failure was reported. */
+    RETRY_PASSES = 8 /* An unchanged file that keeps failing is retried once in this many passes. */
 };
 
 struct file {

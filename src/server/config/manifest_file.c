@@ -100,8 +100,8 @@ static bool next_json_object(struct bytes *rest, struct bytes *out_object)
     return true;
 }
 
-/* YAML parsers refuse some JSON, such as streams, and the surrogate pairs in which many tools write
- * an emoji. ERR_NOT_FOUND: the text may be YAML. */
+/* Parse `text` as a stream of JSON objects, or return ERR_NOT_FOUND if it may be YAML. A YAML
+ * parser alone is not enough, because it rejects such streams and escaped surrogate pairs. */
 static enum err read_json(
     struct bytes text, struct tree *tree, struct doc *out_docs, struct error *error)
 {

@@ -28,8 +28,8 @@ MUST_USE enum err manifest_file_read_loose(struct bytes text, struct arena *aren
 /* Append the path of the discovery document of the object's API version, with a NUL. */
 MUST_USE enum err manifest_file_discovery_path(const struct doc *object, struct buffer *out_path);
 
-/* Append the target of a forced server-side apply, with a NUL. `resources` is that discovery
- * document. ERR_NOT_FOUND: it lacks the kind. */
+/* Append the NUL-terminated request path for a forced server-side apply. `resources` is the
+ * discovery document of the object's API version. ERR_NOT_FOUND if it does not list the kind. */
 MUST_USE enum err manifest_file_apply_path(
     const struct doc *object, const struct doc *resources, struct buffer *out_path);
 

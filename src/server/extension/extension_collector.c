@@ -12,7 +12,8 @@
 
 enum { DISCOVERY_AGE_MAX_MS = 10000, ARENA_MAX = 64 << 20 };
 
-/* A number that changes with any APIService that has a Service; 0 if there is none. */
+/* Sum the revisions of the APIServices that refer to a Service, to detect changes to them. Returns
+ * 0 if there are none. */
 static uint64_t sum_revisions(const struct view *view)
 {
     const struct schema_kind *kind = builtin_kind(KIND_API_SERVICE);

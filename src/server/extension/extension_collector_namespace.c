@@ -22,8 +22,8 @@ struct cleanup {
     struct doc namespace;
     struct bytes name;
     unsigned pending;
-    /* Why the namespace cannot be deleted yet. The lowest rank is reported, so that the text is
-     * stable. */
+    /* Why the namespace cannot be deleted yet. Of several reasons, the one with the lowest
+     * `obstacle_rank` is kept, so that the message does not depend on the order of responses. */
     struct bytes obstacle;
     size_t obstacle_rank;
 };
@@ -81,7 +81,7 @@ void extension_find_namespaces(struct extension_collector *collector)
 
 /* -- The condition ----------------------------------------------------------------------------- */
 
-/* After a failure the next pass finds the namespace again. */
+/* A failed update is ignored, because the next pass processes the namespace again. */
 static void on_reported(void *data, const struct api_outcome *outcome)
 {
     (void)outcome;

@@ -92,8 +92,8 @@ static void on_collected(void *data, const struct api_outcome *outcome)
     check->collector->pending--;
 }
 
-/* Delete the object, or only the reference if it has other owners. Either fails if it has changed.
- */
+/* Delete the dependent object, or just remove the ownerReference if it has other owners. Both
+ * requests have a resourceVersion precondition. */
 static void collect(struct owner_check *check)
 {
     struct extension_collector *collector = check->collector;
@@ -137,7 +137,8 @@ static void collect(struct owner_check *check)
     }
 }
 
-/* A bare 404 may come from a server that has not registered its routes, and proves nothing. */
+/* Garbage-collect the dependent if its owner is gone or has a new UID. A generic 404 does not
+ * count, because the extension server may not have registered its routes yet. */
 static void on_owner_read(void *data, const struct api_outcome *outcome)
 {
     struct owner_check *check = data;

@@ -21,7 +21,7 @@ struct log_indexer_host {
     struct log_indexer log_indexer;
     struct past_job drafting;
     struct store_job storing;
-    uint64_t due;         /* Last entry of the next log index. */
+    uint64_t due;         /* The next log index can be built once this entry is committed. */
     unsigned pause_ticks; /* Ticks left in the current pause. */
     bool is_busy;
     bool is_invalidated;

@@ -53,7 +53,7 @@ void past_host_follow(struct past_host *host, struct state_machine *machine);
 /* Add the effects of earlier entries; false: they were already known. */
 bool past_host_add_effects(struct past_host *host, const struct effects *earlier);
 
-/* ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN: on_done never runs. */
+/* Queue a job. If this fails (ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN), on_done is not called. */
 MUST_USE enum err past_host_submit(struct past_host *host, struct past_job *job);
 
 /*

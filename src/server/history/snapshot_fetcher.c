@@ -138,8 +138,8 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
     }
     err = replay_find_base(log, &fetcher->base);
     if (err == ERR_OK && fetcher->base > 0 && snapshot_store_first(log, &first) == ERR_NOT_FOUND) {
-        /* Replay starts from the Raft snapshot, which the next one will replace. A historical
-         * snapshot of the same entry is therefore needed too. */
+        /* Replay currently depends on the Raft snapshot, which will be replaced. Raise the limit,
+         * so that a historical snapshot at that same index is fetched too. */
         fetcher->base++;
     }
     return err;

@@ -182,7 +182,7 @@ static void on_timer(void *data)
     bundle_some(host);
     store_stat(host->options.store, &stat);
     if (host->is_invalidated && !host->is_busy) {
-        /* The purge has deleted snapshots. */
+        /* A purge may have deleted snapshots, so reset all progress and scan them again. */
         host->redacted = host->filled = host->filling = host->revision = host->attempted = 0;
         host->is_redacted = host->is_filled = host->is_invalidated = false;
     }

@@ -11,8 +11,10 @@
 
 #include "log/store.h"
 
-#define WRITE_LOAD_LOW_ENTRIES 200   /* Within one to two seconds. */
-#define WRITE_LOAD_HIGH_ENTRIES 8192 /* Within one second. */
+/* The load is low if fewer entries were committed in the last one to two seconds. */
+#define WRITE_LOAD_LOW_ENTRIES 200
+/* The load is high if more entries were committed between the last two ticks. */
+#define WRITE_LOAD_HIGH_ENTRIES 8192
 
 struct write_load {
     uint64_t committed[2]; /* The commit index at the last two ticks. */

@@ -22,7 +22,8 @@ struct bootstrap_signer {
     unsigned pause;   /* Steps to skip after a failure. */
 };
 
-/* Send the writes that `view` needs, unless earlier ones are in flight. */
+/* Update the cluster-info signatures and delete expired tokens, based on `view`. Does nothing while
+ * earlier requests are in flight. */
 void bootstrap_signer_step(
     struct bootstrap_signer *signer, const struct view *view, uint64_t wall_ms);
 

@@ -46,7 +46,8 @@ static enum err read_client(struct env *env, const struct kubelet_options *flags
     return err;
 }
 
-/* An empty CA would mean the system's trust roots. */
+/* Read a CA file. Reject one without certificates, because an empty CA would make TLS trust the
+ * system's roots. */
 static enum err read_ca(struct env *env, const char *path, struct buffer *out, struct error *error)
 {
     enum err err = data_dir_read_path(env, path, out, error);
@@ -63,7 +64,8 @@ enum err kubelet_host_configure(struct env *env, const struct kubelet_options *f
     AUTO(buffer_deinit) struct buffer ca = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = PKI_PEM_SIZE_MAX};
-    /* The context is a template: each connection has its own, with the real host. */
+    /* The host name is a placeholder. Each connection derives its own TLS context from this one,
+     * with the kubelet's real host. */
     struct tls_options tls = {.host = "kubelet", .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS)};
     enum err err = flags->certificate_file != NULL
                        ? read_client(env, flags, &certificate, &key, error)

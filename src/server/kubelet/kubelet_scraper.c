@@ -30,7 +30,7 @@ struct target {
     struct error failure; /* The error of the last scrape. */
     bool is_scraping, has_result;
     unsigned failures; /* Consecutive failures. */
-    unsigned turn;     /* The step in which it is scraped. */
+    unsigned turn;     /* The node is scraped when the scraper's `step` equals this. */
     struct tls_context *tls;
     char address[ENV_ADDRESS_MAX];
     char name[];
@@ -261,7 +261,7 @@ static void add_target(struct kubelet_scraper *scraper, struct bytes name)
     struct target *target = calloc(1, sizeof *target + name.size + 1);
 
     if (target == NULL) {
-        return; /* The next round tries again. */
+        return; /* Adding the node is retried in the next scrape interval. */
     }
     memcpy(target->name, name.base, name.size);
     target->turn = scraper->added++ % KUBELET_SCRAPER_STEPS;

@@ -20,7 +20,8 @@ void resource_usage_deinit(struct resource_usage *usage)
 
 /* -- Parsing ----------------------------------------------------------------------------------- */
 
-/* The values are DNS names, so they have no escapes, commas or spaces. */
+/* Get the value of the Prometheus label that begins with `start`. The values are DNS names, so
+ * escapes, commas and spaces need no handling. */
 static struct bytes label_of(struct bytes labels, const char *start)
 {
     struct bytes label, value = {0};

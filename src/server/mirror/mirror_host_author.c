@@ -38,7 +38,8 @@ static struct bytes pack_doc(struct tree *tree, const struct doc *doc)
     return bytes_of(copy, copy != NULL ? packed.size : 0);
 }
 
-/* The controller that a user stands for; empty for people and their programs. */
+/* The controller name to record for a write by `user`; empty unless the user is a node or a
+ * Kubernetes component. */
 static struct bytes controller_of(struct bytes user, struct bytes manager)
 {
     if (text_begins(user, "system:node:")) {

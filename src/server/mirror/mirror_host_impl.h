@@ -38,12 +38,13 @@ struct mirror_host {
     struct map resources; /* Keyed by resource name. */
     uint64_t resources_created;
     struct env_timer *settle_timer;
-    uint64_t generation; /* Counts the losses of sync. */
+    /* Incremented when a resource loses sync, which invalidates queued MIRROR_SYNCED changes. */
+    uint64_t generation;
     /* mirror_host_log.c */
     struct env_timer *timer;
     struct seal_keys seal_keys;
     struct list proposals;
-    unsigned waiting; /* Proposals of the present batch without an outcome. */
+    unsigned waiting; /* Proposals of the current batch that are still in flight. */
     uint64_t retry_ms;
     enum err last_failure;
     /* Called when the deletion of the CRD with this uid is recorded. */

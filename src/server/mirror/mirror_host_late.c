@@ -30,7 +30,8 @@ static bool is_useful(const struct doc *record)
            !mirror_manager_is_component(tree_text(record, "manager"));
 }
 
-/* `batches` has an array of records for each encoded key. */
+/* Append `record` to the batch for `period`. `batches` maps each period's encoded object key to an
+ * array of records. */
 static void add_to_period(
     struct tree *tree, struct doc *batches, uint64_t period, const struct doc *record)
 {
@@ -51,7 +52,8 @@ static void add_to_period(
     }
 }
 
-/* The object is deleted at once, so that the records take no memory and expire with the log. */
+/* Queue the creation and immediate deletion of an object that holds the audit records. They then
+ * exist only in the log, take no memory, and expire with it. */
 static enum err queue_batch(
     struct mirror_host *host, const struct doc_member *batch, struct arena *arena)
 {

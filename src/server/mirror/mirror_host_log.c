@@ -133,7 +133,8 @@ static void on_done(struct proposal *proposal, enum err result, bool is_committe
     }
 }
 
-/* The proposal takes `change` on success, unless it is a heartbeat. */
+/* Propose the drafted entry. On success the proposal takes ownership of `*change`, except for a
+ * heartbeat. */
 static enum err propose(struct draft *draft, struct mirror_change **change)
 {
     AUTO(buffer_deinit) struct buffer actor = {.size_max = ENTRY_HEADER_MAX};
@@ -247,7 +248,8 @@ static enum err propose_status(struct draft *draft, struct doc status)
     if (err != ERR_OK) {
         return err;
     }
-    /* A mirror skips the bootstrap that creates the first key. */
+    /* Create the first Secret encryption key here, because a mirror skips the bootstrap that
+     * normally does so. */
     if (seal == NULL) {
         err = seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]);
     }
@@ -434,7 +436,8 @@ static bool fits_batch(const struct mirror_host *host, const struct mirror_chang
     return size < BATCH_SIZE_MAX;
 }
 
-/* A change that can never be an entry is reported, and does not hold up the others. */
+/* Record the change at the head of the queue. One that is too large or invalid is reported and
+ * dropped, so that it cannot block the queue. After other errors it is requeued. */
 static enum err record_first(struct draft *draft, struct mirror_change *first)
 {
     AUTO(mirror_change_destroy) struct mirror_change *change = first;

@@ -18,8 +18,9 @@ enum {
     NAMES_MAX = 1 << 20,
     PAGE_MAX = 200,
     PAGE_MS = 60000,
-    REFUSALS_MAX = 4, /* After this many in a row, the resource is reported as a problem and no
-                         longer keeps a gap open. */
+    /* After this many consecutive refused requests, the resource is reported as a problem and no
+     * longer keeps a recording gap open. */
+    REFUSALS_MAX = 4,
     REFUSED_PAUSE_MS = 10000,
     OPTIONAL_PAUSE_MS = 300000,
     SETTLE_MS = 500 /* Time for new watches to deliver the changes since their lists. */
@@ -38,7 +39,7 @@ struct followed {
     uint64_t newest_revision; /* The newest source revision received. */
     uint64_t lost_ms;         /* Wall time since which it is out of sync; 0: it is in sync. */
     unsigned refusals;
-    bool is_awaited; /* It keeps the gap open. */
+    bool is_awaited; /* The recording gap stays open until this resource is in sync. */
     bool is_ending;  /* Its CRD is being deleted. */
     bool has_pruned; /* Its unknown fields have been reported. */
 };
@@ -122,7 +123,8 @@ static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
     const struct schema_kind *kind = followed->resource.kind;
     bool is_refusal = failure->code != 0 && failure->code != 401 && failure->code != 410 &&
                       failure->code != 429 && failure->code < 502;
-    /* Watches of Events get no bookmarks, so quiet ones expire. The list shows what was missed. */
+    /* 410 Gone is normal for Events: their watches get no bookmarks, so idle ones expire. Listing
+     * again picks up the missed changes. */
     bool is_routine = failure->code == 410 && kind != NULL && kind->builtin == KIND_EVENT;
 
     if (followed->is_ending && failure->code == 404) {
@@ -235,7 +237,8 @@ static enum err record_listed(struct followed *followed, const struct mirror_cha
     return followed->keys != NULL ? mirror_keys_add(followed->keys, change->key) : ERR_NO_MEMORY;
 }
 
-/* `error` says why the object cannot be recorded, if that is known already. */
+/* Queue the change for a listed or watched object. The caller sets `error` beforehand if it already
+ * knows that the object cannot be recorded. */
 static enum err take(struct followed *followed, enum list_watch_event event,
     const struct doc *object, struct error *error)
 {

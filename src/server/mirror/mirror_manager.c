@@ -6,7 +6,8 @@
 #include "schema/field/field.h"
 #include "schema/schema.h"
 
-/* Elements compared per field manager. Beyond that, the times of the entries decide. */
+/* The maximum number of elements compared per field manager. Beyond it, the manager is chosen by
+ * the timestamps in managedFields. */
 enum { WORK_MAX = 1 << 20 };
 
 /* A set of fields (FieldsV1), and the two values that it describes. */
@@ -91,7 +92,7 @@ static bool owns_change(struct search *search, struct frame first)
     return false;
 }
 
-/* Whether the entry is new, or has another time than before. */
+/* Whether this managedFields entry is missing from `former`, or has a different timestamp there. */
 static bool is_renewed(const struct doc *entry, const struct doc *former)
 {
     static const field_id keys[] = {FIELD(ManagedFieldsEntry.manager),

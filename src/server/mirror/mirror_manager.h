@@ -12,8 +12,8 @@
 
 #include "base/doc.h"
 
-/* The entry of `after`'s metadata.managedFields; NULL if none accounts for the change. `before` is
- * NULL for a new object. */
+/* Find the entry in the managedFields of `after` whose manager made the change, or return NULL.
+ * `before` is NULL for a new object. */
 const struct doc *mirror_manager_find(
     const struct doc *before, const struct doc *after, struct arena *arena);
 

@@ -16,11 +16,14 @@
 enum {
     SHOWN_SIZE = 8,
     VALUE_MAX = 4 << 20,
-    SEARCHED_MIN = 4, /* Bytes of a value; shorter ones occur in annotations by chance. */
+    /* Shorter Secret values are not searched for in annotations, where they could match by
+     * chance. */
+    SEARCHED_MIN = 4,
     PRUNED_MAX = 8
 };
 
-/* The key keeps weak values from being guessed; the uid hides that two Secrets share a value. */
+/* Compute the digest that replaces a Secret's value. Hashing in `key` prevents guessing weak
+ * values, and hashing in `uid` hides that two Secrets have the same value. */
 static struct doc digest_of(
     struct tree *tree, const uint8_t *key, struct bytes uid, const struct doc_member *member)
 {

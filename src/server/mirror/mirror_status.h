@@ -15,7 +15,8 @@
 
 #define MIRROR_STATUS_GAPS_MAX 200
 #define MIRROR_STATUS_PROBLEMS_MAX 200
-#define MIRROR_STATUS_RESOURCES_MAX 8 /* A gap that affects more is recorded as affecting all. */
+/* A gap that affects more resources than this is recorded as affecting all of them. */
+#define MIRROR_STATUS_RESOURCES_MAX 8
 
 struct mirror_status {
     struct arena arena;

@@ -91,7 +91,8 @@ static enum err evaluate(struct mapper *mapper, const struct oidc_term *term,
     return ERR_OK;
 }
 
-/* Null for a missing claim, and for a term that is not configured. */
+/* Evaluate the term's claim or CEL expression. The result is null if the claim is missing or the
+ * term is not configured. */
 static enum err value_of(struct mapper *mapper, const struct oidc_term *term, struct doc *out_value)
 {
     const struct doc *claim = term->claim.size > 0 ? doc_get(&mapper->claims, term->claim) : NULL;
@@ -189,7 +190,8 @@ static enum err map_groups(struct mapper *mapper)
     struct doc groups;
     enum err err = map_list(mapper, term, term->text, &groups);
 
-    /* Without its groups, a token could pass a rule that excludes one of them. */
+    /* Reject distributed group claims. Treating them as empty could let the token pass a rule that
+     * excludes one of the user's groups. */
     if (term->claim.size > 0 && doc_get(&mapper->claims, term->claim) == NULL &&
         doc_get(tree_at(&mapper->claims, "_claim_names"), term->claim) != NULL) {
         return REJECT(mapper->error, "the groups are a distributed claim, which is not supported");

@@ -97,7 +97,8 @@ static struct doc mapping(struct tree *tree, struct bytes claim, struct bytes pr
     return map;
 }
 
-/* Without a prefix of their own, names other than email addresses start with the issuer. */
+/* Build the claim mappings. The default username prefix is "ISSUER#", except for the email claim;
+ * "-" means no prefix. */
 static struct doc mappings(struct tree *tree, const struct oidc_flags *flags)
 {
     struct bytes claim = text_or(flags->username_claim, "sub");

@@ -286,7 +286,8 @@ static void retire(struct oidc_host *host, struct oidc_provider *providers[OIDC_
     }
 }
 
-/* On success, `config` gets the former configuration. */
+/* Switch to the configuration `*config`, reusing the providers of unchanged issuers. On success,
+ * `*config` is set to the previous configuration. */
 static enum err adopt(struct oidc_host *host, struct oidc_config **config, struct error *error)
 {
     struct oidc_provider *providers[OIDC_CONFIG_LIST_MAX] = {0};

@@ -101,8 +101,8 @@ static void on_answered(struct past_job *job, enum err result)
     struct task *task = LIST_ITEM(job, struct task, job);
     const struct caller *caller = &task->caller;
 
-    /* Witness checkpoints need no retention: a witness gets a new one long before the entries that
-     * prove its previous one expire. */
+    /* Keep the hashes that later proofs for this checkpoint need. That is unnecessary for a
+     * witness, which gets a new checkpoint long before retention drops the entries. */
     if (result == ERR_OK && !text_begins(task_path(task), "witness/")) {
         keep_checkpoint(task->host, job->log.last_index);
     }

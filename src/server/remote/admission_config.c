@@ -20,7 +20,8 @@ struct loader {
     struct error *error;
 };
 
-/* Read the file `name`, which may be relative to the file `*path`, and store its path there. */
+/* Parse the YAML file `name`. A relative name is resolved against the directory of `*path`, and
+ * `*path` is then set to the resolved path. */
 static enum err read_yaml(
     struct loader *loader, const char **path, struct bytes name, struct doc *out_doc)
 {

@@ -137,7 +137,7 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
     if (err != ERR_OK) {
         return err;
     }
-    /* Some tools write the key with an empty value. */
+    /* Accept an empty as-user-extra, because some tools write one. */
     if (tree_count(tree_at(user, "as-user-extra")) > 0) {
         return error_set(error, ERR_INVALID, "the key \"as-user-extra\" is not supported");
     }

@@ -18,7 +18,8 @@ let clockOffset = 0;
 // The current time on the server's clock, in ms.
 export const serverNow = () => Date.now() + clockOffset;
 
-// The Date header has whole seconds and takes time to arrive, so small differences mean nothing.
+// Estimates the server's clock offset from the Date header. Differences of up to 3 s are ignored,
+// because the header has only whole seconds and arrives with a delay.
 function adjustClock(answer) {
   const offset = Date.parse(answer.headers.get("Date")) + 500 - Date.now();
 
@@ -120,8 +121,8 @@ export function record(verb, parameters) {
 
 const versions = new Map(); // Caches the API versions of resources that are still served.
 
-// The preferred version of a resource. The resources of a group of CRDs may each have their own,
-// and a deleted CRD has one only in the past.
+// Finds the preferred API version of a resource; CRDs in one group can have different versions. If
+// the CRD has been deleted, uses API discovery as of `moment`.
 async function versionOf({ group, resource }, moment, signal) {
   const id = `${resource}.${group}`;
 

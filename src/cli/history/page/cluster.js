@@ -96,8 +96,9 @@ class Cluster {
     }
   }
 
-  // The server clamps a diff to the start of the log without naming that revision. It refuses a
-  // request for patches instead, with the error that withinLog() needs.
+  // If `from` is before the start of the log, the server clamps the diff but does not say to which
+  // revision. A request for patches fails instead, and withinLog() reads the revision from the
+  // error.
   async readDifferences() {
     const { at: from, signal, way: { namespace } } = this;
     const answer = await ask(record("diff", { from, namespace }), { signal });

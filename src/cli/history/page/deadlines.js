@@ -9,7 +9,7 @@ import { count, countdown, time } from "./words.js";
 const STOPPED_MS = 24 * 3600 * 1000; // How long a refused rollback is shown.
 const OBJECTS_SHOWN = 3;
 
-// The deadlines that need attention, of those that touch `namespace` if one is given.
+// The deadlines that need attention. If `namespace` is given, only those that affect it.
 export function openDeadlines(items, namespace, now) {
   const isOpen = ({ phase = "Pending", completionTime }) =>
     phase === "Pending" || (phase === "Stopped" && now - Date.parse(completionTime) < STOPPED_MS);

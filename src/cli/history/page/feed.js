@@ -4,9 +4,11 @@
 import { ask, oldestRevision, record, serverNow } from "./api.js";
 import { latestRevision } from "./past.js";
 
-const DAY_MS = 24 * 3600 * 1000; // Incidents are read for at least this long.
+const DAY_MS = 24 * 3600 * 1000; // Incidents are loaded from at least this far back.
 const POLL_MS = 1500;
-const STALE_MS = 15000; // Time alone can start an incident, so an unchanged log is read again.
+// Reload after this long even if the log is unchanged, because an incident can start without a
+// write.
+const STALE_MS = 15000;
 const IDLE_FACTOR = 5; // After a slow poll, the next one waits this many times as long.
 const IDLE_MAX_MS = 15000; // The longest pause between polls.
 const OVERDUE_MS = 20000; // A poll that takes longer is reported.
@@ -43,14 +45,15 @@ class ChangeRange {
   constructor(namespace) {
     this.namespace = namespace;
     this.items = [];
-    this.loaded = undefined; // {from, to}: `to` is Infinity if new changes are added.
+    this.loaded = undefined; // The loaded {from, to}; `to` is Infinity for a live view.
     this.cutAt = undefined; // The changes before this time were left out.
   }
 
   covers([from, to]) {
     const { loaded, cutAt } = this;
 
-    // If the range was cut, only one that ends earlier can get older changes.
+    // If older changes were left out (cutAt), reloading with the same end would return the same
+    // items, so such a range counts as covered.
     return loaded !== undefined && to <= loaded.to &&
       (cutAt === undefined ? from >= loaded.from : from >= cutAt || to === loaded.to);
   }
@@ -119,9 +122,9 @@ export class Feed {
     this.incidents = [];
     this.workloads = [];
     this.deadlines = {}; // The list of RollbackDeadlines.
-    this.mirror = {}; // The status of a mirror; has no `server` on a cluster.
+    this.mirror = {}; // The mirror's status; `server` is unset if this is not a mirror.
     this.since = Infinity; // Incidents were requested from this time on.
-    this.readAt = undefined; // When they were last read.
+    this.readAt = undefined; // When the incidents were last loaded.
     this.poll();
   }
 

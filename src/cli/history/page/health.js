@@ -23,7 +23,7 @@ const HOUR = 60 * MINUTE;
 const SPANS = [["5 min", 5 * MINUTE], ["15 min", 15 * MINUTE], ["1 hour", HOUR], ["6 hours", 6 * HOUR], ["1 day", 24 * HOUR], ["7 days", 168 * HOUR]];
 const AUTOMATIC_SPANS = [1, 2, 5, 15, 30, 60, 180, 360, 720, 1440, 4320, 10080].map((minutes) => minutes * MINUTE);
 const LEGEND = [["healthy", "Healthy"], ["bar ongoing", "Ongoing"], ["bar", "Resolved"], ["mark", "Change"], ["mark culprit", "Cause"]];
-const SETTLE_MS = 200; // Browsers limit how often the address may change.
+const SETTLE_MS = 200; // Delays URL updates, which browsers rate-limit.
 const LARGE_WINDOW = matchMedia("(min-width: 1100px) and (min-height: 760px)");
 
 // Redraws `place` only if `data` has changed, which keeps the focus and selected text.
@@ -108,7 +108,8 @@ class Health {
   wantedRange() {
     const [from, to] = this.viewport.range;
 
-    // An automatic range is not known before the first response. Most will be within an hour.
+    // Unless the user has chosen a range, load at least the last hour. The automatic range is only
+    // known after the first response, and is usually no longer than that.
     const start = this.isMoved ? from : Math.min(from, serverNow() - HOUR);
     const linked = this.changes === undefined && Number(this.way.since) > 0 ? Number(this.way.since) : Infinity;
 
@@ -136,7 +137,8 @@ class Health {
     this.showViewport();
   }
 
-  // A live range moves on, so it must grow to keep the cause of an ongoing outage in view.
+  // A live range advances with the clock. Widen it before the cause of the ongoing outage scrolls
+  // out of view.
   keepZoom() {
     const incident = this.zoomedId && this.feed.findIncident(this.zoomedId);
     const { range: [from], span } = this.viewport;
@@ -305,14 +307,15 @@ class Health {
 
     this.opened = target;
     this.side.hidden = false;
-    // The message is left out of this key, because each redraw repeats the dry run.
+    // Do not redraw when only the incident's message changes: each redraw repeats the rollback's
+    // dry run.
     redraw(this.side, [id, members, explanation, confidence, cause?.who.revision, cause?.undo, calls], () => this.drawPanel(target));
     this.placeDiagnostics();
     updateClocks(serverNow());
     this.timeline.select(target.incident?.id);
   }
 
-  // An open incident follows the data, for example when it ends.
+  // Refreshes the incident in the side panel from the latest data, for example when it has ended.
   updatePanel() {
     const id = this.opened?.incident?.id;
     const incident = id && this.feed.findIncident(id);

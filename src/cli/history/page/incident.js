@@ -36,7 +36,8 @@ function drawCause({ object, change, fields, who, evidence }) {
   ];
 }
 
-// The dry run of the rollback. The dialog repeats it, so it applies no outdated plan.
+// Shows the rollback plan from a dry run. The rollback dialog makes its own dry run, so an outdated
+// plan is never applied.
 function drawUndo({ object, who, undo: { command, request, then, note } }, signal) {
   const plan = h("div", { class: "plan" });
   const button = h("button", {
@@ -69,7 +70,8 @@ function drawMembers(members, open) {
     objectCell(incident.workload), h("span", { class: `condition ${incident.end ? "good" : "bad"}` }, symptomOf(incident)))));
 }
 
-// The link has no token. Its namespace makes it work for users who may read only that one.
+// Draws a shareable link to the incident, without the access token. The link selects the workload's
+// namespace, so that it works for users who can read only that namespace.
 function drawShareLink({ id, outageFrom, workload: { namespace } }) {
   const copy = async (event) => {
     const { target } = event;

@@ -11,7 +11,8 @@ const SPAN = { first: 1 << 18, min: 1024, max: 1 << 24 };
 const SOON_MS = 100;
 const LATE_MS = 200;
 
-// The latest revision. A user who may not list namespaces gets that of the last visible change.
+// The log's latest revision. If the user may not list namespaces, falls back to the revision of the
+// last change that they can see.
 export async function latestRevision(namespace, signal) {
   try {
     return Number((await ask("/api/v1/namespaces?limit=1", { signal })).metadata.resourceVersion);

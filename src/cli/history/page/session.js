@@ -20,11 +20,13 @@ export async function showUser() {
     session.user = (await ask("/auth/user")).user;
     put(place, h("span", { class: "one-line" }, session.user), h("button", { type: "button", onclick: signOut }, "Sign out"));
   } catch {
-    // A single user's UI answers 404. Any other failure also hits the view, which reports it.
+    // In single-user mode /auth/user returns 404. Other errors also make the view's own requests
+    // fail, and are reported there.
   }
 }
 
-// A link, because a redirect would undo a sign-out. The user returns to the current address.
+// Shows a sign-in link that leads back to the current URL. An automatic redirect would sign the
+// user in again right after signing out.
 export function showSignIn(view) {
   put(place);
   document.querySelector("dialog[open]")?.close();

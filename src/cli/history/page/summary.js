@@ -8,7 +8,7 @@ import { groupByCause } from "./lanes.js";
 import { columns } from "./list.js";
 import { actorCell, age, briefSentence, count, nameOf, time, workloadCell } from "./words.js";
 
-const GROUPS_MAX = 50; // The lanes below show the rest.
+const GROUPS_MAX = 50; // Further outages appear only in the timeline.
 
 function drawCause(cause, workload) {
   const isOwn = keyOf(cause.object) === keyOf(workload) && cause.fields?.length > 0;
@@ -37,7 +37,8 @@ function drawHeadline(lanes, incidents, scope) {
   if (unhealthy > 0) {
     return h("h2", { class: "condition bad" }, `${unhealthy} of ${count(existing.length, "workload")}${scope} ${unhealthy === 1 ? "is" : "are"} unhealthy`);
   }
-  if (lanes.length === 0) { // Perhaps for lack of permissions, so this is no all-clear.
+  // The user may just lack permissions, so do not claim that all is healthy.
+  if (lanes.length === 0) {
     return h("h2", { class: "condition gone" }, `No workloads${scope}`);
   }
   return h("h2", { class: "condition good" }, `Nothing is broken${scope}`, h("span", { class: "quiet" },

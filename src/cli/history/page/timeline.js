@@ -47,7 +47,8 @@ export class Timeline {
   constructor(viewport, onopen) {
     Object.assign(this, { viewport, onopen });
     this.data = { changes: [], blanks: [], causes: new Set() };
-    this.targets = new WeakMap(); // From the elements of bars and marks to what they stand for.
+    // Maps the element of each bar or mark to its incident or changes.
+    this.targets = new WeakMap();
     this.axis = h("div", { class: "track axis" });
     this.all = h("div", { class: "track", onclick: (event) => this.open(event.target) });
     this.total = h("span", { class: "quiet" });
@@ -124,7 +125,8 @@ export class Timeline {
 
   // -- Drawing ------------------------------------------------------------------------------------
 
-  // Replacing an element while the button is down on it would swallow the click.
+  // Suspends redraws while the mouse button is down, because replacing the pressed element would
+  // lose the click.
   holdUpdates() {
     this.hold?.abort();
     this.hold = new AbortController();
@@ -133,7 +135,7 @@ export class Timeline {
     }
   }
 
-  // A redraw that the user did not ask for.
+  // Redraws, unless holdUpdates() has suspended automatic redraws.
   update() {
     if (this.hold?.signal.aborted !== false) {
       this.draw();
@@ -218,7 +220,7 @@ export class Timeline {
   }
 
   drawIncidents(incidents) {
-    let covered = [Infinity, -Infinity]; // The pixels of the previous bar.
+    let covered = [Infinity, -Infinity]; // The horizontal extent of the previous bar, in pixels.
 
     return incidents.flatMap((incident) => {
       const { id, from, to = this.now, end, cause } = incident;

@@ -72,10 +72,11 @@ export class Viewport {
       if (type === "mousedown") {
         return button === 0 && target.closest(".track") !== null;
       }
-      // The wheel and a single finger scroll the lanes.
+      // Do not zoom on a plain wheel or one-finger gesture over the lanes: those scroll them.
       return type !== "dblclick" && (axis.contains(target) || ctrlKey || metaKey || touches?.length > 1);
     });
-    // Each gesture transforms the range in which it began, because a live range moves by itself.
+    // Save the scale when a gesture starts and zoom relative to it, because a live range keeps
+    // advancing during the gesture.
     zoom.on("start", () => {
       const left = axis.getBoundingClientRect().left - element.getBoundingClientRect().left;
 

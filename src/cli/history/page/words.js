@@ -33,7 +33,7 @@ export const actor = (who) => who.reactor ?? who.user ?? "";
 
 const AUTHOR_SOURCES = { audit: "Audit event", fieldManager: "Field manager", none: "Unknown", initial: "Existed when the mirror started" };
 
-// How a mirror knows the author; undefined on a cluster.
+// Describes how a mirror identified the author; undefined if this is not a mirror.
 export const authorSource = (who) => AUTHOR_SOURCES[who.authorSource];
 
 // The author for a narrow column. Service accounts lose their common prefix: name, then namespace.

@@ -59,7 +59,7 @@ static enum err set_origin(struct browse_team *team, struct error *error)
     team->origin = (const char *)text_format(
         &team->arena, "%.*s://%.*s", TEXT_OF(url.scheme), TEXT_OF(url.authority))
                        .base;
-    /* The prefix keeps other hosts of the domain from setting these cookies. */
+    /* The __Host- prefix prevents other hosts in the same domain from setting these cookies. */
     team->session_cookie = team->is_secure ? "__Host-reckon-session" : "reckon-session";
     team->login_cookie = team->is_secure ? "__Host-reckon-login" : "reckon-login";
     return ERR_OK;

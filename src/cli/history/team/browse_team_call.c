@@ -69,7 +69,8 @@ static void on_api_ended(void *data, enum err result, const char *why, bool is_s
     }
 }
 
-/* Of the browser's headers, only Accept reaches the API. */
+/* Forward the request to the API with the session's ID token. Accept is the only browser header
+ * that is passed on. */
 static void forward(struct browse_team_call *call, const struct http_head *head, struct bytes line,
     struct bytes body)
 {

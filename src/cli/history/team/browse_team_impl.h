@@ -84,7 +84,8 @@ struct bytes team_escape(struct arena *arena, struct bytes text);
 /* Read the provider's endpoints. Blocks. */
 MUST_USE enum err team_discover(struct browse_team *team, struct error *error);
 
-/* Post `form` with the client's credentials. `on_done` gets the job, and owns the tokens. */
+/* POST `form` to the token endpoint with the OAuth client's credentials. `on_done` takes ownership
+ * of the returned struct. */
 struct team_tokens *team_tokens_request(struct browse_team *team, struct env_worker *worker,
     struct bytes form, void *owner, void (*on_done)(struct env_job *job));
 
