@@ -7,7 +7,8 @@ static void on_counts_changed(void *data)
     node_hurry(((struct agent *)data)->node);
 }
 
-/* Until the containers of an earlier agent are removed, they may still use their devices. */
+/* Whether the pod's devices can be released. Always false until the containers that an earlier
+ * agent left have been removed, because they may still use their devices. */
 static bool is_gone(void *data, const char *pod_uid)
 {
     const struct agent *agent = data;

@@ -56,7 +56,7 @@ struct agent {
     struct device_manager *devices; /* NULL if device support is disabled. */
     struct volumes_source objects;  /* Fetches through `source`. */
     struct attachments *attachments;
-    struct tls_context *tls; /* See pod_worker_shared. */
+    struct tls_context *tls; /* TLS context for the pod workers' handlers. */
     struct reflector *pods;
     struct reflector *nodes;  /* Watches only this node. */
     struct reflector *routes; /* Watches the NodeRoutes of all nodes. */
@@ -71,7 +71,8 @@ struct agent {
     struct env_timer *timer;        /* Retries network setup and updates routes. */
     struct map workers;             /* Pod workers by pod UID. */
     struct orphans *found_orphans;  /* Pods left behind by an earlier agent. */
-    struct list orphans, commands;  /* See pod_worker_shared. */
+    /* Pending calls of destroyed pod workers, and handler commands; see pod_worker_shared. */
+    struct list orphans, commands;
     bool is_network_ready;
     /* No CNI plugin yet. Host-network pods still run, because one may install it. */
     bool awaits_cni;

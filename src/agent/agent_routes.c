@@ -61,7 +61,7 @@ static void on_repair_failed(void *data, const char *text)
     agent_warn(data, "FailedToRepairNetwork", text);
 }
 
-/* NULL for an empty text. */
+/* Returns a NUL-terminated copy of `text`, or NULL if `text` is empty. */
 static const char *copy_text(struct arena *arena, struct bytes text)
 {
     return text.size == 0 ? NULL : (const char *)text_format(arena, "%.*s", TEXT_OF(text)).base;

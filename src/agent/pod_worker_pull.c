@@ -123,7 +123,8 @@ static void take_secret(struct pod_call *call, const struct error *error, const 
         }
     } else {
         add_unread(call, name, "");
-        if (is_unreachable(error->code)) { /* Images already pulled with it stay usable. */
+        /* While the API is unreachable, images already pulled with this Secret stay usable. */
+        if (is_unreachable(error->code)) {
             (void)!keyring_add_unread(&call->keyring, secret);
         }
     }

@@ -13,7 +13,8 @@ bool doc_number_is(const struct doc *doc)
     return doc != NULL && (doc->type == DOC_INT || doc->type == DOC_UINT || doc->type == DOC_FLOAT);
 }
 
-/* Beyond 2^53 several integers round to `value`; JSON has the one with the fewest digits. */
+/* Convert a whole double to an integer. Beyond 2^53 several integers round to `value`; choose the
+ * one with the fewest significant digits, as a JSON encoder does. */
 static int64_t shortest_integer(double value)
 {
     int64_t exact = (int64_t)value;

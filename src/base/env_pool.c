@@ -22,8 +22,8 @@ struct env_pool {
     struct helper helpers[ENV_POOL_THREADS_MAX - 1];
     bool is_simulated;
     pthread_mutex_t mutex;   /* Guards what follows. */
-    pthread_cond_t has_work; /* `next` is below `count`, or is_ending. */
-    pthread_cond_t is_idle;  /* `ended` has reached `count`. */
+    pthread_cond_t has_work; /* Signaled when iterations are available or the pool stops. */
+    pthread_cond_t is_idle;  /* Signaled when all iterations have finished. */
     env_pool_fn run;
     void *data;
     uint32_t count, next, ended;

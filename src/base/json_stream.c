@@ -14,7 +14,8 @@ static void track(struct json_stream *stream, uint8_t byte)
     }
 }
 
-/* Formatted JSON indents its values, so these bytes in the first column start a new entry. */
+/* Whether a line that starts with `byte` begins a new entry. It cannot continue the current object,
+ * because formatted JSON indents nested values. */
 static bool begins_entry(uint8_t byte)
 {
     return byte == '{' || (byte >= '0' && byte <= '9');

@@ -28,7 +28,8 @@ void libcurl_set_proxy_exceptions(const struct libcurl *lib, CURL *curl)
 {
     AUTO(buffer_deinit) struct buffer list = {.size_max = ENV_PROXY_LIST_MAX};
 
-    if (env_proxy_exceptions(&list) == ERR_OK) { /* Otherwise libcurl reads NO_PROXY itself. */
+    /* If the list cannot be built, libcurl falls back to reading NO_PROXY itself. */
+    if (env_proxy_exceptions(&list) == ERR_OK) {
         (void)lib->curl_easy_setopt(curl, CURLOPT_NOPROXY, (const char *)list.base);
     }
 }

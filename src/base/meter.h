@@ -23,9 +23,9 @@
 struct meter {
     bool (*should_stop)(struct meter *meter);
     uint64_t steps;
-    uint64_t checked_steps; /* When should_stop() was called last. */
+    uint64_t checked_steps; /* The step count at the last call of should_stop(). */
     bool is_stopped;
-    struct error rule; /* Once stopped: what was being evaluated, if the computation says so. */
+    struct error rule; /* Optionally names the rule or expression that was interrupted. */
 };
 
 /* Count `steps`. False once the meter is stopped. Accepts NULL, which never stops. */

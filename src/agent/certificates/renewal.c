@@ -20,7 +20,8 @@ enum {
     NAME_SIZE = 320,
     WORK_MAX = 256 << 10,
     CERTIFICATE_MAX = 128 << 10,
-    AGAIN_MS = 1000,      /* Retry delay if the server had not yet seen the next CA. */
+    /* Delay before renewing again if the node's CAs still lag behind a CA rotation. */
+    AGAIN_MS = 1000,
     CHECK_MIN_MS = 10000, /* Also the polling interval for an unapproved request. */
     CHECK_MAX_MS = 3600 * 1000
 };
@@ -98,7 +99,7 @@ static void on_ca_changed(
     (void)key;
     (void)before;
     (void)now;
-    /* The timer fires after the reflector has updated its cache. */
+    /* Defer the check to a timer, so that it runs after the reflector has updated its cache. */
     env_timer_start(renewal->timer, 0, 0);
 }
 

@@ -31,7 +31,8 @@ static bool next_item(struct bytes *rest, struct bytes *out_item)
     return false;
 }
 
-/* If the separator is missing, `out_before` gets all of `text`. */
+/* Split `text` at the first separator and trim both parts. If there is no separator, returns false
+ * and `out_before` gets all of `text`. */
 static bool split(
     struct bytes text, char separator, struct bytes *out_before, struct bytes *out_after)
 {
@@ -206,8 +207,9 @@ static bool read_threshold(struct bytes text, struct host_threshold *out_thresho
     return read_amount(bytes_of(text.base, text.size - 1), true, &out_threshold->millipercent);
 }
 
-/* Images and containers are on the same file system, so they share their thresholds. NULL for an
- * unknown signal. A capacity of 0 is unknown. */
+/* Returns the threshold of the eviction signal `name`, or NULL for an unknown signal.
+ * `out_capacity` gets the resource's capacity, or 0 if that is unknown. imagefs and nodefs share
+ * their thresholds, because they are the same file system. */
 static struct host_threshold *find_signal(const struct host_facts *host,
     struct host_thresholds *all, struct bytes name, int64_t *out_capacity)
 {
@@ -295,7 +297,8 @@ enum err kubelet_flags_apply(
     const struct {
         const char *name;
         const char *list;
-        const char *(*read)(struct bytes item, struct host_facts *host); /* NULL or an error. */
+        /* Parses one list item. Returns an error message, or NULL on success. */
+        const char *(*read)(struct bytes item, struct host_facts *host);
     } rows[] = {{"node-label", flags->labels, check_label},
         {"node-taint", flags->taints, check_taint},
         {"node-external-ip", flags->external_ips, check_address},

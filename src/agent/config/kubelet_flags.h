@@ -26,8 +26,8 @@ struct kubelet_flags {
     int64_t max_pods; /* 0: not given. */
 };
 
-/* Check all flags, and set the pods, reserved resources and thresholds of `host`, whose capacity
- * is filled in. ERR_INVALID; the error names the flag. */
+/* Validate all flags, and set the pod limit, reserved resources and eviction thresholds of `host`.
+ * The caller must have set its capacity. Fails with ERR_INVALID, naming the flag. */
 MUST_USE enum err kubelet_flags_apply(
     const struct kubelet_flags *flags, struct host_facts *host, struct error *error);
 

@@ -26,7 +26,7 @@ struct task {
     struct device_manager *manager;
     enum task_kind kind;
     char uid[UID_SIZE];
-    const struct doc *subject; /* The pod or the container. */
+    const struct doc *subject; /* The pod to prepare, or the container to start. */
     device_manager_fn on_done; /* NULL for a housekeeping task. */
     void *data;
     struct arena arena;
@@ -49,12 +49,12 @@ struct device_manager {
     bool is_stopping;
     struct list fetching, waiting;
     struct task *running;
-    struct task *state_owner; /* Its arena holds the state. */
+    struct task *state_owner; /* The task whose arena holds `state`. */
     struct doc state;         /* Changes only between tasks. */
     uint64_t retry_ms;        /* When housekeeping tasks may run again. */
     uint32_t next_pod;        /* Where the scan for deleted pods resumes. */
     char slices_target[API_CLIENT_TARGET_MAX];
-    uint64_t slices_ms; /* When to delete `slices_target`; 0 once done. */
+    uint64_t slices_ms; /* When to delete stale ResourceSlices; 0 once requested. */
     struct api_request *slices_request;
 };
 
@@ -139,8 +139,8 @@ static struct doc drivers_of(const struct device_manager *self, struct tree *tre
 
 static void on_task_done(struct env_job *job);
 
-/* The task works on a copy of the state. If it saves, its arena is kept as the new state, so no
- * allocation can fail after the file is written. */
+/* Start the next queued task, unless one is running. It works on a copy of the state. If it saves,
+ * that copy becomes the current state, so no allocation can fail after the file is written. */
 static void run_next(struct device_manager *self)
 {
     struct list *link = self->running == NULL ? list_pop_front(&self->waiting) : NULL;
@@ -414,8 +414,9 @@ static void on_slices_deleted(void *data, const struct api_outcome *outcome)
     }
 }
 
-/* The scheduler must not allocate devices that no driver can prepare. The delay lets a driver or
- * the agent restart. */
+/* Delete this node's ResourceSlices of unregistered drivers, so that the scheduler does not
+ * allocate their devices. Waits DEVICE_MANAGER_SLICES_MS first, in case a driver or the agent is
+ * only restarting. */
 static void delete_stale_slices(struct device_manager *self)
 {
     char target[API_CLIENT_TARGET_MAX];

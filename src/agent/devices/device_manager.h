@@ -32,7 +32,7 @@ struct device_manager_options {
     void (*on_counts_changed)(void *data);
     /* Whether the pod has no containers and will get none. */
     bool (*is_gone)(void *data, const char *pod_uid);
-    /* The registered DRA drivers; NULL after the last. */
+    /* Returns a registered DRA driver by index, or NULL after the last. */
     const struct csi_driver *(*driver_at)(void *data, size_t index);
     void *data;
 };
@@ -40,8 +40,8 @@ struct device_manager_options {
 /* `error->code` is ERR_OK on success. */
 typedef void (*device_manager_fn)(void *data, const struct error *error);
 
-/* Fails, with a log line, if the file of assignments cannot be read: without it a device could be
- * given twice. */
+/* Logs an error and fails if devices.json cannot be read, because a device could otherwise be
+ * assigned to two pods. */
 MUST_USE enum err device_manager_create(
     const struct device_manager_options *options, struct device_manager **out_manager);
 
@@ -56,7 +56,7 @@ const struct doc *device_manager_counts(const struct device_manager *manager);
 /* Whether the pod has claims or asks for a resource of a device plugin. */
 bool device_manager_is_needed(const struct device_manager *manager, const struct doc *pod);
 
-/* Whether the pod has to be released. */
+/* Whether the pod has a device record that must be released. */
 bool device_manager_has(const struct device_manager *manager, const char *pod_uid);
 
 /* The text for runtime_container.device_edits, in `arena`; NULL if there are no edits. */
@@ -65,7 +65,7 @@ MUST_USE enum err device_manager_edits(const struct device_manager *manager, con
 
 /* -- Asynchronous forms of the steps in device_work.h ------------------------------------------ */
 
-/* Each returns ERR_NO_MEMORY if it cannot start; then there is no callback. */
+/* These functions return ERR_NO_MEMORY, and do not call back, if the task cannot be started. */
 MUST_USE enum err device_manager_prepare(
     struct device_manager *manager, const struct doc *pod, device_manager_fn on_done, void *data);
 MUST_USE enum err device_manager_pre_start(struct device_manager *manager, const char *pod_uid,

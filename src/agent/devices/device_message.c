@@ -8,7 +8,8 @@
 enum { DEPTH_MAX = 4 };
 enum form { TEXT, FLAG, TEXTS, MESSAGE, MESSAGES };
 
-/* A message is an array of these, which ends with the number 0. */
+/* Describes one protobuf field. An array of these, terminated by field number 0, describes a
+ * message. */
 struct field {
     unsigned number;
     enum form form;

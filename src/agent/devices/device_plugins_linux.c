@@ -29,8 +29,8 @@ struct plugin {
     struct sockaddr_un address;
     struct env_stream *stream;
     struct grpc_client client;
-    bool is_listed;   /* This connection has sent a list. */
-    uint64_t lost_ms; /* When the last connection with a list ended. */
+    bool is_listed;   /* A device list has arrived on the current connection. */
+    uint64_t lost_ms; /* When the plugin disconnected; starts DEVICE_PLUGINS_GRACE_MS. */
     struct arena arena;
     struct doc devices; /* {ID: whether it is healthy} */
 };
@@ -44,7 +44,7 @@ struct connection {
 struct device_plugins {
     struct device_plugins_options options;
     int listener;
-    int accepted; /* The job's result. */
+    int accepted; /* The socket that the worker accepted, or -1. */
     struct grpc_stop stop;
     bool is_stopping;
     struct env_worker *worker;
@@ -329,7 +329,8 @@ static void run_accept(struct env_job *job)
 
     (void)poll(waits, 2, -1);
     self->accepted = accept4(self->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (self->accepted < 0) { /* The process may be out of file descriptors. */
+    /* Pause after a failure, because the process may be out of file descriptors. */
+    if (self->accepted < 0) {
         (void)poll(waits, 1, ACCEPT_PAUSE_MS);
     }
 }

@@ -16,7 +16,7 @@
 
 #define DEVICE_PLUGINS_FOLDER "device-plugins" /* In CSI_ROOT. */
 #define DEVICE_PLUGINS_MAX 64
-/* How long a lost plugin's devices stay in the capacity. */
+/* How long a disconnected plugin's devices still count towards the node's capacity. */
 #define DEVICE_PLUGINS_GRACE_MS 300000
 
 struct device_plugins;
@@ -29,7 +29,8 @@ struct device_plugins_options {
     void *data;
 };
 
-/* ERR_NO_MEMORY. A socket that cannot be created is only logged: pods without devices run. */
+/* Fails with ERR_NO_MEMORY. Failure to create kubelet.sock is only logged, so that pods without
+ * devices can still run. */
 MUST_USE enum err device_plugins_create(
     const struct device_plugins_options *options, struct device_plugins **out_plugins);
 
@@ -47,7 +48,7 @@ void device_plugins_tick(struct device_plugins *plugins);
  * before on_changed is called. */
 const struct doc *device_plugins_counts(const struct device_plugins *plugins);
 
-/* A copy in the form of device_work.plugins. */
+/* Returns a copy of each plugin's socket and healthy devices, for device_work.plugins. */
 struct doc device_plugins_snapshot(const struct device_plugins *plugins, struct tree *tree);
 
 #endif

@@ -43,7 +43,8 @@ const struct doc *device_state_item(const struct doc *object, const char *key, u
                : NULL;
 }
 
-/* A device that lists no requests serves all of them. A name may be "request/subrequest". */
+/* Whether the device belongs to the claim's `request`, ignoring any "/subrequest" suffix. An empty
+ * `request` always matches, and so does a device that lists no requests. */
 static bool is_for_request(const struct doc *device, struct bytes request)
 {
     const struct doc *name;

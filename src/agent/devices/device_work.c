@@ -216,7 +216,8 @@ static enum err check_parts(
                 "a device of ResourceClaim %.*s is still in use by the pod with UID %.*s",
                 TEXT_OF(tree_text(part, "name")), TEXT_OF(uid));
         }
-        /* Fail before the claim is recorded, or deleting the pod would wait for the driver. */
+        /* Check this before recording the claim. Otherwise the pod could not be deleted until the
+         * missing driver registers. */
         if (doc_get(&work->drivers, driver) == NULL) {
             return error_set(
                 error, ERR_NOT_FOUND, "DRA driver %.*s is not registered", TEXT_OF(driver));
@@ -311,7 +312,7 @@ enum err device_work_release(struct device_work *work, struct error *error)
     const struct doc *before = device_state_pod(&work->state, work->pod_uid);
     enum err err = ERR_OK;
 
-    /* From here on, other pods must not assume that the claim is prepared. */
+    /* First mark the record as unprepared, so that pods sharing a claim no longer rely on it. */
     if (tree_is_true(before, "isPrepared") && device_state_item(before, "claims", 0) != NULL) {
         struct doc record = tree_shallow(&work->tree, before);
 

@@ -43,7 +43,8 @@ MUST_USE enum err device_work_pre_start(
 /* Release the devices once the pod's containers are gone. On failure the pod keeps them. */
 MUST_USE enum err device_work_release(struct device_work *work, struct error *error);
 
-/* Save the state with the names of `plugins` and the pod's `record`; NULL removes it. */
+/* Save the state with `record` as the pod's entry, or without the pod if `record` is NULL. The
+ * resource names in `work->plugins` are saved too. */
 MUST_USE enum err device_work_save(
     struct device_work *work, const struct doc *record, struct error *error);
 

@@ -13,7 +13,7 @@ void call_reporter_deinit(struct call_reporter *reporter)
     event_recorder_destroy(&reporter->recorder);
 }
 
-/* "db.shop" of "db-0.db.shop.svc.cluster.local"; empty for other names. */
+/* Extract "db.shop" from "db-0.db.shop.svc.cluster.local". Empty if `name` is not a Service's. */
 static struct bytes service_of(const char *name)
 {
     const char *end = strstr(name, ".svc."), *begin = end;
@@ -46,7 +46,7 @@ static uint32_t hash_of(struct bytes text)
     return (uint32_t)siphash(seed, text);
 }
 
-/* Whether the report is new and within the limits. */
+/* Remember the report and return true, unless it is a duplicate or exceeds a limit. */
 static bool admit(struct call_reporter *reporter, struct call_report report)
 {
     uint32_t of_namespace = 0, of_owner = 0;

@@ -20,8 +20,8 @@ struct cluster_dns {
     struct dns_table *table;
     struct dns_store *store;
     struct dns_forwarder *forwarder;
-    /* Indexed like the stub domains. Kept after a reconfiguration, because queries may be
-     * pending. */
+    /* One forwarder per stub domain, at the same index. They are kept after a reconfiguration,
+     * because queries may be pending. */
     struct dns_forwarder *stubs[DNS_CONFIG_STUBS_MAX];
     struct dns_config config;
     struct arena config_arena;
@@ -309,7 +309,7 @@ void cluster_dns_destroy(struct cluster_dns **pointer)
     free(names);
 }
 
-/* Forwarding to the server's own address would be a loop. */
+/* Reject a resolver list that contains this DNS server, because queries would loop. */
 static enum err check_resolvers(
     const struct cluster_dns *names, const struct dns_resolvers *resolvers, struct error *error)
 {

@@ -37,7 +37,7 @@ struct cluster_dns_options {
     const char *data_dir;
     const char *domain;        /* The cluster domain, or NULL for the default. */
     const char *resolv_conf;   /* Path of the node's file; NULL: as in node_resolver.h. */
-    const char *resolv_behind; /* See `behind` in node_resolver.h. */
+    const char *resolv_behind; /* systemd-resolved's file; see node_resolver.h. */
     uint16_t port;             /* 0: CLUSTER_DNS_PORT. */
     uint16_t tcp_port;         /* 0: same as `port`. */
     /*
@@ -49,7 +49,8 @@ struct cluster_dns_options {
     enum err (*on_sockets_needed)(struct env *env, const char *data_dir, const char *address,
         uint16_t tcp_port, struct error *error);
     struct event_recorder *recorder; /* NULL: no Events. */
-    /* As in dns_server.h, unless the configuration switches it off. May be NULL. */
+    /* Optional. Called when a client resolves a cluster name over UDP, unless the ConfigMap
+     * disables reportLookups. */
     void (*on_name_found)(void *data, const struct ip *client, const char *name);
     void (*on_known)(void *data);
     void *data;

@@ -41,8 +41,8 @@ struct dns_config {
     bool hides_lookups;
 };
 
-/* `data` may be NULL. Nothing points into it afterwards. ERR_INVALID names the key and the value;
- * ERR_NO_MEMORY. */
+/* Parse the ConfigMap's `data`, which may be NULL. The result does not point into it. Fails with
+ * ERR_INVALID, naming the key and the value, or with ERR_NO_MEMORY. */
 MUST_USE enum err dns_config_read(const struct doc *data, const char *cluster_domain,
     struct arena *arena, struct dns_config *out_config, struct error *error);
 

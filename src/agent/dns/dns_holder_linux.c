@@ -75,8 +75,8 @@ static void read_address(int fd, char out_address[ENV_ADDRESS_MAX])
     (void)snprintf(out_address, ENV_ADDRESS_MAX, "%s:%u", host, ntohs(at.sin_port));
 }
 
-/* Exits between two loop iterations, so every query that was read has been answered or
- * forwarded. */
+/* Exit the standby server when the holder exits. This runs between two loop iterations, so every
+ * query that was read has been answered or forwarded. */
 static void on_holder_exited(void *data, enum err result, struct bytes chunk)
 {
     (void)data, (void)result, (void)chunk;
@@ -184,7 +184,8 @@ static void dismiss(int holder)
     }
 }
 
-/* The data directory may have been used in another network namespace before. */
+/* Whether `fd` is bound to `at` in our network namespace. The previous holder may belong to another
+ * namespace that used the same data directory. */
 static bool is_reusable(int fd, const struct sockaddr_in *at)
 {
     AUTO(folder_close) int local = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -235,7 +236,8 @@ static bool ensure_bound(int *fd, int type, const struct sockaddr_in *at)
            (type != SOCK_STREAM || listen(*fd, SOMAXCONN) == 0);
 }
 
-/* Returns an errno value. The copies keep one dup2() from overwriting the source of the next. */
+/* Spawn the holder with `fds`. Returns 0 or an errno value. The descriptors are first copied to
+ * higher numbers, so that one dup2() cannot overwrite the source of the next. */
 static int spawn(const char *data_dir, const int fds[FDS])
 {
     char name[] = DNS_HOLDER_NAME, path[PATH_MAX];
@@ -272,7 +274,8 @@ static int spawn(const char *data_dir, const int fds[FDS])
     return code;
 }
 
-/* Returns an errno value. The previous holder stays reachable until the new one runs. */
+/* Start a holder with a new control socket. Returns 0 or an errno value. The socket is renamed into
+ * place last, so the previous holder stays reachable until the new one runs. */
 static int start_holder(const char *data_dir, int dir, const int sockets[SOCKETS])
 {
     const struct sockaddr_un at = address_in(dir, NEW_SOCKET_NAME);

@@ -21,11 +21,10 @@
 #define DNS_HOLDER_NAME "reckon-dns" /* Its argv[0]. */
 #define DNS_HOLDER_LINGER_MS 30000
 
-/*
- * Get the sockets for `address` ("10.96.0.10:53"), the one for TCP on `tcp_port`, from the previous
- * holder or bind new ones, start a holder, and pass them to `env` (env_posix_inherit.h). A holder
- * that cannot start is logged, and is no error. ERR_INVALID; errors of bind(2).
- */
+/* Get a UDP socket for `address` ("10.96.0.10:53") and a TCP socket for `tcp_port` of the same IP,
+ * from the previous holder or by binding them. Then start a new holder and pass the sockets to
+ * `env` (env_posix_inherit.h). Failure to start the holder is only logged. Fails with ERR_INVALID
+ * or an error of bind(2). */
 MUST_USE enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char *address,
     uint16_t tcp_port, struct error *error);
 

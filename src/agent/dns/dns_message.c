@@ -40,7 +40,7 @@ static void write_name(const ldns_rdf *name, char out[DNS_TEXT_MAX])
     const uint8_t *end = at + ldns_rdf_size(name);
     char *to = out;
 
-    /* At most 255 bytes, each of which takes at most four. */
+    /* `out` cannot overflow: a name has at most 255 bytes, and an escaped byte takes four. */
     while (at < end && *at != 0) {
         const uint8_t *label_end = at + 1 + *at;
         if (to != out) {
@@ -335,7 +335,7 @@ static ldns_status encode(ldns_pkt *reply, size_t size_max, ldns_buffer *output)
                 cut(reply, LDNS_SECTION_ANSWER, ldns_pkt_answer(reply),
                     fitting < count ? fitting : count - 1);
             } else {
-                return LDNS_STATUS_ERR; /* The question alone always fits. */
+                return LDNS_STATUS_ERR; /* Unreachable: the question alone always fits. */
             }
         }
         ldns_buffer_clear(output);
@@ -455,7 +455,8 @@ static uint32_t negative_ttl(const ldns_pkt *packet)
     return 0;
 }
 
-/* A CNAME chain that does not end in a record of the requested type is a negative answer. */
+/* Whether the answer section has a record of the requested type. Without one the reply is negative,
+ * even if it contains CNAME records. */
 static bool has_data(const ldns_pkt *packet, uint16_t type)
 {
     const ldns_rr_list *answers = ldns_pkt_answer(packet);

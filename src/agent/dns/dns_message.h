@@ -27,8 +27,9 @@ struct dns_query {
     struct dns_question question; /* Its name points to `name`. */
     uint16_t room;                /* Largest datagram that the client accepts. */
     uint16_t flags;               /* enum dns_flag: flags that affect upstream replies. */
-    enum dns_code refusal;        /* DNS_FOUND: it can be answered. */
-    bool has_bad_version;         /* Refused for an unsupported EDNS version. */
+    /* The RCODE with which to reject the query, or DNS_FOUND (NOERROR) if it is valid. */
+    enum dns_code refusal;
+    bool has_bad_version; /* Refused for an unsupported EDNS version. */
 };
 
 enum dns_flag { DNS_WANTS_DNSSEC = 1, DNS_CHECKING_DISABLED = 2 };

@@ -79,7 +79,8 @@ static void on_answered(struct dns_waiter *waiter, const struct dns_upstream *up
     const struct dns_answer *answer = find(request, &found);
     const char *left = answer == NULL ? request->query.name : answer->left;
 
-    /* The CNAME's target may have changed while the query was pending. */
+    /* Use the upstream reply only if it is for the name that still needs resolving. A CNAME's
+     * target may have changed while the query was pending. */
     if (left != NULL && strcmp(left, request->left) == 0 && upstream->message.size > 0) {
         reply(request, answer, upstream);
     } else {
@@ -174,7 +175,8 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-/* With port 0, the port chosen for UDP may already be in use for TCP. */
+/* Open the UDP socket, then the TCP listener. This can fail even with port 0, because the port
+ * chosen for UDP may already be in use for TCP. */
 static enum err open_sockets(struct dns_server *server, struct error *error)
 {
     const struct dns_server_options *options = &server->options;

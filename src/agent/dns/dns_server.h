@@ -31,7 +31,7 @@ struct dns_server_options {
     struct dns_forwarder *forwarder;
     /* Optional. Returns the forwarder of the stub domain that contains the name, or NULL. */
     struct dns_forwarder *(*on_stub_wanted)(void *data, const char *name);
-    /* A client has looked up a name of the cluster over UDP, and it exists. May be NULL. */
+    /* Optional. Called when a client looks up an existing cluster name over UDP. */
     void (*on_name_found)(void *data, const struct ip *client, const char *name);
     void *data;
 };

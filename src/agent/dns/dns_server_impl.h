@@ -32,7 +32,7 @@ struct dns_server {
     size_t streams_count;
     struct list waiting; /* struct dns_request. */
     size_t waiting_count;
-    struct dns_request *spare; /* For the next query. */
+    struct dns_request *spare; /* An allocated request that the next query reuses. */
     struct arena arena;        /* Reset for each answer. */
     struct buffer reply;
     uint32_t turn;

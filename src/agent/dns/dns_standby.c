@@ -172,7 +172,7 @@ enum err dns_standby_create(struct env *env, const char *data_dir, const char *a
     err = load(standby, env, data_dir);
     if (err == ERR_OK) {
         dns_table_server(standby->table, own);
-        /* Without saved records, the server would answer NXDOMAIN for the cluster's names. */
+        /* Do not start without saved records, because every cluster name would get NXDOMAIN. */
         err = own[0] == '\0' ? ERR_MALFORMED
                              : dns_server_create(&(struct dns_server_options){.env = env,
                                                      .address = address,

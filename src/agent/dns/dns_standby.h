@@ -20,7 +20,8 @@
 
 struct dns_standby;
 
-/* The `upstreams` of `config` are the resolvers in effect. After a failure there is no file. */
+/* Write dns.json. `config->upstreams` must be the resolvers in effect. The old file is removed
+ * first, so a failure leaves no outdated configuration. */
 MUST_USE enum err dns_standby_save(
     struct env *env, const char *data_dir, const char *domain, const struct dns_config *config);
 

@@ -33,7 +33,7 @@ struct dns_store;
 MUST_USE enum err dns_store_create(
     struct env *env, const char *path, struct dns_table *table, struct dns_store **out_store);
 
-/* Only load the records. */
+/* Load the saved records into the table, without saving later changes. */
 MUST_USE enum err dns_store_load(struct env *env, const char *path, struct dns_table *table);
 
 /* Wait for pending writes, free the store and set the pointer to NULL. It may already be NULL. */

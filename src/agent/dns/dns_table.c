@@ -326,7 +326,8 @@ static void put_endpoints(
     }
 }
 
-/* Addresses come first: SRV records, one for each address and port, may not all fit. */
+/* Rebuild the records of an EndpointSlice. Address records are added first, because the SRV
+ * records, one per address and port, may exceed the limit. */
 static enum err write_slice(struct dns_table *table, struct slice *slice)
 {
     struct builder builder = begin_records(table, slice->key, &slice->record_set);

@@ -11,7 +11,7 @@
 enum {
     CHECK_MS = 2000,
     PRUNE_MS = 300000,      /* Interval of image garbage collection. */
-    PRUNE_SOON_MS = 30000,  /* The interval while disk space is low. */
+    PRUNE_SOON_MS = 30000,  /* Image GC interval while disk space is low. */
     MEASURE_MAX_MS = 20000, /* Pods not measured within this time are not ranked. */
     LEAVE_MAX_MS = 30000,   /* Longest wait for an evicted pod to stop. */
     PODS_MAX = 4096,

@@ -30,7 +30,7 @@ static int64_t amount_of(enum pressure_kind kind, const struct runtime_use *use)
                                              : use->processes);
 }
 
-/* The pod's usage above its request. PIDs have no request. */
+/* The pod's usage minus its request. The request for PIDs counts as 0. */
 static int64_t excess_of(enum pressure_kind kind, const struct eviction_rank_pod *pod)
 {
     struct pod_resources request =

@@ -36,7 +36,7 @@ struct grpc_request {
 
 struct grpc_client {
     bool is_closed;         /* The call has ended; the next fields are final. */
-    bool has_status;        /* False if the stream ended without one. */
+    bool has_status;        /* False if the stream ended without a grpc-status. */
     uint64_t status;        /* grpc-status. */
     char status_text[256];  /* grpc-message, decoded; without a status, the HTTP/2 error. */
     struct buffer response; /* Private. */

@@ -17,7 +17,7 @@ static nghttp2_nv header_of(char *name, char *value)
         .valuelen = strlen(value)};
 }
 
-/* The empty message, then the trailer. */
+/* Send the response body, which is an empty gRPC message, and the grpc-status trailer. */
 static ssize_t on_body_wanted(nghttp2_session *session, int32_t id, uint8_t *base, size_t size,
     uint32_t *flags, nghttp2_data_source *source, void *data)
 {
@@ -39,7 +39,8 @@ static int respond(struct grpc_server *server, enum grpc_status status, char *te
     char code[4];
 
     (void)snprintf(code, sizeof code, "%u", (unsigned)status);
-    for (char *at = text; *at != '\0'; at++) { /* These would need percent-encoding. */
+    /* Replace the characters that would need percent-encoding in grpc-message. */
+    for (char *at = text; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~' || *at == '%') {
             *at = '?';
         }

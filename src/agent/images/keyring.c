@@ -208,7 +208,8 @@ enum err keyring_add_secret(
     struct doc entries;
     enum err err;
 
-    if (secret == NULL) { /* Without the Secret's name, any pod could use the image. */
+    /* The Secret's name is required: without it, any pod could use the pulled image. */
+    if (secret == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (!is_old && !text_is(type, "kubernetes.io/dockerconfigjson")) {

@@ -146,8 +146,9 @@ static enum err forward_ipv6(struct error *error)
     return bridge_sysctl("ipv6/conf/all/forwarding", "1", error);
 }
 
-/* Connections that are half closed for more than a minute must survive. The table's size can be set
- * only in the machine's first network namespace, and only once conntrack is loaded. */
+/* Raise the CLOSE_WAIT timeout, so that half-closed connections survive longer than a minute, and
+ * the conntrack table size. Errors are ignored: the size can be set only in the initial network
+ * namespace, and only once conntrack is loaded. */
 static void tune_conntrack(void)
 {
     long cpus = sysconf(_SC_NPROCESSORS_CONF);
@@ -234,7 +235,8 @@ static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, s
                : err;
 }
 
-/* Pods without a namespace, as after a reboot, are set up when the agent starts them. */
+/* Set up each pod again whose bridge port is missing or misconfigured. Pods without a network
+ * namespace, as after a reboot, are skipped; they are set up when the agent starts them. */
 static enum err reconnect_pods(
     struct bridge *bridge, const struct bridge_snapshot *snapshot, struct error *error)
 {

@@ -66,7 +66,8 @@ static enum err set_all(struct bridge *bridge, struct rtnetlink *rtnetlink, stru
     return err;
 }
 
-/* Port isolation applies to both IP families, so IPv6 must not be filtered on the bridge either. */
+/* Disable IPv6 bridge filtering while ports are isolated, because isolation applies to both IP
+ * families. */
 static void align_ipv6(const struct bridge *bridge)
 {
     struct error ignored;
@@ -106,7 +107,8 @@ enum err bridge_ports_check(struct bridge *bridge, struct error *error)
     return err == ERR_OK ? bridge_ports_update(bridge, &rtnetlink, error) : err;
 }
 
-/* Bridge filtering may have been enabled since the last pod was added. */
+/* Configure a new bridge port. The existing ports are updated first if bridge filtering has changed
+ * since the last pod was added. */
 enum err bridge_port_add(
     struct bridge *bridge, struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
 {

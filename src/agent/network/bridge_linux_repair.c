@@ -146,7 +146,7 @@ void bridge_repair_set_peers(struct bridge *bridge, const struct bridge_route *r
         memcpy(peer.name, routes[i].name, sizeof peer.name);
         if (peer.node.size > 0 && peer.gateway.size == IP_V4_SIZE &&
             buffer_append(peers, &peer, sizeof peer) != ERR_OK) {
-            return; /* The others are still probed. */
+            return; /* The peers added so far are still probed. */
         }
     }
 }

@@ -71,8 +71,9 @@ struct routing {
     struct rtnetlink *rtnetlink;
     struct bridge_snapshot snapshot;
     struct buffer others; /* The kernel routes that we do not own (struct rtnetlink_route). */
-    bool *is_tunneled, *is_there; /* For each of bridge->routes. */
-    uint32_t tunnel;              /* The tunnel's link index, or 0. */
+    /* For each of bridge->routes: whether it uses the tunnel, and whether the kernel has it. */
+    bool *is_tunneled, *is_there;
+    uint32_t tunnel; /* The tunnel's link index, or 0. */
     struct error first;
 };
 
@@ -259,8 +260,8 @@ static void set_link_routes(struct routing *routing)
     }
 }
 
-/* The rules that restrict the tunnel's port to nodes are added before the link and removed after
- * it. */
+/* Create, update or delete the VXLAN link as the routes require. The rules that restrict its UDP
+ * port to nodes are added before the link is created, and removed after it is deleted. */
 static void set_tunnel(struct routing *routing)
 {
     struct bridge *bridge = routing->bridge;

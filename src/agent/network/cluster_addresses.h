@@ -27,7 +27,7 @@ struct cluster_addresses_claim {
     struct ip ip;
     uint16_t port;
     bool is_tcp;
-    bool may_be_node_port; /* It may be in the NodePort range of a node's address. */
+    bool may_be_node_port; /* Allow a port in the NodePort range on a node's address. */
 };
 
 void cluster_addresses_init(

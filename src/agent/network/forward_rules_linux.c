@@ -16,7 +16,7 @@
 static const struct {
     const char *name;
     const char *verb;   /* "insert" puts our rules first, "add" last. */
-    const char *needed; /* The chain matters only if its listing contains this. */
+    const char *needed; /* Skip the chain unless its listing contains this text. */
 } chains[] = {
     {"DOCKER-USER", "insert", ""},
     {"FORWARD", "add", "policy drop"},

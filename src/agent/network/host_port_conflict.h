@@ -35,7 +35,7 @@ void host_port_conflict_begin(struct host_port_conflict_watch *watch, struct ser
 /* Accepts a zeroed watch. */
 void host_port_conflict_end(struct host_port_conflict_watch *watch);
 
-/* A pod has changed. It is checked once, when its status gets the node's address. */
+/* Call when a pod changes. Conflicts are checked only when status.hostIP is first set. */
 void host_port_conflict_check_pod(
     struct host_port_conflict_watch *watch, const struct doc *before, const struct doc *pod);
 

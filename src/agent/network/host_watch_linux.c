@@ -27,7 +27,7 @@ struct host_watch {
     struct pollfd files[FILES];
     host_watch_fn on_changed;
     void *data;
-    unsigned changes;     /* The job's result. */
+    unsigned changes;     /* The enum host_change bits that the worker collected. */
     unsigned transaction; /* The changes so far in the current nftables transaction. */
     bool is_stopping;
 };

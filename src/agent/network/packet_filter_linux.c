@@ -39,7 +39,8 @@ static void run_call(struct env_job *job)
 
     call->error.code = nftables_run((const char *)call->text.base, &call->error);
     if (call->text.size > 1 << 20) {
-        malloc_trim(0); /* libnftables leaves many times that size in small freed blocks. */
+        /* After a large transaction, return the memory that libnftables freed to the kernel. */
+        malloc_trim(0);
     }
 }
 

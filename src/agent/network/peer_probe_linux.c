@@ -58,7 +58,7 @@ static struct sockaddr_in socket_address(const struct ip *ip, uint16_t port)
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(ip_number(ip))};
 }
 
-/* `source` may be NULL. -1 on failure. */
+/* Open a non-blocking socket, bound to `source` unless that is NULL. Returns -1 on failure. */
 static int open_socket(int type, int protocol, const struct ip *source)
 {
     int file = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
@@ -139,7 +139,7 @@ static void read_echoes(struct peer_probe *probe)
     }
 }
 
-/* 0 if the socket has connected, else the reason. Closes it. */
+/* Close a connecting socket. Returns 0 if it had connected, otherwise an errno value. */
 static int outcome_of(int *file)
 {
     struct pollfd ready = {.fd = *file, .events = POLLOUT};

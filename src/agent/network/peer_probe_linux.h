@@ -18,7 +18,8 @@
 #include "base/ip.h"
 
 #define PEER_PROBE_SLOTS 4
-#define PEER_PROBE_MISSES 3 /* Consecutive rounds in which only a peer's agent responds. */
+/* A peer is unreachable after this many consecutive rounds in which only its agent responds. */
+#define PEER_PROBE_MISSES 3
 #define PEER_PROBE_NAME_MAX 64
 #define PEER_PROBE_TEXT_MAX (PEER_PROBE_SLOTS * (PEER_PROBE_NAME_MAX + 2))
 
@@ -49,8 +50,9 @@ struct peer_probe {
 void peer_probe_init(struct peer_probe *probe, const struct ip *gateway, uint16_t agent_port);
 void peer_probe_deinit(struct peer_probe *probe);
 
-/* Collect the responses to the last round and begin the next. Writes the names of unreachable
- * peers, and returns whether there are some and no peer is reachable. */
+/* Collect the responses to the last round and start the next. `out_names` gets the unreachable
+ * peers. Returns true if at least one peer is unreachable and no peer's pod gateway has responded
+ * recently. */
 bool peer_probe_round(struct peer_probe *probe, char out_names[PEER_PROBE_TEXT_MAX]);
 
 #endif

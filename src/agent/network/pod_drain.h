@@ -21,11 +21,9 @@
 
 #define POD_DRAIN_WAIT_MAX_MS 2000  /* Longest wait for this node's Service proxy. */
 #define POD_DRAIN_TOTAL_MAX_MS 5000 /* Longest total wait while other nodes send clients. */
-/*
- * The time in which other nodes' load balancers usually apply a change: at least this long, and
- * this multiple of the time that ours took, because a cluster that notifies us slowly also notifies
- * others slowly.
- */
+/* After this node stops routing to a pod, other nodes get time to do the same:
+ * POD_DRAIN_SPREAD_TIMES as long as this node took, but at least POD_DRAIN_SPREAD_MS. A cluster
+ * that notifies this node slowly also notifies the others slowly. */
 #define POD_DRAIN_SPREAD_MS 200
 #define POD_DRAIN_SPREAD_TIMES 4
 

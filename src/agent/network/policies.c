@@ -25,15 +25,15 @@ static const char too_many_peers[] = "the namespace has used up its nftables ent
 
 enum { DIGITS = 16 };
 
-/* A namespace that exists, or that pods or policies name. */
+/* The state of a namespace that exists, or that a pod or policy refers to. */
 struct space {
     struct list due;      /* Linked while the namespace needs planning. */
     struct list active;   /* Linked while the namespace has peer sets. */
     struct list policies; /* struct member, oldest first. */
     struct list pods;     /* struct member, local pods first. */
     const struct doc *doc;
-    bool are_peers_due; /* Its sets have changed. */
-    bool is_full;       /* Its sets have no room for all peers. */
+    bool are_peers_due; /* The members of its peer sets must be recomputed. */
+    bool is_full;       /* Some peers did not fit into the rule table. */
     struct bytes name;
     uint8_t text[];
 };
@@ -389,7 +389,7 @@ static void claim_peer(struct policies *policies, struct space *space, const str
             rule_list_init(&rules, &policies->arena);
             (void)table_sync_claim(policies->keepers[family], owner, bytes_of(NULL, 0), &rules);
             space->is_full = true;
-            /* Replanning the namespace reports the overflow. */
+            /* Schedule the namespace for planning, which reports the overflow. */
             set_due(policies, &policies->due_spaces, &space->due);
         }
     }
@@ -472,7 +472,7 @@ static void plan_pod(struct policies *policies, struct member *pod)
         return;
     }
     if (pod->space->doc == NULL) {
-        /* The deleted namespace may have lost its last member. */
+        /* Revisit the deleted namespace, because this pod may have been its last member. */
         set_due(policies, &policies->due_spaces, &pod->space->due);
     }
     remove_member(&policies->pods, pod);
@@ -499,7 +499,8 @@ static void on_timer_expired(void *data)
     arena_reset(&policies->arena);
 }
 
-/* Replan policies with warnings: their Events expire, and space may have become free. */
+/* Replan the policies that are not fully enforced. They may fit now; if not, the warning is
+ * repeated, because Events expire. */
 static void on_retry_due(void *data)
 {
     struct policies *policies = data;
@@ -590,7 +591,8 @@ void policies_take_pod(struct policies *policies, struct bytes key, const struct
     pod->is_local = is_local;
     list_remove(&pod->link);
     if (is_local) {
-        list_push_front(&pod->space->pods, &pod->link); /* Scans stop at the first remote pod. */
+        /* Keep local pods first, so that scans for them can stop at the first remote pod. */
+        list_push_front(&pod->space->pods, &pod->link);
     } else {
         list_push_back(&pod->space->pods, &pod->link);
     }

@@ -33,10 +33,12 @@ struct policy_rule {
     struct peer *peers;
     struct named_port *names; /* Sorted. */
     uint32_t peers_count, names_count;
-    struct bytes blocks[SERVICE_RULES_FAMILIES]; /* From number_ranges_write(); may be empty. */
-    struct bytes ports[PROTOCOLS];               /* In the same format as `blocks`. */
+    /* The ipBlock ranges of each IP family, in nft(8) syntax; may be empty. */
+    struct bytes blocks[SERVICE_RULES_FAMILIES];
+    struct bytes ports[PROTOCOLS]; /* Port ranges per protocol, in nft(8) syntax. */
     bool is_any_peer, is_any_port;
-    char peers_name[DIGITS + 1], ends_name[DIGITS + 1]; /* Names of its sets, or "". */
+    /* Name suffixes of the rule's "peers-" and "ends-" sets; "" if it has no such set. */
+    char peers_name[DIGITS + 1], ends_name[DIGITS + 1];
 };
 
 struct policy {
@@ -252,7 +254,8 @@ static void name_set(struct policy *policy, const struct buffer *text, char out_
     policy->cost.sets++;
 }
 
-/* Rules with the same selectors and named ports share their sets. */
+/* Name the rule's sets after a hash of its selectors and named ports, so that equal rules share
+ * their sets. */
 static enum err name_sets(
     struct policy *policy, enum policy_direction direction, struct policy_rule *rule)
 {
@@ -300,7 +303,7 @@ static enum err read_rules(
         if (err == ERR_OK) {
             err = name_sets(policy, direction, &rules[i]);
         }
-        /* A rule with selectors has already been counted through them. */
+        /* A rule without selectors costs one term. Selectors have already been counted. */
         policy->cost.terms += rules[i].peers_count == 0;
         policy->cost.terms += rules[i].names_count > 0 ? NAMED_PORT_TERMS : 0;
     }
@@ -322,7 +325,8 @@ enum err policy_create(const struct doc *doc, struct policy **out_policy)
     policy->namespace = GET_TEXT(doc, NetworkPolicy.metadata.namespace);
     policy->failure =
         read_selector(policy, GET(spec, NetworkPolicySpec.podSelector), &policy->pods);
-    policy->cost.terms = 0; /* Only the node's own pods are matched against this selector. */
+    /* spec.podSelector adds no cost, because only local pods are matched against it. */
+    policy->cost.terms = 0;
     if (policy->failure != ERR_OK) {
         policy->pods = (struct label_selector){0}; /* All pods of the namespace. */
     }
@@ -531,7 +535,8 @@ static void put_line(
     put_return(writer);
 }
 
-/* A named port refers to the destination pod, which for ingress is the isolated pod. */
+/* Write the rules that allow `peers` on the rule's ports. Named ports refer to the destination pod,
+ * so they are resolved here only for ingress, where that is the isolated pod. */
 static void put_ports(struct writer *writer, const struct policy_rule *rule, struct bytes peers)
 {
     struct port_walk walk = walk_ports(rule, writer->pod);

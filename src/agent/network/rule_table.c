@@ -146,7 +146,8 @@ static int compare_owners(const struct owner *a, const struct owner *b)
     return order != 0 ? order : bytes_compare(a->key, b->key);
 }
 
-/* Claims on a chain or set are all equal and may be numerous, so they are not sorted by rank. */
+/* Add the claim to its entry's list. Claims on an element are sorted by rank. Those on a chain or
+ * set are not, because they are all equal and may be numerous. */
 static void insert(struct claim *claim)
 {
     struct claim **at = &claim->entry->claims;

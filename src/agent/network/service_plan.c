@@ -22,7 +22,8 @@ struct endpoint {
     uint16_t port;
     bool is_ready, is_serving, is_terminating;
     bool is_local; /* On this node. */
-    /* For node and zone hints: whether it has any, and whether they name this node or its zone. */
+    /* Indexed by the kind of topology hint (node or zone). is_hinted: the endpoint has such hints.
+     * is_meant: one of them names this node or its zone. */
     bool is_hinted[2], is_meant[2];
 };
 
@@ -44,7 +45,7 @@ struct plan {
     struct service_plan_omissions omissions;
 };
 
-/* Count `steps` more; false once the plan has failed. */
+/* Count `steps` towards SERVICE_PLAN_WORK_MAX. Returns false once the plan has failed. */
 static bool charge(struct plan *plan, uint64_t steps)
 {
     plan->work += steps;
@@ -197,8 +198,8 @@ static bool is_usable(const struct endpoint *endpoint, bool is_ending)
     return is_ending ? endpoint->is_serving && endpoint->is_terminating : endpoint->is_ready;
 }
 
-/* Hints of one kind apply only if every endpoint has some and at least one names this node or
- * zone. */
+/* Keep only the endpoints whose hints of this kind name this node or zone. Returns false and
+ * changes nothing if an endpoint has no such hints, or if no endpoint would remain. */
 static bool follow_hint(struct endpoints *chosen, unsigned kind)
 {
     uint32_t count = 0;
@@ -276,7 +277,7 @@ static void add_element(
     rule_list_add(plan->rules, RULE_ELEMENT, key, value);
 }
 
-/* Add an element to a map that has several per front end. */
+/* Add an element to `map`, keyed by the front end's address, protocol and port, plus `part`. */
 static void add_part(struct plan *plan, const struct front *front, struct bytes map,
     struct bytes part, struct bytes value)
 {
@@ -313,7 +314,8 @@ static void add_endpoints(
     }
 }
 
-/* If the buffer is full, existing flows keep their old endpoint. */
+/* Record a UDP front end's endpoints, so that stale conntrack entries can be deleted. If the buffer
+ * is full, existing flows keep their old endpoint. */
 static void record_udp_endpoints(
     struct plan *plan, const struct front *front, const struct endpoints *chosen)
 {
@@ -353,7 +355,8 @@ static void add_front(struct plan *plan, const struct front *front)
     add_element(plan, front->is_inside ? "inside_services" : "services", front, verdict);
 }
 
-/* Traffic from this node may go to any endpoint, regardless of externalTrafficPolicy. */
+/* Add an external front end. With externalTrafficPolicy Local, add a second one for traffic from
+ * this node and its pods, which may go to any endpoint. */
 static void add_outer_front(struct plan *plan, const char *address, uint16_t port)
 {
     struct front front = {

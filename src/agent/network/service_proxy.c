@@ -106,7 +106,7 @@ static void remove_member(struct service_proxy *proxy, struct member *member)
 
 /* -- Planning ---------------------------------------------------------------------------------- */
 
-/* If two Services claim the same address, the older one keeps it. */
+/* Rank Services by creation time, so that the older one wins if two claim the same address. */
 static struct bytes rank_of(const struct doc *service)
 {
     return GET_TEXT(service, Service.metadata.creationTimestamp);
@@ -222,7 +222,8 @@ static void on_timer_expired(void *data)
     }
 }
 
-/* Replan Services with warnings: their Events expire, and space may have become free. */
+/* Replan the Services that got a warning. Their rules may fit now; if not, the warning is repeated,
+ * because Events expire. */
 static void on_retry_due(void *data)
 {
     struct service_proxy *proxy = data;
@@ -320,7 +321,7 @@ static void count_local(struct service_proxy *proxy, struct bytes address, bool 
     if (local == NULL && is_more) {
         local = calloc(1, sizeof *local + address.size);
         if (local == NULL) {
-            return; /* The only effect is that its pod stops a little early. */
+            return; /* The address stays untracked, so its pod may stop without draining. */
         }
         memcpy(local->address, address.base, address.size);
         local->size = (uint32_t)address.size;

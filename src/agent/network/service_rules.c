@@ -235,7 +235,8 @@ struct reader {
     void *data;
 };
 
-/* The table's fixed chains have no "-" in their names. */
+/* Whether the chain is generated, such as "pick-tcp-3". Fixed chains have no "-" in their names,
+ * and the version chain is excluded. */
 static bool is_shared_chain(struct bytes name)
 {
     return memchr(name.base, '-', name.size) != NULL && !text_begins(name, VERSION);

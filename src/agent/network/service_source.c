@@ -106,8 +106,8 @@ static void on_released(void *data, const struct error *error, struct bytes list
     (void)listing;
 }
 
-/* An older agent may have left a rule that redirects an API server's address. It would block the
- * initial list, and so never be removed. */
+/* Delete any Service rule that an older agent left for this API server address. Such a rule would
+ * block the initial list of Services, so the normal sync would never remove it. */
 static void release_server(struct packet_filter *filter, const char *address)
 {
     static const char *const maps[] = {"services", "inside_services", "guards"};

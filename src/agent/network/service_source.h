@@ -24,13 +24,14 @@ struct service_source_options {
     struct service_feed *feed;
     struct api_client *client;
     struct packet_filter *filter;
-    const char *node;                      /* The node's name. */
-    const char *bridge;                    /* The name of the pod bridge. */
-    struct event_recorder *recorder;       /* Outlives the source; NULL: no Events. */
-    uint16_t port;                         /* The agent's listening port. */
-    bool leaves_services, leaves_policies; /* Leave these to another program. */
-    const struct cluster_config *cluster;  /* NULL: the defaults. */
-    bool is_guarded;                       /* As in table_sync_options. */
+    const char *node;                /* The node's name. */
+    const char *bridge;              /* The name of the pod bridge. */
+    struct event_recorder *recorder; /* Outlives the source; NULL: no Events. */
+    uint16_t port;                   /* The agent's listening port. */
+    /* Another program implements Services or NetworkPolicies, respectively. */
+    bool leaves_services, leaves_policies;
+    const struct cluster_config *cluster; /* NULL: the defaults. */
+    bool is_guarded; /* Block new pod connections while the table is missing. */
 };
 
 /* Starts immediately. Fails with ERR_NO_MEMORY. */
@@ -43,7 +44,8 @@ void service_source_destroy(struct service_source **source);
 /* Whether a Service leads to a ready pod of this node at that address. */
 bool service_source_serves(const struct service_source *source, struct bytes address);
 
-/* The NodeRoutes have changed. The reflector is not used after the source is destroyed. */
+/* Call when the NodeRoutes change, to update the addresses that Services may not claim. The source
+ * keeps a pointer to `routes`. */
 void service_source_set_routes(struct service_source *source, const struct reflector *routes);
 
 /* Call table_sync_repair() for both tables. */

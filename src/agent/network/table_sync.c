@@ -19,7 +19,7 @@ struct table_sync {
     struct table_sync_options options;
     struct env_timer *timer;
     struct rule_table table;
-    struct buffer udp_ends; /* Awaiting conntrack cleanup. */
+    struct buffer udp_ends; /* struct udp_end, for the next conntrack cleanup. */
     uint64_t pause_ms;
     uint64_t check_ms; /* When to check that the table exists. */
     int parts_due;
@@ -27,9 +27,11 @@ struct table_sync {
     bool is_known;   /* The kernel's contents are known. */
     bool is_foreign; /* The table is missing, or another version's. */
     bool is_missing;
-    bool is_incomplete;          /* A new table takes more transactions. */
-    bool is_doubted, is_damaged; /* Set by table_sync_repair() since the last listing. */
-    bool must_rewrite;           /* Replace the table regardless of the listing. */
+    /* The new table is only partly written; more transactions are needed to finish it. */
+    bool is_incomplete;
+    /* Set by table_sync_repair(). is_doubted: list the table again. is_damaged: also rewrite it. */
+    bool is_doubted, is_damaged;
+    bool must_rewrite; /* Replace the table regardless of the listing. */
     bool has_guard;
     uint64_t written_ms;
 };
@@ -40,7 +42,7 @@ static void fail(struct table_sync *keeper, const char *text)
 {
     trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)keeper->pause_ms);
     keeper->is_known = false;
-    /* A known change by another program explains the failure. */
+    /* Retry at once if another program changed the table, which probably caused the failure. */
     env_timer_start(keeper->timer, keeper->is_doubted ? 0 : keeper->pause_ms, 0);
     keeper->pause_ms = keeper->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : keeper->pause_ms * 2;
 }
@@ -174,7 +176,7 @@ static void check_later(struct table_sync *keeper)
     uint64_t now_ms = env_now_ms(keeper->options.env);
 
     if (keeper->is_foreign) {
-        return; /* There is no table, and no need of one. */
+        return; /* The table does not exist and is not needed. */
     }
     buffer_init(&text, sizeof command);
     if (now_ms < keeper->check_ms) {
@@ -263,7 +265,7 @@ void table_sync_destroy(struct table_sync **pointer)
     free(keeper);
 }
 
-/* No timer is needed during a transaction or a back-off, because both end in step(). */
+/* Schedule step(), except during a transaction or a back-off, which both end by calling it. */
 static void wake(struct table_sync *keeper)
 {
     if (keeper->parts_due == 0 && !keeper->is_busy && keeper->pause_ms == PAUSE_FIRST_MS) {

@@ -48,11 +48,11 @@ enum err table_sync_claim(struct table_sync *keeper, struct bytes owner, struct 
  * rules, flows to other endpoints are deleted. */
 struct buffer *table_sync_udp_ends(struct table_sync *keeper);
 
-/* One rule source has made its initial claims. Writing starts when all sources have called this. */
+/* Call when a rule source has made its initial claims. Writing starts once all sources have. */
 void table_sync_begin(struct table_sync *keeper);
 
-/* Rewrite the table after another program has changed it. If the change is not certain and we wrote
- * recently ourselves, the table is only compared. */
+/* Call when another program may have changed the table, which is then rewritten. If `is_certain` is
+ * false and the agent itself wrote recently, the table is only listed and its differences fixed. */
 void table_sync_repair(struct table_sync *keeper, bool is_certain);
 
 /* Whether the kernel has all desired rules. */

@@ -15,7 +15,7 @@
 #include "base/ip.h"
 
 struct udp_end {
-    uint32_t plan;   /* Only a front end's highest plan number counts. */
+    uint32_t plan;   /* Plan sequence number; only a front end's latest plan counts. */
     struct ip front; /* The front end's address; unspecified for a node port. */
     struct ip end;   /* The endpoint's address; size 0 if there is none. */
     uint16_t front_port, end_port;

@@ -77,7 +77,8 @@ static bool is_local(const struct search *search, const struct ip *ip)
     return ip->size == IP_V4_SIZE && ip->bytes[0] == 127;
 }
 
-/* A flow that predates its Service or host port was never translated, so it is stale too. */
+/* Collect a conntrack entry if it is stale. That includes flows that began before their Service or
+ * host port existed, and so were never translated. */
 static int on_flow(const struct nlmsghdr *head, void *data)
 {
     struct search *search = data;

@@ -18,7 +18,8 @@ static int64_t request_of(const struct doc *resources)
                                                                          : 0;
 }
 
-/* Pod-level requests beyond the sum of the containers' are divided equally among them. */
+/* Returns each container's equal share of the pod-level memory request that remains after
+ * subtracting the containers' own requests. */
 static int64_t share_of(const struct pod_spec *spec)
 {
     const struct doc *doc = GET(spec->pod, Pod.spec);

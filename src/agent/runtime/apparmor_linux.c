@@ -48,7 +48,8 @@ static enum err read_sys(
     return err == ERR_OK ? folder_read(path, out, error) : err;
 }
 
-/* In a container the module may be enabled while securityfs, which loads profiles, is absent. */
+/* Whether AppArmor is enabled and securityfs, which is needed to load profiles, is mounted. Inside
+ * a container, securityfs may be missing. */
 static bool is_in_kernel(const struct apparmor *apparmor)
 {
     AUTO(buffer_deinit) struct buffer enabled = {0};
@@ -70,7 +71,8 @@ static bool find_parser(const struct apparmor *apparmor, char out_path[FOLDER_PA
     return folder_has(out_path);
 }
 
-/* The kernel lists one profile per line: "NAME (MODE)". ERR_NOT_FOUND. */
+/* Look for a profile in the kernel's list, whose lines are "NAME (MODE)". Fails with ERR_NOT_FOUND
+ * if it is not loaded. */
 static enum err find_loaded(const struct apparmor *apparmor, const char *name, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer profiles = {0};
@@ -123,7 +125,7 @@ enum err apparmor_load_default(const struct apparmor *apparmor, struct error *er
     return err;
 }
 
-/* An administrator may have unloaded the default profile since the agent started. */
+/* Load the default profile if it is missing, for example because an administrator unloaded it. */
 static enum err ensure_default(const struct apparmor *apparmor, struct error *error)
 {
     struct error ignored;

@@ -135,7 +135,8 @@ static struct doc pick_members(struct tree *tree, const struct doc *from, const 
     return picked;
 }
 
-/* As in the CDI library, a node without an owner belongs to the container's `user`. */
+/* Add a device node and its cgroup access rule. As in the CDI library, its owner defaults to the
+ * container's `user`. */
 static void add_node(
     struct tree *tree, struct doc *platform, const struct doc *node, struct doc user)
 {

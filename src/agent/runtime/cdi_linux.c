@@ -35,7 +35,8 @@ static bool ends_with(const char *name, const char *suffix)
            strcmp(name + strlen(name) - strlen(suffix), suffix) == 0;
 }
 
-/* A broken file affects only the containers that need its devices. */
+/* Load one CDI spec file. An invalid file is skipped, so that it affects only the containers that
+ * need its devices. */
 static void read_file(void *data, const char *name)
 {
     struct resolver *resolver = data;
@@ -67,7 +68,8 @@ static void read_files(struct resolver *resolver, const char *const *directories
     }
 }
 
-/* A device plugin's node keeps the owner that it has on the host. A CDI device's does not. */
+/* Fill in a device node's missing attributes from the host's device. The owner is copied only for
+ * device plugins, not for CDI devices. */
 static enum err complete_node(struct tree *tree, struct doc *node, bool is_cdi, struct error *error)
 {
     struct bytes host = tree_text(node, tree_at(node, "hostPath") != NULL ? "hostPath" : "path");

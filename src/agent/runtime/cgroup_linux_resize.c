@@ -30,7 +30,8 @@ static enum err set_quota(
                          : cgroup_write(cgroup, "cpu", path, quota_file(cgroup), quota_us, error);
 }
 
-/* In cgroup v1, the memory+swap limit must never be below the memory limit. */
+/* Set the memory limit. In cgroup v1 the memory+swap limit must never be below it, so that limit is
+ * raised first and lowered last. */
 static enum err set_memory(
     struct cgroup *cgroup, const char *path, int64_t limit, bool is_container, struct error *error)
 {
@@ -56,7 +57,8 @@ static enum err set_memory(
                                    : ERR_OK;
 }
 
-/* In cgroup v2, a limit below the usage would make the kernel kill the container. */
+/* Refuse with ERR_BUSY to lower the memory limit to the current usage or less. In cgroup v2, the
+ * kernel would kill the container. */
 static enum err check_usage(struct cgroup *cgroup, const char *path,
     const struct runtime_limits *limits, struct error *error)
 {

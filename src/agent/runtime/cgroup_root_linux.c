@@ -97,7 +97,8 @@ static enum err move_processes(const char *root, struct error *error)
     err = read_file(root, "cgroup.procs", &pids, error);
     rest = buffer_bytes(&pids);
     while (err == ERR_OK && text_next(&rest, '\n', &pid)) {
-        /* A process of another PID namespace is listed as 0, which would move the writer. */
+        /* Skip processes of other PID namespaces. They are listed as 0, and writing 0 would move
+         * the calling process. */
         if (pid.size > 0 && !text_is(pid, "0")) {
             (void)write_file(path, pid); /* It may have exited. */
         }

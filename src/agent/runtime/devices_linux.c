@@ -82,7 +82,8 @@ enum err devices_linux_list(const char *dir, struct arena *arena,
     while (err == ERR_OK && ++finder.current < finder.directories_count) {
         const char *whole = join(arena, dir, finder.directories[finder.current], "");
 
-        if (whole != NULL) { /* Errors are ignored: it may have been unplugged. */
+        /* Ignore errors, because a directory can vanish when its device is unplugged. */
+        if (whole != NULL) {
             (void)!folder_list(whole, add, &finder, &ignored);
         }
     }

@@ -15,7 +15,8 @@ static enum err ranges_path(
     return folder_path(out_path, error, "%s/user-ids", engine->dir);
 }
 
-/* The pod's root user may write its /etc/hosts, as it may without a user namespace. */
+/* Give the sandbox's files to the pod's root user, so that it can write /etc/hosts as it could
+ * without a user namespace. */
 static enum err give_files(
     struct engine *engine, const char *pod_uid, uint32_t owner, struct error *error)
 {

@@ -24,7 +24,7 @@ enum { MAP_SIZE_MAX = 4096, TRAVERSE_ALL = 0711, TRAVERSE_GROUP = 0710 };
 
 /* -- A child process in new namespaces --------------------------------------------------------- */
 
-/* Only a process with one thread can enter a user namespace. */
+/* A helper process, needed because the multithreaded agent cannot enter a user namespace. */
 struct child {
     int pid;
     int channel;
@@ -113,7 +113,8 @@ static uint32_t number_of(uint32_t first_id)
     return (first_id - USER_NAMESPACE_FIRST_ID) / USER_NAMESPACE_IDS;
 }
 
-/* Creating the link is atomic. ERR_EXISTS: another pod has the range. */
+/* Reserve the ID range `number` atomically, by creating a symbolic link to the pod's UID. Fails
+ * with ERR_EXISTS if the range is taken. */
 static enum err take_range(
     const struct user_namespace_pod *pod, uint32_t number, struct error *error)
 {
@@ -126,7 +127,8 @@ static enum err take_range(
     return errno == EEXIST ? ERR_EXISTS : folder_fail(error, "create", path);
 }
 
-/* The search begins at a hash of the UID, so that a freed range is rarely used again at once. */
+/* Reserve a free ID range. The search starts at a hash of the pod's UID, so that a freed range is
+ * rarely reused at once. */
 static enum err take_any_range(const struct user_namespace_pod *pod, struct error *error)
 {
     enum err err = ERR_EXISTS;
@@ -171,7 +173,8 @@ static uint32_t read_map(int pid, const char *name)
     return (uint32_t)strtoul(rest, NULL, 10);
 }
 
-/* A map can be written only once. */
+/* Write the process's uid_map or gid_map. The kernel allows only one write, so an existing map is
+ * compared with `first_id` instead. */
 static enum err write_map(int pid, const char *name, uint32_t first_id, struct error *error)
 {
     AUTO(folder_close) int file = -1;
@@ -191,7 +194,8 @@ static enum err write_map(int pid, const char *name, uint32_t first_id, struct e
                : folder_fail(error, "write", path);
 }
 
-/* The namespace is mapped already if an earlier sandbox of the pod had it. */
+/* Reserve an ID range for the pod and map it in the user namespace of `pid`. If an earlier sandbox
+ * of the pod has already mapped the namespace, the same range is used. */
 static enum err map_ids(const struct user_namespace_pod *pod, int pid, struct error *error)
 {
     uint32_t mapped = read_map(pid, "uid_map");
@@ -220,7 +224,8 @@ enum err user_namespace_set_up(const struct user_namespace_pod *pod, struct erro
     AUTO(folder_close) int user = -1;
     enum err err;
 
-    if (namespaces_is_pinned(pod->user)) { /* The user namespace is pinned last. */
+    /* The user namespace is pinned last, so if it is pinned, setup is complete. */
+    if (namespaces_is_pinned(pod->user)) {
         return ERR_OK;
     }
     network = open(pod->netns, O_RDONLY | O_CLOEXEC);

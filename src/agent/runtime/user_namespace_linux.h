@@ -35,7 +35,7 @@ struct user_namespace_pod {
     const char *user, *uts, *ipc; /* Where these namespaces are pinned. */
 };
 
-/* Give the pod a range and its namespaces, unless it has them. */
+/* Reserve an ID range for the pod and pin its user, UTS and IPC namespaces. Idempotent. */
 MUST_USE enum err user_namespace_set_up(const struct user_namespace_pod *pod, struct error *error);
 
 /* The host's ID of the pod's root user; 0 if the pod has no range. */

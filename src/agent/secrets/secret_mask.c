@@ -104,7 +104,8 @@ static bool is_continuation(char byte)
     return ((uint8_t)byte & 0xc0) == 0x80;
 }
 
-/* Only whole UTF-8 characters are marked, so that the rest stays valid. */
+/* Set `is_hidden` for the bytes of `text` that match a fragment of `value`. Matches are extended to
+ * whole characters, so that the masked text is still valid UTF-8. */
 static void mark(const char *text, struct bytes value, bool *is_hidden)
 {
     const size_t size = strlen(text);

@@ -165,7 +165,7 @@ static enum err write_metrics(const struct stats_collector *stats_collector, str
         uint8_t uid[UUID_SIZE] = {0};
 
         if (containers > MEASUREMENT_CONTAINERS_MAX) {
-            i += containers; /* Servers would reject the whole report. */
+            i += containers; /* Skip this pod, or the server would reject the whole report. */
             continue;
         }
         (void)uuid_read(bytes_of_string(round->gauges[i].pod_uid), uid);
@@ -293,7 +293,8 @@ static void on_read(void *data, const struct error *error)
         round->samples[i].use = use_of(stats_collector, i);
     }
     report(stats_collector);
-    for (size_t i = 0; i < round->count; i++) { /* The machine has the empty id. */
+    /* Index the readings by container ID. The machine's reading has the ID "". */
+    for (size_t i = 0; i < round->count; i++) {
         (void)!map_set(&round->by_id, bytes_of_string(round->gauges[i].id), &round->gauges[i]);
     }
     stats_collector->now = stats_collector->before;

@@ -170,7 +170,7 @@ static void add_container(void *data, const struct entry *entry)
     uint64_t value = value_of(page, entry->gauge);
 
     if (page->family->scope == OF_POD || page->family->scope == OF_NETWORK) {
-        /* Each container sees the network of the whole pod. */
+        /* Network counters are not summed, because each container reports the pod's total. */
         page->sum = page->family->scope == OF_POD ? page->sum + value : value;
         page->has_any = true;
         return;
@@ -343,7 +343,7 @@ static const struct volume_family {
         offsetof(struct volumes_gauge, files_used)},
 };
 
-/* A claim that several pods share is exported once. */
+/* State for exporting PVC metrics. `seen` ensures that a shared claim is exported only once. */
 struct claims {
     const struct volume_family *family;
     struct metric_text *text;

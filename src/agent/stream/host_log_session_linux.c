@@ -96,7 +96,7 @@ static void put(struct listing *listing, const char *text)
     }
 }
 
-/* Percent-encoding leaves nothing that HTML would interpret. */
+/* Append a percent-encoded file name, which needs no further HTML escaping. */
 static void put_name(struct listing *listing, const char *name, bool is_directory)
 {
     if (listing->err == ERR_OK) {

@@ -14,7 +14,7 @@
 enum { MEMORY_MAX = 256 << 10 };
 
 struct node_plea {
-    struct list link; /* In guard.waiting, until the API is asked. */
+    struct list link; /* In guard.waiting until its review is sent. */
     struct node_guard *guard;
     struct arena arena;
     struct doc user; /* username, uid, groups, extra; null until it is known. */

@@ -75,7 +75,8 @@ static void on_connected(void *data, enum err result)
     end(tunnel);
 }
 
-/* After a failed write the pod may still have sent a response: the failing read ends the tunnel. */
+/* Write errors are ignored, because the pod may still have sent a response. The tunnel is closed
+ * when reading fails. */
 static void on_pod_written(void *data, enum err result)
 {
     struct pod_write *write = data;

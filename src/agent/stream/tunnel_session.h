@@ -15,7 +15,7 @@
 
 #define TUNNEL_QUEUE_FULL (256u << 10)
 
-/* ERR_INVALID: the request asks for no upgrade to `tcp`. */
+/* Start connecting to the pod. Fails with ERR_INVALID if the request lacks "Upgrade: tcp". */
 MUST_USE enum err tunnel_session_create(
     const struct session_options *options, struct session **out_session, struct error *error);
 

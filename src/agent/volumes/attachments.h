@@ -31,8 +31,8 @@ struct attachments_options {
 MUST_USE enum err attachments_create(
     const struct attachments_options *options, struct attachments **out_attachments);
 
-/* Drops pending fetches without a callback and sets the pointer to NULL, which it may already
- * be. */
+/* Frees the tracker and sets the pointer to NULL. It may already be NULL. Pending fetches are
+ * dropped without a callback. */
 void attachments_destroy(struct attachments **attachments);
 
 /* Implements volumes_source.fetch(). Waits for a VolumeAttachment, and fails with ERR_TIMEOUT if it

@@ -88,7 +88,7 @@ void content_watch_note(
     if (content == NULL) {
         content = add_content(watch, key);
         if (content == NULL) {
-            return; /* Its pods still refetch it every minute. */
+            return; /* The object is not watched, but pods still refetch it every minute. */
         }
         if (watch->contents.count == 1 && watch->request == NULL) {
             schedule_poll(watch, CONTENT_WATCH_MS);

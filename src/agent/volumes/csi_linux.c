@@ -25,7 +25,7 @@ enum { CAN_STAGE = 1, CAN_EXPAND = 3, CAN_MULTI_WRITER = 5, CAN_MOUNT_GROUP = 6 
 static const struct {
     const char *mode;
     unsigned number;
-    unsigned exact; /* For drivers with SINGLE_NODE_MULTI_WRITER. */
+    unsigned exact; /* Replaces `number` if the driver has SINGLE_NODE_MULTI_WRITER. */
 } modes[] = {{"ReadWriteOnce", 1, 7}, {"ReadWriteOncePod", 1, 6}, {"ReadOnlyMany", 3, 3},
     {"ReadWriteMany", 5, 5}};
 
@@ -79,7 +79,7 @@ enum err csi_create_root(const char *root, struct error *error)
     return ERR_OK;
 }
 
-/* Names from the API become parts of paths. */
+/* Whether a name from the API is safe to use as a path component. */
 static bool is_name(const char *text)
 {
     return text != NULL && text[0] != '\0' && text[0] != '.' && strchr(text, '/') == NULL;
@@ -193,7 +193,8 @@ static bool read_line(FILE *file, char out[LINE_MAX_SIZE])
     return true;
 }
 
-/* Records of older releases lack the driver's name. It is the name of the socket's directory. */
+/* Derive the driver's name from its socket's directory, for records of older releases that lack the
+ * name. */
 static void name_driver(struct record *record)
 {
     const char *end = strrchr(record->socket, '/');
@@ -246,7 +247,8 @@ static enum err find_staged(const char *root, const char *own, const struct para
     return err;
 }
 
-/* CSI allows one staging path per volume, so a path that is in use stays. NULL if out of memory. */
+/* Returns the volume's existing staging path, because CSI allows only one per volume, or else the
+ * default path. Returns NULL if out of memory. */
 static const char *choose_staging(
     const struct csi_volume *volume, const struct params *params, struct arena *arena)
 {

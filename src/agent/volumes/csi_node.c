@@ -22,7 +22,7 @@ struct csi_node {
     struct grpc_stop stop;
     struct env_job job;
     struct csi_registry *registry; /* Owned by the worker while the job runs. */
-    bool has_changed;              /* The job's result. */
+    bool has_changed;              /* The last scan found a change in the drivers. */
     bool has_scanned;
     bool is_published; /* The API is up to date, or the write is in flight. */
     struct api_request *request;

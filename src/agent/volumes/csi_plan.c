@@ -96,7 +96,8 @@ enum err csi_plan_make_inline(const struct doc *pod, const char *name, const str
 
 /* -- Objects to fetch -------------------------------------------------------------------------- */
 
-/* A driver that has no CSIDriver and has not registered needs no attachment. */
+/* Whether the volume must be attached before it is mounted. Without a CSIDriver object, that is
+ * assumed only if the driver has registered. */
 static bool is_attached_first(const struct csi_plan *plan)
 {
     const struct doc *required = GET(&plan->driver, CSIDriver.spec.attachRequired);

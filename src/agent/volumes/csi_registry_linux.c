@@ -234,8 +234,9 @@ static enum err register_driver(
     if (err == ERR_OK && is_csi(&plugin->driver)) {
         err = read_node(registry, &plugin->driver, plugin->is_slow, error);
     }
-    /* The kubelet waits two minutes. Our first attempt has a short timeout, so that it does not
-     * delay other drivers. That timeout is not reported to the registrar, which would exit. */
+    /* The first NodeGetInfo call has a short timeout (the kubelet's is two minutes), so that it
+     * does not delay other drivers. If it expires, retry later with a longer one. Do not report the
+     * failure, because the registrar would exit. */
     if (err == ERR_TIMEOUT && !plugin->is_slow) {
         plugin->is_slow = true;
         return err;

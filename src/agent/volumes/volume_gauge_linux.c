@@ -195,7 +195,8 @@ static void read_local(const char *path, bool is_plain, struct volumes_gauge *ga
         read_device(path, gauge);
     } else if (S_ISDIR(about.st_mode) && statvfs(path, &room) == 0) {
         take(gauge, &room);
-        if (is_plain) { /* statvfs reports the whole disk's usage. */
+        /* For a plain directory statvfs reports the whole disk, so count its files instead. */
+        if (is_plain) {
             gauge->used = disk_use_count(path, &gauge->files_used);
         }
     }

@@ -224,8 +224,8 @@ static bool knows_nfs(void)
     return is_known;
 }
 
-/* "ro,retry=0,soft" from `mountOptions`; NULL if out of memory. The pod's worker repeats a failed
- * mount itself, after it has reported the failure. */
+/* Build NFS options such as "ro,retry=0,soft" from `mountOptions`; NULL if out of memory. retry=0
+ * is set because the pod worker reports a failed mount and then retries it. */
 static const char *options_of(
     const struct volume_mount *mount, bool is_read_only, struct arena *arena)
 {

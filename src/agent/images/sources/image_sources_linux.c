@@ -251,7 +251,7 @@ static enum err run(const struct image_sources *sources, const struct provider *
     for (size_t i = 0; i < INHERITED_MAX && environ[i] != NULL; i++) {
         env[count++] = environ[i];
     }
-    /* Neither an API version nor an image's name has anything to escape. */
+    /* API versions and image names need no JSON escaping. */
     snprintf(request, sizeof request,
         "{\"kind\":\"CredentialProviderRequest\",\"apiVersion\":\"%s\",\"image\":\"%s\"}\n",
         provider->api_version, image);

@@ -34,7 +34,7 @@ struct provider_response {
     uint64_t cache_ms;
 };
 
-/* ERR_INVALID names the key; errors of doc_yaml_decode(). */
+/* Parse the configuration. Fails with ERR_INVALID, naming the key, or like doc_yaml_decode(). */
 MUST_USE enum err provider_config_decode(struct bytes text, struct arena *arena,
     struct provider_config *out_config, struct error *error);
 

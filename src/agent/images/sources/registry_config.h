@@ -33,7 +33,7 @@ struct registry_config {
     bool skips_upstream;         /* Never fall back from mirrors to the registry. */
 };
 
-/* ERR_INVALID names the key; errors of doc_yaml_decode(). */
+/* Parse registries.yaml. Fails with ERR_INVALID, naming the key, or like doc_yaml_decode(). */
 MUST_USE enum err registry_config_decode(struct bytes text, struct arena *arena,
     struct registry_config *out_config, struct error *error);
 

@@ -125,7 +125,8 @@ static void take_address(struct bytes cidr, struct pod_record *pod)
     }
 }
 
-/* Further interfaces, as Multus adds them, do not give the pod its address. */
+/* Whether `ip` is on eth0 or names no valid interface. Addresses of additional interfaces, such as
+ * those of Multus, are not pod IPs. */
 static bool is_on_eth0(const struct doc *result, const struct doc *ip)
 {
     const struct doc *interfaces = tree_at(result, "interfaces"), *index = tree_at(ip, "interface");

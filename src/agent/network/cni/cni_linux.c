@@ -180,7 +180,7 @@ static int await_exit(int pid)
     int code;
 
     if (is_late) {
-        (void)kill(-pid, SIGKILL); /* It leads its own process group. */
+        (void)kill(-pid, SIGKILL); /* Kill the plugin's whole process group. */
     }
     code = command_wait(pid);
     return is_late ? -1 : code;
@@ -342,8 +342,8 @@ enum err cni_delete(
     for (uint32_t i = plugins != NULL && plugins->type == DOC_ARRAY ? plugins->count : 0;
          i > 0 && err == ERR_OK; i--) {
         err = run_plugin(&run, i - 1, &output, error);
-        /* A configuration that broke ADD may break DEL too, and must not block the pod's
-         * deletion. */
+        /* Ignore DEL errors if ADD never succeeded. The same bad configuration may break both, and
+         * must not block the pod's deletion. */
         err = is_added ? err : ERR_OK;
     }
     return err == ERR_OK ? folder_remove(path, error) : err;
