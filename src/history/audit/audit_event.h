@@ -21,7 +21,7 @@
 #define AUDIT_EVENT_BODIES_MAX (64u << 20)
 #define AUDIT_EVENT_OUTPUT_MAX (1u << 30) /* Large enough for the events of any entry. */
 
-/* Resources in the group reckon.dev that yield no events: delivery cursors, the backup's lag. */
+/* Changes to these reckon.dev resources (audit delivery cursors and backup lag) yield no events. */
 #define AUDIT_CURSORS "auditcursors"
 #define AUDIT_BACKUP_LAGS "backuplags"
 

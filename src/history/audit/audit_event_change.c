@@ -19,7 +19,7 @@
 /* The resource that an entry's API request addressed. Changes to other resources are side
  * effects. */
 struct target {
-    struct bytes uri; /* Empty: it was not recorded. */
+    struct bytes uri; /* Empty if the request URI was not recorded. */
     struct bytes group, version;
     struct bytes resource; /* Empty: the entry has no request for a resource. */
     bool is_apply;         /* `reckon apply`, which patches or deletes many objects. */
@@ -208,7 +208,7 @@ static struct doc *unshare(struct tree *tree, struct doc *map, const char *key)
     return tree->err == ERR_OK ? member : NULL;
 }
 
-/* Hide what writer/secret.h encrypts, in a Secret or in a patch of one. */
+/* Mask the fields that writer/secret.h encrypts. `secret` is a Secret or a patch for one. */
 static void redact_secret(struct tree *tree, struct doc *secret)
 {
     struct doc *data, *annotations;
@@ -230,7 +230,8 @@ static void redact_secret(struct tree *tree, struct doc *secret)
     }
 }
 
-/* The log has the result of a request, not its body: derive one that has the same effect. */
+/* Derive a request body that would have produced this change. The log stores only the result of a
+ * request, not its body. */
 static enum err derive_request(struct tree *tree, const struct change *change,
     const struct schema_kind *kind, const struct doc *object, struct audit_draft *draft)
 {
@@ -331,7 +332,8 @@ static void add_response(struct tree *tree, const struct change *change,
     }
 }
 
-/* Quota usage, allocated addresses and the RollbackDeadline are side effects of an apply. */
+/* Whether the changed object was one of the manifests in an apply. Quota usage, allocated addresses
+ * and the RollbackDeadline are only side effects. */
 static bool is_document(const struct object_key *key, const struct audit_request *inferred)
 {
     return inferred->subresource.size == 0 && !text_is(key->group, LEVEL_GROUP) &&

@@ -188,7 +188,8 @@ static struct doc compose_event(struct audit_source *source, const struct audit_
     tree_set(tree, &event, "responseStatus", draft->status);
     set_present(tree, &event, "requestObject", draft->request_object);
     set_present(tree, &event, "responseObject", draft->response_object);
-    /* The two times come from the clocks of different servers. */
+    /* The two times come from different servers' clocks, so clamp the receive time to keep it from
+     * being later than the stage time. */
     tree_set(tree, &event, "requestReceivedTimestamp",
         audit_draft_time(tree, proposed_ms < header->time_ms ? proposed_ms : header->time_ms));
     tree_set(tree, &event, "stageTimestamp", audit_draft_time(tree, header->time_ms));

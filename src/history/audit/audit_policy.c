@@ -389,7 +389,8 @@ static bool asks_for_receipt(const struct audit_policy *policy, const struct doc
     return !omits(policy, rule, "RequestReceived");
 }
 
-/* Write the positions of the rules for which `asks` holds; false if there are none. */
+/* List the rules that satisfy `asks` in `out`, as in "rules[0], rules[2]". Returns false if there
+ * are none. */
 static bool name_rules(const struct audit_policy *policy,
     bool (*asks)(const struct audit_policy *policy, const struct doc *rule), char *out, size_t size)
 {

@@ -21,7 +21,8 @@
 
 struct audit_reader {
     const struct audit_policy *policy;
-    uint64_t uncommitted; /* The first entry that may be uncommitted; 0: none is. */
+    /* Index of the first entry that may be uncommitted; 0 if all are committed. */
+    uint64_t uncommitted;
     uint64_t last; /* Last entry that yields events; 0: no limit. Later purges still apply. */
     struct replay *replay; /* Private. */
 };

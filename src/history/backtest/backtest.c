@@ -233,7 +233,8 @@ static bool is_selected(
            backtest_input_concerns(&state->input, out_key);
 }
 
-/* The caller fills in the fields of `change` that all changes of the entry share. */
+/* Backtest change `index` of the current entry. The caller has already set the fields of `change`
+ * that are the same for the whole entry. */
 static enum err on_change(
     struct run_state *state, struct view *before, struct past_change change, uint32_t index)
 {

@@ -128,7 +128,7 @@ void backtest_request_rebuild(struct backtest_request *request, struct writing *
         rebuilt->object = NULL;
         rebuilt->removal = &request->removal;
     } else if (!is_new) {
-        /* The entries of controllers and nodes do not name a subresource. */
+        /* Entries written by controllers and nodes record no subresource, so infer it. */
         admission_write_present(&writing->tree, rebuilt,
             logged.verb.size > 0 ? logged.subresource
                                  : bytes_of_string(admission_write_part(&admission)),

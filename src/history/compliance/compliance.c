@@ -76,7 +76,7 @@ static enum err on_namespace_changed(void *data, const struct past_change *chang
     return ERR_EXISTS;
 }
 
-/* A misspelled namespace must not give an empty report. */
+/* Check the requested namespace, so that a misspelled one gives an error, not an empty report. */
 static enum err check_namespace(const struct compliance *compliance, struct error *error)
 {
     AUTO(view_release) struct view *view = NULL;

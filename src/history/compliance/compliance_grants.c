@@ -325,7 +325,8 @@ static int kind_of(const struct object *object)
     return kind;
 }
 
-/* An entry is atomic, so the states between its changes grant nothing. */
+/* Re-evaluate the bindings that the entry affected. This runs once per entry, not per change,
+ * because an entry is atomic and its intermediate states never grant access. */
 static enum err finish_entry(struct search *search)
 {
     enum err err = search->has_new_cluster_roles ? update_cluster_roles(search) : ERR_OK;

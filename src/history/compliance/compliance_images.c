@@ -71,8 +71,8 @@ bool compliance_image_matches(struct bytes wanted, struct bytes reference)
 
 /* -- Containers -------------------------------------------------------------------------------- */
 
-/* A runtime reports any one tag of an image. The spec has the tag that was asked for, unless it was
- * edited after the container started. */
+/* Whether the container ran the `wanted` image. The status may report any tag of the image, so also
+ * check the tag in the spec, unless the spec has been edited. */
 static bool matches_image(
     struct bytes wanted, const struct doc *pod, const struct doc *specs, const struct doc *status)
 {
@@ -164,7 +164,8 @@ static void record_containers(struct search *search, const struct doc *pod, cons
     }
 }
 
-/* `end` is the time at which this version was replaced; empty if it is current. */
+/* Record the matching containers of one pod version. `end` is the time at which that version was
+ * replaced; empty if it is current. */
 static enum err record_pod(struct search *search, struct object *object, struct bytes end)
 {
     const struct reference wanted = split(search->compliance->question->image);

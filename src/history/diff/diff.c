@@ -316,7 +316,8 @@ static bool is_absent(const struct doc *value)
     return value == NULL || value->type == DOC_NULL;
 }
 
-/* When a container is filled or emptied, its empty side is only reported with DIFF_LEAVES. */
+/* Whether `value` is present and should appear in the diff. An empty map or list appears only with
+ * DIFF_LEAVES. */
 static bool is_reportable(const struct walk *walk, const struct doc *value)
 {
     bool is_container = value != NULL && (value->type == DOC_OBJECT || value->type == DOC_ARRAY);

@@ -19,7 +19,7 @@
 #include "schema/tree.h"
 
 enum diff_flag {
-    /* Split a value that only one version has into its scalars; otherwise it may be one field. */
+    /* Report an added or removed map or list as its individual scalars, never as a single field. */
     DIFF_LEAVES = 1,
     /* Show Secret values; otherwise only their sizes. */
     DIFF_SECRETS = 2,

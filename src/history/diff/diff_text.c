@@ -231,7 +231,7 @@ struct doc diff_doc(struct tree *tree, const struct diff *diff)
     return fields;
 }
 
-/* For a hidden value, this returns its size. */
+/* Return the member `name` of `field`. For a hidden (secret) value, return its size instead. */
 static const struct doc *read_value(
     const struct doc *field, const char *name, const struct diff_field *result)
 {

@@ -109,7 +109,8 @@ static enum err blank_secrets(struct builder *builder)
 
 /* -- Objects that only forks have -------------------------------------------------------------- */
 
-/* This code is pure, so the uid is derived from the body. */
+/* Add a fork-specific object. Its UID is a hash of the body, because this code must be
+ * deterministic. */
 static enum err put_own(
     struct builder *builder, const char *resource, const char *name, struct bytes body)
 {
@@ -129,8 +130,8 @@ static enum err put_own(
     return err;
 }
 
-/* A release that does not know forks would start containers and open connections. The cluster level
- * keeps it from opening this state. */
+/* Add the fork record and set the newest cluster level. The level stops releases without fork
+ * support from opening this state; they would start containers and open connections. */
 static enum err put_marks(struct builder *builder, const struct fork_origin *origin)
 {
     AUTO(buffer_deinit) struct buffer mark = {.size_max = BODY_MAX};

@@ -31,7 +31,8 @@ struct kept_change {
 struct change_cache {
     struct change_cache_options options;
     struct buffer all; /* Pointers to the changes, which hold references to their objects. */
-    /* For each object's key and each resource's key prefix, a buffer with its part of `all`. */
+    /* Maps each object key and each resource key prefix to a buffer of the matching changes in
+     * `all`. */
     struct map lists;
     /* Array of struct object_map: the state before every STATE_INTERVAL-th change. */
     struct buffer states;
@@ -268,7 +269,8 @@ size_t change_cache_size(const struct change_cache *cache)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-/* The shortest list that has all changes of `scope`. */
+/* Return the most specific cached list that covers `scope`: the changes of one object, those of one
+ * resource, or all changes. */
 static struct past_change **find_list(
     const struct change_cache *cache, const struct past_scope *scope, size_t *out_count)
 {

@@ -244,7 +244,7 @@ int change_risk_of(
     int risk = rate_field(name, field);
 
     if (change_risk_has_word(context->program, name)) {
-        /* A new setting that the program reads replaces a default. */
+        /* The command line uses this setting, so adding it is risky: it overrides a default. */
         risk = field->before == NULL && risk > RISK_COSMETIC ? RISK_HIGH : risk + 1;
     }
     if (change_risk_has_word(context->message, name) ||

@@ -65,7 +65,8 @@ static struct bytes name_after(struct bytes message, const char *marker)
     return bytes_of(name, size);
 }
 
-/* Only the limit of a resource that the message names matters, and only if it became tighter. */
+/* Weigh a changed ResourceQuota field. A hard limit counts only if it became tighter and the error
+ * message names its resource. */
 static enum incident_weight weigh_quota(
     const struct incident_analysis *analysis, const struct diff_field *field)
 {
@@ -175,7 +176,8 @@ static void examine_input(
     }
 }
 
-/* An unchanged rule refuses pods if its scope, its parameters or its server have changed. */
+/* Examine the namespace labels, parameter ConfigMap and webhook Service that an admission rule
+ * depends on. Changing them can make an unchanged rule reject pods. */
 static void examine_rule(const struct incident_dependency *rule, struct bytes name)
 {
     struct incident_analysis *analysis = rule->analysis;

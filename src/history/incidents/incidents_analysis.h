@@ -16,10 +16,12 @@
 /* How well a change explains the symptom. Among equals the riskiest is blamed, then the newest. */
 enum incident_weight {
     WEIGHT_NONE,
-    WEIGHT_RELATED,   /* It changed a dependency, but the evidence is against it: never blamed. */
-    WEIGHT_PLAUSIBLE, /* The field can cause the symptom, and has not worked since. */
-    WEIGHT_SPECIFIC,  /* The symptom is about that field or object. */
-    WEIGHT_CERTAIN    /* It removed what the pod demonstrably needs. */
+    /* A dependency changed, but the evidence rules the change out. It is never blamed. */
+    WEIGHT_RELATED,
+    /* The field can cause the symptom, and no pod is known to have worked since it changed. */
+    WEIGHT_PLAUSIBLE,
+    WEIGHT_SPECIFIC, /* The symptom points to the changed field or object. */
+    WEIGHT_CERTAIN   /* The change removed something that the pod is known to need. */
 };
 
 struct incident_candidate {
@@ -34,9 +36,9 @@ struct incident_candidate {
     struct bytes reader;
     struct doc item;      /* As in the history query; null: the user may not see it. */
     const char *relation; /* Completes "it concerns ..." in the explanation. */
-    struct bytes command; /* Undoes a change that a rollback cannot. */
-    bool needs_restart;   /* Running pods do not see a restored value. */
-    bool needs_release;   /* Undoing this object alone is not enough. */
+    struct bytes command; /* A command that undoes the change if a rollback cannot. */
+    bool needs_restart;   /* Running pods must restart to see the restored value. */
+    bool needs_release;   /* The whole release must be undone, not just this object. */
     bool is_deletion;
     bool has_controller;
 };
@@ -70,7 +72,9 @@ struct incident_analysis {
     struct incident *incident;
     struct incident_analysis *caller; /* If set, this is a ready workload that `caller` calls. */
     uint64_t horizon; /* Changes after this revision came too late to cause the symptom. */
-    bool is_repeated; /* The first cause is gone, so the onset has been moved to the present. */
+    /* The incident outlasted its original cause, so this second analysis also considers later
+     * changes. */
+    bool is_repeated;
     struct arena arena;
     struct bytes namespace;
     struct view *state; /* The workload and the namespace's pods and Jobs during the failure. */
@@ -89,10 +93,10 @@ struct incident_analysis {
     bool was_ready;        /* Some pod was ready, even if too briefly to be the baseline. */
     bool has_ready_pod;    /* Another pod of the workload works. */
     struct change_risk_context context;
-    struct doc calls;   /* The edges of the call graph, as in the result. */
-    struct doc callees; /* Its keys are the Services and workloads called, the nearest first. */
-    struct doc gaps;    /* Sentences that say what was not examined. */
-    struct doc nodes;   /* Its keys are the nodes of the workload's pods. */
+    struct doc calls;         /* The edges of the call graph, as in the result. */
+    struct doc callees;       /* A map keyed by the called Services and workloads, nearest first. */
+    struct doc gaps;          /* Sentences that say what was not examined. */
+    struct doc nodes;         /* A map keyed by the nodes of the workload's pods. */
     struct bytes failed_node; /* A member of `nodes` that is not ready. */
     uint64_t node_failed_s;   /* When `failed_node` stopped being ready. */
     struct incident_candidate candidates[INCIDENTS_CANDIDATES_MAX]; /* Sorted, best first. */
@@ -109,7 +113,9 @@ struct incident_dependency {
     uint64_t after;         /* Changes up to this revision are known to be harmless. */
     uint64_t to;            /* Last revision to examine; 0: `analysis->horizon`. */
     bool is_cluster_wide;   /* If `name` is empty, search all namespaces. */
-    bool is_evaluated; /* `concerns` tests the effect, so it also rules out reverted changes. */
+    /* `concerns` evaluates the actual effect of each change, so the generic checks for reverted
+     * changes are skipped. */
+    bool is_evaluated;
     /* Optional filter for changes. May set `is_done` and the texts of `candidate`. */
     bool (*concerns)(struct incident_dependency *dependency, const struct past_change *change);
     /* Rate how well a change explains the symptom. `field` is a changed scalar or list, or NULL for
@@ -140,7 +146,8 @@ uint64_t incidents_unproven(const struct incident_analysis *analysis);
  * revision that created `analysis->holder`. */
 uint64_t incidents_healthy_start(const struct incident_analysis *analysis);
 
-/* Weighs a change by its time. `is_live`: running containers are affected by it. */
+/* Weigh a change by when it happened relative to the failure. `is_live` means that it affects
+ * running containers without a restart. */
 enum incident_weight incidents_weigh_timing(
     const struct incident_analysis *analysis, const struct past_change *change, bool is_live);
 
@@ -162,8 +169,8 @@ void incidents_end(struct incident_analysis *analysis);
 /* Find the failing pod and the baseline. */
 void incidents_gather(struct incident_analysis *analysis);
 
-/* Like incidents_gather(), for a called workload. `pod` serves now, and `former` (or NULL) served
- * while the caller still worked. */
+/* Like incidents_gather(), for a called workload. `pod` is a pod that currently serves the calls.
+ * `former` (or NULL) is one that served them before the caller failed. */
 void incidents_gather_callee(
     struct incident_analysis *analysis, struct object *pod, struct object *former);
 
@@ -203,7 +210,8 @@ struct incident_calls {
 /* Find the Services that the pod calls, limited to those that the user may read. */
 void incidents_find_calls(struct incident_analysis *analysis, struct incident_calls *out_calls);
 
-/* The variable that pods get for the Service with this key: "MY_DB_" and `suffix`. */
+/* Return the name of a Service environment variable, such as "MY_DB_" + `suffix` for the Service
+ * my-db. `key` is the Service's key. */
 struct bytes incidents_service_variable(struct bytes key, const char *suffix, struct arena *arena);
 
 /* An edge of the call graph. */

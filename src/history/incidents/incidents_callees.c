@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Follows a failing pod's calls, breadth first. A callee that is ready may still give wrong
- * answers, so its changes since the caller last worked are candidates, and its own calls count.
+ * Follows a failing pod's calls, breadth first. A ready callee may still give wrong answers, so its
+ * changes since the caller last worked are candidate causes, and its calls are followed too.
  */
 #include "history/incidents/incidents_analysis.h"
 

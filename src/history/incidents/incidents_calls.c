@@ -325,7 +325,7 @@ static void scan_reports(struct finder *finder, const struct object *pod)
                               .data = finder});
 }
 
-/* A call to a Service of type ExternalName is also one to its target. */
+/* For each call to an ExternalName Service, also record a call to that Service's target. */
 static void follow_aliases(struct finder *finder)
 {
     for (uint32_t i = 0; i < finder->calls->count; i++) {

@@ -132,7 +132,8 @@ static void weigh_field(struct incident_dependency *dependency, const struct pas
 
     dependency->risk = RISK_MEDIUM;
     weight = dependency->weigh(dependency, change, field);
-    /* A cosmetic change is blamed only while a pod without it still works. */
+    /* Blame a cosmetic change for a runtime failure only if another pod of the workload still
+     * works. */
     if (weight == WEIGHT_PLAUSIBLE && dependency->risk <= RISK_COSMETIC &&
         incidents_is_running(dependency->analysis) && !dependency->analysis->has_ready_pod) {
         weight = WEIGHT_RELATED;
@@ -166,7 +167,7 @@ static struct incident_candidate weigh(
             weigh_field(dependency, change, &diff.fields[i], &best);
         }
     }
-    /* A callee is ready, so its changes rank below similar ones of the caller. */
+    /* The callee is still ready, so rank its changes below similar ones of the failing caller. */
     if (dependency->analysis->caller != NULL) {
         best.weight = best.weight > WEIGHT_RELATED ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
         best.risk -= dependency->analysis->failed_ms == 0 ? 2 : 1;
@@ -380,8 +381,9 @@ uint64_t incidents_healthy_start(const struct incident_analysis *analysis)
 }
 
 /*
- * A container that worked and then failed did so with the values it had started with. A later value
- * is blamed only if the container could see it, or fails in a new way since it was restarted.
+ * Whether a change at `time_ms` can have caused the failure. If the container worked before it
+ * failed, the change counts only if the running container could see it (`is_live`), or if the
+ * container has failed in a new way since a restart.
  */
 static bool fits_in_time(const struct incident_analysis *analysis, uint64_t time_ms, bool is_live)
 {

@@ -143,7 +143,8 @@ static int64_t usage_of(const struct contention *contention, const struct object
     return contention->shortage == SHORT_OF_PODS;
 }
 
-/* A pod that preempts others holds its node while they terminate. */
+/* Whether `pod` competes with the failing pod for quota or nodes. A preempting pod counts against
+ * its nominated node while its victims terminate. */
 static bool competes(const struct contention *contention, const struct object *pod)
 {
     struct arena *arena = &contention->analysis->search->scratch;
@@ -218,7 +219,8 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     for (size_t i = 0; field != NULL && i < sizeof parts / sizeof parts[0]; i++) {
         is_growth |= symptom_mentions(field->path, parts[i]);
     }
-    /* Undoing a later change is enough, and less drastic than deleting the workload. */
+    /* Rank an update above the workload's creation: undoing the update is enough, and is less
+     * drastic than deleting the workload. */
     dependency->risk = field == NULL ? RISK_MEDIUM : RISK_HIGH;
     return is_growth ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
 }

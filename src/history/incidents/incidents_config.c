@@ -13,7 +13,8 @@
 
 /* -- Weights ----------------------------------------------------------------------------------- */
 
-/* A change from before the last successful container start is known to be harmless. */
+/* Whether the change came after the last successful container start. Earlier changes are known to
+ * be harmless, so the first one ends the walk. */
 static bool is_unproven(struct incident_dependency *dependency, const struct past_change *change)
 {
     dependency->is_done = change->header->time_ms < dependency->analysis->baseline.started_ms;
@@ -94,7 +95,8 @@ static enum incident_weight weigh_use(struct incident_dependency *dependency,
         dependency->risk = is_removed ? RISK_HIGH : RISK_LOW;
     }
     dependency->candidate.needs_restart |= field != NULL && !reference->is_live;
-    /* A program may read a mounted file only when it starts. */
+    /* The program might read a mounted file only at startup, so note which workload may need a
+     * restart. */
     dependency->candidate.reader =
         is_loaded && !dependency->candidate.needs_restart ? analysis->holder : bytes_of(NULL, 0);
     if (is_removed && !reference->is_optional && incidents_is_waiting(analysis)) {
@@ -219,7 +221,8 @@ static bool selects(const struct incident_analysis *analysis, const struct objec
            tree_has(GET(&doc, NetworkPolicy.spec.policyTypes), &type);
 }
 
-/* Egress rules also affect DNS and destinations that are missing from the call graph. */
+/* Weigh a change to a NetworkPolicy's egress rules. It counts even if no known call is blocked,
+ * because it may block DNS or destinations that are missing from the call graph. */
 static enum incident_weight weigh_policy(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {

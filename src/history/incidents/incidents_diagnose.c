@@ -14,8 +14,9 @@ enum {
     SAME_TIME_MS = 5000,
     DETECTION_MS = 30000, /* Probes may notice a failure this much later than its callers do. */
     RECOVERY_MS = 20000,  /* A running pod recovers within this time after the cause is gone. */
-    BACK_OFF_MS = 300000, /* A pod in back-off may take this much longer. */
-    REACTION_MS = 15000   /* A change that follows a symptom this late is an attempt to fix it. */
+    BACK_OFF_MS = 300000, /* Extra recovery time allowed for a pod in back-off. */
+    /* A change made more than this long after a symptom began counts as an attempted fix. */
+    REACTION_MS = 15000
 };
 
 static struct incident *origin_of(struct incident *incident)
@@ -84,7 +85,8 @@ static uint64_t recovery_ms(const struct incident *own, uint64_t duration_ms)
     return RECOVERY_MS + (!backs_off ? 0 : duration_ms < BACK_OFF_MS ? duration_ms : BACK_OFF_MS);
 }
 
-/* Whether `own` went on for too long after `other` to be explained by it. A Job stays failed. */
+/* Whether `own` continued too long after `other` ended to be explained by it. Jobs are exempt,
+ * because a failed Job never recovers. */
 static bool outlasts(
     struct incident_search *search, const struct incident *own, const struct incident *other)
 {
@@ -116,7 +118,7 @@ static bool prefers_callee(const struct incident_analysis *analysis, const struc
     if (weight <= WEIGHT_RELATED || own->revision == theirs->revision) {
         return true;
     }
-    /* The callee has only restarted, and the caller still fails. */
+    /* The callee has recovered but the caller has not, so prefer the caller's riskier change. */
     if (callee->end.revision != 0 && analysis->incident->end.revision == 0 &&
         own->risk > theirs->risk) {
         return false;
@@ -146,7 +148,8 @@ static struct incident *find_callee(
         bool has_ready_pod = member->value.type == DOC_BOOL && member->value.boolean;
         const struct incident *origin;
 
-        /* A pod that has worked while the callee was down does not need it. */
+        /* Skip the callee if the pod worked while it was down, since the pod cannot depend on
+         * it. */
         if (callee == NULL || callee->start.time_ms > failed_ms + DETECTION_MS ||
             (analysis->report.symptom != SYMPTOM_CREATE_FAILED &&
                 analysis->baseline.started_ms > callee->start.time_ms + DETECTION_MS) ||
@@ -173,7 +176,8 @@ static struct incident *find_callee(
 
 /* -- Earlier failures -------------------------------------------------------------------------- */
 
-/* Whether the workload was broken already, so that the best candidate came after the symptom. */
+/* Whether `own` merely continues the workload's `earlier` incident. If so, the best candidate came
+ * after the failure and is not its cause. */
 static bool continues(
     struct incident_analysis *analysis, const struct incident *own, struct incident *earlier)
 {

@@ -19,9 +19,10 @@ enum {
     /* The minimum grows by this multiple of the container's current time to failure. */
     PROOF_FACTOR = 3,
     PROOF_MAX_MS = 600000, /* Cap on that minimum: the kubelet's crash back-off reset time. */
-    READY_MS = 15000,      /* A workload whose pod was ready this long was not created broken. */
-    APPLY_MS = 2000,       /* The objects of one release are written within this time. */
-    CHANGES_MAX = 4096     /* Pod changes read in the search for a working pod. */
+    /* If a pod stayed ready this long, the workload was not broken from the start. */
+    READY_MS = 15000,
+    APPLY_MS = 2000,   /* The objects of one release are written within this time. */
+    CHANGES_MAX = 4096 /* Pod changes read in the search for a working pod. */
 };
 
 struct evidence {
@@ -256,7 +257,7 @@ static void read_failure(struct evidence *evidence)
         incidents_copy_text(analysis->search, GET_TEXT(end, ContainerStateTerminated.message));
     started_ms = read_time(end, FIELD(ContainerStateTerminated.startedAt));
     finished_ms = read_time(end, FIELD(ContainerStateTerminated.finishedAt));
-    /* One exit does not show that the container always fails after that time. */
+    /* A single exit is too little evidence of how long the container takes to fail. */
     if (incident->report.symptom == SYMPTOM_UNAVAILABLE &&
         GET_INT(status, ContainerStatus.restartCount) <=
             (HAS(status, ContainerStatus.state.running))) {
@@ -378,7 +379,8 @@ static void record_pod(struct incident_analysis *analysis, const struct object *
     incidents_fail(analysis->search, tree.err);
 }
 
-/* Returns whether this version of the pod has worked. */
+/* Return whether this version of the pod worked. If it did, and started later than the current
+ * baseline pod, make it the baseline. */
 static bool consider(struct evidence *evidence, struct object *pod, uint64_t seen_ms)
 {
     struct incident_analysis *analysis = evidence->analysis;
@@ -481,7 +483,8 @@ static void find_baseline(struct evidence *evidence)
     }
 }
 
-/* A workload that was deleted and created again continues its history. */
+/* Return the revision that created `holder`. If it replaced a recently deleted workload of the same
+ * name, return that workload's creation revision instead. */
 static uint64_t find_creation(struct incident_analysis *analysis, const struct object *holder)
 {
     uint64_t created = object_created_revision(holder), deleted;

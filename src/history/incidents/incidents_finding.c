@@ -235,7 +235,7 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
 {
     struct tree *tree = &analysis->search->tree;
     const struct object *pod = analysis->pod;
-    /* The state of a pod on a failed node says nothing about its configuration. */
+    /* If the pod's node has failed, do not blame any change for the pod's state. */
     bool is_lost =
         pod != NULL && analysis->failed_node.size > 0 &&
         bytes_are_equal(object_peek_text(pod, "spec", "nodeName"), analysis->failed_node);

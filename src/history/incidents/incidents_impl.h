@@ -28,14 +28,18 @@ struct incident {
     struct bytes template; /* Identifies a pod's template; empty for other objects. */
     struct symptom_report report;
     struct incident_time start, end;
-    struct incident_time onset; /* When `key` got the symptom; merging moves only `start`. */
-    uint64_t because;           /* The newest entry that is recorded as a cause of the onset. */
-    uint64_t previous;          /* Revision of the object before the onset; 0: it was new. */
-    struct object *latest;      /* A reference to the last version with the symptom. */
-    bool is_planned;            /* It began with the creation, scaling or update of the workload. */
-    bool is_dropped;            /* It is too short, or part of another incident. */
-    bool is_grouped;            /* It is a member of an outage. */
-    struct incident *older;     /* The next interval of the same workload. */
+    /* When the object `key` first showed the symptom. Unlike `start`, merging does not change
+     * it. */
+    struct incident_time onset;
+    uint64_t because;      /* The newest entry that is recorded as a cause of the onset. */
+    uint64_t previous;     /* Revision of the object before the onset; 0: it was new. */
+    struct object *latest; /* A reference to the last version with the symptom. */
+    /* The symptom began when the workload was created, scaled or updated. */
+    bool is_planned;
+    /* The interval is too short, or was merged into another incident. */
+    bool is_dropped;
+    bool is_grouped;                      /* The incident has been added to an outage. */
+    struct incident *older;               /* The next interval of the same workload. */
     struct incident_diagnosis *diagnosis; /* NULL until it is analysed. */
 };
 
@@ -115,8 +119,9 @@ struct bytes incidents_template(const struct object *pod, struct arena *arena);
 /* One object at `revision`, with a reference; NULL if there is none. */
 struct object *incidents_get(struct incident_search *search, struct bytes key, uint64_t revision);
 
-/* A view with at least the objects of a kind at `revision`, or at the oldest retained one; NULL
- * after an error. It lives until the caller releases `out_read`, which begins as NULL. */
+/* Return a view that includes all objects of a kind at `revision`, or at the oldest retained
+ * revision; NULL after an error. `*out_read` must be NULL initially, and the view is valid until
+ * the caller releases it. */
 const struct view *incidents_view(struct incident_search *search, enum builtin kind,
     struct bytes namespace, uint64_t revision, struct view **out_read);
 

@@ -19,9 +19,10 @@ struct trial {
     struct incident_analysis *analysis;
     const struct incident_call *call;
     const struct object_map *objects;
-    enum service_path_result result;    /* The result of evaluating `objects`. */
-    struct object_map earlier;          /* `objects` with all changes seen so far reverted. */
-    const struct past_change *template; /* A change of a workload to revert in its pods; or NULL. */
+    enum service_path_result result; /* The result of evaluating `objects`. */
+    struct object_map earlier;       /* `objects` with all changes seen so far reverted. */
+    /* A workload change to treat as reverted when evaluating that workload's pods; or NULL. */
+    const struct past_change *template;
     uint32_t evaluations;
 };
 
@@ -108,7 +109,8 @@ static enum service_path_result evaluate(
     return service_path_check(&path, tree.arena);
 }
 
-/* Restoring a deleted Service counts as a fix even if its pods are missing too. */
+/* Whether the call would succeed in the state `objects`. Restoring a deleted Service counts as
+ * success even if its pods are missing too. */
 static bool is_open(struct trial *trial, const struct object_map *objects)
 {
     enum service_path_result result = evaluate(trial, objects, NULL);
@@ -157,8 +159,8 @@ static bool has_closed_by_template(
 
 /* -- Weights ----------------------------------------------------------------------------------- */
 
-/* The change blocked the call, but only a failure soon afterwards shows that the pod depends on
- * it. */
+/* Weigh a change that blocked the call. It weighs most if the pod failed soon afterwards, since
+ * only that shows that the pod depends on the call. */
 static enum incident_weight weigh_closure(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {
@@ -181,7 +183,7 @@ static enum incident_weight weigh_closure(struct incident_dependency *dependency
     if (time_ms > analysis->failed_ms) {
         return WEIGHT_RELATED;
     }
-    /* A pod may serve ports that it does not declare. */
+    /* SERVICE_PATH_NOT_SERVED is never certain, because a pod may serve undeclared ports. */
     return trial->call->is_address && trial->result != SERVICE_PATH_NOT_SERVED ? WEIGHT_CERTAIN
                                                                                : WEIGHT_SPECIFIC;
 }

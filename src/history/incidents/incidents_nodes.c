@@ -227,7 +227,8 @@ static enum incident_weight weigh_eviction(struct incident_dependency *dependenc
     if (field != NULL && !text_is(field->path, "metadata.deletionTimestamp")) {
         return WEIGHT_NONE;
     }
-    /* If the next pod does not become ready by itself, something else is wrong with it. */
+    /* Blame the eviction only if the incident has ended. A replacement pod that never becomes ready
+     * has some other problem. */
     return dependency->analysis->incident->end.revision != 0 ? WEIGHT_PLAUSIBLE : WEIGHT_RELATED;
 }
 

@@ -103,7 +103,7 @@ static void prepare(struct review *review)
         incidents_load(search, kinds[i], none, analysis->horizon, &review->objects);
     }
     review->now = compile(review, none, NULL, &analysis->arena);
-    /* Other users' requests are shown only to those who may see their credentials too. */
+    /* Read the logged denials only if the user may see other users' credentials (QUERY_ACTORS). */
     if (search->query->is_allowed != NULL && !(search->query->flags & QUERY_ACTORS)) {
         return;
     }
@@ -211,7 +211,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     enum incident_weight weight = incidents_weigh_timing(review->analysis, change, true);
 
     dependency->risk = review->is_denied || review->is_mentioned ? RISK_SEVERE : RISK_MEDIUM;
-    /* Labels matter only for aggregation. */
+    /* Rank metadata changes lower, because labels affect only ClusterRole aggregation. */
     dependency->risk -= field != NULL && text_begins(field->path, "metadata.");
     return review->is_denied && weight == WEIGHT_PLAUSIBLE ? WEIGHT_SPECIFIC : weight;
 }

@@ -338,7 +338,7 @@ uint64_t incidents_revision_at(struct incident_search *search, uint64_t time_ms)
     uint64_t last = search->request->to.revision;
     struct past_point point;
 
-    /* A subtraction from an early time wraps around. */
+    /* A time above INT64_MAX means that the caller's subtraction underflowed. */
     if (time_ms > INT64_MAX || time_ms < search->oldest.time_ms ||
         incidents_point(search, (struct when){.time_ms = time_ms}, &point) != ERR_OK) {
         return search->oldest.revision;

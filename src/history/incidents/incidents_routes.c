@@ -38,7 +38,7 @@ static void add(struct routing *routing, struct bytes host, const struct doc *ba
     }
 }
 
-/* A custom resource may have any shape. */
+/* Return the length of `list`, or 0 if it is not an array, as can happen in a custom resource. */
 static uint32_t length_of(const struct doc *list)
 {
     return list != NULL && list->type == DOC_ARRAY ? list->count : 0;

@@ -18,7 +18,9 @@
 enum {
     ROUND_KEYS = 200,                      /* The log filter looks up at most 256 keys. */
     ROUND_ENTRIES = 2 * LOG_INDEX_ENTRIES, /* Maximum span of a round, in entries. */
-    BRIEF_MS = 10000, /* A shorter interval explains nothing, and its memory is reused. */
+    /* A dropped interval shorter than this cannot explain an incident, so its struct may be
+     * reused. */
+    BRIEF_MS = 10000,
     KEYS_SIZE_MAX = 256 << 20,
     RELAPSE_MS = 300000 /* A container that fails again within this time has not recovered. */
 };
@@ -101,7 +103,8 @@ static bool is_crash(enum symptom symptom)
     return symptom == SYMPTOM_CRASH_LOOP || symptom == SYMPTOM_OUT_OF_MEMORY;
 }
 
-/* Returns the interval that continues with `report`: a new one, or `last` after a relapse. */
+/* Open and return an interval for the symptom in `report`. If the same pod crashes again within
+ * RELAPSE_MS, reopen its previous interval `last` instead. */
 static struct incident *begin(struct scan *scan, struct incident *last,
     const struct past_change *change, const struct symptom_report *report)
 {
@@ -294,7 +297,8 @@ static void replay_round(struct scan *scan, uint64_t after, uint64_t to)
     replay_keys(scan, walk, keys);
 }
 
-/* After the round's last write, only the objects that have a symptom are followed up to `to`. */
+/* Replay the collected objects up to the round's last write. From there to revision `to`, replay
+ * only the objects that still have a symptom. */
 static void end_round(struct scan *scan, uint64_t to)
 {
     if (scan->first_index != 0) {
@@ -429,7 +433,8 @@ static void track_oldest(struct scan *scan, const struct past_scope *scope)
     }
 }
 
-/* Follow the objects that have a symptom at the start of the period from their creation. */
+/* Find the onset of symptoms that already exist at the start of the period, by replaying the
+ * affected objects from their creation. */
 static void scan_earlier(struct scan *scan)
 {
     struct incident_search *search = scan->search;

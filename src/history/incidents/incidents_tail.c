@@ -22,14 +22,14 @@ enum {
 struct bucket {
     uint64_t reads, tail_reads;
     struct change_cache *tail, *period;
-    /* With `period`: an entry for each pod and each workload that it has belonged to. The key is
-     * the hash of the workload and the pod's name, and the body is the pod's key. */
+    /* Index of pods by workload, built together with `period`. Each key is a workload's hash plus a
+     * pod's name, and the body is that pod's key. */
     struct object_map pods;
 };
 
 struct incident_tail {
     struct past_point start, period_start; /* The caches cover the entries after these points. */
-    /* `points` begins after this: `start` or `period_start`. */
+    /* The point after which `points` begins; equal to `start` or `period_start`. */
     struct past_point points_start;
     struct buffer points; /* Array of struct past_point, one per entry with operations. */
     bool has_points;

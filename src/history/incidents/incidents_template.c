@@ -74,7 +74,8 @@ static const struct rule {
     {"spec.priorityClassName", "PriorityClass", REFUSED, WEIGHT_SPECIFIC},
     {"securityContext", "PodSecurity", REFUSED, WEIGHT_SPECIFIC},
     {"host", "PodSecurity", REFUSED, WEIGHT_SPECIFIC},
-    /* Any rollout needs room for its extra pods, and a policy can object to any field. */
+    /* Fallbacks for any field: every rollout needs room for extra pods, and a policy can reject any
+     * field. */
     {"", "Insufficient", PENDING, WEIGHT_PLAUSIBLE},
     {"", "anti-affinity", PENDING, WEIGHT_PLAUSIBLE},
     {"", "free ports", PENDING, WEIGHT_PLAUSIBLE},
@@ -242,7 +243,8 @@ enum incident_weight incidents_weigh_spec(
     if (is_exposed(analysis, field->path)) {
         return WEIGHT_PLAUSIBLE;
     }
-    /* Running containers share the pod's ports and volumes. */
+    /* A change to another container can still cause a crash loop, because containers share the
+     * pod's ports and volumes. */
     if ((is_of_other_container(analysis, field->path) && symptom != SYMPTOM_CRASH_LOOP) ||
         (symptom == SYMPTOM_CRASH_LOOP && symptom_mentions(field->path, "readinessProbe")) ||
         (!is_placement_failure(analysis) && symptom_mentions(field->path, "resources.limits") &&
@@ -281,7 +283,8 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
         return WEIGHT_NONE;
     }
     if (field == NULL) {
-        /* The creation explains a workload that never worked, unless a later change does. */
+        /* Blame the creation of a workload that never worked, unless there is a better
+         * candidate. */
         return analysis->caller == NULL && incidents_best(analysis) > WEIGHT_RELATED &&
                        analysis->candidates[0].risk > RISK_LOW
                    ? WEIGHT_NONE

@@ -223,7 +223,8 @@ static void choose_objects(struct undo *undo, const struct incident_release *rel
     qsort(undo->keys, undo->count, sizeof undo->keys[0], compare_keys);
 }
 
-/* A rollback keeps a list that was edited again, so it must revert the later edits too. */
+/* Extend the undo to the object's latest revision and repeat the dry run. A rollback leaves a list
+ * unchanged if it was edited again, unless those edits are reverted too. */
 static bool include_later_changes(struct undo *undo)
 {
     struct incident_search *search = undo->search;
@@ -274,7 +275,7 @@ static bool needs_deletion(const struct undo *undo, const struct incident *origi
     if (bytes_are_equal(workload, cause->reader) || (is_origin && cause->needs_restart)) {
         return true;
     }
-    /* A pod in back-off may not be retried for another five minutes. */
+    /* Replace a pod in back-off, because its next retry may be five minutes away. */
     return undo->reverts_cause &&
            (symptom == SYMPTOM_IMAGE_PULL || symptom >= SYMPTOM_CRASH_LOOP || info.restarts > 1);
 }

@@ -170,7 +170,8 @@ static struct symptom_report read_endpoints(const struct object *object, struct 
 
 /* -- Writes ------------------------------------------------------------------------------------ */
 
-/* A delta replaces strings whole, so the write that sets a reason contains it. */
+/* Whether `payload` contains any of `words`. This also works for deltas, because they always store
+ * a changed string in full. */
 static bool mentions_any(struct bytes payload, const char *const *words)
 {
     while (*words != NULL && !symptom_mentions(payload, *words)) {

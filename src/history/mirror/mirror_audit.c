@@ -171,7 +171,8 @@ static bool fits_manager(const struct record *record, const struct mirror_audit_
     return change->manager.size == 0 || bytes_are_equal(record->manager, change->manager);
 }
 
-/* The response to a deletion need not have the revision of the deletion. */
+/* Whether the record matches the change by type, time and field manager. A record with a different
+ * revision matches only a deletion, whose response may not carry the deletion's own revision. */
 static bool is_likely(const struct record *record, const struct mirror_audit_change *change)
 {
     return text_is(record->change, change->change) &&
@@ -188,7 +189,7 @@ static void search_records(struct search *search, const struct record *record)
     for (unsigned count = 0; record != NULL && count < SEARCH_MAX;
          record = record->older, count++) {
         if (record->revision != 0 && record->revision == change->revision) {
-            /* A later write that changed nothing gets the same revision in its response. */
+            /* Prefer the earliest record, because a later no-op write returns the same revision. */
             if (fits_manager(record, change) &&
                 (search->exact == NULL || record->time_ms <= search->exact->time_ms)) {
                 search->exact = record;

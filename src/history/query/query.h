@@ -26,7 +26,7 @@ enum query_flag {
 /* The data source of a query, and what the user is allowed to see. */
 struct history_query {
     const struct past_log *log;
-    /* Has the current CRDs and those deleted; NULL: built-in kinds only. */
+    /* A view with current and deleted CRDs; NULL: built-in kinds only. */
     const struct view *types;
     bool has_state; /* `types` is the whole current state. */
     unsigned flags;

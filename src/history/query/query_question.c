@@ -95,7 +95,8 @@ static enum err set_range(struct query_subject *subject, struct error *error)
     return ERR_OK;
 }
 
-/* The subject of these queries is what they read: RoleBindings or pods. */
+/* Set the subject to the objects that the query reads: pods for images, RoleBindings for
+ * who-can. */
 static enum err resolve_compliance(const struct query_question *question, const struct view *types,
     struct query_subject *subject, struct error *error)
 {

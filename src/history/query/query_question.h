@@ -17,7 +17,7 @@ enum query_verb {
     QUERY_DIFF,
     QUERY_BLAME,
     QUERY_WHY,
-    /* The following accept a start that is older than the retained log. */
+    /* The queries from here on accept a start time that predates the retained log. */
     QUERY_BACKTEST,
     QUERY_INCIDENTS,
     QUERY_WHO_CAN,

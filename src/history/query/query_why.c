@@ -18,10 +18,11 @@ enum { SCRATCH_MAX = 256 << 20, NO_STEP = -1 };
 /* A change that is queued to become a step of the chain. */
 struct target {
     struct object_key_bytes key;
-    uint64_t index;   /* The entry; if 0, the newest change up to `to`. */
-    uint64_t to;      /* A revision; 0: the latest. */
-    int from;         /* Index of the step that led here, or NO_STEP. */
-    bool is_inferred; /* Find the last change of the object's generation. */
+    uint64_t index; /* The change's entry; 0 selects the newest change up to `to`. */
+    uint64_t to;    /* A revision; 0: the latest. */
+    int from;       /* Index of the step that led here, or NO_STEP. */
+    /* The cause was inferred, not recorded: look for the last change to metadata.generation. */
+    bool is_inferred;
 };
 
 struct causal_chain {
@@ -43,7 +44,8 @@ struct causal_chain {
 struct lookup {
     const struct view *types;
     uint64_t index;
-    /* Key to find. Falls back to the first operation on an API object, then to the first. */
+    /* The key to look for. If the entry lacks it, use the first operation on an API object, or
+     * failing that the entry's first operation. */
     const struct object_key_bytes *preferred;
     uint32_t position;           /* Index of the operation, used if `preferred` is NULL. */
     struct object_key_bytes key; /* Result: the operation's key; empty if none. */
@@ -187,7 +189,8 @@ static struct doc managers_of(const struct object *object, struct arena *arena)
                : doc_array();
 }
 
-/* Name the field manager whose entry is the newest of those that the change added or replaced. */
+/* Set the step's "manager" from the newest managedFields entry that the change added or
+ * replaced. */
 static void set_manager(
     struct causal_chain *chain, const struct past_change *change, struct doc *step)
 {

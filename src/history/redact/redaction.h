@@ -54,7 +54,7 @@ enum redaction_copy_kind {
     REDACTION_LIVE,
     REDACTION_OUTSIDE,    /* An object or entry that the options leave out. */
     REDACTION_PERMANENT,  /* An object's name, or an entry's header. */
-    REDACTION_UNSEARCHED, /* It cannot be decrypted, or is too large to decode. */
+    REDACTION_UNSEARCHED, /* Data that cannot be decrypted or is too large to decode. */
     REDACTION_MIRROR,     /* A mirror read the cluster; `fields` says who. */
     REDACTION_FORK        /* The cluster was forked; `fields` says by whom. */
 };
@@ -69,8 +69,8 @@ struct redaction_copy {
 struct redaction_entry {
     uint64_t index;
     struct bytes remains; /* The retained part of the body, for struct purge. */
-    bool is_stripped;     /* It has no replacement: all its data is erased. */
-    bool has_body;        /* It was not purged before. */
+    bool is_stripped;     /* The entry gets no replacement body; all its data is erased. */
+    bool has_body;        /* The entry has not been purged before. */
 };
 
 struct redaction {
@@ -78,7 +78,7 @@ struct redaction {
     struct buffer copies;  /* struct redaction_copy, in the order of the log. */
     struct buffer entries; /* struct redaction_entry, by index. */
     struct buffer masks;   /* struct tombstone_mask. */
-    /* The first entry with a value; 0 if the value predates the retained log. */
+    /* The first entry that contains a value to redact; 0 if the value predates the retained log. */
     uint64_t first_index;
     uint64_t first_ms;
     bool has_current; /* One of the `fields` has a current value, which is kept. */

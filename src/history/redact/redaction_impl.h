@@ -34,8 +34,8 @@ MUST_USE enum err redaction_pass_run(struct redaction_pass *pass);
 void redaction_pass_deinit(struct redaction_pass *pass);
 
 /*
- * The current string of `walk` in an object with this uid (may be NULL), decrypted if necessary.
- * False: it cannot be decrypted, and `out_text` is the ciphertext.
+ * Get the current string of `walk`, decrypted if necessary. `uid` (may be NULL) is the object's
+ * UID. Returns false if decryption fails; `out_text` is then the ciphertext.
  */
 bool redaction_pass_open(struct redaction_pass *pass, const struct string_walk *walk,
     const uint8_t *uid, struct bytes *out_text);
@@ -45,12 +45,14 @@ bool redaction_pass_open(struct redaction_pass *pass, const struct string_walk *
 struct redaction_masking {
     const uint8_t *uid; /* The object's UID, or NULL. */
     size_t text_max;    /* Maximum size of a string after replacement; 0: no limit. */
-    bool is_outside;    /* The result is only reported, so short values do not count. */
+    /* The data is outside the redaction's scope. Matches are only reported, and short values are
+     * ignored. */
+    bool is_outside;
     /* Results, in the pass's scratch arena. The first three are empty if no value was found. */
     struct bytes masked;
     struct bytes strings; /* Positions of the replaced strings, for a tombstone's mask. */
     struct bytes fields;
-    bool has_key;    /* A key was replaced. */
+    bool has_key;    /* A map key was replaced. */
     bool is_partial; /* Not everything could be searched. */
 };
 

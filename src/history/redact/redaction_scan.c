@@ -15,9 +15,10 @@ enum { REMAINS_MAX = ENTRY_BODY_MAX - (64 << 10) /* A replacement must fit into 
 
 static const uint8_t no_operations[] = {0x90}, no_origin[] = {0x80};
 
-/* An object in which a value was found. */
+/* An object that contains, or once contained, a value to redact. */
 struct holder {
-    /* Covers its current version; `strings` is empty if that has no value. */
+    /* The mask for the object's current version; `strings` is empty if there is nothing to
+     * redact. */
     struct tombstone_mask mask;
     struct bytes fields;
     unsigned reported; /* Bit set of the kinds of copy already reported. */
@@ -110,7 +111,7 @@ static enum err add_entry(struct scan *scan, struct redaction_entry entry)
     return map_set(&scan->entries, bytes_of(&kept->index, sizeof kept->index), kept);
 }
 
-/* Erase an entry without readable operations. */
+/* Plan to erase the whole body of the current entry, which has no readable operations. */
 static enum err add_bare_entry(struct scan *scan, enum redaction_copy_kind place)
 {
     enum err err = report(scan, (struct redaction_copy){.place = place});

@@ -211,7 +211,9 @@ static enum err choose(struct selection *selection, struct error *error)
         return err;
     }
     if (has_fields && redaction->values.values.count == 0) {
-        err = take_past(selection, false); /* The plan will report the value as still live. */
+        /* The fields have no former values, so select the current ones. The plan will report them
+         * as still live. */
+        err = take_past(selection, false);
     }
     if (err != ERR_OK) {
         return err;

@@ -11,7 +11,8 @@ enum { TOMBSTONES_SIZE_MAX = 256 << 20 };
 
 struct tombstone {
     struct tombstone_mask mask;
-    uint64_t index; /* The tombstone's entry; later snapshots never had the data. */
+    /* The tombstone's log index. Later snapshots never contained the erased data. */
+    uint64_t index;
 };
 
 struct tombstones {

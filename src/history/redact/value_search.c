@@ -144,7 +144,8 @@ static bool unescape(struct buffer *text, uint8_t first, escape_fn read_escape)
     return text->size < size;
 }
 
-/* This decodes a copy, because the plus sign is also a digit of base64. */
+/* Search the text as a URL query, with "+" decoded as a space. Work on a copy, because base64
+ * decoding still needs the plus signs. */
 static bool matches_query(struct scan *scan)
 {
     const struct buffer *layer = &scan->layer;
@@ -232,7 +233,8 @@ static bool matches_run(struct scan *scan)
     }
     if (run.size > 2 && run.base[0] == 0x1f && run.base[1] == 0x8b) {
         struct buffer *inflated = &scan->inflated;
-        size_t before = inflated->size; /* Never cleared, so its limit covers all streams. */
+        /* The buffer is never cleared, so its size limit applies to all gzip streams together. */
+        size_t before = inflated->size;
         enum err err = scan->search->gunzip(run, inflated);
 
         scan->is_partial |= err != ERR_OK && err != ERR_MALFORMED;
@@ -283,7 +285,7 @@ enum err value_search_run(const struct value_search *search, struct bytes text)
         return ERR_OK;
     }
     if (text.size == 0 || (text.size < VALUE_SET_LONG && search->values->short_sizes == 0)) {
-        return ERR_NOT_FOUND; /* No encoding of a value is that short. */
+        return ERR_NOT_FOUND; /* The text is too short to hold an encoded value. */
     }
     if (buffer_append(&scan.layer, text.base, text.size) != ERR_OK) {
         return ERR_TOO_BIG;

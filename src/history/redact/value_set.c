@@ -77,7 +77,8 @@ static int compare_values(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* The size of the longest long value with which `text` begins; 0: none. */
+/* Return the size of the longest value that is a prefix of `text`, or 0. Only values of at least
+ * VALUE_SET_LONG bytes are considered. */
 static size_t match_long(const struct value_set *set, struct bytes text)
 {
     const struct bytes *values = (const struct bytes *)(void *)set->sorted.base;

@@ -44,7 +44,8 @@ MUST_USE enum err value_set_add(struct value_set *set, struct bytes text);
 /* Whether `text` equals one of the values. */
 bool value_set_has(const struct value_set *set, struct bytes text);
 
-/* The part of `text` that is the first match, the longest at its position; empty: there is none. */
+/* Return the first match in `text`, or empty bytes. If several values start at the same position,
+ * the longest wins. */
 struct bytes value_set_find(struct value_set *set, struct bytes text, enum value_set_short mode);
 
 #endif

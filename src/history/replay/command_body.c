@@ -89,7 +89,8 @@ enum err command_body_strip(const struct command_body *body, struct buffer *out)
     if (err != ERR_OK) {
         return err;
     }
-    /* A purge holds one value for each entry, so operations with guards need the packed form. */
+    /* A purge stores a single MessagePack value per entry, so use the packed form to combine the
+     * operations with their guards. */
     return body->is_packed || reader.guards.size > 0
                ? command_pack_make_stripped(buffer_bytes(&left), out)
                : buffer_append(out, left.base, left.size);

@@ -58,7 +58,7 @@ static enum err replay_to(
     if (err != ERR_OK) {
         return err;
     }
-    /* The entry is missing only if recording its outcome failed. */
+    /* After the replay, the outcome can be missing only if there was no memory to record it. */
     return effects_cover(&entry_outcome->played, index) ? ERR_OK : ERR_NO_MEMORY;
 }
 

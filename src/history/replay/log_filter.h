@@ -49,7 +49,8 @@ void log_filter_deinit(struct log_filter *log_filter);
 MUST_USE enum err log_filter_read(struct log_filter *log_filter, uint64_t first, uint64_t last,
     log_filter_match_fn on_match, void *data);
 
-/* The last entry from `first` to `last` that may match; `first` - 1: none can. */
+/* Find the last entry from `first` to `last` that may match. The result is `first` - 1 if none
+ * can. */
 MUST_USE enum err log_filter_last(
     struct log_filter *log_filter, uint64_t first, uint64_t last, uint64_t *out_last);
 

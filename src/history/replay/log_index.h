@@ -36,21 +36,26 @@
  * needs a new format version, or a term that says which indexes have it.
  */
 enum log_index_term_type {
-    LOG_INDEX_KEY = 1,         /* An object's encoded key. */
-    LOG_INDEX_RESOURCE = 2,    /* The key prefix of a resource, up to the namespace. */
-    LOG_INDEX_NAMESPACE = 3,   /* An object's namespace, or a Namespace's name. */
-    LOG_INDEX_USER_CHANGE = 4, /* Namespace or empty: a user changed a non-noise object. */
-    LOG_INDEX_ACTOR = 5,       /* A user, or a controller. */
-    LOG_INDEX_SESSION = 6,     /* A kubectl session ID. */
-    LOG_INDEX_REDACTION = 7,   /* Empty: a COMMAND_REDACTION entry or a tombstone. */
-    LOG_INDEX_SYMPTOM = 8,     /* The namespace, or empty, for a write that may begin a symptom. */
+    LOG_INDEX_KEY = 1,       /* An object's encoded key. */
+    LOG_INDEX_RESOURCE = 2,  /* The key prefix of a resource, up to the namespace. */
+    LOG_INDEX_NAMESPACE = 3, /* An object's namespace, or a Namespace's name. */
+    /* A user changed an object that past_scope_is_noise() does not match. Indexed under both the
+     * namespace and the empty text. */
+    LOG_INDEX_USER_CHANGE = 4,
+    LOG_INDEX_ACTOR = 5,   /* A user, or a controller. */
+    LOG_INDEX_SESSION = 6, /* A kubectl session ID. */
+    /* A COMMAND_REDACTION entry or a tombstone. The term's text is empty. */
+    LOG_INDEX_REDACTION = 7,
+    /* A write that may begin a symptom. Indexed under both the namespace and the empty text. */
+    LOG_INDEX_SYMPTOM = 8,
     LOG_INDEX_SYMPTOM_VERSION = 9 /* SYMPTOM_VERSION, if symptoms are indexed. */
 };
 
 /* The look-up table for terms. */
 struct log_index_header {
-    uint64_t last;                    /* Last entry covered; a multiple of LOG_INDEX_ENTRIES. */
-    uint32_t unlisted;                /* Blocks that may have any term. */
+    uint64_t last; /* Last entry covered; a multiple of LOG_INDEX_ENTRIES. */
+    /* Bitmap of blocks whose terms did not fit; they match every term. */
+    uint32_t unlisted;
     uint32_t ends[LOG_INDEX_BUCKETS]; /* Count of terms up to the end of each bucket. */
 };
 

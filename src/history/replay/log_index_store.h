@@ -49,8 +49,8 @@ MUST_USE enum err log_index_store_block(
     struct log_index_store *store, uint64_t index, struct log_index_block *out_block);
 
 /*
- * As past_log_read_to(), but skips the entries that the log index rules out for `type`, a term with
- * an empty text.
+ * Like past_log_read_to(), but skip the blocks that, according to the log index, lack the term with
+ * this `type` and an empty text.
  */
 MUST_USE enum err log_index_store_read(const struct past_log *log, enum log_index_term_type type,
     uint64_t first, uint64_t last, archive_entry_fn on_entry, void *data);

@@ -136,8 +136,8 @@ static enum err build_index(
 /* -- Choosing the next index to build ---------------------------------------------------------- */
 
 /*
- * Advance `*done` past the entries up to `after`, and past the following indexed entries, as long
- * as the next log index ends at or before entry `end`. `out_is_missing`: that index does not exist.
+ * Advance `*done` past entry `after`, and then past the log indexes that already exist. Set
+ * `out_is_missing` if this stops at a missing index whose range ends at or before entry `end`.
  */
 static enum err find_missing(
     const struct past_log *log, uint64_t after, uint64_t end, uint64_t *done, bool *out_is_missing)
@@ -155,8 +155,8 @@ static enum err find_missing(
 }
 
 /*
- * A server that started in the middle of an index's range has not seen the effects of the earlier
- * entries.
+ * Replay the index range up to entry `recorded` to learn which entries changed objects. A server
+ * that started in the middle of the range has not recorded that.
  */
 static enum err replay_outcomes(
     struct log_indexer *log_indexer, const struct past_log *log, uint64_t recorded)
@@ -212,7 +212,7 @@ enum err log_indexer_draft(struct log_indexer *log_indexer, const struct past_lo
         return err;
     }
     if (base < log_indexer->base) {
-        log_indexer->older = 0; /* The log now reaches further back. */
+        log_indexer->older = 0; /* The log now starts earlier, so recheck the older indexes. */
     }
     log_indexer->base = base;
     return choose(log_indexer, &cached, end);

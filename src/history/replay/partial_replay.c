@@ -93,7 +93,8 @@ static enum err load_records(struct partial_replay *partial_replay, size_t *at)
     return ERR_OK;
 }
 
-/* A rewritten snapshot (snapshot_redactor.h) has different sections. */
+/* Whether the stored snapshot is still the one that the replay started from. A redaction
+ * (snapshot_redactor.h) may have rewritten it with different sections. */
 static bool is_unchanged(const struct partial_replay *partial_replay)
 {
     struct snapshot_header head;

@@ -58,7 +58,8 @@ static enum err find_snapshot(
     }
     err = log->ops->find_revision(log->archive, when->revision, &index);
     if (err == ERR_NOT_FOUND) {
-        index = UINT64_MAX - 1; /* Perhaps in an entry that is not archived yet. */
+        /* The revision may not be archived yet, so use the latest snapshot. */
+        index = UINT64_MAX - 1;
         err = ERR_OK;
     }
     return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;

@@ -30,10 +30,11 @@
 
 /* A point in time: just after an entry. */
 struct past_point {
-    uint64_t index;          /* The entry's log index. */
-    uint64_t revision;       /* The latest revision at this point. */
-    uint64_t time_ms;        /* The latest time of the entries up to here. */
-    uint64_t other_revision; /* The time could also mean this revision (past_clock.h); or 0. */
+    uint64_t index;    /* The entry's log index. */
+    uint64_t revision; /* The latest revision at this point. */
+    uint64_t time_ms;  /* The latest time of the entries up to here. */
+    /* Another revision that the time could mean if a clock was wrong (past_clock.h); or 0. */
+    uint64_t other_revision;
 };
 
 /* A change to one object. Valid until the callback returns; take references to keep the objects. */

@@ -77,7 +77,7 @@ static enum err search_from(const struct past_log *log, uint64_t first, struct s
 }
 
 struct future {
-    uint64_t after_ms; /* Later timestamps are wrong. */
+    uint64_t after_ms; /* Timestamps after this are in the future, and so are wrong. */
     uint64_t revision; /* Last revision with a future timestamp so far, or 0. */
     unsigned count;
 };
@@ -100,7 +100,8 @@ static enum err on_future_entry(void *data, const struct archive_entry *entry)
     return ERR_OK;
 }
 
-/* Entries from the future that directly follow `point` may have been written before `when`. */
+/* Set `point->other_revision` if entries with future timestamps directly follow `point`. Their real
+ * time is unknown, so they may have been written before `when`. */
 static enum err record_future_entries(
     const struct past_log *log, const struct when *when, struct past_point *point)
 {

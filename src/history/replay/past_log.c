@@ -116,7 +116,7 @@ static enum err find_revision(struct reader *reader)
         }
         reader->revision += operations;
     }
-    /* More may have been archived since the archive was read. */
+    /* Return ERR_BUSY if the next entry has been archived in the meantime. */
     return mark.index >= reader->next ? ERR_BUSY : ERR_OK;
 }
 

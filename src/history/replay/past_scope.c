@@ -101,8 +101,8 @@ static bool is_before(struct bytes key, struct bytes end)
     return end.size == 0 || bytes_compare(key, end) < 0;
 }
 
-/* Keys of one resource are sorted by namespace, so a range within one resource can exclude a
- * namespace. */
+/* Whether the key range may include objects in `namespace`. This can be ruled out only for a range
+ * within one resource, where keys are sorted by namespace. */
 static bool overlaps_namespace(struct bytes namespace, struct bytes begin, struct bytes end)
 {
     struct object_key first, last;

@@ -138,7 +138,8 @@ static enum err scan_range(
 /* Scan the entries after `index` for redactions, skipping those that were scanned before. */
 static enum err collect(struct redacted *redacted, const struct past_log *log, uint64_t index)
 {
-    static const uint8_t seed[SIPHASH_KEY_SIZE]; /* Users cannot choose log indexes. */
+    /* A fixed hash seed is safe, because users cannot choose log indexes. */
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
     uint64_t last = 0;
     enum err err = past_log_last(log, &last);
 

@@ -48,8 +48,8 @@ MUST_USE enum err redacted_open(struct redacted *redacted, const struct past_log
     const struct archive_entry *entry, uint32_t kind, struct command_body *out_body);
 
 /*
- * Turn the remains of a purged operation into an operation with the known part of its effect.
- * `before` is its object; NULL: there is none.
+ * Rewrite a purged operation so that it applies as much of its original effect as is still known.
+ * `before` is the object before the operation, or NULL.
  */
 void redacted_substitute(struct operation *operation, const struct object *before);
 

@@ -87,7 +87,8 @@ enum err snapshot_store_as_of(
     while (err == ERR_OK && end - out_head->index > 1) {
         err = snapshot_store_last(log, out_head->index + (end - out_head->index) / 2, &head);
         if (err == ERR_OK && head.index == out_head->index) {
-            /* The lower half has no other snapshot. */
+            /* The lower half of the search range has no other snapshot, so try the next one above
+             * it. */
             err = snapshot_store_next(log, head.index + 1, &head);
             if (err == ERR_NOT_FOUND || (err == ERR_OK && head.index >= end)) {
                 return ERR_OK;

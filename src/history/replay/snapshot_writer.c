@@ -13,7 +13,8 @@
 #include "state/object_record.h"
 
 enum {
-    GAP_MIN = 4 * SNAPSHOT_WRITER_CHANGES, /* A gap of more changes gets another snapshot. */
+    /* Add a snapshot between two others only if they are more than this many changes apart. */
+    GAP_MIN = 4 * SNAPSHOT_WRITER_CHANGES,
     CHANGE_SIZE = 128,     /* Assumed log bytes per change, to estimate a gap's size. */
     ENTRIES_MAX = 1 << 18, /* Limit on entries read to measure a log without indexes. */
     SECTION = 256 << 10,   /* A section ends once it has reached this size. */
@@ -266,7 +267,8 @@ static enum err replay_entry(void *data, const struct archive_entry *entry)
                : ERR_OK;
 }
 
-/* Replay from one snapshot until another is worth its size, then return ERR_EXISTS. */
+/* Replay from snapshot `here` towards `next`. Returns ERR_EXISTS as soon as enough of the log has
+ * been replayed to justify a new snapshot. */
 static enum err replay_gap(const struct snapshot_header *here, const struct snapshot_header *next,
     struct gap_fill *gap_fill)
 {

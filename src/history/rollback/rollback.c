@@ -92,7 +92,8 @@ static struct doc managers_of(struct tree *tree, const struct doc *was, const st
 
 /* -- Existing objects -------------------------------------------------------------------------- */
 
-/* The restorable fields that the object should have; `current` are those that it has. */
+/* Compute the restorable fields that the object should have after the rollback. `current` holds
+ * their present values. */
 static enum err find_target(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *current, struct doc *out_target)
 {
@@ -254,7 +255,8 @@ static bool prepare_undelete(struct rollback_planner *planner,
         break;
     case KIND_SERVICE:
         rollback_service_reallocate(planner, subject, &step->wanted, step);
-        /* The oldest Service wins an external IP, and another one may be using it by now. */
+        /* The oldest Service wins a contested external IP. Use a new creation time, so that this
+         * Service does not take the IP from one that uses it now. */
         step->keeps_creation_time &= GET_COUNT(&subject->was, Service.spec.externalIPs) == 0;
         break;
     case KIND_REPLICA_SET:
@@ -406,9 +408,10 @@ static bool can_cancel(const struct rollback_subject *subject)
     return rollback_custom_can_cancel(subject->kind, subject->then, subject->now);
 }
 
-/* An operator may not be able to recreate what it made, such as a generated password. An object
- * that still exists is only saved from the garbage collector here; if it changed and has no
- * controller, it is restored like any other. */
+/* Whether the object is restored along with a recreated custom resource that owns it. The operator
+ * may be unable to recreate it, as with a generated password. An object that still exists is only
+ * protected from garbage collection; if it changed and has no controller, it is restored
+ * normally. */
 static bool follows_custom_owner(
     const struct rollback_planner *planner, const struct rollback_subject *subject)
 {

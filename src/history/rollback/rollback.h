@@ -90,12 +90,13 @@ struct rollback_step {
     const struct object *then;   /* NULL: it did not exist. */
     const struct object *now;    /* NULL: it does not exist. */
     const struct object *volume; /* The PersistentVolume to reserve for a recreated claim. */
-    struct bytes volume_risk;    /* Why `volume` may hold other data; empty: it does not. */
-    struct doc old;              /* The document of `now`, or null. */
-    struct doc wanted;           /* The desired document; null for a deletion or refusal. */
-    struct doc managers;         /* The desired metadata.managedFields. */
-    struct bytes why;            /* The reason for a refusal, or a note. May be empty. */
-    struct doc readers;          /* Names of pods that keep the old values until restarted. */
+    /* Why `volume` may hold another claim's data; empty if it is safe. */
+    struct bytes volume_risk;
+    struct doc old;      /* The document of `now`, or null. */
+    struct doc wanted;   /* The desired document; null for a deletion or refusal. */
+    struct doc managers; /* The desired metadata.managedFields. */
+    struct bytes why;    /* The reason for a refusal, or a note. May be empty. */
+    struct doc readers;  /* Names of pods that keep the old values until restarted. */
 };
 
 enum rollback_effect {

@@ -129,7 +129,8 @@ struct bytes rollback_claim_lost_volume(
     struct bytes current = GET_TEXT(&subject->is, PersistentVolumeClaim.spec.volumeName);
     struct object_owner owner;
 
-    /* A pod's claim is ephemeral, or was about to be deleted by a scale-down. */
+    /* Do not warn about a claim owned by a pod: it is ephemeral, or a scale-down was about to
+     * delete it. */
     if (old.size == 0 || subject->now == NULL || bytes_are_equal(old, current) ||
         planner->source->is_fork ||
         (object_peek_controller(subject->then, &owner) && text_is(owner.kind, "Pod"))) {
@@ -184,7 +185,8 @@ static bool is_being_reclaimed(const struct doc *volume)
                TEXT_IS(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete"));
 }
 
-/* The claimRef of step->volume was cleared, so only the log shows whose data it holds. */
+/* Set step->volume_risk if the volume may hold another claim's data. Its claimRef was cleared, so
+ * only its history can tell. */
 static void assess_volume(
     struct rollback_planner *planner, const struct object *old, struct rollback_step *step)
 {
@@ -212,7 +214,7 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     struct tree *tree = planner->tree;
     struct bytes uid = GET_TEXT(&subject->was, Object.metadata.uid);
     struct bytes named = GET_TEXT(&subject->was, PersistentVolumeClaim.spec.volumeName);
-    /* A claim that was still pending may have been provisioned since. */
+    /* If the claim was still pending, look for a volume that was provisioned for it later. */
     struct bytes name = named.size > 0 ? named : text_format(tree->arena, "pvc-%.*s", TEXT_OF(uid));
     struct doc volume, old_volume, name_doc = doc_string(name);
     const struct object *object = read_volume(tree, planner->source->now, name, &volume);
@@ -236,7 +238,8 @@ void rollback_claim_undelete(struct rollback_planner *planner,
         return; /* The user chose the volume name; the binder decides whether it can be used. */
     }
     copy_binding(tree, NULL, &step->wanted);
-    /* A provisioned volume is named after the claim's uid, and the old name is still in use. */
+    /* Provisioned volumes are named after the claim's UID, so the claim needs a new UID if the old
+     * volume still exists. */
     step->keeps_uid = object == NULL;
     if (!planner->source->is_fork) {
         step->why = text_format(tree->arena,

@@ -202,7 +202,7 @@ enum err rollback_consequences_find(
     uint8_t seed[SIPHASH_KEY_SIZE];
     enum err err = rollback_consequences_of_claims(plan, then, outcome);
 
-    /* Users cannot predict the digest, which covers random uids. */
+    /* The state digest is a safe hash seed: it covers random UIDs, so users cannot predict it. */
     memcpy(seed, &view_stat(outcome->settled)->digest, sizeof seed);
     map_init(&search.workloads, seed, MAP_COUNT_MAX);
     plan->is_incomplete = !outcome->is_complete;

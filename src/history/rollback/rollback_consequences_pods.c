@@ -58,7 +58,8 @@ static enum err examine_unscheduled(
     }
     condition = condition_find(&doc, "PodScheduled");
     consequence.why = GET_TEXT(condition, Condition.message);
-    /* External provisioners do not take part in the simulation. */
+    /* Ignore pods that wait for an unbound claim, because external provisioners are not
+     * simulated. */
     if (!TEXT_IS(condition, Condition.reason, "Unschedulable") ||
         memmem(consequence.why.base, consequence.why.size, "unbound", strlen("unbound")) != NULL) {
         return ERR_OK;

@@ -34,8 +34,8 @@ static const struct object *named_volume(const struct view *view, const struct o
     return get_global(view, VOLUMES, object_peek_text(claim, "spec", "volumeName"));
 }
 
-/* The volume that is bound to the claim, or gets bound in the simulation. A claim can name any
- * volume, including another tenant's. */
+/* Return the volume that is bound to the claim now or during the simulation, or NULL.
+ * spec.volumeName alone is not trusted, because it can name another tenant's volume. */
 static const struct object *volume_of(
     const struct rollback_outcome *outcome, const struct object *claim)
 {
@@ -130,11 +130,11 @@ static enum err add_deleted(const struct search *search, const struct object *cl
     } else if (volume != NULL) {
         consequence.why = text_format(
             search->tree->arena, "volume %.*s is retained", TEXT_OF(consequence.volume));
-        consequence.guard = volume; /* Its reclaim policy could change. */
+        consequence.guard = volume; /* The volume's reclaim policy could still change. */
     } else {
         consequence.why = bytes_of_string("it has no volume");
         consequence.guard =
-            rollback_version_in(search->outcome->before, claim); /* It could still become bound. */
+            rollback_version_in(search->outcome->before, claim); /* The claim may bind later. */
     }
     return rollback_consequences_add(search->plan, claim, consequence);
 }
@@ -173,8 +173,9 @@ static enum err add_claims_of_pod(
     return err;
 }
 
-/* An ordered StatefulSet does not scale down while admission or a quota refuses one of its pods.
- * The simulation ends there, but the claims are deleted as soon as the pod is admitted. */
+/* Report the claims that a blocked StatefulSet scale-down will delete later. An ordered StatefulSet
+ * does not scale down while admission or a quota rejects one of its pods, so the simulation ends
+ * before the deletion. */
 static enum err add_postponed(const struct search *search, const struct object *object)
 {
     const struct view *settled = search->outcome->settled;
@@ -381,7 +382,7 @@ enum err rollback_consequences_of_claims(
             continue;
         }
         claim = rollback_version_in(outcome->before, object);
-        if (claim == NULL) { /* The plan may recreate it, only for a controller to delete it. */
+        if (claim == NULL) { /* The plan may recreate a claim that a controller then deletes. */
             claim = rollback_version_in(outcome->planned, object);
         }
         if (claim != NULL && rollback_is_deleted_in(outcome->settled, claim)) {

@@ -175,7 +175,8 @@ static enum rollback_health worst_health(
     return worst;
 }
 
-/* A pod without a readiness probe is ready for a moment before it crashes, so health must last. */
+/* Choose the next action from the workloads' health. They must stay healthy for a while, because a
+ * pod without a readiness probe is briefly ready before it crashes. */
 static enum rollback_deadline_action decide_health(
     struct rollback_deadline *deadline, const struct view *view)
 {
@@ -264,7 +265,7 @@ static enum err put_event(const struct rollback_deadline *deadline, struct writi
     struct doc source = doc_object(), now = doc_string(writing->now);
     bool is_normal = strcmp(reason, "Confirmed") == 0 || strcmp(reason, "Succeeded") == 0;
 
-    /* The name is random, so that nobody can block the entry by taking it. */
+    /* Use a random name, so that nobody can block this write by creating the Event first. */
     tree_set_some(tree, &metadata, "name",
         writing_name(
             writing, text_format(tree->arena, "%.*s.", TEXT_OF(GET_TEXT(from, ObjectMeta.name)))));

@@ -44,7 +44,7 @@ struct rollback_deadline {
 struct object_key rollback_deadline_key(struct bytes name);
 void rollback_deadline_list(const struct view *view, struct view_list *out_list);
 
-/* The key that an element of spec.objects or spec.workloads names, and the reverse. */
+/* Convert between an object key and an element of spec.objects or spec.workloads. */
 struct object_key rollback_deadline_read_key(const struct doc *reference);
 struct doc rollback_deadline_reference(struct tree *tree, const struct object_key *key);
 

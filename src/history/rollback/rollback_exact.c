@@ -39,7 +39,8 @@ static bool is_autoscaled(
     return autoscaler.size > 0 || rollback_managers_scaler(&subject->is).size > 0;
 }
 
-/* The restorable fields of a version, with the current values of those that controllers set. */
+/* Return the restorable fields of `version` for comparison. Fields that controllers set get their
+ * current values, so that they do not show up as conflicts. */
 static struct doc comparable(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *version)
 {

@@ -133,7 +133,8 @@ static void keep_pod_fields(struct tree *tree, const struct rollback_subject *su
     keep_field(tree, subject, pod, "spec schedulingGates");
 }
 
-/* The addresses of a Service are immutable while it has any. */
+/* Keep the Service's current ClusterIPs and health check node port, which are immutable once
+ * set. */
 static void keep_addresses(
     struct tree *tree, const struct rollback_subject *subject, struct doc *service)
 {

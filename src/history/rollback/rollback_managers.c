@@ -56,7 +56,8 @@ static bool scales(const struct object *autoscaler, const struct schema_kind *ki
     return is_target;
 }
 
-/* For a view that was read from the log, which has a few objects and no index. */
+/* Find the object's autoscaler by a linear scan. Views read from the log have no index, but hold
+ * only a few objects. */
 static struct bytes scan_autoscalers(const struct view *view, const struct schema_kind *kind,
     const struct object_key *key, struct arena *arena)
 {

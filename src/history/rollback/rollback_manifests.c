@@ -182,7 +182,7 @@ static const char *find_omission(const struct rollback_step *step)
                : NULL;
 }
 
-/* Owners stay as they are, for the reason given at drop_owners(). */
+/* Build the step's JSON patch. It leaves ownerReferences unchanged; drop_owners() explains why. */
 static struct doc patch_of(struct tree *tree, const struct rollback_step *step)
 {
     static const char owners[] = "metadata ownerReferences";

@@ -76,7 +76,7 @@ static enum rollback_owner classify_directly(const struct rollback_source *sourc
 
     object = returns ? view_get(source->then, key) : object;
     if (returns && object != NULL && rollback_is_terminating(object)) {
-        return ROLLBACK_OWNER_GONE; /* It was already being deleted. */
+        return ROLLBACK_OWNER_GONE; /* The owner was already terminating in the target state. */
     }
     if (object == NULL || memcmp(object_uid(object), owner->uid, OBJECT_UID_SIZE) != 0) {
         return ROLLBACK_OWNER_GONE;

@@ -20,7 +20,8 @@ static enum err hash_step(
     enum err err = object_key_encode(&step->key, &key);
 
     for (size_t i = 0; err == ERR_OK && i < count; i++) {
-        /* The ID must not depend on whether the object has been garbage-collected yet. */
+        /* Skip the current document of an undelete step, so that the ID does not depend on whether
+         * the object has been garbage-collected yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
             struct doc fields = rollback_restorable_fields(tree, step->kind, documents[i]);
             err = tree->err == ERR_OK ? doc_json_encode(&fields, DOC_JSON_CANONICAL, &text)
@@ -46,7 +47,8 @@ static enum err hash_changes(const struct doc *changes, uint8_t hash[SHA256_SIZE
     return err;
 }
 
-/* A confirmation by plan ID covers only the claims and volumes that the dry run listed. */
+/* Add a predicted data loss to `hash`, so that confirming a plan ID approves only the losses that
+ * the dry run listed. */
 static void hash_data_loss(const struct rollback_consequence *loss, uint8_t hash[SHA256_SIZE])
 {
     const uint8_t sizes[] = {

@@ -96,7 +96,8 @@ static bool is_stored(const struct schema_kind *kind)
            object_doc_kind(&key) == kind;
 }
 
-/* Used to avoid compiling the schemas of CRDs that have no objects. */
+/* Whether `view` has objects of the key's resource and namespace. Callers use this to avoid
+ * compiling the schemas of unused CRDs. */
 static bool has_objects(const struct view *view, const struct object_key *key)
 {
     struct view_list list;
@@ -238,7 +239,7 @@ static enum err plan_named(
     if (rollback_rank(kind) > 0 && !begin_search(planner, searched, kind, scope->namespace)) {
         return ERR_OK;
     }
-    /* Also restore the dependents, which controllers deleted later than `after`. */
+    /* Ignore `after` for the dependents, because controllers deleted them after that state. */
     whole.after = NULL;
     rest.source = &whole;
     if (is_custom(kind)) {

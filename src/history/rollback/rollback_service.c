@@ -84,7 +84,7 @@ static void review_addresses(const struct review *review, struct doc *service)
 
 /* -- Node ports -------------------------------------------------------------------------------- */
 
-/* Whether node port `number` is taken and the Service can do without it. */
+/* Whether another Service has taken node port `number` and a new port may be allocated instead. */
 static bool loses_port(
     const struct review *review, int64_t number, const struct doc *port, const char *field)
 {

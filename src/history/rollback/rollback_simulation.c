@@ -28,10 +28,12 @@ enum {
 
 /* The controllers run in three groups, each with its own clock. */
 enum group {
-    GROUP_JUMPING, /* They only wait for time to pass, so their clock jumps ahead. */
-    /* Their clock is stopped, because the plan does not cause schedules and TTLs to fire. */
+    GROUP_JUMPING, /* Controllers that only wait for time to pass. Their clock jumps ahead. */
+    /* Controllers with schedules or TTLs. Their clock is stopped, because those would fire
+     * regardless of the plan. */
     GROUP_FROZEN,
-    GROUP_LATE, /* Autoscalers act at some later time. The worst case is after all others. */
+    /* Autoscalers. Their timing is unpredictable, so they run last, which is the worst case. */
+    GROUP_LATE,
     GROUPS
 };
 
@@ -42,7 +44,8 @@ static const struct reactor *const jumping[] = {&rollback_simulation_node, &daem
     &replicationcontroller_reactor, &resource_quota_reactor, &scheduler_reactor,
     &statefulset_reactor, &volume_claims_reactor, &volume_phase_reactor};
 
-/* These need heartbeats, or only maintain derived objects that a plan does not list. */
+/* Controllers that are not simulated: they need heartbeats, or only maintain derived objects that a
+ * plan does not list. */
 static const struct reactor *const skipped[] = {&api_endpoint_reactor, &endpoint_reactor,
     &endpoint_mirror_reactor, &event_expiry_reactor, &finished_pods_reactor, &fork_node_reactor,
     &node_health_reactor, &root_certificate_reactor, &signing_expiry_reactor};
@@ -183,7 +186,8 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
     }
 }
 
-/* An autoscaler notices a change of its target only at its next periodic check. */
+/* Queue the autoscalers whose targets changed. Otherwise they would notice only at their next
+ * periodic check. */
 static void wake_autoscalers(
     struct rollback_simulation *simulation, const struct view *view, struct change_list *out_woken)
 {
@@ -262,7 +266,8 @@ static void record_changes(struct rollback_simulation *simulation,
     }
 }
 
-/* Originals stay in memory, so only versions that the simulation has written count. */
+/* Return the bytes that `object` counts towards the memory limit. Only versions written by
+ * simulated controllers count, because the originals stay in memory anyway. */
 static int64_t size_of(const struct rollback_simulation *simulation, const struct object *object)
 {
     const struct view *planned = simulation->outcome.planned;
@@ -294,7 +299,8 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
     for (uint32_t i = 0; i < changes.count; i++) {
         const struct change *change = &changes.items[i];
 
-        if (change->after != NULL) { /* `changed` keeps the last version of a deleted object. */
+        /* A deletion frees no memory, because `changed` keeps the object's last version. */
+        if (change->after != NULL) {
             simulation->growth +=
                 size_of(simulation, change->after) - size_of(simulation, change->before);
         }

@@ -125,7 +125,8 @@ static void release(struct checker *checker, struct input_state *input_state)
     }
 }
 
-/* Creating or updating an Event is recording. Deleting one is an ordinary controller decision. */
+/* Whether the operation creates or updates an Event. Deleting an Event is checked like any other
+ * controller decision. */
 static bool is_event(const struct operation *operation)
 {
     return operation->kind != OPERATION_DELETE && operation->key.group.size == 0 &&
@@ -593,7 +594,8 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-/* The latest snapshot from which the reconcile runs at `from` can be repeated, or the oldest. */
+/* Find the latest snapshot that is more than NEAR entries before `from`, so that the decisions from
+ * there on can be repeated. Fall back to the oldest snapshot. */
 static enum err find_snapshot(
     const struct past_log *log, uint64_t from, struct snapshot_header *out_head)
 {
@@ -639,7 +641,8 @@ static enum err begin(struct checker *checker)
 
 static enum err prepare(struct checker *checker)
 {
-    static const uint8_t seed[SIPHASH_KEY_SIZE]; /* Users cannot choose log indexes. */
+    /* A fixed hash seed is safe, because users cannot choose log indexes. */
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
 
     list_init(&checker->queued);
     map_init(&checker->input_states, seed, DECISION_CHECK_AHEAD + 1);
