@@ -43,8 +43,8 @@ struct cel_environment {
     const struct cel_type *(*find_type)(struct bytes name);
     bool has_bindings;     /* The macro cel.bind(name, value, body) is available. */
     bool is_unchecked;     /* Leave type errors and unknown names to the evaluation. */
-    bool has_escaped_keys; /* `a.x__dash__y` reads "x-y" of maps too. */
-    struct meter *meter;   /* For the work of compiling. May be NULL. */
+    bool has_escaped_keys; /* Unescape map keys too, so that `a.x__dash__y` reads the key "x-y". */
+    struct meter *meter;   /* Counts the work of compiling. May be NULL. */
 };
 
 struct cel_program;
@@ -64,7 +64,7 @@ const struct cel_type *cel_program_type(const struct cel_program *program);
  */
 uint64_t cel_program_cost(const struct cel_program *program);
 
-/* The height of its syntax tree, which bounds the recursion of an evaluation. */
+/* The height of the program's syntax tree, which bounds the recursion of an evaluation. */
 uint32_t cel_program_depth(const struct cel_program *program);
 
 /* Does the expression read variable `index`? A transition rule is one that reads `oldSelf`. */
@@ -75,19 +75,22 @@ bool cel_program_uses(const struct cel_program *program, size_t index);
 bool cel_program_selects(const struct cel_program *program, size_t index, const char *field);
 
 struct cel_evaluation {
-    /* One for each variable. NULL is optional.none() if its type is optional, else unbound. */
+    /* The value of each variable. A NULL entry means optional.none() if the variable's type is
+     * optional, and otherwise leaves the variable unbound. */
     const struct doc *const *values;
     const struct cel_host *host; /* If set, variables are read from it instead of `values`. */
     struct arena *arena;         /* For the result and intermediate values. */
     struct meter *meter;         /* May be NULL. */
     uint64_t cost_max;
     uint64_t cost; /* Set by cel_evaluate(), also if it fails. */
-    uint64_t work; /* The larger of `cost` and the cost of the steps; charge this to budgets. */
+    /* The amount to charge to budgets: `cost`, or the steps taken converted to cost units if that
+     * is more. */
+    uint64_t work;
 };
 
-/* The result points into the program, the values and the arena. ERR_INVALID if the expression
- * yields an error; ERR_QUOTA at the cost or step limit, ERR_TOO_BIG, ERR_TOO_DEEP;
- * ERR_CANCELED if the meter is stopped. */
+/* Evaluate the program. The result may point into the program, the values and the arena.
+ * ERR_INVALID if the expression yields an error; ERR_QUOTA at the cost or step limit, ERR_TOO_BIG,
+ * ERR_TOO_DEEP; ERR_CANCELED if the meter is stopped. */
 MUST_USE enum err cel_evaluate(const struct cel_program *program, struct cel_evaluation *evaluation,
     struct cel_value *out_value, struct error *error);
 

@@ -48,7 +48,7 @@ static const struct cel_type *wrap(
     return cel_type_make(checker->compiler, kind, NULL, element);
 }
 
-/* The type of an operand whose members are read; one that is still unknown becomes dyn. */
+/* Resolve an operand's type before its members are read. An unbound type parameter becomes dyn. */
 static const struct cel_type *settle(struct checker *checker, const struct cel_type *type)
 {
     type = cel_type_follow(type);
@@ -68,7 +68,7 @@ static void check_condition(struct checker *checker, struct cel_node *node)
     }
 }
 
-/* The T of optional(T). */
+/* Return T for the type optional(T), and dyn for dyn. Any other type is an error. */
 static const struct cel_type *unwrap(
     struct checker *checker, const struct cel_node *node, const struct cel_type *type)
 {
@@ -91,7 +91,8 @@ static const struct local *find_local(const struct checker *checker, const struc
     return local;
 }
 
-/* The dotted name that ends in `node`, if it has only names and does not start with a local. */
+/* Build the dotted name, such as "a.b.c", whose last part is `node`. Returns false if a part is not
+ * a plain name, or if the first part is a local variable. */
 static bool qualified_name(const struct checker *checker, const struct cel_node *node,
     char text[QUALIFIED_NAME_MAX], struct bytes *out_name)
 {
@@ -115,7 +116,8 @@ static bool qualified_name(const struct checker *checker, const struct cel_node 
     return false;
 }
 
-/* Turn `node` into the variable or the type of that name. NULL if there is none. */
+/* Rewrite `node` as a reference to the variable or type called `name`, and return the node's type.
+ * Returns NULL if the name is unknown. */
 static const struct cel_type *resolve_global(
     struct checker *checker, struct cel_node *node, struct bytes name)
 {
@@ -203,7 +205,7 @@ static const struct cel_type *element_type(
     return operand->element;
 }
 
-/* A field, a presence test or an index. A member of an optional is optional. */
+/* Type-check a field selection, has() or an index. A member of an optional is itself optional. */
 static const struct cel_type *check_member(struct checker *checker, struct cel_node *node)
 {
     const struct cel_type *operand = settle(checker, check(checker, node->children[0])), *type;
@@ -230,7 +232,8 @@ static const struct cel_type *resolve_selection(struct checker *checker, struct 
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-/* Read one type of a signature. `parameters` holds K and V once they are made. */
+/* Consume one type from `signature`. `parameters` caches the type parameters K and V, which are
+ * created on first use. */
 static const struct cel_type *read_type(
     struct checker *checker, const char **signature, const struct cel_type *parameters[2])
 {
@@ -251,7 +254,7 @@ static const struct cel_type *read_type(
     return cel_type_make(checker->compiler, kind, key, read_type(checker, signature, parameters));
 }
 
-/* The result type, or NULL if the arguments do not fit. */
+/* Return the overload's result type, or NULL if the call's argument types do not match it. */
 static const struct cel_type *try_overload(
     struct checker *checker, const struct cel_node *node, const struct cel_overload *overload)
 {
@@ -315,7 +318,8 @@ static const struct cel_type *choose_overloads(struct checker *checker, struct c
     return result;
 }
 
-/* `sets.contains(a, b)` is parsed as a method of `sets`. */
+/* The parser reads `sets.contains(a, b)` as a method call on `sets`. Rewrite such a call as a plain
+ * function call if a function has that dotted name. */
 static void resolve_namespace(struct checker *checker, struct cel_node *node)
 {
     const struct cel_overload *overload;
@@ -494,7 +498,7 @@ static const struct cel_type *infer(struct checker *checker, struct cel_node *no
         if (resolve_selection(checker, node) == NULL) {
             return check_member(checker, node);
         }
-        /* A variable with a dotted name is always present. */
+        /* The argument of has() is a variable with a dotted name, so the result is always true. */
         node->kind = CEL_NODE_LITERAL;
         node->value = cel_bool(true);
         return cel_type_of(CEL_BOOL);

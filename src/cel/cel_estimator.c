@@ -67,7 +67,7 @@ static struct bounds bounds_of_literal(struct cel_value value)
     return bounds;
 }
 
-/* An element of a container, which has the type `type`. */
+/* Return the size bounds of an element of `container`. `type` is the element's type. */
 static struct bounds bounds_of_element(struct bounds container, const struct cel_type *type)
 {
     struct bounds bounds = bounds_of_type(type);
@@ -76,7 +76,7 @@ static struct bounds bounds_of_element(struct bounds container, const struct cel
     return bounds;
 }
 
-/* An upper bound for an argument that is a count. */
+/* Return an upper bound for the value of an integer argument. Only literals have a finite one. */
 static uint64_t value_max(const struct cel_node *node)
 {
     bool is_known = node->kind == CEL_NODE_LITERAL && node->value.kind == CEL_INT;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks the checked tree. The costs are those of the nodes that cel-go expands a macro to. */
+/* Evaluates the type-checked syntax tree. Macros are not expanded, but cost as much as their
+ * expansion does in cel-go. */
 #include "cel/cel_impl.h"
 
 #include "base/text.h"
 
-/* The step limit follows from the cost limit. */
+/* These constants derive an evaluation's step limit from its cost limit. */
 #define STEPS_MIN 1000000
 #define STEPS_PER_COST 32
 
@@ -49,7 +50,8 @@ static struct cel_value read_variable(struct evaluator *evaluator, const struct 
 
 /* -- Members ----------------------------------------------------------------------------------- */
 
-/* False if the member is absent. `out_value` may be an error either way. */
+/* Look up `key` in a map, object or list. Returns false if it is absent. The caller must check
+ * `out_value` for an error value even if the result is true. */
 static bool find_member(struct cel_context *context, struct cel_value operand, struct cel_value key,
     struct cel_value *out_value)
 {
@@ -167,8 +169,9 @@ static struct cel_value evaluate_container(struct evaluator *evaluator, const st
     return is_map ? cel_map(&evaluator->context, items, count / 2) : cel_list(items, count);
 }
 
-/* One operand of && (`decisive` is false) or || decides the result even after an error. Otherwise
- * the first error is kept. Returns whether the result is decided. */
+/* Fold one operand of && or || into `result`. An operand equal to `decisive` (false for &&, true
+ * for ||) decides the result, even after an error. Otherwise the first error is kept. Returns
+ * whether the result is decided. */
 static bool combine(struct cel_value *result, struct cel_value operand, bool decisive)
 {
     bool is_decided = operand.kind == CEL_BOOL && operand.boolean == decisive;

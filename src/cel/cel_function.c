@@ -29,7 +29,8 @@ size_t cel_function_find(
     return count;
 }
 
-/* Only the outermost kinds are compared; a function checks the elements that it reads. */
+/* Whether the arguments match `signature`. Element types are not compared; each function checks the
+ * elements that it reads. */
 static bool fits(const struct cel_call *call, const char *signature)
 {
     for (size_t i = 0; i < call->count; i++) {
@@ -58,7 +59,7 @@ static bool charge(const struct cel_call *call, enum cel_cost cost)
     if (cost == CEL_COST_RANGE) {
         return cel_charge(call->context, a.integer > 0 ? (uint64_t)a.integer : 1);
     }
-    /* Do not scan an argument that the function does not scan. */
+    /* Measuring a string scans it, so measure only the argument that determines the cost. */
     if (cost == CEL_COST_MEMBER || (cost == CEL_COST_COMPARE && b.count < a.count)) {
         a = b;
     } else if (cost == CEL_COST_COMPARE || cost == CEL_COST_LIST) {

@@ -20,7 +20,7 @@
 #define CEL_ARGUMENTS_MAX 4
 #define CEL_SCALAR_TEXT_MAX 48 /* The longest string() of a number, a time or an address. */
 
-/* How the cost follows from the sizes a and b of the first two arguments. */
+/* The cost formula of a function. a and b are the sizes of its first two arguments. */
 enum cel_cost {
     CEL_COST_UNIT,    /* 1 */
     CEL_COST_PASS,    /* 1; the result is an argument or what it wraps. */
@@ -42,10 +42,11 @@ enum cel_cost {
 
 struct cel_call {
     struct cel_context *context;
-    const struct cel_value *arguments; /* They have the kinds of the signature. */
+    const struct cel_value *arguments; /* Their kinds match the overload's signature. */
     size_t count;
-    int variant;                   /* Copied from the overload. */
-    const struct cel_regex *regex; /* The second argument, if it is a literal pattern. */
+    int variant; /* Copied from the overload. */
+    /* The precompiled second argument, if it is a literal pattern. */
+    const struct cel_regex *regex;
 };
 
 typedef struct cel_value (*cel_function_fn)(const struct cel_call *call);
@@ -55,7 +56,7 @@ struct cel_overload {
     const char *signature;
     cel_function_fn run;
     enum cel_cost cost;
-    int variant; /* Tells apart overloads that share `run`. */
+    int variant; /* Selects the behaviour if several overloads share one `run` function. */
 };
 
 /* Each table ends with an overload without a name. */
@@ -68,8 +69,8 @@ extern const struct cel_overload cel_operator_overloads[], cel_conversion_overlo
 size_t cel_function_find(
     struct bytes name, bool is_member, const struct cel_overload **out_overloads, size_t count_max);
 
-/* Charge for and run the first of `overloads` that fits the arguments, none of which is an error.
- */
+/* Find the first overload that matches the arguments, charge its cost and call it. No argument may
+ * be an error value. */
 struct cel_value cel_function_call(
     struct cel_call *call, const struct cel_overload *const *overloads, size_t count);
 
@@ -78,26 +79,26 @@ struct cel_value cel_function_call(
 struct cel_value cel_function_compile_pattern(
     struct cel_context *context, struct cel_value pattern, struct cel_regex **out_regex);
 
-/* Saturates at CEL_UNBOUNDED, as do the next two. */
+/* Evaluate a cost formula, or add or multiply costs. All results saturate at CEL_UNBOUNDED. */
 uint64_t cel_function_cost(enum cel_cost cost, uint64_t a, uint64_t b);
 uint64_t cel_cost_add(uint64_t a, uint64_t b);
 uint64_t cel_cost_multiply(uint64_t a, uint64_t b);
 
-/* CEL_DYN for a type parameter. */
+/* Return the kind that a signature letter stands for; CEL_DYN for a type parameter. */
 enum cel_kind cel_signature_kind(char letter);
 
 /* Whether `<` is defined for this kind. */
 bool cel_kind_is_ordered(enum cel_kind kind);
 
-/* Shared by several tables. */
+/* The following functions are used by several overload tables. */
 
-/* compareTo(), isLessThan() and isGreaterThan(), with the variants 0, -1 and 1. */
+/* Implements compareTo() (variant 0), isLessThan() (variant -1) and isGreaterThan() (variant 1). */
 struct cel_value cel_function_order(const struct cel_call *call);
 
 /* string() of a bool, number, string, timestamp, duration or bytes. */
 struct cel_value cel_function_to_string(struct cel_context *context, struct cel_value value);
 
-/* The second values of `count` pairs as a list, sorted by the first ones. Reuses `pairs`. */
+/* Sort `count` (key, value) pairs by key and return the values as a list. Overwrites `pairs`. */
 struct cel_value cel_function_sort(
     struct cel_context *context, struct cel_value *pairs, size_t count);
 

@@ -5,7 +5,8 @@
 #include "base/text.h"
 #include "schema/syntax.h"
 
-#define CHECK_COST 350000 /* As in Kubernetes: two checks fit into one expression. */
+/* The cost of an authorization check. As in Kubernetes, the limit allows two per expression. */
+#define CHECK_COST 350000
 
 enum step { PATH, GROUP, ACCOUNT, RESOURCE, SUBRESOURCE, NAMESPACE, NAME, SELECTOR };
 

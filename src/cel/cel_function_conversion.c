@@ -42,7 +42,7 @@ static __int128 read_integer(struct bytes text, bool may_have_sign)
     return is_negative ? -(__int128)magnitude : (__int128)magnitude;
 }
 
-/* The variant is CEL_INT or CEL_UINT. */
+/* Implements int() and uint(). `call->variant` is the result kind, CEL_INT or CEL_UINT. */
 static struct cel_value to_integer(const struct cel_call *call)
 {
     struct cel_value value = call->arguments[0];

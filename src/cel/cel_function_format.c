@@ -106,7 +106,8 @@ static void put_digits(struct formatter *formatter, uint64_t number, int clause,
     put(formatter, text + sizeof text - size, size);
 }
 
-/* False if the clause does not apply to the value. */
+/* Format `value` with an integer clause such as %d or %x. Returns false if the clause does not
+ * accept the value's type. */
 static bool put_integer(struct formatter *formatter, struct cel_value value, int clause)
 {
     bool is_negative = value.kind == CEL_INT && value.integer < 0;

@@ -64,8 +64,8 @@ static struct cel_value have_same_keys(
     return result;
 }
 
-/* Merge the items after those of `list`: each replaces an earlier item with the same keys, or is
- * appended. */
+/* Merge two concatenated lists in place. `items` starts with the elements of `list`. Each later
+ * item replaces an earlier one with the same keys (in a set, an equal one), or is appended. */
 static struct cel_value merge(
     struct cel_context *context, struct cel_value list, struct cel_value *items, size_t count)
 {
@@ -133,7 +133,7 @@ static struct cel_value is_sorted(const struct cel_call *call)
     return cel_bool(true);
 }
 
-/* The variant is -1 for min() and 1 for max(). */
+/* Implements min() if `call->variant` is -1, and max() if it is 1. */
 static struct cel_value extreme(const struct cel_call *call)
 {
     struct cel_value list = call->arguments[0], best;
@@ -155,7 +155,7 @@ static struct cel_value extreme(const struct cel_call *call)
     return best;
 }
 
-/* The variant is the kind of the sum of an empty list. */
+/* Implements sum(). `call->variant` is the kind of the zero that an empty list gives. */
 static struct cel_value sum(const struct cel_call *call)
 {
     struct cel_value list = call->arguments[0], total = {.kind = call->variant};
@@ -277,7 +277,8 @@ static struct cel_value slice(const struct cel_call *call)
     return cel_list(items, (size_t)(end - start));
 }
 
-/* Write the elements to `items` if that is set; returns the new count. */
+/* Flatten `list` by up to `levels` levels into `items`, starting at index `count`, and return the
+ * new count. If `items` is NULL, only count the elements. */
 static size_t flatten_into(struct cel_context *context, struct cel_value list, int64_t levels,
     struct cel_value *items, size_t count)
 {
@@ -323,7 +324,7 @@ static struct cel_value range(const struct cel_call *call)
     return cel_list(items, count);
 }
 
-/* The variant is true for last(). */
+/* Implements first(), or last() if `call->variant` is set. */
 static struct cel_value end_of(const struct cel_call *call)
 {
     struct cel_value list = call->arguments[0];

@@ -16,7 +16,7 @@ static struct cel_value negate(const struct cel_call *call)
     return value.kind == CEL_BOOL ? cel_bool(!value.boolean) : cel_double(-value.number);
 }
 
-/* The variant is true for == and false for !=. */
+/* Implements == if `call->variant` is set, and != otherwise. */
 static struct cel_value equals(const struct cel_call *call)
 {
     struct cel_value result = cel_equal(call->context, call->arguments[0], call->arguments[1]);
@@ -54,7 +54,7 @@ static struct cel_value narrow(__int128 number, enum cel_kind kind)
     return (struct cel_value){.kind = kind, .integer = (int64_t)number};
 }
 
-/* Integers, durations and timestamps. The variant is the operator. */
+/* Arithmetic on integers, durations and timestamps. `call->variant` is the operator character. */
 static struct cel_value compute(const struct cel_call *call)
 {
     __int128 a = integer_of(call->arguments[0]), b = integer_of(call->arguments[1]);
@@ -69,7 +69,7 @@ static struct cel_value compute(const struct cel_call *call)
     case '-':
         return narrow(a - b, kind);
     case '*':
-        /* Only two large uints overflow 128 bits. */
+        /* Multiplying large uints could overflow 128 bits, so pass -1 to force a range error. */
         return narrow(a > INT64_MAX && b > 1 ? -1 : a * b, kind);
     case '/':
         return b == 0 ? cel_error("division by zero") : narrow(a / b, kind);
@@ -149,7 +149,7 @@ static bool is_zero(struct cel_value value)
     }
 }
 
-/* The variant is true for ofNonZeroValue(). */
+/* Implements optional.none() and of(), or ofNonZeroValue() if `call->variant` is set. */
 static struct cel_value optional_of(const struct cel_call *call)
 {
     if (call->count == 0 || (call->variant && is_zero(call->arguments[0]))) {

@@ -11,7 +11,7 @@ static const struct quantity *quantity_of(struct cel_value value)
     return value.opaque;
 }
 
-/* The variant is true for isQuantity(). */
+/* Implements quantity(), or isQuantity() if `call->variant` is set. */
 static struct cel_value from_string(const struct cel_call *call)
 {
     struct quantity quantity;
@@ -33,7 +33,8 @@ static struct cel_value sign(const struct cel_call *call)
     return cel_int((nanos > 0) - (nanos < 0));
 }
 
-/* The variant is true for isInteger(). A quantity at the cap may stand for a larger one. */
+/* Implements asInteger(), or isInteger() if `call->variant` is set. A magnitude of 2^63-1 does not
+ * count as an integer, because a larger quantity may have been clamped to it. */
 static struct cel_value to_integer(const struct cel_call *call)
 {
     __int128 nanos = quantity_of(call->arguments[0])->nanos, units = nanos / NANOS;
@@ -50,7 +51,7 @@ static struct cel_value to_double(const struct cel_call *call)
     return cel_double((double)quantity_of(call->arguments[0])->nanos / NANOS);
 }
 
-/* The variant is 1 for add() and -1 for sub(). */
+/* Implements add() if `call->variant` is 1, and sub() if it is -1. */
 static struct cel_value add(const struct cel_call *call)
 {
     struct cel_value other = call->arguments[1];

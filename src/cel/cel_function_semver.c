@@ -111,7 +111,7 @@ struct cel_value cel_read_semver(
 {
     struct reader reader = {.text = text};
 
-    /* The worst case is a number of 9 bytes for each ".1". */
+    /* Allow 5 bytes per character: at worst, the two characters ".1" are encoded as 9 bytes. */
     reader.key = cel_alloc(context, CORE_SIZE + 1 + 5 * text.size, 1);
     if (reader.key == NULL) {
         return cel_aborted();
@@ -121,7 +121,7 @@ struct cel_value cel_read_semver(
                : cel_error_about(context, "invalid semantic version", text);
 }
 
-/* The variant is true for isSemver(). */
+/* Implements semver(), or isSemver() if `call->variant` is set. */
 static struct cel_value from_string(const struct cel_call *call)
 {
     struct cel_value version = cel_read_semver(call->context, cel_bytes(call->arguments[0]),

@@ -45,7 +45,8 @@ static size_t search(struct cel_value string, struct cel_value part, size_t from
     return found == NULL ? NOT_FOUND : (size_t)(found - string.text);
 }
 
-/* Where to search after a match; an empty one must not be found again. */
+/* Return the offset at which to continue after the match [start, end). After an empty match, skip
+ * one code point so that it is not found again. */
 static size_t resume(struct cel_value string, size_t start, size_t end)
 {
     return end > start ? end : next_offset(string, start);
@@ -64,7 +65,7 @@ static struct cel_value contains(const struct cel_call *call)
     return cel_bool(search(call->arguments[0], call->arguments[1], 0) != NOT_FOUND);
 }
 
-/* The variant is true for endsWith(). */
+/* Implements startsWith(), or endsWith() if `call->variant` is set. */
 static struct cel_value has_affix(const struct cel_call *call)
 {
     struct cel_value string = call->arguments[0], part = call->arguments[1];
@@ -85,7 +86,7 @@ static struct cel_value char_at(const struct cel_call *call)
     return slice(string, at, at == string.count ? at : next_offset(string, at));
 }
 
-/* The variant is true for lastIndexOf(). */
+/* Implements indexOf(), or lastIndexOf() if `call->variant` is set. */
 static struct cel_value index_of(const struct cel_call *call)
 {
     struct cel_value string = call->arguments[0], part = call->arguments[1];

@@ -91,7 +91,7 @@ static struct cel_value timestamp_part(const struct cel_call *call)
     return cel_int(parts[call->variant]);
 }
 
-/* The whole duration in a unit; the variant is its milliseconds. */
+/* Convert a duration to whole units. `call->variant` is the unit's length in milliseconds. */
 static struct cel_value duration_in(const struct cel_call *call)
 {
     return cel_int(call->arguments[0].integer / 1000000 / call->variant);

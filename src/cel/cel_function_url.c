@@ -45,7 +45,8 @@ static bool read_escape(struct bytes text, size_t at, unsigned *out_byte)
            text_read_hex(bytes_of(text.base + at + 1, 2), out_byte);
 }
 
-/* Are the escapes complete, and is every other ASCII character allowed? NULL allows all. */
+/* Whether all percent escapes are valid and all other ASCII characters are alphanumeric or in
+ * `allowed`. If `allowed` is NULL, only the escapes are checked. */
 static bool is_encoded(struct bytes text, const char *allowed)
 {
     unsigned byte;

@@ -12,7 +12,7 @@
 
 enum cel_node_kind {
     CEL_NODE_LITERAL,
-    CEL_NODE_NAME, /* The checker turns it into a literal or one of the next two. */
+    CEL_NODE_NAME, /* An identifier. The checker resolves it to a literal, variable or local. */
     CEL_NODE_VARIABLE,
     CEL_NODE_LOCAL,
     CEL_NODE_SELECT,
@@ -20,11 +20,11 @@ enum cel_node_kind {
     CEL_NODE_INDEX,
     CEL_NODE_CALL, /* Also operators. The receiver is the first child. */
     CEL_NODE_LIST,
-    CEL_NODE_MAP, /* Key, value, key, value... */
+    CEL_NODE_MAP, /* The children alternate between keys and values. */
     CEL_NODE_AND, /* Two or more children. */
     CEL_NODE_OR,
     CEL_NODE_CONDITIONAL,
-    CEL_NODE_MACRO /* The range, an optional filter, the body. */
+    CEL_NODE_MACRO /* The children are the iterated value, an optional filter, and the body. */
 };
 
 /* The order matters: predicates, then macros that build a container, then those of optionals. */
@@ -65,7 +65,7 @@ static inline uint64_t cel_iteration_cost(enum cel_macro macro, bool is_adding)
 struct cel_node {
     enum cel_node_kind kind;
     enum cel_macro macro;
-    uint32_t offset; /* In the source, in bytes. */
+    uint32_t offset; /* Byte offset in the source. */
     uint32_t height;
     uint32_t count; /* Number of children. */
     uint32_t slot;  /* Index of the variable, the local, or a macro's first local. */
@@ -95,7 +95,7 @@ struct cel_program {
     uint64_t cost;
 };
 
-/* The state that the passes share. After the first failure they only unwind. */
+/* The state that the passes share. After the first failure, they return without further work. */
 struct cel_compiler {
     struct cel_program *program;
     const struct cel_environment *environment;
@@ -117,19 +117,20 @@ struct cel_token {
     enum cel_token_kind kind;
     uint32_t offset;
     struct bytes text;
-    struct cel_value value; /* An int is not yet checked for range: read `natural`. */
+    /* A literal's value. An int is stored in `natural`, and its range is not yet checked. */
+    struct cel_value value;
 };
 
 /* Record an error at `offset` of the source, unless there is one already. */
 __attribute__((format(printf, 4, 5))) void cel_reject(
     struct cel_compiler *compiler, enum err code, size_t offset, const char *format, ...);
 
-/* The first token at or after `offset`; the end after a failure. */
+/* Return the first token at or after `offset`, or the end-of-input token after a failure. */
 struct cel_token cel_read_token(struct cel_compiler *compiler, size_t offset);
 
 /* -- cel_unify.c ------------------------------------------------------------------------------- */
 
-/* These return dyn or false after a failure. */
+/* Once compilation has failed, the functions of this section return dyn or false. */
 
 /* A list, map or optional; `key` is NULL except for a map. */
 const struct cel_type *cel_type_make(struct cel_compiler *compiler, enum cel_kind kind,

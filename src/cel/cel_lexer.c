@@ -42,7 +42,7 @@ static void reject(struct lexer *lexer, const char *what)
     cel_reject(lexer->compiler, ERR_MALFORMED, lexer->start, "Syntax error: %s", what);
 }
 
-/* -1 past the end. */
+/* Return the byte `ahead` bytes after the current position, or -1 past the end of the source. */
 static int peek(const struct lexer *lexer, size_t ahead)
 {
     struct bytes source = lexer->compiler->source;
@@ -65,7 +65,7 @@ static bool is_letter(int byte)
     return byte == '_' || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
 }
 
-/* The value of a hexadecimal digit, or 16. */
+/* Return the value of a hexadecimal digit, or 16 if `byte` is not one. */
 static unsigned digit_of(int byte)
 {
     if (byte >= '0' && byte <= '9') {
@@ -127,7 +127,8 @@ static struct cel_value read_number(struct lexer *lexer)
     return value;
 }
 
-/* Decode what follows a backslash; returns the size, which is less than that of the escape. */
+/* Decode the escape sequence after a backslash into `out`. Returns the number of bytes written,
+ * which is always less than the length of the sequence. */
 static size_t read_escape(struct lexer *lexer, bool is_bytes, uint8_t *out)
 {
     static const char letters[] = "abfnrtv\\?\"'`", meanings[] = "\a\b\f\n\r\t\v\\?\"'`";

@@ -33,7 +33,8 @@ static void check_homogeneous(struct cel_compiler *compiler, const struct cel_no
     }
 }
 
-/* In an unchecked program, the error is left to the evaluation. */
+/* Fail the compilation if `result` is an error value. An unchecked program reports the error at run
+ * time instead. */
 static void reject_error(
     struct cel_compiler *compiler, const struct cel_node *node, struct cel_value result)
 {

@@ -89,7 +89,7 @@ static struct cel_node *reject_depth(struct parser *parser)
     return NULL;
 }
 
-/* A node at the next token. */
+/* Allocate a node with the offset and text of the lookahead token. */
 static struct cel_node *make(struct parser *parser, enum cel_node_kind kind)
 {
     struct cel_node *node = cel_alloc(&parser->compiler->context, 1, sizeof *node);
@@ -101,7 +101,8 @@ static struct cel_node *make(struct parser *parser, enum cel_node_kind kind)
     return node;
 }
 
-/* Returns `node`. The array of children doubles whenever their count is a power of two. */
+/* Append `child` to `node` and return `node`. The array of children doubles whenever their count is
+ * a power of two. */
 static struct cel_node *add(struct parser *parser, struct cel_node *node, struct cel_node *child)
 {
     if (node == NULL || child == NULL) {
@@ -248,7 +249,7 @@ static struct cel_node *expand_macro(struct parser *parser, struct cel_node *cal
     return call;
 }
 
-/* Called after the opening parenthesis. */
+/* Parse the arguments of a call. The opening parenthesis has already been consumed. */
 static struct cel_node *parse_arguments(struct parser *parser, struct cel_node *call)
 {
     call->kind = CEL_NODE_CALL;
@@ -333,7 +334,7 @@ static struct cel_node *parse_primary(struct parser *parser)
     return take(parser, "(") ? parse_arguments(parser, node) : node;
 }
 
-/* Called after the dot, which is at `offset`. */
+/* Parse a field selection or method call. The dot, at `offset`, has already been consumed. */
 static struct cel_node *parse_selection(
     struct parser *parser, struct cel_node *operand, uint32_t offset)
 {
@@ -380,7 +381,7 @@ static struct bytes type_name(struct parser *parser, const struct cel_node *node
         parser->compiler->context.arena, "%.*s.%.*s", TEXT_OF(outer), TEXT_OF(node->name));
 }
 
-/* Called at the opening brace. */
+/* Parse an object initializer, `Type{field: value}`. The next token is the opening brace. */
 static struct cel_node *parse_initializer(struct parser *parser, const struct cel_node *type)
 {
     struct cel_node *node = make(parser, CEL_NODE_MAP);

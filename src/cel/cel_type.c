@@ -85,7 +85,7 @@ static void append(char *text, const char *part)
     snprintf(text + size, CEL_TYPE_TEXT_MAX - size, "%s", part);
 }
 
-/* Each level adds text, so the size of the text bounds the depth. */
+/* Append the name of `type`. The recursion is bounded, because it stops once `text` is full. */
 static void append_type(char *text, const struct cel_type *type)
 {
     append(text, names[type->kind]);

@@ -62,7 +62,7 @@ struct cel_type {
     const struct cel_type *key;     /* Maps only. */
     const struct cel_type *element; /* Lists, maps and optionals only. */
     cel_field_fn field;             /* Objects only. */
-    union {                         /* For `field`. */
+    union {                         /* Data for the `field` callback. */
         void *context;
         const void *table;
     };

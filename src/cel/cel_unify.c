@@ -151,7 +151,8 @@ static bool set_binding(
 static bool unify(
     struct unifier *unifier, const struct cel_type *a, const struct cel_type *b, unsigned depth);
 
-/* A parameter that is bound already widens to the more general type. */
+/* Unify a type parameter with `other`. If it is already bound, rebind it to the more general of the
+ * two types. */
 static bool unify_parameter(struct unifier *unifier, const struct cel_type *parameter,
     const struct cel_type *other, unsigned depth)
 {

@@ -58,7 +58,7 @@ struct cel_host {
 
 struct cel_context {
     struct arena *arena;
-    uint64_t cost_left;          /* In the units of Kubernetes. */
+    uint64_t cost_left;          /* The remaining budget, in Kubernetes' CEL cost units. */
     uint64_t steps_left;         /* Bounds the work that the cost model does not count. */
     enum err failure;            /* The first limit that was exceeded, or ERR_OK. */
     const char *reason;          /* Names that limit. */
@@ -112,7 +112,7 @@ static inline struct cel_value cel_text(enum cel_kind kind, struct bytes text)
         .text = text.base == NULL ? (const uint8_t *)"" : text.base};
 }
 
-/* `text` is static. */
+/* Make an error value. `text` must have static storage. */
 static inline struct cel_value cel_error(const char *text)
 {
     return cel_text(CEL_ERROR, bytes_of_string(text));

@@ -55,7 +55,7 @@ int cel_compare(struct cel_value a, struct cel_value b)
     case CEL_CIDR:
     case CEL_FORMAT:
     case CEL_SEMVER:
-        /* Each of these is stored as bytes that compare as the values do. */
+        /* These kinds are encoded so that bytewise comparison gives the order of their values. */
         order = bytes_compare(cel_bytes(a), cel_bytes(b));
         return ORDER(order, 0);
     default:

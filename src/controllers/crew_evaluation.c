@@ -15,8 +15,8 @@
 #include "writer/admission/dynamic/admission_memo.h"
 
 enum {
-    /* The CEL step budget before a reconcile is offloaded. The share per decision is roughly the
-     * cost of the write itself. */
+    /* A reconcile is offloaded once it exceeds a CEL budget of STEPS_MIN plus STEPS_PER_DECISION
+     * for each decision. The latter is roughly the cost of the write itself. */
     STEPS_MIN = 200000,
     STEPS_PER_DECISION = 4000,
     EVALUATIONS_MAX = 64,

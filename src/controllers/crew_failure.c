@@ -11,14 +11,16 @@
 
 enum { EVENT_MEMORY_MAX = 1 << 20 };
 
-/* An arena at its bound is often reported as ERR_NO_MEMORY. */
+/* ERR_NO_MEMORY counts as the object's fault, because it often means that an arena reached its size
+ * limit. */
 bool crew_is_objects_fault(enum err err, struct bytes refusal)
 {
     return refusal.size > 0 || err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_TOO_DEEP ||
            err == ERR_NO_MEMORY;
 }
 
-/* The object that the decision changes, or else the one that the task's key names. */
+/* Choose the object that the event is about: the existing object that `decision` changes, or else
+ * the one being reconciled. Returns false if there is none. */
 static bool find_subject(const struct task *task, const struct decision *decision,
     struct arena *arena, struct reactor_event *event)
 {

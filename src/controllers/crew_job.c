@@ -21,7 +21,8 @@
 
 enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
 
-/* A command that waits to be proposed, or the failure of separate decisions. */
+/* A command that waits to be proposed, or the error from building one of a job's separate
+ * commands. */
 struct output {
     struct list link; /* In crew_job.outputs. */
     enum err result;
@@ -73,7 +74,7 @@ static void begin_anew(struct crew_job *job)
         input->now_ms = job->look.now_ms = job->run->look.now_ms;
     }
     job->look.silent_ms = input->silent_ms;
-    task->index = 0; /* The view has reached this log index. */
+    task->index = 0; /* The view has caught up, so the task need not wait for a log index. */
     task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
 }
 
@@ -114,7 +115,8 @@ void crew_job_prepare_events(struct crew_job *job, struct station *station, uint
 
 /* -- Run --------------------------------------------------------------------------------------- */
 
-/* Append the input of the job to a command, if all servers can read that and there is room. */
+/* Append the job's inputs to the command as its origin (state/origin.h). Returns false if the
+ * cluster level is too low for origins, or if encoding fails. */
 static bool add_look(const struct crew_job *job, struct buffer *body)
 {
     AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
@@ -207,7 +209,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
     return result;
 }
 
-/* Events for which there is no memory are not recorded. */
+/* Keep the reconcile's events in the task. An event is dropped if memory runs out. */
 static void hold_notes(struct task *task, const struct reaction *reaction)
 {
     for (uint32_t i = 0; i < reaction->events_count; i++) {
@@ -276,7 +278,7 @@ static void run_reconcile(struct crew_job *job, struct crew_workspace *workspace
         job->result = measure(job);
         job->result = job->result == ERR_OK ? reconcile_run(reconcile) : job->result;
     }
-    /* The reason is in the arena, which the next job reuses. */
+    /* Build the warning now, because the denial reason is in an arena that the next job reuses. */
     job->warning = crew_warning(job->task, NULL, job->result, reconcile->refusal.why);
 }
 
@@ -324,7 +326,8 @@ static enum err propose(struct crew_job *job, const struct crew_origin *origin, 
     }
     *proposal = (struct crew_proposal){
         .crew = crew, .station = job->station, .task = job->task, .size = body->size};
-    /* The salt does not come from the seed, or the seed would help to guess a purged body. */
+    /* Use fresh randomness for the salt. One derived from the recorded seed would help an attacker
+     * to guess a purged body. */
     crew->ops->random(crew->data, body->base, SALT_SIZE);
     err = crew->ops->propose(crew->data, proposal, origin, buffer_bytes(body));
     if (err != ERR_OK) {
@@ -383,7 +386,8 @@ static void report(struct crew_job *job, enum err err, struct note *warning)
 static void fail_task(struct crew_job *job, enum err err, struct note *warning)
 {
     if (job->task->is_failed) {
-        note_destroy(&warning); /* A proposal that had no room is not the object's fault. */
+        /* The task already failed for lack of room, not because of the object: record no event. */
+        note_destroy(&warning);
     }
     job->task->is_failed = true;
     job->task->is_conflict = crew_is_conflict(err);

@@ -72,8 +72,8 @@ static uint32_t batch_size(const struct reaction *reaction, uint32_t first)
     return count;
 }
 
-/* One command for `count` decisions. False: they need separate ones, because one of them fails, or
- * because a policy or webhook has a result that belongs to a single object. */
+/* Try to emit one command for `count` decisions. Returns false if they need separate commands,
+ * because one of them fails or has its own policy or webhook result. */
 static bool command_batch(
     struct reconcile *reconcile, uint32_t first, uint32_t count, enum err *out_err)
 {
@@ -89,7 +89,8 @@ static bool command_batch(
     return true;
 }
 
-/* A command for each decision or batch. A decision that cannot be encoded stops no other. */
+/* Emit one command per decision or batch. If one fails, the others are still emitted, and the first
+ * error is returned. */
 static enum err command_each(struct reconcile *reconcile)
 {
     const struct reaction *reaction = reconcile->reaction;

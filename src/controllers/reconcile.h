@@ -24,8 +24,8 @@
 #include "controllers/reactor.h"
 #include "controllers/seeded_random.h"
 
-/* How many decisions with can_batch share a command. Fewer keep an entry each, which makes the
- * history of a small workload easier to read. */
+/* The minimum and maximum number of can_batch decisions in one command. Below the minimum, each
+ * gets its own log entry, which makes the history of a small workload easier to read. */
 #define RECONCILE_BATCH_MIN 16
 #define RECONCILE_BATCH_MAX 64
 
@@ -33,13 +33,10 @@
  * reconcile. */
 typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction);
 
-/*
- * Receives the command that carries out all decisions (`place` 0), or those since the previous
- * command up to number `place`, counted from 1. If `result` is not ERR_OK, the command could not be
- * built. An empty `body` changes nothing; otherwise it holds a salt that is yet to be filled in,
- * then the operations, and the caller may modify it. Returns `result`, or why the command cannot be
- * proposed.
- */
+/* Called for each command. `place` is 0 if the command holds all decisions, and otherwise the
+ * 1-based number of its last decision. If `result` is not ERR_OK, the command could not be built.
+ * `body` is empty if nothing changes; otherwise it holds space for the salt, then the operations,
+ * and may be modified. Returns `result`, or the error that prevents proposing the command. */
 typedef enum err (*reconcile_command_fn)(
     void *data, uint32_t place, enum err result, struct buffer *body);
 
@@ -49,7 +46,8 @@ struct reconcile {
     const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes; the only source of randomness. */
     struct reaction *reaction;  /* Zeroed before and after the run. */
     bool is_over_quota;         /* Refuse creations: the state quota has just refused a command. */
-    /* Marks the calls that the current command used. If NULL, webhooks are skipped. */
+    /* Cached webhook results; those that the current command uses are marked. If NULL, webhooks are
+     * skipped. */
     struct webhook_cache *webhook_cache;
     struct meter *meter; /* Limits CEL evaluation in admission. Once it stops, all commands are
                             ERR_PENDING. May be NULL. */

@@ -22,7 +22,7 @@ struct shared_schema {
     struct bytes packed; /* MessagePack, without documentation. */
     const struct schema_struct *object, *list;
     uint64_t stamp;
-    struct once compiled; /* struct crd_schema; set by the first validation. */
+    struct once compiled; /* A struct crd_schema, compiled by the first validation. */
 
     struct shared_schema *next; /* The CRD's next distinct schema. */
 };
@@ -318,7 +318,7 @@ static void compile_version(struct compiler *compiler, const struct doc *source,
 
 /* -- Definitions ------------------------------------------------------------------------------- */
 
-/* A name that has not been accepted yet is taken from the spec. */
+/* Return the name `key` from status.acceptedNames, or from spec.names if it is not accepted yet. */
 static const char *name_of(struct compiler *compiler, const struct doc *definition, field_id key)
 {
     const struct doc *accepted = GET(definition, CustomResourceDefinition.status.acceptedNames);

@@ -71,7 +71,7 @@ const char *const *crd_fields_strings(struct tree *tree, const struct doc *array
 struct context {
     unsigned depth;
     bool is_resource;
-    bool is_preserved; /* The items of a list that preserves unknown fields do so, too. */
+    bool is_preserved; /* The enclosing list preserves unknown fields, so its items do too. */
 };
 
 static struct schema_field compile(
@@ -89,7 +89,8 @@ static const struct schema_field *compile_element(
     return element;
 }
 
-/* metadata is always ObjectMeta. What the schema declares for it can only add defaults. */
+/* Give the metadata field the type ObjectMeta. The schema declared for it is kept only for its
+ * defaults. */
 static void make_metadata(struct tree *tree, struct schema_field *field)
 {
     struct schema_field *declared = NULL;

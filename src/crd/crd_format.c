@@ -63,8 +63,8 @@ static bool has_host_sizes(struct bytes text)
     return true;
 }
 
-/* The formats ipv4 and cidr allow leading zeros, which ip.h refuses. Empty if `text` is too long.
- */
+/* Copy an address without its leading zeros, which the formats ipv4 and cidr allow but ip.h
+ * rejects. Returns an empty text if `text` is too long. */
 static struct bytes without_zeros(struct bytes text, uint8_t buffer[ADDRESS_SIZE_MAX])
 {
     size_t size = 0;

@@ -16,7 +16,7 @@
 
 enum {
     MEMORY_MAX = 256 << 20,
-    STRING_SIZE_MAX = CRD_REQUEST_SIZE_MAX - 2, /* Without its quotes. */
+    STRING_SIZE_MAX = CRD_REQUEST_SIZE_MAX - 2, /* The largest request, minus two quotes. */
     CHARACTER_SIZE_MAX = 4,
     NAME_LENGTH_MAX = 253
 };
@@ -481,7 +481,7 @@ static struct crd_schema *allocate(void)
     return schema;
 }
 
-/* Compile the source of `schema` unless `err` is a failure; destroy it if anything fails. */
+/* Compile the source of `schema` if `err` is ERR_OK. On any error, destroy `schema`. */
 static enum err finish(struct crd_schema *schema, enum err err, struct crd_schema **out_schema)
 {
     struct tree tree = {.arena = &schema->arena, .err = err};

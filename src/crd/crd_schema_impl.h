@@ -12,7 +12,8 @@
 #include "schema/field/field.h"
 #include "schema/places.h"
 
-/* Kubernetes' largest request, which bounds what a schema leaves unbounded in cost estimates. */
+/* Kubernetes' request size limit. Cost estimates use it for values that have no declared
+ * maximum. */
 #define CRD_REQUEST_SIZE_MAX (3u << 20)
 
 /* Steps charged to the request's work meter for each instruction of a compiled pattern. */
@@ -51,7 +52,7 @@ struct crd_constraints {
     struct bytes pattern;
     struct bytes format_name;        /* Empty unless the format applies to the type. */
     const struct crd_format *format; /* The string format, or NULL. */
-    struct once regex, format_regex; /* struct cel_regex. */
+    struct once regex, format_regex; /* Each is a struct cel_regex, compiled on first use. */
     struct crd_node *branches[CRD_COMBINATOR_COUNT];
     uint32_t branch_counts[CRD_COMBINATOR_COUNT];
     bool is_minimum_exclusive, is_maximum_exclusive;
@@ -68,10 +69,11 @@ struct crd_node {
     struct crd_constraints *constraints; /* May be NULL. */
     const struct doc *required, *rules;  /* Arrays, or NULL. */
     const char *const *keys;             /* NULL unless the list type is map. */
-    struct once programs;                /* struct crd_rule, one for each rule. */
-    uint32_t size_min;                   /* Bytes of the shortest value in JSON. */
-    uint8_t type;                        /* enum crd_type. */
-    uint8_t features;                    /* enum crd_feature. */
+    struct once programs;                /* An array of struct crd_rule, compiled on first use. */
+    /* The size of the shortest valid value as JSON, in bytes. */
+    uint32_t size_min;
+    uint8_t type;     /* enum crd_type. */
+    uint8_t features; /* enum crd_feature. */
     bool has_cel_type;
     bool is_nullable, is_embedded, is_set;
 };
@@ -92,7 +94,7 @@ struct crd_node *crd_schema_property(const struct crd_node *node, struct bytes n
 const struct doc *crd_schema_keyword(
     const struct doc *source, field_id keyword, enum doc_type type);
 
-/* `at` as text in the arena; empty for NULL. */
+/* Format the field path `at` in the arena. The result is empty if `at` is NULL. */
 struct bytes crd_schema_path(struct arena *arena, const struct location *at);
 
 /* `at`, or "<nil>" for NULL, which is how Kubernetes names the root. */
@@ -133,7 +135,7 @@ struct crd_correlation {
 
 struct crd_correlation crd_schema_correlate(const struct crd_node *list, const struct doc *old);
 
-/* NULL if `item`, which is at `index`, has no old counterpart. */
+/* Return the old list's counterpart of `item`, which is at `index` of the new list, or NULL. */
 const struct doc *crd_schema_old_item(struct crd_check *check, struct crd_correlation *correlation,
     const struct doc *item, uint32_t index);
 
@@ -153,8 +155,10 @@ void crd_schema_check_rules(
 /* -- Rules ------------------------------------------------------------------------------------- */
 
 struct crd_rule {
-    struct cel_type optional;              /* The type of oldSelf with optionalOldSelf. */
-    struct cel_program *program, *message; /* NULL if there is none, or it does not compile. */
+    /* The type of oldSelf if the rule sets optionalOldSelf. */
+    struct cel_type optional;
+    /* The compiled rule and messageExpression. Each is NULL if it is absent or does not compile. */
+    struct cel_program *program, *message;
     bool is_transition;
 };
 

@@ -236,7 +236,8 @@ static void check_lists(
 
 /* -- Scale ------------------------------------------------------------------------------------- */
 
-/* `path` has no leading dot, and is NULL if the kind has no such field. */
+/* Check the type and range of a field that the scale subresource exposes. `path` has no leading
+ * dot, and is NULL if the kind has no such field. */
 static void check_scale_field(
     struct crd_check *check, const struct doc *object, const char *path, enum doc_type type)
 {
@@ -264,7 +265,8 @@ static void check_scale_field(
 
 /* -- Objects ----------------------------------------------------------------------------------- */
 
-/* The writer keeps objects without apiVersion and kind, but schemas and rules may refer to them. */
+/* Return a copy of `object` with apiVersion and kind set. The write path omits them, but schemas
+ * and rules may refer to them. */
 static struct doc with_type(
     struct tree *tree, const struct schema_kind *kind, const struct doc *object)
 {
@@ -310,7 +312,8 @@ static void check_status(
     }
 }
 
-/* Rules rely on the types, sizes and required fields of the schema. */
+/* Whether CEL rules must be skipped because of earlier errors. Rules assume that the object has the
+ * types, sizes and required fields of the schema. */
 static bool blocks_rules(const struct issues *issues)
 {
     for (uint32_t i = 0; i < issues->count; i++) {

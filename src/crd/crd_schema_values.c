@@ -26,7 +26,9 @@ struct walk {
     const struct location *base; /* Locations of values are relative to this. */
     bool is_silent;
     uint64_t errors;
-    uint64_t score; /* Checks that applied; Kubernetes reports the failed branch with the most. */
+    /* The number of checks that applied. If all branches of a combinator fail, Kubernetes reports
+     * the one with the highest score. */
+    uint64_t score;
 };
 
 static void visit(struct walk *walk, struct crd_node *node, struct crd_value value);
@@ -166,7 +168,7 @@ static void check_type(struct walk *walk, const struct crd_node *node, struct cr
     }
 }
 
-/* Each choice is shown as a string. */
+/* Report a value that is not in the enum. The message quotes every choice, whatever its type. */
 static void report_enum(struct walk *walk, const struct doc *choices, struct crd_value value)
 {
     AUTO(buffer_deinit) struct buffer list = {0};
@@ -213,8 +215,9 @@ static bool on_regex_work(void *check, uint64_t steps)
     return crd_schema_step(check, steps);
 }
 
-/* NULL if the pattern does not compile; crd_validate() refuses those. Only the first value pays for
- * compiling, so that work is not charged to its steps. */
+/* Return the pattern, compiled on first use, or NULL if it is invalid (crd_validate() rejects such
+ * CRDs). A successful compilation is not charged to the object's step budget, because only the
+ * first object would pay for it. */
 static const struct cel_regex *regex_of(struct walk *walk, struct once *once, struct bytes pattern)
 {
     struct cel_regex *regex = once_get(once);
@@ -324,7 +327,8 @@ static void check_range(struct walk *walk, const struct crd_node *node, struct c
     }
 }
 
-/* Kubernetes compares an integer with the whole part of a bound. */
+/* Return the bound to compare `value` with. As in Kubernetes, the bound is truncated if `value` is
+ * an integer. */
 static struct doc operand_for(const struct doc *keyword, const struct doc *value)
 {
     double real = doc_number_value(keyword);
@@ -366,7 +370,7 @@ static void check_multiple(struct walk *walk, const struct crd_node *node, struc
     struct location at;
 
     if (doc_number_value(&factor) == 0) {
-        factor = *keyword; /* 2 is a multiple of 0.5, however it was written. */
+        factor = *keyword; /* A factor such as 0.5 was truncated to 0, so use its exact value. */
     }
     if (doc_number_value(&factor) <= 0) {
         if (locate(walk, value.at, &at)) {

@@ -161,7 +161,7 @@ static void check_schema(
     }
 }
 
-/* Returns false if it reported an error. */
+/* Check that a JSON path is set and starts with a dot. Returns false after reporting an error. */
 static bool check_path(struct issues *issues, struct bytes path, const struct location *at)
 {
     if (path.size == 0) {
@@ -326,7 +326,8 @@ static void check_warning(
     }
 }
 
-/* Kubernetes shows the versions with the field names of its Go type. The large parts are null. */
+/* Report spec.versions as invalid. As in Kubernetes, the value is printed with Go field names.
+ * Large fields such as the schema are printed as null. */
 static void report_versions(const struct definition *definition, const char *detail)
 {
     static const char *const parts[] = {

@@ -20,7 +20,8 @@ struct cursor {
     const struct location *at;
 };
 
-/* Pruning must leave the default as it is, except in metadata, which is always coerced. */
+/* Decode a default value, and report any unknown fields outside metadata. Returns false if it
+ * cannot be decoded. */
 static bool decode(
     struct issues *issues, struct cursor cursor, const struct doc *given, struct doc *out_value)
 {
@@ -49,8 +50,8 @@ static bool decode(
     return err == ERR_OK;
 }
 
-/* A default cannot match an unknown type, so that is an error. An empty rule is reported
- * elsewhere. */
+/* Whether a default can be validated against this schema. It cannot if the type is unknown, which
+ * is reported here, or if a CEL rule is empty, which is reported elsewhere. */
 static bool is_checkable(struct issues *issues, struct cursor cursor, const struct doc *given)
 {
     static const char *const types[] = {
@@ -102,7 +103,8 @@ static void check_default(struct crd_check *check, struct cursor cursor, const s
     }
 }
 
-/* Defaults inside the metadata of an embedded resource must add up to valid metadata. */
+/* Check that applying the defaults declared in an embedded resource's metadata gives a valid
+ * ObjectMeta. */
 static void check_metadata(struct crd_check *check, struct cursor cursor)
 {
     struct doc filled = doc_object(), metadata;
@@ -162,7 +164,7 @@ static void visit(struct crd_check *check, struct cursor cursor)
     }
 }
 
-/* The default of the root is a whole resource. */
+/* A default on the root schema is a whole resource, so it must have apiVersion and kind. */
 static void check_root_default(
     struct issues *issues, const struct doc *given, const struct location *root)
 {

@@ -28,8 +28,10 @@ struct estimate {
 struct cursor {
     const struct crd_node *node;
     const struct location *at;
-    uint64_t cardinality;                /* Maximum occurrences in one object, or CEL_UNBOUNDED. */
-    const struct location *uncorrelated; /* The outermost list above that has no keys, or NULL. */
+    uint64_t cardinality; /* Maximum occurrences in one object, or CEL_UNBOUNDED. */
+    /* The outermost enclosing list without map keys, or NULL. Its items cannot be matched with
+     * their old values. */
+    const struct location *uncorrelated;
 };
 
 /* Saturates at CEL_UNBOUNDED - 1. */
@@ -81,7 +83,7 @@ static void charge(
     }
 }
 
-/* Kubernetes shows the whole rule, with the field names of its Go type. */
+/* Report an invalid rule. As in Kubernetes, the whole rule is printed, with Go field names. */
 static void report_failure(
     struct issues *issues, const struct doc *source, const struct location *at, const char *detail)
 {

@@ -180,7 +180,7 @@ static bool require_value(struct issues *issues, struct cursor cursor, field_id 
     return false;
 }
 
-/* Field names are C strings in a compiled schema. */
+/* Reject property names that contain NUL, because a compiled schema stores them as C strings. */
 static void check_property_names(struct issues *issues, struct cursor cursor)
 {
     const struct doc *properties = GET(cursor.schema, JSONSchemaProps.properties);
@@ -425,7 +425,8 @@ static void check_keywords(struct crd_review *review, struct cursor cursor, void
 
 /* -- The root ---------------------------------------------------------------------------------- */
 
-/* The status is validated by its own schema, so the root may not constrain it in other ways. */
+/* Restrict the root keywords of a CRD with the status subresource. The status is validated against
+ * its own subschema, so the root may not constrain it in other ways. */
 static void check_root_with_status(struct issues *issues, struct cursor root)
 {
     static const char *const allowed[] = {"description", "type", "format", "title", "maximum",

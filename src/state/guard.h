@@ -21,8 +21,8 @@ struct guard {
     uint64_t revision; /* 0: the object must not exist. */
 };
 
-/* The object that every change of an admission rule rewrites. Its guard is encoded without a key.
- */
+/* Return the key of the admission epoch, an object that is rewritten whenever an admission rule
+ * changes. A guard on it is encoded without the key. */
 struct object_key guard_admission_epoch(void);
 
 /* Append the list to the operations in `out`; nothing if `count` is 0. ERR_INVALID for an invalid
@@ -32,7 +32,8 @@ MUST_USE enum err guard_encode(const struct guard *guards, uint32_t count, struc
 /* Whether the object with this encoded key is at `revision`. */
 typedef bool (*guard_holds_fn)(const void *data, struct bytes key, uint64_t revision);
 
-/* Test an encoded list, which may be empty. ERR_MALFORMED, else ERR_STALE if a guard fails. */
+/* Check an encoded list of guards, which may be empty. Returns ERR_MALFORMED if it cannot be
+ * decoded, and otherwise ERR_STALE if a guard does not hold. */
 MUST_USE enum err guard_test(struct bytes guards, guard_holds_fn holds, const void *data);
 
 #endif

@@ -65,7 +65,9 @@ bool occupancy_next_other(struct occupancy_walk *walk, struct footprint_amount *
 
 struct occupancy_kin {
     struct bytes namespace;
-    struct bytes id;     /* OCCUPANCY_KIN_SIZE bytes; the controller's uid, or zeros, come first. */
+    /* The class ID, OCCUPANCY_KIN_SIZE bytes. It starts with the controller's UID, or with zeros if
+     * the pods have no controller. */
+    struct bytes id;
     struct bytes packed; /* A MessagePack pod with only its labels, ports and pod affinity. */
 };
 

@@ -29,12 +29,13 @@ enum origin_trigger {
     ORIGIN_TIME = 2,
     ORIGIN_LEADER = 3, /* A new leader's full resync. */
     ORIGIN_HEARD = 4,  /* A heartbeat, which is not logged. */
-    ORIGIN_QUOTA = 5,  /* The state quota refused its last command; its creations are refused. */
+    ORIGIN_QUOTA = 5,  /* A retry after the state quota refused a command; creates are denied. */
 };
 
 /* The inputs of a controller's decision. */
 struct origin_look {
-    uint64_t seen;      /* Last entry of the state that it read, which excludes heartbeats. */
+    /* The last log index in the controller's view. Heartbeats are not part of that state. */
+    uint64_t seen;
     struct bytes about; /* The encoded key that was reconciled; if empty, see `operation`. */
     uint32_t operation; /* If `about` is empty: index of the operation with that key. */
     uint64_t now_ms;    /* The controller's wall clock. */

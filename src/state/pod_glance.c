@@ -5,8 +5,8 @@
 #include "schema/resize/pod_size.h"
 #include "state/object_peek.h"
 
-/* In MessagePack, null and empty values take one byte, and any other value of these fields takes
- * more. */
+/* Whether a MessagePack field is present and neither null nor empty. For the fields tested here,
+ * only null and empty values fit in one byte. */
 static bool is_there(struct bytes packed)
 {
     return packed.size > 1;

@@ -43,7 +43,8 @@ struct update {
     bool is_added;
 };
 
-/* The creation revision is appended to the first `size` bytes of `key`. */
+/* Add or remove one index entry. Its key is the first `size` bytes of `key`, followed by the
+ * object's creation revision. */
 static void update_entry(const struct update *update, uint8_t key[KEY_SIZE], size_t size)
 {
     struct bytes whole = bytes_of(key, size + PART_SIZE);
@@ -63,7 +64,9 @@ static void update_selector(const struct update *update)
     bool finds_pods;
 
     if (labels.left == 0 && text_is(update->key.resource, "services")) {
-        return; /* The Service selects nothing. A workload could still have matchExpressions. */
+        /* Such a Service selects nothing. Workloads are still indexed, as they may have
+         * matchExpressions. */
+        return;
     }
     set_scope(key, update->key.resource, update->key.namespace);
     (void)index_selector(update->object, key + SCOPE_END, &finds_pods);

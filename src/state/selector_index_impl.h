@@ -18,7 +18,8 @@
 #include "base/siphash.h"
 #include "state/selector_index.h"
 
-/* The first byte of a key. These values lie between those of view_deletion.h and occupancy.c. */
+/* The first byte of an index key selects the table. These values must not collide with those of
+ * view_deletion.h and occupancy.c. */
 enum { ORPHANS_BY_NAMESPACE = 12, ORPHANS_BY_LABEL, AUTOSCALERS_BY_TARGET };
 
 /* Where each part of a selector's key ends. */

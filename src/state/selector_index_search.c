@@ -165,7 +165,8 @@ static uint64_t count(const struct index_walk *walk, const struct view *view)
         return 0;
     }
     memcpy(end, walk->prefix, walk->prefix_size);
-    end[walk->prefix_size] = UINT8_MAX; /* No revision begins with this byte. */
+    /* Form an upper bound for the prefix: no revision begins with the byte 0xff. */
+    end[walk->prefix_size] = UINT8_MAX;
     return object_map_rank(entries, bytes_of(end, walk->prefix_size + 1u)) -
            object_map_rank(entries, bytes_of(end, walk->prefix_size));
 }

@@ -16,8 +16,10 @@ enum reserve { RESERVE_COMMON = 1, RESERVE_CLEANUP = 2, RESERVE_SYSTEM = 3 };
 struct effect {
     int64_t growth;  /* Bytes. */
     bool needs_room; /* Some operation is not allowed to use the reserve. */
-    bool deletes;    /* It deletes an object or marks it for deletion, which cannot be repeated. */
-    bool creates_deadline, updates_deadline; /* These refer to RollbackDeadlines. */
+    /* An operation deletes an object or marks it for deletion. That happens once per object, so the
+     * growth it causes is bounded. */
+    bool deletes;
+    bool creates_deadline, updates_deadline; /* It creates or updates a RollbackDeadline. */
     int64_t event_growth;                    /* The part of `growth` that is new Events. */
     /* The largest reserve that any of the operations may use. */
     enum reserve reserve;
@@ -65,7 +67,8 @@ static bool is_terminating(const struct object *object)
     return object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
-/* The ConfigMaps that publish the CA, and nodes' requests for their next certificate. */
+/* Whether the object is a ConfigMap that publishes the CA, or a node's request for a client
+ * certificate. Oversized objects do not qualify. */
 static bool is_for_certificates(const struct object_key *key, const struct object *object)
 {
     if (object_body(object).size > CERTIFICATE_OBJECT_MAX) {
@@ -179,7 +182,8 @@ static void add_operation(
     }
 }
 
-/* `usage` is the size of the state after the command. */
+/* Whether a command with this effect is allowed at or above the limit. `usage` is the size of the
+ * state after the command. */
 static bool is_admitted(const struct size_quota *quota, const struct effect *effect, uint64_t usage)
 {
     const uint64_t part = quota->limit / RESERVE_PARTS;

@@ -35,15 +35,16 @@
 
 struct size_quota {
     uint64_t limit; /* Bytes. */
-    /* Start of the reserve: the lowest usage since the limit was reached. 0 resets it. */
+    /* The usage from which the reserves are measured: the lowest since the limit was reached. Set
+     * it to 0 to reset it. */
     uint64_t base;
 };
 
 /* The size of the state as the quota counts it. */
 uint64_t size_quota_usage(const struct object_map *map);
 
-/* Whether `map` and `pending` bytes of admitted commands are below the limit. Call it for every
- * command, and size_quota_admit() if it returns false. */
+/* Whether the size of `map`, plus `pending` bytes of admitted commands, is below the limit. Call it
+ * for every command, and then call size_quota_admit() if it returns false. */
 bool size_quota_has_room(struct size_quota *quota, const struct object_map *map, uint64_t pending);
 
 /* Decide whether to admit the operations of `reader` at or above the limit, and return how many

@@ -8,7 +8,8 @@ uint64_t view_deletion_count(
     uint8_t end[1 + INDEX_LABEL_SIZE + 1] = {(uint8_t)mark};
 
     (void)view_deletion_scope(key, end + 1);
-    end[sizeof end - 1] = UINT8_MAX; /* No revision begins with this byte. */
+    /* Form an upper bound for the prefix: no revision begins with the byte 0xff. */
+    end[sizeof end - 1] = UINT8_MAX;
     return object_map_rank(entries, bytes_of(end, sizeof end)) -
            object_map_rank(entries, bytes_of(end, sizeof end - 1));
 }

@@ -10,7 +10,8 @@
 
 #include "state/view.h"
 
-/* The first byte of their index entries. These values follow those of enum index_by. */
+/* The property to count. Each value is the first byte of its index keys, and must not collide with
+ * enum index_by. */
 enum view_deletion_mark { VIEW_DELETION_FINALIZERS = 10, VIEW_DELETION_TIMESTAMP };
 
 /* Return the index hash of the key's namespace, group and resource. Its name is ignored. */

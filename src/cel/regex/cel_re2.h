@@ -29,7 +29,7 @@ MUST_USE enum err cel_re2_create(
 
 void cel_re2_destroy(struct cel_re2 **re2);
 
-/* Instructions of the compiled expression. */
+/* Return the number of instructions in the compiled expression. */
 size_t cel_re2_size(const struct cel_re2 *re2);
 
 /* Find the leftmost match that starts at byte `from` or later. `out_match` may be NULL. The search

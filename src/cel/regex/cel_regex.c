@@ -19,8 +19,8 @@ static struct regex_instruction split(int64_t enter, int64_t leave, bool is_lazy
         .second = (int32_t)(is_lazy ? enter : leave)};
 }
 
-/* x{2,4} is xx(x(x)?)?, and x{2,} is xx+. If x can be empty, x* must be (x+)? to keep the order of
- * preference. */
+/* Emit a repetition: x{2,4} as xx(x(x)?)?, and x{2,} as xx+. If x can match the empty string, x* is
+ * emitted as (x+)? to preserve the priority of matches. */
 static void emit_repeat(const struct regex_node *node, struct regex_instruction *code)
 {
     const struct regex_instruction *first = NULL, *end = code + node->size;
@@ -80,7 +80,7 @@ static void emit(const struct regex_node *node, struct regex_instruction *code)
  * nothing. */
 static void find_starts(struct cel_regex *regex)
 {
-    /* An instruction is expanded once, and pushes at most two. */
+    /* The stack cannot overflow: each instruction is expanded once and adds at most two entries. */
     int32_t *stack = malloc(((size_t)regex->count + 1) * 2 * sizeof *stack);
     bool *is_seen = calloc(regex->count, sizeof *is_seen);
     size_t depth = 0;

@@ -27,10 +27,11 @@ MUST_USE enum err cel_regex_create(
 /* Free the expression and set the pointer to NULL. It may already be NULL. */
 void cel_regex_destroy(struct cel_regex **regex);
 
-/* Instructions of the compiled expression. */
+/* Return the number of instructions in the compiled expression. */
 size_t cel_regex_size(const struct cel_regex *regex);
 
-/* Searches of one text. The caller sets the public fields and zeroes the rest. */
+/* The state for searching one text repeatedly. The caller sets the public fields and zeroes the
+ * rest. */
 struct cel_regex_search {
     const struct cel_regex *regex;
     struct bytes text;
@@ -41,7 +42,7 @@ struct cel_regex_search {
     /* Private. */
     uint32_t *memory;
     uint32_t generation;
-    uint64_t work; /* Not yet reported, in instructions. */
+    uint64_t work; /* Visited instructions that have not yet been reported to on_work(). */
 };
 
 void cel_regex_search_deinit(struct cel_regex_search *search);

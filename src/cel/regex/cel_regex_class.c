@@ -11,7 +11,7 @@
 
 enum { UNICODE_CLASS_SIZE = 256 /* The cost of compiling a Unicode class, in instructions. */ };
 
-/* A class that is being read. */
+/* The contents of a character class that is being parsed. */
 struct members {
     struct regex_set set;
     bool needs_unicode;
@@ -101,7 +101,7 @@ static void add_range(struct members *members, uint32_t low, uint32_t high)
     members->needs_unicode = members->needs_unicode || high >= REGEX_ASCII;
 }
 
-/* Add the other cases of all letters if the flag i is set, and then take the complement. */
+/* With the flag (?i), add the other cases of each letter. Then invert the set if `is_negated`. */
 static void finish_set(const struct regex_parser *parser, struct regex_set *set, bool is_negated)
 {
     for (unsigned upper = 'A'; (parser->flags & REGEX_FOLDS) != 0 && upper <= 'Z'; upper++) {

@@ -47,7 +47,7 @@ enum regex_condition {
     REGEX_NO_BOUNDARY = 1 << 5
 };
 
-/* Targets are relative, so that code can be copied. */
+/* One instruction. Jump targets are relative, so that code can be copied without relocation. */
 struct regex_instruction {
     enum regex_opcode opcode;
     union {
@@ -82,18 +82,19 @@ struct regex_node {
     struct regex_node *last, *previous; /* Its last child; its previous sibling. */
     uint32_t min, max;
     uint32_t height;
-    uint64_t size; /* Instructions. */
+    uint64_t size; /* The number of instructions that the node compiles to. */
     bool is_lazy;
     bool may_be_empty;
 };
 
-/* The pattern is UTF-8. The result means nothing if `err` is set, or if RE2 rejects the pattern. */
+/* The state for parsing a UTF-8 pattern. The resulting tree must not be used if `err` is set or if
+ * RE2 rejects the pattern. */
 struct regex_parser {
-    struct cel_regex *regex; /* Gets the classes. */
+    struct cel_regex *regex; /* Receives the parsed character classes. */
     struct arena nodes;
     struct regex_class *first_unicode;
     uint32_t unicode_count;
-    uint64_t copies; /* Instructions that counted repetitions add, also inside x{0}. */
+    uint64_t copies; /* Instructions added by expanding x{n,m}, even if nested in a {0}. */
     struct bytes rest;
     unsigned flags; /* enum regex_flag. */
     enum err err;
@@ -127,7 +128,7 @@ static inline unsigned regex_member_of(uint32_t character)
     return character == 0x17f ? REGEX_LONG_S : character == 0x212a ? REGEX_KELVIN : REGEX_OTHERS;
 }
 
-/* cel_regex_parser.c: NULL at a limit. */
+/* Parse the pattern into a tree (cel_regex_parser.c). Returns NULL if a limit is exceeded. */
 const struct regex_node *cel_regex_read(struct regex_parser *parser);
 
 /* -- cel_regex_class.c ------------------------------------------------------------------------- */

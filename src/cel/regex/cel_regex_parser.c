@@ -32,7 +32,7 @@ static void append(struct regex_node *parent, struct regex_node *child)
     }
 }
 
-/* Instructions of a repetition, as cel_regex.c writes it. */
+/* Return the number of instructions that emit_repeat() in cel_regex.c emits for a repetition. */
 static uint64_t repeat_size(const struct regex_node *node, const struct regex_node *child)
 {
     if (node->max != REGEX_UNBOUNDED) {
@@ -73,7 +73,7 @@ static struct regex_node *finish(struct regex_parser *parser, struct regex_node 
 
 /* -- Repetitions ------------------------------------------------------------------------------- */
 
-/* A count has no leading zeros. */
+/* Consume a repetition count. Returns false if it is missing, too long or has leading zeros. */
 static bool read_count(struct regex_parser *parser, uint32_t *out_count)
 {
     struct bytes rest = parser->rest;
@@ -233,7 +233,7 @@ static struct regex_node *read_sequence(struct regex_parser *parser, unsigned de
     return finish(parser, sequence);
 }
 
-/* Recurses along the groups, to CEL_REGEX_DEPTH_MAX. */
+/* Parse alternatives separated by "|". CEL_REGEX_DEPTH_MAX bounds the recursion into groups. */
 static struct regex_node *read_choice(struct regex_parser *parser, unsigned depth)
 {
     struct regex_node choice = {.kind = REGEX_CHOICE};

@@ -25,7 +25,7 @@ enum {
 enum { MARKS, STACK, THREADS, NEXT_THREADS = THREADS + 2, ARRAYS = NEXT_THREADS + 2 };
 
 struct thread {
-    uint32_t at;    /* Instruction. */
+    uint32_t at;    /* The index of the thread's current instruction. */
     uint32_t start; /* The text offset at which its match began. */
 };
 

@@ -26,7 +26,8 @@
 /* Whether another API serves the metric (a custom or external metric). */
 bool autoscaler_metric_is_custom(const struct doc *metric);
 
-/* The API group that serves the metric, and its source: the member that its type names. */
+/* Return the API group that serves the metric, or the metric's source. The source is the field that
+ * `type` selects: pods, object or external. */
 const char *autoscaler_metric_group(const struct doc *metric);
 const struct doc *autoscaler_metric_source(const struct doc *metric);
 
@@ -48,12 +49,12 @@ struct bytes autoscaler_metric_find_values(struct bytes measured);
 bool autoscaler_metric_is_awaited(
     const struct doc *autoscaler, struct bytes measured, int64_t now_s);
 
-/* A metric, and the pods that it is about. */
+/* The inputs for computing the replica count of one metric. */
 struct autoscaler_metric {
     const struct doc *metric;
     struct bytes values; /* The MessagePack map; empty: no values were received. */
     uint32_t place;
-    struct autoscaler_pod *pods; /* The scaled pods; modified: `used` is filled in. */
+    struct autoscaler_pod *pods; /* The target's pods. The computation sets their `used` field. */
     const struct bytes *names;
     uint32_t pods_count;
     int64_t ready; /* How many of them are ready. */

@@ -14,7 +14,7 @@
 #define AUTOSCALER_WINDOW_S 300 /* Default stabilization window for scaling down. */
 #define AUTOSCALER_NANOS 1000000000
 
-/* A pod that is scaled. */
+/* A pod of the scale target. */
 struct autoscaler_pod {
     enum autoscaler_part {
         AUTOSCALER_COUNTS,  /* Ready, and has metrics. */
@@ -58,7 +58,7 @@ struct autoscaler_memory {
     struct autoscaler_past {
         /* True for a scale event, false for a recommendation that ended at `at_s`. */
         bool is_change;
-        int64_t replicas; /* The recommended count, or the change. */
+        int64_t replicas; /* The recommended count, or the replica delta of a scale event. */
         int64_t at_s;     /* Unix time. */
     } past[AUTOSCALER_PAST_MAX];
     uint32_t past_count;
@@ -76,8 +76,9 @@ struct autoscaler_limits {
 
 struct autoscaler_decision {
     int64_t replicas;
-    const char *stabilized; /* The reason if an earlier recommendation applies; else NULL. */
-    const char *limited;    /* The reason if a limit bounds the count; else NULL. */
+    /* The condition reason if the stabilization window changed the count; else NULL. */
+    const char *stabilized;
+    const char *limited; /* The condition reason if a limit capped the count; else NULL. */
 };
 
 /* Record the recommendation `wanted`, and decide the replica count that replaces `current`. */

@@ -106,7 +106,7 @@ static void walk_pods(struct scaling *scaling)
     }
 }
 
-/* The first walk only counts the candidates. */
+/* Collect the target's pods in two walks: the first sizes the array, and the second fills it. */
 static enum err find_pods(struct scaling *scaling)
 {
     scaling->pods = NULL;

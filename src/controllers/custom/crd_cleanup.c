@@ -73,7 +73,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
-/* Delete the next batch of objects of `kind`. `out_left` is their total number before that. */
+/* Delete the next batch of objects of `kind`. `out_left` is the number that still exist, including
+ * this batch. */
 static enum err delete_objects(const struct reactor_input *input, const struct schema_kind *kind,
     struct reaction *reaction, uint64_t *out_left)
 {

@@ -13,7 +13,8 @@
 /* Every node gets STEPS_MIN search steps, even after the namespace has used up its RESERVE. */
 enum { STEPS_MIN = 2 * DEVICE_ALLOCATOR_DEVICES_MAX, RESERVE = 10 * DEVICE_ALLOCATOR_STEPS_MAX };
 
-/* Looking up known results is free for a pod with a few selectors, however many nodes it tries. */
+/* The cost of looking up cached selector results. The free allowance covers a pod with a few
+ * selectors, however many nodes it tries. */
 enum { FREE_LOOKUP_STEPS = 64, STEPS_PER_LOOKUP = 4, HASHED_BYTES_PER_STEP = 16 };
 
 /* -- Reading claims ---------------------------------------------------------------------------- */
@@ -23,7 +24,8 @@ static struct bytes text_of(struct doc text)
     return text.type == DOC_STRING ? doc_bytes(&text) : bytes_of_string("out of memory");
 }
 
-/* NULL if it does not exist or cannot be read. */
+/* Find the named object and decode it into `out_doc`. Returns NULL if it is missing or
+ * unreadable. */
 static struct object *read_object(struct device_allocator *allocator, enum builtin builtin,
     struct bytes name, struct doc *out_doc)
 {
@@ -236,7 +238,8 @@ static enum err select_device(const struct device_allocator *allocator,
     return err;
 }
 
-/* `option->candidates` has room for all devices of the node. */
+/* Collect the node's available devices that match `option`, and set `option->needed`.
+ * `option->candidates` must have room for all devices of the node. */
 static enum err find_candidates(const struct device_allocator *allocator,
     struct allocator_option *option, const struct placement_node *node, struct error *error)
 {
@@ -364,8 +367,8 @@ static bool may_choose(
 
 static bool choose_option(struct device_allocator *allocator, uint32_t first);
 
-/* Choose `left` more candidates from `from` on, and then satisfy the following requests. Each level
- * of the recursion holds one of the DEVICE_ALLOCATOR_DEVICES_MAX choices. */
+/* Choose `left` more of the option's candidates, starting at index `from`, and then satisfy the
+ * remaining requests. DEVICE_ALLOCATOR_DEVICES_MAX bounds the recursion. */
 static bool choose_devices(struct device_allocator *allocator,
     const struct allocator_option *option, uint32_t from, uint32_t left)
 {
@@ -403,7 +406,8 @@ static bool choose_option(struct device_allocator *allocator, uint32_t first)
     return false;
 }
 
-/* Whether every request has enough candidates by itself. */
+/* Whether each request has an option with enough candidates, ignoring competition between
+ * requests. */
 static bool is_plausible(const struct device_allocator *allocator)
 {
     bool is_met = false;

@@ -29,8 +29,8 @@ MUST_USE enum err device_allocator_create(struct device_inventory *inventory,
 struct bytes device_allocator_try(
     struct device_allocator *allocator, const struct placement_node *node);
 
-/* Whether this pass has already written one of the pod's claims. That change starts the next pass.
- */
+/* Whether the pod must wait because this pass has already updated one of its claims. That update
+ * triggers the next pass. */
 bool device_allocator_must_wait(const struct device_allocator *allocator);
 
 /* Allocate and reserve the claims on a node that device_allocator_try() accepts. The decisions are

@@ -127,7 +127,8 @@ static struct doc make_allocation(
     SET_FIELD(tree, &devices, DeviceAllocationResult.config, result.config);
     SET_FIELD(tree, &allocation, AllocationResult.devices, devices);
     set_nodes(&result, &allocation, node);
-    if (tree->err == ERR_OK) { /* The inventory does not live as long as the decisions. */
+    /* Make a deep copy, because the decisions outlive the inventory that it points into. */
+    if (tree->err == ERR_OK) {
         tree->err = doc_copy(&allocation, tree->arena, &copy);
     }
     return copy;
@@ -153,7 +154,7 @@ static enum err settle_claim(struct device_allocator *allocator, struct allocato
         return err;
     }
     reaction->decisions[reaction->decisions_count - 1].is_joined = true;
-    /* A pod must not be bound if its claim has changed, even if it was reserved already. */
+    /* Fail the binding if the claim changes concurrently, even if this update is a no-op. */
     reaction->decisions[reaction->decisions_count - 1].is_fence = true;
     return map_set(
         &allocator->inventory->written, object_key_encoded(claim->object), claim->object);

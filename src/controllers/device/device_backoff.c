@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 
-/* The back-off lasts about 50 times as long as the work beyond the free allowance took. */
+/* Work beyond the free steps causes a back-off that lasts about 50 times as long as that work. */
 enum { FREE_STEPS = 20000, FREE_STEPS_PER_DEVICE = 200, STEPS_PER_MS = 2000, STEPS_PER_CHOICE = 8 };
 
 static void add(struct device_backoff *backoff, struct bytes namespace, uint64_t until_ms)

@@ -48,7 +48,7 @@ struct inventory_budget {
     struct bytes namespace;
     struct meter meter; /* Counts the CEL steps of selectors. */
     uint64_t steps_max;
-    uint32_t reserve_used; /* Steps of searches beyond the minimum for each node. */
+    uint32_t reserve_used; /* Search steps used beyond the minimum that each node is granted. */
     const struct inventory_budget *previous;
 };
 

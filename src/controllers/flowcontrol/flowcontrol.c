@@ -29,7 +29,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         lookup_enqueue_list(touch, view, KIND_FLOW_SCHEMA, bytes_of(NULL, 0));
     } else if (kind->builtin != KIND_NAMESPACE ||
                !text_is(lookup_key(object).name, "kube-system")) {
-        /* Matching kube-system, which always exists, makes a new leader sync the defaults. */
+        /* Ignore other objects. kube-system is let through because it always exists, so a new
+         * leader's resync always reconciles the defaults. */
         return;
     }
     reactor_touch(touch, bytes_of_string(DEFAULTS_KEY));
@@ -70,7 +71,8 @@ static enum err sync_default(const struct reactor_input *input, struct tree *tre
     const struct object *object;
     enum err err = lookup_object(input, &key, &doc, &object);
 
-    /* Validation already keeps the mandatory specs fixed. */
+    /* Existing mandatory objects need no update, because validation rejects changes to their
+     * specs. */
     if (err != ERR_OK ||
         (object != NULL && (flowcontrol_defaults_is_mandatory(key.name) || !is_maintained(&doc) ||
                                doc_is_equal(GET(&doc, Object.spec), &spec)))) {

@@ -37,7 +37,9 @@ struct job_pod {
     struct pod_facts facts;
     enum job_action action; /* The podFailurePolicy action, if the pod failed. */
     uint32_t index;         /* The completion index; JOB_NO_INDEX if missing or out of range. */
-    int64_t failures;       /* Earlier counted failures of the index; `ignored` has the others. */
+    /* Earlier failures of this index. Those that podFailurePolicy ignored are in `ignored`
+     * instead. */
+    int64_t failures;
     int64_t ignored;
     int64_t ended;   /* When the pod finished, in Unix seconds. */
     bool is_tracked; /* Has the tracking finalizer, so is not counted yet. */
@@ -72,8 +74,9 @@ struct job_pass {
     int64_t succeeded, failed;   /* Totals, including this command. */
     int64_t waiting;             /* Failed pods that will be counted when they are replaced. */
     struct index_set done, lost; /* Indexes that succeeded, and that failed permanently. */
-    struct bytes verdict;        /* Why the Job fails by its failure policy; empty: it does not. */
-    bool is_more;                /* Not all finished pods are counted yet. */
+    /* The message if podFailurePolicy fails the Job; otherwise empty. */
+    struct bytes verdict;
+    bool is_more; /* Not all finished pods are counted yet. */
 };
 
 /* -- job_count.c ------------------------------------------------------------------------------- */
@@ -90,10 +93,8 @@ MUST_USE enum err job_count_load(struct job_pass *pass, struct job_pod *pod);
 struct doc job_count_part(
     struct job_pass *pass, const struct job_pod *pod, const char *first, const char *second);
 
-/*
- * Count the finished pods. Pods of an index that may be retried wait for their replacement, unless
- * `is_ending`.
- */
+/* Count the finished pods. A failed pod whose index may be retried is counted only when it is
+ * replaced, unless the Job is ending (`is_ending`). */
 MUST_USE enum err job_count_finished(struct job_pass *pass, bool is_ending);
 
 /* Remove the finalizer from `pod`, which marks it as counted. If `is_deleted`, also delete it. */

@@ -443,7 +443,7 @@ static void refresh_usages(struct node_cache *cache, const struct index *index)
     struct occupancy_walk walk;
     struct object *entry;
     uint32_t position = 0;
-    uint32_t known = 0; /* The next node that had pods. */
+    uint32_t known = 0; /* The index of the next node that had pods before this refresh. */
 
     occupancy_walk_uses(&walk, index);
     while ((entry = occupancy_next_use(&walk)) != NULL) {
@@ -525,8 +525,8 @@ enum err node_cache_refresh(struct node_cache *cache, const struct view *view)
 {
     enum err err;
 
-    /* The contents of a full resource table depend on its history, so rebuild it to stay
-     * deterministic. */
+    /* Once the resource table is full, its contents depend on the order of earlier refreshes.
+     * Rebuild the cache so that scheduling stays deterministic. */
     if (cache->resources.count == PLACEMENT_RESOURCES_MAX) {
         forget_all(cache);
     }

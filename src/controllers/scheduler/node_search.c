@@ -83,7 +83,7 @@ static bool reevaluate_last(struct node_search *search)
     }
     search->followers++;
     if (search->last_node == PLACEMENT_NOWHERE) {
-        return search->suitable_count > 0; /* Nothing has changed. */
+        return search->suitable_count > 0; /* The results already account for the last placement. */
     }
     search->work++;
     rule_judge_all(&search->rules, search->last_node, &reasons);

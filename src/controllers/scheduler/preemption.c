@@ -207,7 +207,8 @@ static enum err read_pods(struct preemption *preemption, uint32_t place, int64_t
     }
     qsort(pods, count, sizeof *pods, by_importance);
     for (uint32_t i = 0; i < count; i++) {
-        pods[i].pod.kin.places = &pods[i].pod.place; /* Sorting invalidated the pointer. */
+        /* Sorting moved the elements, so restore each one's pointer to its own field. */
+        pods[i].pod.kin.places = &pods[i].pod.place;
     }
     preemption->search->work += (uint64_t)capacity * POD_WORK;
     *out_pods = pods;
@@ -339,7 +340,8 @@ static enum err try_node(struct preemption *preemption, const struct placement_p
             move(preemption, &pods[i], false);
         }
     }
-    node->used = before.used; /* Restore a copy, because saturated sums cannot be undone. */
+    /* Restore the saved totals. Adding the pods back is inexact if a sum had saturated. */
+    node->used = before.used;
     node->usual_cpu = before.usual_cpu;
     node->usual_memory = before.usual_memory;
     return err;

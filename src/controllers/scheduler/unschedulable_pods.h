@@ -36,10 +36,8 @@ void unschedulable_pods_begin(struct unschedulable_pods *unschedulable_pods);
 bool unschedulable_pods_has(struct unschedulable_pods *unschedulable_pods, struct object *pod,
     const struct node_cache *cache);
 
-/*
- * Record that the pod fits on no node. `is_wide`: pods that are added or removed elsewhere may
- * change that.
- */
+/* Record that the pod fits on no node. Set `is_wide` if whether it fits on a node also depends on
+ * the pods of other nodes. */
 void unschedulable_pods_add(struct unschedulable_pods *unschedulable_pods, struct object *pod,
     const struct node_cache *cache, bool is_wide);
 

@@ -57,10 +57,9 @@ void endpoint_set_stamp(struct endpoint_set *set, struct doc *object);
 /* endpoint_slices.c: decide the changes that bring the Service's EndpointSlices up to date. */
 MUST_USE enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction);
 
-/*
- * endpoint_topology.c: whether the Service requests topology hints, and the zone whose clients each
- * endpoint serves, in the order of the set. NULL: every endpoint serves all zones.
- */
+/* endpoint_topology.c: test whether the Service requests topology hints, and compute them.
+ * `out_shares` gets the zone that each endpoint serves, in the order of the set, or NULL if every
+ * endpoint serves all zones. */
 bool endpoint_topology_is_enabled(const struct object *service);
 MUST_USE enum err endpoint_topology_assign(
     const struct endpoint_set *set, int family, struct bytes **out_shares);

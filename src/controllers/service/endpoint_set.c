@@ -216,7 +216,8 @@ void endpoint_set_stamp(struct endpoint_set *set, struct doc *object)
         set->changed = last_change(set);
     }
     moment = (struct moment){.seconds = set->changed};
-    /* Other causes, such as a deleted pod, leave no timestamp; they have just happened. */
+    /* If the last known change is no newer than the annotation, this write has a cause that leaves
+     * no timestamp, such as a deleted pod. Use the current time then. */
     tree_set(tree, &annotations, key,
         set->changed > lookup_seconds(tree_text(&annotations, key))
             ? tree_copy_text(tree, bytes_of(text, moment_write(&moment, false, text)))

@@ -156,7 +156,7 @@ static void keep_endpoints(struct slices *slices, struct slice *slice)
     }
 }
 
-/* Reads only the address type, so that the slices of the other family are not decoded. */
+/* Whether the slice's addressType is this IP family. The slice is not decoded. */
 static bool has_family(const struct object *slice, int family)
 {
     struct pack_reader reader;

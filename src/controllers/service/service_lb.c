@@ -492,7 +492,8 @@ static enum err sync_service(
     return reaction_decide(reaction, DECISION_UPDATE, kind, service);
 }
 
-/* Only the documents of the Services that are updated stay in the arena. */
+/* Reconcile one Service, and warn if a port is taken. If the Service needs no update, release the
+ * arena memory that was used for it. */
 static enum err serve(struct pass *pass, const struct object *object, struct reaction *reaction)
 {
     struct arena *arena = pass->input->arena;

@@ -410,7 +410,7 @@ static uint64_t force_detach_in_ms(const struct pass *pass)
         if (since == 0) {
             return UINT64_MAX;
         }
-        /* The time may come from a clock that is ahead of ours. */
+        /* Clamp to 0, because the timestamp may come from a clock that is ahead of ours. */
         silent_ms = pass->input->now_ms > since_ms ? pass->input->now_ms - since_ms : 0;
     }
     return silent_ms >= FORCED_MS ? 0 : FORCED_MS - silent_ms;
@@ -498,7 +498,8 @@ static bool was_attached(const struct pass *pass, struct bytes volume)
     return false;
 }
 
-/* Attachments with other names than attachment_name() gives belong to whoever created them. */
+/* Whether this controller manages the attachment: its name has the form that attachment_name()
+ * generates. */
 static bool is_managed(const struct object *attachment)
 {
     struct bytes name = lookup_key(attachment).name;
@@ -524,7 +525,8 @@ static enum err sync_attachment(
         use = text_is(name, pass->uses[i].name) ? &pass->uses[i] : NULL;
     }
     if (use != NULL) {
-        use->is_served = true; /* A terminating attachment cannot be recreated until it is gone. */
+        /* Even a terminating attachment counts, because it cannot be recreated until it is gone. */
+        use->is_served = true;
     }
     if (err != ERR_OK || HAS(&doc, VolumeAttachment.metadata.deletionTimestamp)) {
         return err;

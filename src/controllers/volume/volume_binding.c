@@ -13,7 +13,7 @@
 
 /* -- Annotations ------------------------------------------------------------------------------- */
 
-/* Set an annotation; `metadata` is not shared. */
+/* Set an annotation in place. `metadata` must not be shared with another document. */
 static void annotate(struct tree *tree, struct doc *metadata, const char *key, struct doc value)
 {
     object_edit_set_entry(tree, metadata, FIELD(ObjectMeta.annotations), key, value);

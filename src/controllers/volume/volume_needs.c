@@ -495,7 +495,7 @@ enum err volume_needs_settle(const struct reactor_input *input, struct reaction 
 
     *out_is_waiting = err != ERR_OK || is_too_late(&needs, node, &assignment);
     if (*out_is_waiting) {
-        return err; /* The conflicting decision triggers another pass. */
+        return err; /* If an earlier pod took the claim or volume, that write triggers a retry. */
     }
     for (uint32_t i = 0; i < needs.count; i++) {
         *out_is_waiting =

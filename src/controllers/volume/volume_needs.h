@@ -52,8 +52,8 @@ struct volume_needs_names {
 /* A test without decoding: false if the pod has neither a claim nor a claim template. */
 bool volume_needs_may_have(const struct object *pod);
 
-/* At most VOLUME_NEEDS_MAX + 1 are read; a pod with that many never runs. ERR_NO_MEMORY,
- * ERR_TOO_BIG, ERR_CORRUPT. */
+/* List the names of the pod's claims. Stops at VOLUME_NEEDS_MAX + 1, because a pod with that many
+ * never runs. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
 MUST_USE enum err volume_needs_names(
     const struct object *pod, struct arena *arena, struct volume_needs_names *out_names);
 
@@ -72,11 +72,9 @@ MUST_USE enum err volume_needs_read(const struct view *view, const struct object
 const char *volume_needs_filter(
     const struct volume_needs *needs, const struct placement_node *node);
 
-/*
- * The node is chosen: decide the volumes of the pod's claims, joined with the following decision
- * about the pod. `out_is_waiting`: a provisioner must create a volume first, so the pod is not
- * bound yet. Errors as above.
- */
+/* Bind or provision the pod's claims for the chosen `node`, in the same command as the next
+ * decision, which is about the pod. `out_is_waiting` is set if the pod cannot be bound yet, for
+ * example because a provisioner must create a volume first. Errors as above. */
 MUST_USE enum err volume_needs_settle(const struct reactor_input *input, struct reaction *reaction,
     const struct object *pod, const struct placement_node *node, bool *out_is_waiting);
 

@@ -58,7 +58,7 @@ static enum err find_phase(struct pass *pass, const char **out_phase)
 
     *out_phase = "Available";
     if (GET_TEXT(holder, ObjectReference.uid).size == 0) {
-        return ERR_OK; /* Without a UID, the claimRef is at most a reservation. */
+        return ERR_OK; /* A claimRef without a UID only reserves the volume; it is not bound. */
     }
     err = volume_claim_read(pass->input->view, GET_TEXT(holder, ObjectReference.namespace),
         GET_TEXT(holder, ObjectReference.name), pass->input->arena, &claim);

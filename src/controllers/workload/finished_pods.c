@@ -131,7 +131,8 @@ static enum err react(const struct reactor_input *input, struct reaction *reacti
     reaction->is_separate = true;
     err = remove_finished(input, pods, count, reaction);
     if (reaction->again_ms > 0 && *input->memory != NULL) {
-        ((struct memory *)*input->memory)->scanned_ms = 0; /* There are more to remove. */
+        /* More pods must be deleted, so exempt the next scan from the rate limit. */
+        ((struct memory *)*input->memory)->scanned_ms = 0;
     }
     return err;
 }

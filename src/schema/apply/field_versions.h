@@ -35,12 +35,14 @@ struct field_owned {
     struct doc set;
 };
 
-/* Compare two objects of one version in the version `in`. False if they cannot be converted. */
+/* Convert `before` and `after`, which have the same version, to the version `in` and compare them.
+ * Returns false if the conversion fails. */
 bool field_versions_compare(struct tree *tree, const struct field_converter *converter,
     const struct field_version *before, const struct doc *after, struct bytes in,
     struct field_comparison *out_comparison);
 
-/* `merged` without the fields in `last`, except those that are `owned` in any version. */
+/* Return `merged` without the previously applied fields (`last`). A field is kept if an entry of
+ * `owned` has it, in any version. */
 struct doc field_versions_prune(struct tree *tree, const struct field_converter *converter,
     const struct field_version *merged, const struct field_owned *last,
     const struct field_owned *owned, uint32_t owned_count);

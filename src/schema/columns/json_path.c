@@ -163,7 +163,8 @@ static const struct doc *find_filtered(
 
 /* -- Brackets ---------------------------------------------------------------------------------- */
 
-/* An empty text leaves `index` as it is; a negative index counts from the end. */
+/* Parse an index into an array of `count` elements. A negative one counts from the end. An empty
+ * `text` leaves `index` unchanged. */
 static bool read_index(struct bytes text, uint32_t count, int64_t *index)
 {
     bool is_negative = text_begins(text, "-");

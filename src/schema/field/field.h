@@ -43,7 +43,7 @@ typedef uint16_t field_id;
 #define HAS(doc, path) (GET(doc, path) != NULL)
 #define TEXT_IS(doc, path, text) field_text_is(doc, FIELD(path.as_text), text)
 
-/* The next three take a path with a single key; a tidy rule checks that. */
+/* KEY_OF, SET_FIELD and PATH_TO take a path with a single key; a tidy rule checks that. */
 #define KEY_OF(path) field_key(FIELD(path))
 #define SET_FIELD(tree, object, path, value) field_put(tree, object, FIELD(path), value)
 

@@ -16,7 +16,8 @@ bool mirror_pod_is(const struct doc *pod)
     return annotation_of(pod) != NULL;
 }
 
-/* `items` are volumes, the sources of a projected volume, or a container's env or envFrom. */
+/* Return the first API resource, such as "secrets", that one of `items` refers to, or NULL. `items`
+ * are volumes, the sources of a projected volume, or a container's env or envFrom. */
 static const char *reference_in(const struct doc *items)
 {
     static const struct {

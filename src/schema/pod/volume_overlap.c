@@ -33,7 +33,7 @@ static void add(struct files *files, const struct doc *item, const struct source
     }
 }
 
-/* `holder` is a volume, or one source of a projected one. */
+/* Add the files that `holder` defines. It is a volume, or one source of a projected volume. */
 static void collect(struct files *files, const struct doc *holder)
 {
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {

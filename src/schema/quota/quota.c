@@ -328,7 +328,8 @@ static bool matches_requirement(
                                                : is_any;
 }
 
-/* `requirement` is NULL for an entry of spec.scopes. */
+/* Whether the object matches a quota scope. `requirement` is the scopeSelector expression, or NULL
+ * for an entry of spec.scopes. */
 static bool matches_scope(struct bytes scope, const struct doc *requirement,
     const struct schema_kind *kind, const struct doc *object)
 {

@@ -47,16 +47,16 @@ struct doc pod_size_copy(struct tree *tree, const struct doc *spec, const struct
 /* The status of the init or regular container `name`; NULL if there is none. */
 const struct doc *pod_size_find_status(const struct doc *pod, struct bytes name);
 
-/* The pod's spec with the sizes that its status shows as allocated. If the allocated requests are
- * the desired ones, that is the spec itself; otherwise they are the sizes in effect. */
+/* Return the pod's spec with the sizes that the node has allocated. These are the desired sizes if
+ * the allocated requests equal the desired ones, and otherwise the sizes in effect. */
 struct doc pod_size_allocated_spec(struct tree *tree, const struct doc *pod);
 
 /* The pod's spec as the scheduler and quotas count it: each amount is the largest of the desired,
  * allocated and effective ones. The desired size of an infeasible resize does not count. */
 struct doc pod_size_charged_spec(struct tree *tree, const struct doc *pod);
 
-/* Whether a pod's spec may have changed since its creation. Its deletion also counts as a
- * generation. */
+/* Whether a pod's spec may have changed since its creation. Marking a pod for deletion also
+ * increments its generation, so that increment is discounted. */
 static inline bool pod_size_may_be_resized(int64_t generation, bool is_deleted)
 {
     return generation > (is_deleted ? 2 : 1);

@@ -20,7 +20,8 @@ enum { SCRATCH_MAX = 64 << 20, VERSIONS_MAX = 4096 };
 struct cached {
     struct object_derived derived;
     struct registry_entry entry;
-    struct once crd;      /* A struct crd, or this struct if the CRD does not compile. */
+    /* The compiled struct crd. Points to this struct itself to record that compilation failed. */
+    struct once crd;
     struct block *blocks; /* Everything that `entry` points to. */
 };
 

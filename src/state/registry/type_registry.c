@@ -23,7 +23,8 @@ static struct object *find(
     memcpy(name + plural.size + 1, group.base, group.size);
     key.name = bytes_of(name, plural.size + 1 + group.size);
     object = view_get(view, &key);
-    /* "a.b" in the group "c.d" must not find "a" in the group "b.c.d". */
+    /* Check the plural too, because the name "a.b.c.d" is ambiguous: it could be "a.b" in the group
+     * "c.d", or "a" in the group "b.c.d". */
     return object != NULL && registry_entry_of(object)->is_established &&
                    text_is(plural, registry_entry_of(object)->storage->plural)
                ? object

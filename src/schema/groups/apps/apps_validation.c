@@ -107,7 +107,8 @@ static void check_as_controlled(struct validation *validation, const struct loca
     checked_drop_issues(validation, NESTED_PATH(at, StatefulSet.spec.template.spec.hostname));
     checked_drop_issues(validation, NESTED_PATH(at, StatefulSet.spec.template.spec.subdomain));
     if (validation->old != NULL) {
-        checked_drop_issues(validation, &list); /* Claim templates are immutable. */
+        /* Claim templates are immutable, so an update could not fix their errors. */
+        checked_drop_issues(validation, &list);
     }
     FOR_EACH_AT (template, element, templates, &list) {
         struct location volume = location_index(&volumes, element.index);

@@ -149,7 +149,8 @@ static void check_source(struct validation *validation, const char *field, const
     }
 }
 
-/* If a metric has several sources, only the first in Kubernetes' order is validated. */
+/* Whether `field` is the metric's first source in Kubernetes' order. If a metric has several
+ * sources, only that one is validated. */
 static bool is_first(const struct doc *metric, const char *field)
 {
     static const char *const order[] = {

@@ -418,7 +418,8 @@ void checked_job_labels(
     if (validation->old == NULL && !GET_BOOL(spec, JobSpec.manualSelector) &&
         doc_is_equal(GET(value, ObjectMeta.labels), labels)) {
         checked_drop_issues(validation,
-            PATH_TO(at, ObjectMeta.labels)); /* The template's labels report the same errors. */
+            /* The labels equal the template's, so drop their duplicate errors. */
+            PATH_TO(at, ObjectMeta.labels));
     }
     if (GET_BOOL(spec, JobSpec.manualSelector) || !HAS(spec, JobSpec.selector)) {
         return;

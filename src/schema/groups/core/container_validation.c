@@ -110,7 +110,8 @@ static void check_file_key(
 
     checked_no_steps_back(
         validation, GET(reference, FileKeySelector.path), PATH_TO(at, FileKeySelector.path));
-    /* Unlike a mount, this reference may name a volume that has errors of its own. */
+    /* Invalid volumes are not indexed, so search the list too. Unlike a mount, this reference may
+     * name one. */
     for (uint32_t i = 0;
          volume == NULL && i < tree_count(volumes) && validation->issues->count < ISSUES_MAX; i++) {
         volume = doc_is_equal(GET(&volumes->elements[i], Volume.name), name) ? &volumes->elements[i]
@@ -202,7 +203,8 @@ static void check_restart_rules(
     const struct location *list = PATH_TO(at, Container.restartPolicyRules);
 
     if (text_is(at->above->name, "initContainers") && !HAS(container, Container.restartPolicy)) {
-        checked_drop_issues(validation, list); /* Kubernetes ignores these rules. */
+        /* Kubernetes does not validate the rules of an init container without a restartPolicy. */
+        checked_drop_issues(validation, list);
         return;
     }
     if (rules != NULL && !HAS(container, Container.restartPolicy)) {

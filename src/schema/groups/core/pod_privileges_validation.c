@@ -11,7 +11,8 @@ static const field_id container_lists[] = {
 
 enum { CONTAINER_LISTS = sizeof container_lists / sizeof container_lists[0] };
 
-/* Only the type Localhost has a profile name. Returns that name, or NULL. */
+/* Check that localhostProfile is set if and only if the type is Localhost. Returns the name of a
+ * Localhost profile, or NULL. */
 static const struct doc *check_profile(struct validation *validation, const struct doc *profile,
     const struct location *at, const char *system)
 {
@@ -110,7 +111,8 @@ static void forbid_set(struct validation *validation, const struct doc *object,
     }
 }
 
-/* `owner` is a pod's spec or a container. */
+/* Reject securityContext fields that the pod's OS does not support. `owner` is the pod's spec or a
+ * container. */
 static void check_system(struct validation *validation, const struct pod_privileges *pod,
     const struct doc *owner, const struct location *at)
 {

@@ -62,7 +62,7 @@ void checked_resource_name(
     }
 }
 
-/* Returns whether there are huge pages among the amounts. */
+/* Validate the names and quantities of a resource list. Returns whether it has huge pages. */
 static bool check_amounts(struct validation *validation, const struct doc *amounts,
     const struct location *at, bool is_of_pod)
 {
@@ -221,7 +221,8 @@ void checked_resources(
     }
 }
 
-/* Reported as if the amounts were limits. A RuntimeClass has them in overhead.podFixed. */
+/* Validate a pod's overhead or a RuntimeClass's overhead.podFixed. Errors are reported under
+ * overhead.limits. */
 void checked_overhead(
     struct validation *validation, const struct doc *value, const struct location *at)
 {

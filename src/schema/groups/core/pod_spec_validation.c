@@ -95,8 +95,8 @@ void checked_node_fields(
     }
 }
 
-/* A new pod's selector gets one requirement for each of its matchLabelKeys, and may have no other
- * for that key. */
+/* Report matchLabelKeys that also occur in labelSelector. One requirement per key is allowed,
+ * because the server adds it when the pod is created. */
 static void check_repeated_keys(
     struct validation *validation, const struct doc *term, const struct location *at)
 {
@@ -364,7 +364,7 @@ static void check_device_health(
     }
 }
 
-/* `container` may be NULL. */
+/* Validate a container's allocatedResourcesStatus. `container` is its spec, and may be NULL. */
 static void check_allocated(struct validation *validation, const struct doc *container,
     const struct doc *statuses, const struct location *at)
 {

@@ -24,7 +24,7 @@ static void check_domains(
     }
 }
 
-/* Two constraints with the same key are duplicates. */
+/* Return the key by which duplicate topology spread constraints are detected. */
 static struct bytes key_of(struct validation *validation, const struct doc *constraint)
 {
     static const char *const members[] = {"topologyKey", "whenUnsatisfiable", NULL};

@@ -80,7 +80,8 @@ void checked_projected_volume(
     }
 }
 
-/* The metadata in the template of an ephemeral volume's claim, or of a ResourceClaim. */
+/* Validate the metadata in a template for an ephemeral volume's claim or a ResourceClaim. Only
+ * labels and annotations may be set. */
 void checked_claim_template(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -134,7 +135,7 @@ void checked_volumes(
     }
 }
 
-/* A StatefulSet's claim template counts as a volume. */
+/* Return the valid volume or StatefulSet claim template with this name, or NULL. */
 const struct doc *checked_volume_named(struct validation *validation, struct bytes name)
 {
     const struct doc *templates = GET(validation->object, StatefulSet.spec.volumeClaimTemplates);

@@ -148,7 +148,7 @@ void checked_quobyte(
     }
 }
 
-/* A PersistentVolume also names the Secret's namespace. */
+/* A Secret reference needs a name. In a PersistentVolume, it also needs a namespace. */
 void checked_secret_reference(
     struct validation *validation, const struct doc *value, const struct location *at)
 {

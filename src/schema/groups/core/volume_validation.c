@@ -158,7 +158,7 @@ static void check_data_source(struct validation *validation, const struct doc *s
 
     if (GET_TEXT(source, TypedObjectReference.apiGroup).size > 0) {
         if (validation->old != NULL && validation->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
-            return; /* The field is immutable, so creation has checked it. */
+            return; /* The field is immutable, and was validated when the claim was created. */
         }
         validate_format_if_set(validation, source, &below, FIELD(TypedObjectReference.apiGroup),
             SCHEMA_FORMAT_dns_subdomain);

@@ -2,8 +2,8 @@
 #include "schema/internal_form.h"
 #include "schema/validation/validate.h"
 
-/* minAvailable is the first field, so it also reports the error about the whole spec, which
- * Kubernetes lists first. */
+/* Validate minAvailable. Its conflict with maxUnavailable is reported here too, because Kubernetes
+ * lists that error first and minAvailable is the first field. */
 void checked_budget_available(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
