@@ -30,7 +30,7 @@ struct tls_rules {
 
 /* The configuration for new sessions. Existing sessions keep the one that they started with. */
 struct tls_context {
-    struct gate *gate; /* Closed while `ssl_ctx` and `rules` are replaced. */
+    struct gate *gate; /* Locked while `ssl_ctx` and `rules` are replaced. */
     SSL_CTX *ssl_ctx;
     struct tls_rules *rules; /* Owned by `ssl_ctx`. */
 };

@@ -19,7 +19,7 @@ enum {
     RECORD_OVERHEAD = 5 + 8 + 1 + 16,
     /* Room for an answer to the peer's key update that goes out with the next write. */
     WRITE_SLACK = 64,
-    /* The members of an identity that follow its organizations. */
+    /* The size of struct pki_identity from `fingerprint` to its end. */
     PEER_TAIL_SIZE = sizeof(struct pki_identity) - offsetof(struct pki_identity, fingerprint),
 };
 

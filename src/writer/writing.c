@@ -545,7 +545,8 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     enum err err = admission_write_delete(writing, kind, options, object);
 
     if (err == ERR_OK && kind->custom != NULL) {
-        err = custom_writing_guard(writing, kind); /* An undelete may cancel the CRD's deletion. */
+        /* Require the CRD to be unchanged, because an undelete may cancel its deletion. */
+        err = custom_writing_guard(writing, kind);
     }
     if (err != ERR_OK) {
         return err;

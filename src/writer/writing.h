@@ -65,7 +65,9 @@ struct writing_source {
      * version. */
     bool converts_to_storage;
     struct secret_keys secret_keys; /* Decrypts Secrets for policies; may be zeroed. */
-    struct meter *meter; /* For expressions and patterns; ERR_CANCELED if it stops. May be NULL. */
+    /* Limits CEL and regex evaluation; the write fails with ERR_CANCELED if it stops. May be
+     * NULL. */
+    struct meter *meter;
     struct admission_memo *memo; /* Results of expressions that are known already. May be NULL. */
 };
 

@@ -75,8 +75,8 @@ static enum err to_stored(struct writing *writing, const struct schema_kind *kin
                          : err;
 }
 
-/* Return the logged version of `before`, without later heartbeats, as the base of a delta. Its
- * revision can differ in an automatic rollback's view, which substitutes admission rules. */
+/* Return the base for a delta: the logged version of `before`, without later heartbeats. Falls back
+ * to `before` if the revisions differ, as they can in the view of an automatic rollback. */
 static const struct object *delta_base(const struct writing *writing, const struct object *before)
 {
     const struct object *logged = view_logged(writing->source.view, before);

@@ -34,8 +34,8 @@ static void on_warning(void *data, struct bytes text)
     }
 }
 
-/* Whether a denial is stored in an Event, as it is for automatic rollbacks and for a server's
- * manifests directory. */
+/* Whether an admission denial of this actor's request will be stored in an Event. That is the case
+ * for automatic rollbacks and for writes from a server's manifests directory. */
 static bool is_recorded(const struct core_actor *actor)
 {
     return text_is(actor->method, "deadline") || text_begins(actor->user, "server:");

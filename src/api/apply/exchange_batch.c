@@ -156,10 +156,11 @@ static void on_document_answered(void *data)
     }
 }
 
-/* Neither a patch nor a deletion streams. */
+/* A child request is a patch or a deletion, so its sink needs no streaming callbacks. */
 static const struct exchange_sink document_sink = {.on_replied = on_document_answered};
 
-/* Returns whether the document is done. Otherwise it waits for a webhook. */
+/* Start the next document's child request. Returns true if the document is already done, and false
+ * if it is waiting for a webhook. */
 static bool start_document(struct exchange *exchange)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);

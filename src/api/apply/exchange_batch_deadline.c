@@ -34,7 +34,8 @@ bool exchange_batch_may_undo(struct exchange *child)
         exchange_fail_err(child, err);
         return false;
     }
-    /* Check a restored binding against the current role, not the staged one. */
+    /* Detach the staged state, so that the privilege escalation check for the undo uses the
+     * cluster's current roles instead of those written by this apply. */
     child->stage = NULL;
     if (!exchange_check_grant(child, is_pruned ? NULL : &desired)) {
         return false;

@@ -12,7 +12,7 @@
 #define WARNING_PREFIX "Warning: 299 - \""
 
 enum {
-    TEXT_SHOWN_MAX = 8192, /* Bytes of one document's error. */
+    TEXT_SHOWN_MAX = 8192, /* Maximum bytes shown of one document's error. */
     NAME_SHOWN_MAX = 512,
     WARNINGS_MAX = 256,
     ANNOTATIONS_MAX = 1024, /* More annotations would not fit in ADMISSION_ANNOTATIONS_MAX bytes. */

@@ -16,7 +16,7 @@
 
 struct exchange_batch_document {
     const struct doc *object;
-    struct bytes source; /* The file that it came from; may be empty. */
+    struct bytes source; /* The file that the document came from; may be empty. */
     bool is_pruned;      /* The object is to be deleted, and `object` only names it. */
     /* These fields are reset for each attempt. */
     struct rollback_scope scope; /* `kind` is NULL until it is known. */
@@ -77,7 +77,8 @@ bool exchange_batch_read_request(struct exchange *exchange);
 struct bytes exchange_batch_resolve(
     struct exchange *exchange, struct exchange_batch_document *document);
 
-/* Give `child` the request for the document, or record why there is none and return false. */
+/* Set up `child` as the request that applies the document. On failure, records the error in the
+ * document and returns false. */
 bool exchange_batch_prepare(
     struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
 
@@ -96,7 +97,8 @@ void exchange_batch_fail(struct exchange *exchange);
 /* Read "[TYPE/]NAME" as the parent of the ApplySet, and label the `items` as its members. */
 bool exchange_batch_join_set(struct exchange *exchange, struct bytes parent, struct doc *items);
 
-/* Append a document for each member that is not among the documents, and one for the parent. */
+/* Append a deletion for each ApplySet member that the client no longer sent, and a document that
+ * updates the ApplySet's parent. */
 bool exchange_batch_plan_pruning(struct exchange *exchange);
 
 /* exchange_batch_limits.c: check that the user and the namespaces may have one more deadline. */
@@ -104,7 +106,8 @@ bool exchange_batch_check_limits(struct exchange *exchange);
 
 /* -- exchange_batch_deadline.c ----------------------------------------------------------------- */
 
-/* Check that the user may undo what `child` is about to write. Its error goes to `child`. */
+/* Check that the user may undo the write that `child` is about to make. If not, `child` gets the
+ * error response. */
 bool exchange_batch_may_undo(struct exchange *child);
 
 /* Check that the changes can be reverted, and add the operation that creates their deadline. */

@@ -25,7 +25,7 @@
 #define NAMESPACES "applyset.kubernetes.io/additional-namespaces"
 #define PARENT_TYPE "applyset.kubernetes.io/is-parent-type"
 
-enum { LISTS_MAX = 100000 /* Kinds times namespaces. */ };
+enum { LISTS_MAX = 100000 /* Maximum (kind, namespace) pairs to search. */ };
 
 /* Sets of kinds and namespaces, stored as JSON object keys. A kind is written as
  * "Deployment.apps". */
@@ -245,7 +245,8 @@ static bool read_parent(struct pruning *pruning)
     return true;
 }
 
-/* Append a document for the object of `scope`. NULL: the error was sent. */
+/* Append a document for the object that `scope` names. Returns NULL after sending an error
+ * response. */
 static struct exchange_batch_document *add_document(struct pruning *pruning,
     const struct rollback_scope *scope, struct doc metadata, bool is_pruned)
 {
@@ -427,7 +428,7 @@ bool exchange_batch_plan_pruning(struct exchange *exchange)
         struct exchange_batch_document *document = &batch->documents[i];
 
         if (batch->errors > 0 || exchange_batch_resolve(exchange, document).size > 0) {
-            return true; /* The apply fails with the errors of the documents. */
+            return true; /* Skip pruning; the document errors will fail the apply. */
         }
         add_words(tree, &pruning.applied.kinds, group_kind(tree->arena, document->scope.kind));
         add_words(tree, &pruning.applied.namespaces, document->scope.namespace);

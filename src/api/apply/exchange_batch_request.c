@@ -169,7 +169,8 @@ static bool make_query(struct exchange *exchange, const struct doc *request)
     return true;
 }
 
-/* A misspelled or mistyped "dryRun" must not apply anything. */
+/* Reject unknown fields, wrong types and query parameters. Otherwise a misspelled "dryRun" would be
+ * ignored and the changes would be applied. */
 static bool check_members(struct exchange *exchange, const struct doc *request)
 {
     static const struct {

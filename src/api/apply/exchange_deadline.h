@@ -23,7 +23,8 @@ void exchange_deadline_stop(struct exchange_shared *shared);
 void exchange_confirm(struct exchange *exchange);
 void exchange_get_deadline(struct exchange *exchange);
 
-/* Set the members of a new deadline's `spec` that say on whose authority it acts. */
+/* Record the requesting user, any impersonator and the token's identity in the `spec` of a new
+ * deadline. The rollback later runs as that user. */
 void exchange_deadline_record_author(
     struct exchange *exchange, struct tree *tree, struct doc *spec);
 

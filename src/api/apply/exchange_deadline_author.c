@@ -80,7 +80,8 @@ static void describe_account_token(struct tree *tree, const struct jws *jws, str
     }
 }
 
-/* `authenticated` has the attributes of the user who presented the token. */
+/* Describe the request's bearer token, so that the rollback can check that it is still valid.
+ * `authenticated` has the attributes of the user who presented the token. */
 static struct doc describe_token(
     struct exchange *exchange, struct tree *tree, const struct doc *authenticated)
 {

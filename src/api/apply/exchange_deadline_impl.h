@@ -17,7 +17,7 @@ struct exchange_deadline_job {
     struct list link;
     struct exchange_shared *shared;
     struct exchange *exchange; /* The request that is under way. */
-    struct object *object;     /* The version that is acted on. */
+    struct object *object;     /* The RollbackDeadline that the job acts on. */
     struct arena arena;
     struct doc spec;      /* The spec of `object` during the rollback, in the exchange's arena. */
     struct bytes reason;  /* Why the rollback is due, or empty. */

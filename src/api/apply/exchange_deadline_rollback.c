@@ -20,7 +20,8 @@ enum { KEPT_NAMED = 5 };
 
 /* -- The author's permissions ------------------------------------------------------------------ */
 
-/* A restored object has its old revision, so that no delta is computed from it. */
+/* Apply one rollback step to `map`. A restored object gets its old revision, which keeps the writer
+ * from using it as the base of a delta. */
 static enum err apply_step(
     struct exchange *exchange, const struct rollback_step *step, struct object_map *map)
 {
@@ -161,7 +162,8 @@ static void describe_request(struct exchange *exchange, const struct doc *deadli
         .value = text_format(&exchange->arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(job->reason))};
 }
 
-/* A kind is found even after its CRD was deleted, unless it was never established. */
+/* Build a rollback scope for each of the deadline's `objects`. The kind of a deleted CRD is found
+ * through its tombstone, which exists only if the CRD was established. */
 static enum err read_scopes(struct exchange *exchange, const struct doc *objects)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;

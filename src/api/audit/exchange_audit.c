@@ -99,7 +99,8 @@ static bool shows_unwritten(const struct exchange *exchange)
     return verb != ROUTE_LIST && (verb != ROUTE_DELETE || exchange->success_code != 0);
 }
 
-/* Lists and watches are streamed, so they are reported when they start, with code 0. */
+/* Whether the response reveals a Secret. `code` is 0 for lists and watches, which are audited when
+ * they start streaming. */
 static bool is_read_of_secret(const struct exchange *exchange, unsigned code)
 {
     const struct route *route = &exchange->route;
@@ -175,7 +176,8 @@ void exchange_audit_secret_query(struct exchange *exchange, const struct query_s
         .resource = bytes_of_string("secrets"),
         .namespace = subject->namespace,
         .name = is_named ? subject->name : bytes_of(NULL, 0)};
-    /* The chain of causes of any object can lead through a Secret. */
+    /* "why" and "incidents" queries follow causes to other objects, so they can show a Secret
+     * whatever their subject is. */
     bool may_show = subject->kind == NULL || is_of_secrets || text_is(event.subresource, "why") ||
                     text_is(event.subresource, "incidents");
 

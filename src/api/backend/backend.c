@@ -12,7 +12,7 @@
 
 enum { CAPACITY_MIN = 4 };
 
-/* A null document if there is no such object. */
+/* Decode an object from the view. `out_doc` is null if the object does not exist. */
 static enum err read_object(const struct view *view, enum builtin builtin, struct object_key key,
     struct arena *arena, struct doc *out_doc)
 {
@@ -66,7 +66,8 @@ static int64_t port_of(const struct search *search, const struct doc *ports)
     return 0;
 }
 
-/* `endpoint` may have a nodeName and a targetRef. */
+/* Append a backend to the search result. Its node and pod come from the optional nodeName and
+ * targetRef of `endpoint`. */
 static enum err add_backend(
     struct search *search, struct bytes host, int64_t port, const struct doc *endpoint)
 {
@@ -291,7 +292,8 @@ struct api_tunnel backend_tunnel(const struct view *view, const struct backend *
     if (backend->node.size > 0 && kubelet_endpoint_exists(view_get(view, &node))) {
         return (struct api_tunnel){0};
     }
-    /* A targetRef is not validated, and these texts go into a request line. */
+    /* The API does not validate a targetRef. Check the values here, because they go into the
+     * tunnel's HTTP request line. */
     if (backend->node.size == 0 || !ip_read(backend->host, &ip) ||
         !syntax_is_right(SCHEMA_FORMAT_dns_label, backend->namespace) ||
         !syntax_is_right(SCHEMA_FORMAT_dns_subdomain, backend->pod)) {

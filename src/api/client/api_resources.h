@@ -51,8 +51,8 @@ struct bytes api_resource_path(
  * memory runs out. */
 struct bytes api_resource_name(const struct api_resource *resource, struct arena *arena);
 
-/* The version in which to read the objects of a CRD: if it is served, the storage version, which
- * needs no conversion. Empty if none is served. */
+/* Choose the version in which to read a CRD's objects: the storage version if it is served, because
+ * it needs no conversion, else the first served version. Empty if none is served. */
 struct bytes api_resource_version(const struct doc *definition);
 
 #endif

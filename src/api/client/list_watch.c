@@ -18,10 +18,11 @@ enum { MONITORED_WATCH_S = 120 };
 
 enum {
     TOKEN_MAX = 2048, /* Bytes in a `continue` token. */
-    PAGE_SHRINK = 8,  /* After a page that could not be read, the next is this much smaller. */
+    PAGE_SHRINK = 8,  /* Divisor of the page size after a page could not be read. */
     /* After a page that used fewer bytes than this, the page size grows. */
     PAGE_SMALL_SIZE = 16 << 20,
-    SHORT_WATCH_MS = 1000, /* An empty watch that ends sooner has failed. */
+    /* A watch that ends sooner than this without any event counts as failed. */
+    SHORT_WATCH_MS = 1000,
     HTTP_GONE = 410
 };
 
@@ -36,7 +37,7 @@ struct list_watch {
     char token[TOKEN_MAX];       /* The `continue` token; empty for the first page. */
     uint32_t page_size;
     uint64_t pause_ms;
-    uint64_t begun_ms;   /* When the present watch was accepted; 0: it was not. */
+    uint64_t begun_ms;   /* When the server accepted the current watch, or 0. */
     uint64_t current_ms; /* Wall time until which all changes were delivered. */
     bool has_events;     /* The current watch has delivered an event. */
     bool was_cut;        /* The previous watch lost its connection. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Follows one resource of the API: list, then watch from there, and so on from the revision
- * reached. If that is gone (410), list again. It keeps no objects.
+ * Lists an API resource, then watches it, resuming from the last resourceVersion. Lists again on
+ * 410 Gone. It keeps no objects.
  *
  *   LISTING ──▶ WATCHING ──▶ WATCHING (from the last revision)
  *      ▲ └──▶ PAUSING ◀──┘
@@ -35,7 +35,7 @@ struct list_watch_failure {
 struct list_watch_hooks {
     /* A list begins, or begins again. */
     void (*on_list_begun)(void *data, struct bytes revision);
-    /* After an error the resource is listed again. */
+    /* Called for each listed object and watch event. Returning an error causes a new list. */
     enum err (*on_object)(void *data, enum list_watch_event event, const struct doc *object);
     enum err (*on_listed)(void *data);
     /* The server has accepted a watch. */

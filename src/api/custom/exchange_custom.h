@@ -28,21 +28,23 @@ struct exchange_custom {
 /* Find the route, with the CRDs and APIServices that this server knows. */
 void exchange_custom_route(struct exchange *exchange);
 
-/* Catch up with the cluster and route again if that may change the response; then call
- * `on_routed`. */
+/* If the response depends on CRDs, catch up with the cluster and route the request again. In either
+ * case, call `on_routed`. */
 void exchange_custom_catch_up(struct exchange *exchange, void (*on_routed)(struct exchange *));
 
 /* Update the route's kind from a newly read exchange->view. Returns false after sending 404 if the
  * view lacks the kind. */
 bool exchange_custom_refresh(struct exchange *exchange);
 
-/* The resources of exchange->view, or of this server's state if there is none. */
+/* Initialize `discovery` with the kinds served in exchange->view, or in this server's local state
+ * if the request has no view. */
 MUST_USE enum err exchange_custom_discover(struct exchange *exchange, struct discovery *discovery);
 
 /* Whether `change` replaces the spec of the CRD of a watch, or deletes the CRD. */
 bool exchange_custom_ends_watch(const struct exchange *exchange, const struct change *change);
 
-/* Keep a CRD or tombstone, and so its kinds, until the exchange ends. */
+/* Hold a reference to a CRD or its tombstone, so that its kinds stay valid until the exchange
+ * ends. */
 void exchange_custom_hold(struct exchange *exchange, struct object *definition);
 
 /* Hold `definition` until the exchange ends, and make it the CRD of the route's kind. */

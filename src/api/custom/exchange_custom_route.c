@@ -31,7 +31,7 @@ static bool depends_on_definitions(const struct route *route)
     case ROUTE_NO_RESOURCE:
     case ROUTE_GROUP:
     case ROUTE_RESOURCES:
-        /* The group of a CRD has a dot. */
+        /* Only a group whose name contains a dot can belong to a CRD. */
         return route->group.size > 0 && memchr(route->group.base, '.', route->group.size) != NULL;
     case ROUTE_GROUPS:
     case ROUTE_OPENAPI_V2:

@@ -186,7 +186,8 @@ static enum err write_fragment(const struct openapi_fragment *fragment, enum ope
     enum err err = doc_msgpack_decode(
         object_peek_value(fragment->definition, "spec", "versions"), &arena, &versions, NULL);
 
-    /* The encoders rely on the types of keywords, and `reckon object put` can store anything. */
+    /* Type-check the CRD version first. The OpenAPI encoders assume well-typed schema keywords, but
+     * `reckon object put` can store anything. */
     if (err == ERR_OK) {
         err = schema_decode(
             schema_field_at(builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)->object, "spec.versions")
@@ -268,7 +269,8 @@ static enum err append_section(struct openapi_selection selection, enum openapi_
 enum err openapi_fragments_join(struct openapi_selection selection, enum openapi_form form,
     struct bytes base, struct buffer *out)
 {
-    /* In `base`, the first occurrence of each string opens the section itself, not a nested key. */
+    /* The fragments are inserted after these strings. In `base`, the first occurrence of each is
+     * the section itself, never a nested key. */
     const char *const openings[SECTION_COUNT] = {
         "\"paths\":{", form == OPENAPI_V3_JSON ? "\"schemas\":{" : "\"definitions\":{"};
     enum err err;

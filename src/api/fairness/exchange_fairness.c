@@ -15,7 +15,7 @@ enum {
     OBJECTS_PER_SEAT = 100,
     LIST_SEATS_MAX = 10,
     STARTS_MAX = 16,        /* Queued requests started per event loop iteration. */
-    RESUME_WORK = 64 << 10, /* Charged for resuming a request, whatever it does then. */
+    RESUME_WORK = 64 << 10, /* The fixed work charged for resuming a request. */
     NS_PER_MS = 1000000
 };
 
@@ -43,8 +43,8 @@ static void start_queued(struct exchange_dispatcher *dispatcher)
     exchange_dispatcher_post(dispatcher);
 }
 
-/* The thread reads its sockets between two runs, so a short request waits for at most one time
- * slice. */
+/* Start queued requests, then resume paused ones for one time slice. The thread polls its sockets
+ * between runs of this job, so a short request waits for at most one slice. */
 static void on_job_due(struct env_job *job)
 {
     struct exchange_dispatcher *dispatcher = LIST_ITEM(job, struct exchange_dispatcher, job);
@@ -265,7 +265,7 @@ void exchange_fairness_deinit(struct exchange_shared *shared)
 
 void exchange_fairness_note(struct exchange_shared *shared, const struct change *change)
 {
-    /* An encoded key begins with its group. */
+    /* An encoded key begins with its API group, so a prefix test finds flow control objects. */
     if (change == NULL || text_begins(change_key(change), FLOWCONTROL_GROUP)) {
         shared->dispatcher->is_current = false;
     }

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 
-/* The exempt level has no shares by default, yet its lists take turns like the others. */
+/* The exempt level has no shares by default, so EXEMPT_WEIGHT sets its part of the time slices. */
 enum { PERCENT = 100, EXEMPT_WEIGHT = 100 };
 
 /* A fixed hash seed is safe: only administrators name levels, and queue numbers come from a keyed
@@ -166,13 +166,13 @@ static void seat(struct fairness_ticket *ticket)
 
 /* -- Queues ------------------------------------------------------------------------------------ */
 
-/* Shuffle sharding: the flow's hash deals it a hand of distinct queues. Returns the number of the
- * shortest, and that queue unless it is empty. */
+/* Shuffle sharding: derive `hand_size` distinct queues from the flow's hash, and return the number
+ * of the shortest. `out_queue` gets that queue, or NULL if it is empty. */
 static uint32_t choose_queue(
     const struct fairness_level *level, uint64_t flow, struct fairness_queue **out_queue)
 {
     const struct fairness_limits *limits = &level->limits;
-    uint32_t hand[FAIRNESS_HAND_MAX]; /* Ascending. */
+    uint32_t hand[FAIRNESS_HAND_MAX]; /* The queue numbers chosen so far, ascending. */
 
     *out_queue = NULL;
     for (uint32_t i = 0; i < limits->hand_size && i < limits->queues && i < FAIRNESS_HAND_MAX;
@@ -320,7 +320,8 @@ void fairness_leave(struct fairness_ticket *ticket)
 
 /* -- Time slices ------------------------------------------------------------------------------- */
 
-/* An idle level must not accumulate credit. */
+/* Raise the level's work counter to that of the last resumed level, so that idle time does not earn
+ * it extra time slices. */
 static void catch_up(const struct fairness *fairness, struct fairness_level *level)
 {
     level->work = level->work > fairness->work ? level->work : fairness->work;

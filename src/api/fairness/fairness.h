@@ -49,7 +49,7 @@ enum fairness_phase { FAIRNESS_IDLE, FAIRNESS_QUEUED, FAIRNESS_RUNNING };
 
 /* The dispatcher's state for one request. It starts zeroed. */
 struct fairness_ticket {
-    struct list link; /* In its queue, or among the paused. */
+    struct list link; /* In its queue, or in fairness_level.paused. */
     struct fairness_level *level;
     struct fairness_queue *queue;
     enum fairness_phase phase;
@@ -78,8 +78,9 @@ struct fairness_level *fairness_set_level(
     struct fairness *fairness, struct bytes name, const struct fairness_limits *limits);
 void fairness_end_levels(struct fairness *fairness);
 
-/* The caller has set `seats`, `flow` and `arrived_ns`. A ticket for 0 seats never waits. Returns
- * its phase; FAIRNESS_IDLE: it is rejected. It refers to `level` until fairness_leave(). */
+/* Submit a ticket whose `seats`, `flow` and `arrived_ns` are set. Returns its new phase, which is
+ * FAIRNESS_IDLE if it was rejected. A ticket for 0 seats never waits. The ticket refers to `level`
+ * until fairness_leave(). */
 enum fairness_phase fairness_enter(
     struct fairness *fairness, struct fairness_level *level, struct fairness_ticket *ticket);
 

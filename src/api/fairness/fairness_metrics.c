@@ -68,7 +68,7 @@ static void offer(struct once *entry, struct bytes schema, struct bytes level)
     (void)snprintf(series->schema, sizeof series->schema, "%.*s", TEXT_OF(schema));
     (void)snprintf(series->level, sizeof series->level, "%.*s", TEXT_OF(level));
     if (!once_offer(entry, series)) {
-        free(series); /* Another thread was faster. */
+        free(series); /* Another thread filled the entry first. */
     }
 }
 

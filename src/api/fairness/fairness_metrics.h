@@ -37,13 +37,13 @@ void fairness_metrics_destroy(struct fairness_metrics **metrics);
 struct fairness_series *fairness_metrics_series(
     struct fairness_metrics *metrics, struct bytes schema, struct bytes level);
 
-/* Requests that have joined (1) or left (-1) a queue. */
+/* Update the gauge of queued requests: 1 when a request is queued, -1 when it leaves. */
 void fairness_metrics_add_queued(struct fairness_series *series, int64_t requests);
 
 void fairness_metrics_record_outcome(
     struct fairness_series *series, enum fairness_outcome outcome, uint64_t waited_ns);
 
-/* A request has taken `seats`, or with a negative number given them up. */
+/* Update the gauge of occupied seats. `seats` is negative when a request releases them. */
 void fairness_metrics_add_seats(struct fairness_series *series, int64_t seats);
 
 void fairness_metrics_write(const struct fairness_metrics *metrics, struct metric_text *text);

@@ -9,7 +9,7 @@
 #include "state/object_doc.h"
 #include "state/view_resource.h"
 
-/* A subject of a rule, with what the rule matches. */
+/* A user or group named in a FlowSchema rule, with that rule's resource and non-resource rules. */
 struct flow_subject {
     bool is_group;
     bool is_prefix; /* Any name that begins with `name` matches. */
@@ -233,7 +233,8 @@ static bool is_subject(const struct flow_subject *subject, const struct rbac_use
     return false;
 }
 
-/* Whether the list has "*" or `word`; with a `part`, "word/part". */
+/* Whether `list` contains "*" or `word`. If `part` is not empty, looks for "word/part" instead of
+ * `word`. */
 static bool is_listed(const struct doc *list, struct bytes word, struct bytes part)
 {
     size_t size = part.size == 0 ? word.size : word.size + 1 + part.size;
@@ -267,7 +268,8 @@ static bool matches_resource(const struct doc *rule, const struct rbac_action *a
                    : has_item(GET(rule, ResourcePolicyRule.namespaces), action->namespace));
 }
 
-/* A path matches itself and all below it; one that ends in a wildcard, only what is below. */
+/* Whether one of the rule's nonResourceURLs matches `path`. A URL matches itself and its subpaths;
+ * with a trailing wildcard segment, it matches only the subpaths. */
 static bool matches_path(const struct doc *rule, struct bytes path)
 {
     FOR_EACH (item, GET_LIST(rule, NonResourcePolicyRule.nonResourceURLs)) {

@@ -38,8 +38,8 @@ struct flow_schemas {
     uint32_t count;
 };
 
-/* Replace the contents of `schemas`, which may be zeroed, and the levels of `fairness`. A NULL
- * `view` gives the defaults. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT: there are no schemas then. */
+/* Load `schemas`, which may be zeroed, and the priority levels of `fairness` from `view`, or from
+ * the defaults if it is NULL. On ERR_TOO_BIG, ERR_NO_MEMORY or ERR_CORRUPT, `schemas` is empty. */
 MUST_USE enum err flow_schemas_read(struct flow_schemas *schemas, const struct view *view,
     struct fairness *fairness, struct fairness_metrics *metrics);
 

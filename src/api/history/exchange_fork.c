@@ -107,7 +107,7 @@ void exchange_fork(struct exchange *exchange)
             TEXT_OF(at));
         return;
     }
-    /* Selects the point-in-time error messages for expired history. */
+    /* Mark this as a point-in-time read, so that expired history gets the same error messages. */
     exchange->past.is_asked = true;
     exchange->forking = choice;
     exchange_read_past(exchange, answer_fork);

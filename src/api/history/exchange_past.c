@@ -15,7 +15,7 @@
 #include "schema/builtin.h"
 #include "state/registry/type_registry.h"
 
-enum { SEGMENTS = 2 }; /* "at" and WHEN. */
+enum { SEGMENTS = 2 }; /* Path segments in the prefix "/at/WHEN". */
 
 /* -- The path ---------------------------------------------------------------------------------- */
 

@@ -38,7 +38,8 @@ struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, str
     for (uint32_t i = 0; i < items->count; i++) {
         const struct doc *item = &items->elements[i], *object = tree_at(item, "object");
 
-        /* A deletion has a null document. A plain diff has none at all. */
+        /* Every plan item has a "document", which is null for a deletion. Without it, the input is
+         * an ordinary diff and not a plan. */
         if (object == NULL || doc_get(item, bytes_of_string("document")) == NULL) {
             return doc_null();
         }
@@ -129,7 +130,8 @@ struct identities {
     uint32_t count;
 };
 
-/* An object that exists here keeps its uid. Any other gets a random one. */
+/* Choose the uid of each plan item: the existing uid if the object is in this cluster, else a
+ * random one. */
 static bool choose_uids(struct exchange *exchange, const struct doc *items,
     const struct rollback_scope *scopes, struct identities *out_identities)
 {
@@ -226,7 +228,7 @@ static enum err put(struct arena *arena, const struct object_key *key,
     object_unref(object_map_put(
         map, object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
                  .uid = identities->items[index].uid,
-                 .created_revision = UINT64_MAX - index, /* Unlike any real revision. */
+                 .created_revision = UINT64_MAX - index, /* Differs from all real revisions. */
                  .revision = UINT64_MAX - index,
                  .body = buffer_bytes(&body)})));
     return ERR_OK;
@@ -242,7 +244,8 @@ static void remove_object(const struct rollback_scope *scope, struct object_map 
     }
 }
 
-/* A new namespace includes its contents. Returns the first of the remaining scopes. */
+/* Link the scopes into a list and return its head. Objects in a namespace that `base` lacks are
+ * omitted, because the scope of the new namespace covers them. */
 static struct rollback_scope *unlink_contents(
     const struct view *base, struct rollback_scope *scopes, uint32_t count)
 {
@@ -333,7 +336,8 @@ static bool has_step(const struct rollback *rollback, const struct object_key *k
     return false;
 }
 
-/* Whether the same fields were changed in this cluster, or no step would apply the item. */
+/* Whether a plan item conflicts: this cluster changed the same fields since the fork, or the object
+ * needs a change but the rollback has no step for it. */
 static enum err is_in_conflict(struct exchange *exchange, const struct rollback *rollback,
     const struct schema_kind *kind, const struct object_key *key, bool *out_is)
 {
@@ -356,7 +360,9 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
         return err;
     }
     if (desired.type != DOC_NULL && now.type != DOC_NULL) {
-        if (base.type == DOC_NULL) { /* An earlier run of the same plan may have created it. */
+        /* An earlier run of the same plan may have created the object, so ignore the addresses that
+         * this cluster allocated for it. */
+        if (base.type == DOC_NULL) {
             drop_allocated(&tree, kind, &now);
         }
         desired = rollback_merge(&tree, &desired, &base, &now, &is_partial);

@@ -13,9 +13,9 @@
 #include "api/exchange_impl.h"
 #include "history/rollback/rollback.h"
 
-/* The plan's objects in the form of a request's "objects"; null if `given` is not a plan.
- * `out_plan` is the plan without the items that the fork's server added. Errors stick in the tree.
- */
+/* Convert the plan `given` to the "objects" array of a rollback request; returns null if it is not
+ * a plan. `out_plan` gets the plan without the IPAddresses that the fork allocated. Errors are
+ * recorded in the tree. */
 struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, struct doc *out_plan);
 
 /* Build the target state from the base state in exchange->view; the caller gets a reference.

@@ -201,7 +201,8 @@ void exchange_rollback_predict(struct exchange *exchange)
 
 /* -- Planning ---------------------------------------------------------------------------------- */
 
-/* An old Secret may be encrypted with a key that only the target state has. */
+/* Decode and decrypt an object with the keys of the target state, falling back to the current keys.
+ * An old Secret may use a key that has since been deleted. */
 static enum err decrypt_object(void *data, const struct schema_kind *kind,
     const struct object *object, struct arena *arena, struct doc *out_doc)
 {

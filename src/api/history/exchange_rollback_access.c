@@ -11,7 +11,8 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 
-/* `past` is the state that the object is read from, or NULL. */
+/* Build the RBAC action for getting an object from the state `past` (NULL for the current state).
+ * If its namespace has been deleted since, the action is cluster-wide. */
 static struct rbac_action action_on(const struct exchange *exchange, const struct schema_kind *kind,
     const struct object_key *key, const struct view *past)
 {
@@ -58,7 +59,8 @@ static bool may_get_anything(struct exchange *exchange, struct bytes namespace)
 static void deny_scope(struct exchange *exchange, const struct rbac_action *action, bool is_past)
 {
     if (is_past && exchange->past.gone.size > 0) {
-        /* A 403 would reveal that the former tenant had an object of this name. */
+        /* Respond as if the object never existed. A 403 would reveal that the namespace's former
+         * tenant had an object of this name. */
         exchange->past.read->request.result = ERR_NOT_FOUND;
         exchange_past_read_done(exchange);
         return;
@@ -79,8 +81,8 @@ bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct v
             scope->kind != NULL ? scope->kind : builtin_kind(KIND_NAMESPACE);
         const struct object_key key = {.namespace = scope->namespace, .name = scope->name};
         struct rbac_action action = action_on(exchange, kind, &key, past);
-        /* A fork's plan needs permission on the Namespace itself, because whether the plan changes
-         * it reveals its content. */
+        /* For a rollback of a Namespace, access to any resource in it is enough. A fork's plan
+         * needs access to the Namespace itself, because the result reveals its content. */
         bool is_container = kind->builtin == KIND_NAMESPACE && rollback->changes.type == DOC_NULL;
 
         if (!exchange_may(exchange, &action) &&

@@ -102,8 +102,8 @@ bool exchange_rollback_may_get(
 
 /* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
 
-/* If the plan would run Jobs or pods again, or reattach a volume of unknown history, search the log
- * and then start the attempt over. Returns whether it does so. */
+/* Start a log search if the plan would rerun Jobs or pods, or reattach a volume of unknown history.
+ * Returns true if a search was started; the attempt restarts when it ends. */
 bool exchange_rollback_scan(struct exchange *exchange);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */

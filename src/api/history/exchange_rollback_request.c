@@ -29,7 +29,8 @@ static bool read_when(
                field);
 }
 
-/* `type` is a resource as users type it. The namespace is ignored if that is cluster-scoped. */
+/* Set the group and resource of `key` from `type`, a resource name as users type it. Clears the
+ * key's namespace if the resource is cluster-scoped. */
 static bool resolve_type(struct exchange *exchange, struct bytes type, struct object_key *key)
 {
     const struct schema_kind *kind = registry_kind_named(exchange->shared->window.view, type);

@@ -28,7 +28,7 @@ static enum err record_if_finished(struct exchange *exchange, struct object *obj
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
     then = err == ERR_OK ? view_get(exchange->past.back.then, &key) : NULL;
-    /* A pod that is killed by its deletion ends too, but has not finished its work. */
+    /* Skip terminating objects: a pod killed by its deletion ends without finishing its work. */
     if (then == NULL || memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) != 0 ||
         object_peek_has(object, "metadata", "deletionTimestamp")) {
         return err;
@@ -123,7 +123,8 @@ static void on_page(struct core_catchup *catchup)
     }
     scan->ranges[scan->range].end.size = 0;
     if (!read_next_range(exchange)) {
-        CHECK(exchange_try_again(exchange)); /* PAGES_MAX keeps the attempts below their limit. */
+        /* The retry cannot fail, because PAGES_MAX keeps the attempts below their limit. */
+        CHECK(exchange_try_again(exchange));
     }
 }
 
@@ -150,7 +151,7 @@ bool exchange_rollback_scan(struct exchange *exchange)
         const struct rollback_step *step = &rollback->plan.steps[i];
         int index = step->kind->builtin == KIND_JOB ? SCAN_JOBS : SCAN_PODS;
 
-        /* This can recur, because a volume may change again during the scan. */
+        /* Volumes may need several scans, because one can change again during a scan. */
         if (step->needs_history && scan->pages[SCAN_VOLUMES] < PAGES_MAX) {
             CHECK(object_key_range_of(bytes_of(NULL, 0), bytes_of_string("persistentvolumes"),
                       bytes_of(NULL, 0), &scan->ranges[SCAN_VOLUMES]) == ERR_OK);

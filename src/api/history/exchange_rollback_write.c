@@ -11,8 +11,9 @@
 #include "state/registry/type_registry.h"
 #include "writer/secret.h"
 
-/* Rewrite an object, with `claim_ref` as its spec.claimRef unless that is NULL. The entry then
- * fails if the object changes first, and so does a controller's decision about the old version. */
+/* Write an object again, setting spec.claimRef if `claim_ref` is not NULL. The write detects
+ * conflicts: the rollback fails if the object changes first, and a later controller write based on
+ * the old revision fails too. */
 static enum err rewrite(
     struct writing *writing, const struct object *object, const struct doc *claim_ref)
 {
@@ -112,7 +113,7 @@ static bool take_step(struct exchange *exchange, struct writing *writing,
     const struct doc *old = step->now != NULL ? &step->old : NULL;
     enum err err;
 
-    /* Checks and error messages find the object in the route. */
+    /* Point the route at the step's object, because checks and error messages read it there. */
     exchange->route.kind = step->kind;
     exchange->route.namespace = step->key.namespace;
     exchange->route.name = step->key.name;
@@ -175,7 +176,7 @@ bool exchange_rollback_encode(struct exchange *exchange)
     for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.consequences_count; i++) {
         const struct object *guard = rollback->plan.consequences[i].guard;
 
-        /* An object that a step writes is guarded already. */
+        /* Skip objects that a step writes, because that write already detects conflicts. */
         if (guard != NULL &&
             object_map_get(view_map(planned), object_key_encoded(guard)) == guard) {
             err = rewrite(&rollback->writing, guard, NULL);

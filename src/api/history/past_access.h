@@ -36,7 +36,8 @@ struct bytes past_access_namespace(const struct exchange *exchange);
 /* Whether the request's own route may be read as of `revision`. */
 bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then);
 
-/* Whether the user may read the route's resource in all namespaces, or the route has none. */
+/* Whether the request is not limited to a namespace, or the user may read its resource in all
+ * namespaces. */
 bool past_access_is_cluster_wide(struct exchange *exchange);
 
 /* The name under which the request's history queries are queued (server/history/past_host.h). The

@@ -45,7 +45,7 @@ void rollback_slot_take(struct list *slots, struct rollback_slot *slot, struct b
     }
 }
 
-/* A queue that has had its turn goes behind all others. */
+/* Move the waiting slots of `queue` to the end of the list, so that other users run first. */
 static void move_to_back(struct list *slots, struct bytes queue)
 {
     struct list moved, *next;

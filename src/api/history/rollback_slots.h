@@ -22,7 +22,8 @@ struct rollback_slot {
     enum rollback_slot_state state;
 };
 
-/* Set the slot's state. It stays ROLLBACK_SLOT_NONE if too many of this queue are waiting. */
+/* Request a slot for the user `queue`. The slot's state becomes running or waiting, or stays
+ * ROLLBACK_SLOT_NONE if that user has too many waiting requests. */
 void rollback_slot_take(struct list *slots, struct rollback_slot *slot, struct bytes queue);
 
 /* Release a slot in any state. Returns the waiting slot that now runs instead, or NULL. */

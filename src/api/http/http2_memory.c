@@ -19,7 +19,8 @@ static void *allocate_zeroed(size_t count, size_t size, void *data)
     return calloc(count, size);
 }
 
-/* nghttp2 allocates its buffers by resizing NULL. */
+/* Like realloc(), but keeps a new frame buffer out of resident memory until it is used. nghttp2
+ * allocates such buffers by resizing NULL. */
 static void *resize(void *base, size_t size, void *data)
 {
     void *fresh;

@@ -55,8 +55,8 @@ void account_keys_deinit(struct account_keys *keys);
 
 struct object_key account_keys_object_key(void);
 
-/* Replace the keys with those of the stored `body`; empty if there is no object. After
- * ERR_MALFORMED or ERR_NO_MEMORY there are none. */
+/* Replace the keys with those in the stored `body`. Pass an empty body if no key object exists.
+ * After ERR_MALFORMED or ERR_NO_MEMORY, the key set is empty. */
 MUST_USE enum err account_keys_decode(struct account_keys *keys, struct bytes body);
 
 /* Append the stored form. Fails with ERR_NO_MEMORY or ERR_TOO_BIG. */

@@ -42,8 +42,8 @@ const struct account_keys *exchange_account_keys(struct exchange *exchange);
 void exchange_verify_token(struct exchange *exchange, struct bytes token,
     const struct doc *audiences, exchange_step_fn on_step);
 
-/* The user of `token` (authenticator.h), if it was the last one verified and was accepted. It has
- * `audiences` if the webhook has confirmed any. */
+/* Return the user (authenticator.h) if `token` was the last token verified and was accepted, else
+ * NULL. The user document has `audiences` if the webhook confirmed any. */
 const struct doc *exchange_verified_user(const struct exchange *exchange, struct bytes token);
 
 /* Why `token` was rejected; "" if it was not. */

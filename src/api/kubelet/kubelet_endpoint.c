@@ -35,7 +35,8 @@ bool kubelet_endpoint_exists(const struct object *node)
     return false;
 }
 
-/* The API does not validate a Node's addresses, and the host goes into a request header. */
+/* Return the Node's first valid address, trying the comma-separated `types` in order. The syntax is
+ * checked because the API does not validate it and the host goes into a request header. */
 static struct bytes find_host(const struct doc *node, struct bytes types)
 {
     struct bytes type;

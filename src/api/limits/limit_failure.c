@@ -27,7 +27,7 @@ static struct failure too_large(struct arena *arena, const struct error *detail)
 
 struct failure limit_failure_of(struct arena *arena, enum err err, const struct error *detail)
 {
-    /* An arena at its bound is often reported as ERR_NO_MEMORY. */
+    /* An arena that reached its limit often yields ERR_NO_MEMORY; report that as a size error. */
     if (err == ERR_TOO_BIG ||
         (err == ERR_NO_MEMORY && arena_refusal(arena, OBJECT_BODY_MAX) == ERR_TOO_BIG)) {
         return too_large(arena, detail);

@@ -32,7 +32,8 @@ static bool collect_by_name(struct exchange *exchange, struct object_map *map)
     return true;
 }
 
-/* A view of the past has an empty index. */
+/* Collect the selected node's pods from the index. Returns false if a scan is needed: no node is
+ * selected, it has too many pods, or the view has no index, as for a past state. */
 static bool collect_by_node(struct exchange *exchange, struct object_map *map)
 {
     const struct bytes *node = exchange_candidates_node(exchange);

@@ -145,7 +145,8 @@ static void on_returned(struct env_job *job)
     end(list_item);
 }
 
-/* A message that is cached with the object is not copied to `out`. */
+/* Append the object's protobuf message to `out`, unless the caller can read it from the object's
+ * cache. */
 static enum err write_message(
     struct exchange *exchange, struct object *object, struct arena *scratch, struct buffer *out)
 {

@@ -128,7 +128,7 @@ static struct series *find_series(
             if (series == NULL || once_offer(entry, series)) {
                 return series;
             }
-            free(series); /* Another thread was faster. */
+            free(series); /* Another thread filled the slot first. */
             series = once_get(entry);
         }
         if (compare_keys(&series->key, key) == 0) {
@@ -246,7 +246,7 @@ static size_t count_alike(const struct found *found, size_t first)
     return end - first;
 }
 
-/* The sum of these series, in buckets from `first_bound` on. */
+/* Write one histogram that sums all of `series`, omitting the buckets below index `first_bound`. */
 static void add_histogram(struct metric_text *text, const char *name, size_t first_bound,
     const struct series *const *series, size_t series_count)
 {

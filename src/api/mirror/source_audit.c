@@ -9,7 +9,8 @@
 #include "schema/tree.h"
 #include "state/mirror.h"
 
-/* Only the members that are needed are decoded, so that no body can make the event unreadable. */
+/* Members are decoded individually, so that an undecodable request or response body does not make
+ * the whole audit event unreadable. */
 struct doc source_audit_read_member(struct tree *tree, struct bytes text, const char *key)
 {
     struct doc value;
@@ -41,7 +42,7 @@ struct doc source_audit_read_event(struct tree *tree, struct bytes text)
     return event;
 }
 
-/* NULL if the request changes no object. */
+/* Classify a request as "create", "update" or "delete". Returns NULL if it changes no object. */
 static const char *change_of(struct bytes verb, struct bytes subresource)
 {
     static const char *const parts[] = {"", "approval", "binding", "ephemeralcontainers",

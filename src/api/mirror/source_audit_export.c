@@ -10,7 +10,8 @@
 
 enum { EVENT_ARENA_MAX = 64 << 20, NAME_PARTS_MAX = 7 };
 
-/* The JSON text of a member, which exports often wrap in a string. */
+/* Return the JSON text of the member `key`. Log exports often encode JSON as a string, which is
+ * then unquoted. */
 static struct bytes embedded(struct tree *tree, struct bytes text, const char *key)
 {
     struct bytes member = json_slice_member(text, key);

@@ -28,7 +28,8 @@ void exchange_registered_find(struct exchange *exchange);
 /* Proxy the request to the extension API server. */
 void exchange_ask_registered(struct exchange *exchange);
 
-/* Whether a group may be available whose resources are not known yet (registered_discovery.h). */
+/* Whether an APIService that is not marked unavailable still awaits its first discovery result
+ * (registered_discovery.h). */
 bool exchange_has_undescribed(struct exchange *exchange);
 
 /* Append the groups to an APIGroupDiscoveryList, or to an APIGroupList. Fails with

@@ -71,7 +71,7 @@ static void copy_list(struct tree *tree, struct doc *to, const struct doc *from,
     }
 }
 
-/* Add what resources and subresources have in common. */
+/* Set responseKind and verbs, the fields that resource and subresource entries share. */
 static void describe_response(struct tree *tree, struct doc *to, const struct doc *resource)
 {
     struct doc kind = doc_object();

@@ -27,7 +27,8 @@ bool registered_discovery_is_local(const struct view *view, const struct doc *sp
 bool registered_discovery_is_known(
     const struct exchange_shared *shared, struct bytes group, struct bytes version);
 
-/* An APIVersionDiscovery. It is Stale unless the last request succeeded. */
+/* Build the APIVersionDiscovery of a group version. Its freshness is Stale unless the last
+ * discovery request succeeded. */
 struct doc registered_discovery_describe(const struct exchange_shared *shared, struct tree *tree,
     struct bytes group, struct bytes version);
 

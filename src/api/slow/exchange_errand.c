@@ -61,7 +61,8 @@ static const struct exchange_sink sink = {.on_replied = on_replied,
     .queued = queued,
     .on_wanted = on_wanted};
 
-/* Restart an interrupted twin on the evaluator thread. Runs on the twin's thread. */
+/* Restart an interrupted offloaded request (`twin`) on the evaluator thread. Runs on the thread
+ * where it was interrupted. */
 static void move_twin(struct exchange *twin)
 {
     struct exchange *exchange = twin->sink_data;
@@ -152,7 +153,7 @@ static bool is_slow(const struct exchange *exchange)
 
     if (exchange->is_body_fed ||
         (route->place == ROUTE_RECORD &&
-            text_is(route->document, "fork"))) { /* The response streams. */
+            text_is(route->document, "fork"))) { /* Streams cannot be offloaded. */
         return false;
     }
     if (route->place != ROUTE_OBJECTS) {
@@ -179,7 +180,8 @@ static bool is_slow(const struct exchange *exchange)
     }
 }
 
-/* Authentication changes the actor, and a twin has to repeat it. */
+/* Save the actor before authentication modifies it, because an offloaded copy of the request
+ * authenticates again. Returns false if memory runs out. */
 static bool keep_actor(struct exchange *exchange)
 {
     struct core_actor *copy = arena_alloc(&exchange->arena, sizeof *copy);

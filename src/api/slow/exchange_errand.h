@@ -47,8 +47,8 @@ struct exchange_errand {
  * Otherwise it continues on this thread, with a work limit if it writes. */
 bool exchange_go_aside(struct exchange *exchange);
 
-/* Whether this is a twin whose client has disconnected, or a request that has been interrupted. It
- * must still reply. */
+/* Whether the request was interrupted, or is an offloaded copy whose client has disconnected. A
+ * canceled request must still send a response. */
 bool exchange_is_canceled(const struct exchange *exchange);
 
 #endif

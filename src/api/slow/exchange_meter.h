@@ -37,7 +37,8 @@ struct exchange_meter {
 void exchange_meter_begin(
     struct exchange *exchange, uint64_t steps_max, void (*move)(struct exchange *exchange));
 
-/* The meter for the next write of the request; NULL if it has none. */
+/* Reset the step count for the request's next write, and return its meter. Returns NULL if the
+ * request is not metered. */
 struct meter *exchange_meter_renew(struct exchange *exchange);
 
 /* Returns false, after sending an error response, if the deadline has passed or the client has

@@ -60,7 +60,8 @@ static void on_due(struct env_job *job)
     struct exchange_turns *turns = LIST_ITEM(job, struct exchange_turns, job);
     struct exchange *exchange = take_next(turns);
 
-    /* An offloaded request is destroyed only after its response, so it is never abandoned. */
+    /* No check for an abandoned request is needed: an offloaded request is destroyed only after it
+     * has responded. */
     exchange->is_waiting = false;
     turns->shared->waiting--;
     turns->current = exchange;

@@ -9,7 +9,8 @@ bool exchange_shared_events_apply(const struct exchange *exchange)
     struct feed_cursor cursor = watch->cursor;
     const struct change *next;
 
-    /* A watch skips changes up to its start revision, which this server may not have reached. */
+    /* A watch cannot share events until this server reaches its start revision, because it must
+     * skip the earlier changes. */
     return exchange->shared->dispatch.is_serving && exchange->media.form == MEDIA_PLAIN &&
            exchange_selects_all(&watch->selector) && watch->selector.name.size == 0 &&
            exchange->route.kind->custom == NULL && !exchange->past.is_asked && !watch->is_telling &&
@@ -43,7 +44,8 @@ void exchange_shared_events_send(struct exchange *exchange)
     exchange->watch.cursor = (struct feed_cursor){.batch = shared->window.next};
     exchange->watch.revision = shared->window.revision;
     shared->watch_events += events.count;
-    /* The sink may resume other watches of its connection, which must not free the text. */
+    /* Detach the cached events while sending. The sink may resume other watches of its connection,
+     * which could otherwise free the text. */
     shared->dispatch.last = (struct watch_events){0};
     exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(&events.text));
     buffer_deinit(&shared->dispatch.last.text);

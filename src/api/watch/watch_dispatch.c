@@ -26,7 +26,8 @@ static uint32_t bucket_of(uint64_t resource, enum scope scope, struct bytes valu
     return (uint32_t)((resource + scope + (value.size == 0 ? 0 : hash_of(value))) % BUCKETS);
 }
 
-/* The namespace counts too, because every kubelet watches kube-root-ca.crt in many of them. */
+/* The hash includes the namespace, because kubelets watch the same name, kube-root-ca.crt, in many
+ * namespaces. */
 static uint32_t bucket_of_name(uint64_t resource, struct bytes namespace, struct bytes name)
 {
     return bucket_of(resource + (namespace.size == 0 ? 0 : hash_of(namespace)), SCOPE_NAME, name);

@@ -69,8 +69,8 @@ void watch_dispatch_init(
 /* All subscriptions must have been removed. */
 void watch_dispatch_deinit(struct watch_dispatch *dispatch);
 
-/* Add an awake subscription to objects with the group and resource of `key`, and with its namespace
- * and name unless they are empty. `node`: the spec.nodeName that pods must have; may be NULL. */
+/* Add an unparked subscription for the resource of `key`. A non-empty namespace or name in `key`
+ * narrows it. If `node` is not NULL, only pods with that spec.nodeName match. */
 void watch_dispatch_add(struct watch_dispatch *dispatch, struct watch_subscription *subscription,
     const struct object_key *key, const struct bytes *node);
 void watch_dispatch_remove(
@@ -79,8 +79,8 @@ void watch_dispatch_remove(
 /* Park a subscription that is up to date. It stays awake if memory runs out. */
 void watch_dispatch_park(struct watch_dispatch *dispatch, struct watch_subscription *subscription);
 
-/* Wake the watches that `changes` may concern; NULL: all. A deleted Namespace and a changed
- * CustomResourceDefinition concern all, because they end watches of other resources. */
+/* Wake the watches that `changes` may affect, or all watches if it is NULL. Deleting a Namespace or
+ * changing a CRD wakes all watches, because it can end those of other resources. */
 void watch_dispatch_wake(struct watch_dispatch *dispatch, const struct change_list *changes);
 
 /* Call on_due for every awake subscription. During a burst the calls are briefly delayed. */

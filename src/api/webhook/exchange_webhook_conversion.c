@@ -171,7 +171,8 @@ void exchange_conversion_send(struct exchange *exchange, exchange_step_fn on_ste
 {
     struct exchange_conversion *conversion = exchange->webhooks.conversion;
 
-    /* Another thread has converted the objects meanwhile, or memory is short. */
+    /* Nothing was queued, because another thread converted the objects or memory ran out. Yield,
+     * then let the caller try again. */
     if (conversion == NULL) {
         exchange_pause(exchange, on_step);
         return;

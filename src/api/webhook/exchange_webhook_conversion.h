@@ -27,7 +27,8 @@ bool exchange_converts(const struct exchange *exchange);
  * yet. */
 struct object *exchange_converted(const struct exchange *exchange, struct object *object);
 
-/* Warn if a read of the past or in a fork may show objects in another version than it asks for. */
+/* Warn the client if objects may be returned in their stored version, because point-in-time reads
+ * and forks call no conversion webhooks. */
 void exchange_conversion_warn(struct exchange *exchange);
 
 /* Queue `object` for the next call, unless it is NULL or converted. Returns false if the call is

@@ -17,7 +17,7 @@ enum {
     MS_PER_S = 1000,
     POOLS_MAX = 1 << 16,
     RETRIES_MAX = 2,
-    REPEATS_MAX = 10, /* After redirects and Retry-After, as in client-go. */
+    REPEATS_MAX = 10, /* Maximum resends for redirects and Retry-After, as in client-go. */
     MESSAGE_MAX = 2048,
     HEADERS_MAX = 256,
     /* After a larger call, the connection is closed to free its buffers. */
@@ -40,7 +40,7 @@ struct transfer {
     struct webhook_pool *pool;
     struct pool_connection *connection;
     struct env_timer *timer; /* The call's timeout, started when it first gets a connection. */
-    struct env_timer *pause; /* Runs until the time that Retry-After names. */
+    struct env_timer *pause; /* Delays the resend after a Retry-After response. */
     char *redirect;          /* The target of a redirect, or NULL. */
     uint64_t queued_ns;
     size_t request_size;
@@ -200,8 +200,8 @@ static void take_response(struct transfer *transfer)
     }
 }
 
-/* The webhook may have closed an idle connection just as we used it, and a Service may have another
- * endpoint that accepts. */
+/* Retry if a reused connection gave no response, since the webhook may have just closed it, or if
+ * the request was never sent and the Service may have another endpoint. */
 static bool is_worth_retrying(const struct transfer *transfer, bool is_sent)
 {
     const struct pool_connection *connection = transfer->connection;
@@ -475,7 +475,7 @@ void webhook_client_destroy(struct webhook_client **pointer)
     if (client == NULL) {
         return;
     }
-    /* With empty queues, cancelling one batch starts no call of another. */
+    /* Empty the queues first, so that canceling one batch cannot start another batch's calls. */
     while (map_next(&client->pools, &cursor, &key, &value)) {
         struct webhook_pool *pool = value;
 

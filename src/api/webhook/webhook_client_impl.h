@@ -43,7 +43,7 @@ struct webhook_pool {
     struct error error;         /* Why the clientConfig is unusable, if it is. */
 };
 
-/* Equal for targets that can share a pool. */
+/* Hash the target's name, type and clientConfig. Targets with equal keys share a pool. */
 void webhook_pool_key(const struct webhook_target *target, uint8_t out_key[SHA256_SIZE]);
 
 /* NULL if memory runs out. */
@@ -53,7 +53,8 @@ struct webhook_pool *webhook_pool_create(const struct webhook_client_options *op
 /* No connection may be in use. */
 void webhook_pool_destroy(struct webhook_pool *pool);
 
-/* An idle or new connection to a ready endpoint. ERR_BUSY: all are in use; else see `error`. */
+/* Take an idle connection to a ready endpoint, or open one. Returns ERR_BUSY at the connection
+ * limit; other failures are described in `error`. */
 MUST_USE enum err webhook_pool_take(
     struct webhook_pool *pool, struct pool_connection **out_connection, struct error *error);
 

@@ -13,7 +13,8 @@ static bool cut_suffix(struct bytes *text, struct bytes suffix)
     return true;
 }
 
-/* 0 if the pattern does not match. As in Kubernetes, any match with a port beats one without. */
+/* Score how specifically `pattern` matches the host and port; 0 means no match. As in Kubernetes, a
+ * pattern with a port outranks any without one. */
 static size_t rank(struct bytes pattern, struct bytes host, struct bytes port)
 {
     enum { WITH_PORT = 1 << 20 };

@@ -12,7 +12,7 @@
 
 struct webhook_credential {
     enum webhook_type type;
-    struct bytes pattern; /* HOST, HOST:PORT, either with "*." for leading labels, or "*". */
+    struct bytes pattern; /* HOST, HOST:PORT or "*". HOST may start with the wildcard "*.". */
     struct bytes certificate, key; /* PEM; both may be empty. */
     struct bytes authorization;    /* The header's value; may be empty. */
 };

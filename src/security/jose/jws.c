@@ -12,12 +12,12 @@
 #include "schema/tree.h"
 #include "security/openssl.h"
 
-enum { DER_MAX = 160 }; /* An ECDSA signature with P-521. */
+enum { DER_MAX = 160 }; /* Room for a DER-encoded ECDSA P-521 signature. */
 
 static const struct {
     const char *name;
     const EVP_MD *(*digest)(void);
-    int padding;    /* RSA only. */
+    int padding;    /* The padding mode; RSA only. */
     int curve_bits; /* ECDSA only. */
 } algorithms[JWS_ALGORITHMS] = {
     [JWS_RS256] = {"RS256", EVP_sha256, RSA_PKCS1_PADDING, 0},

@@ -81,7 +81,8 @@ static int init_provider(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *co
     return 1;
 }
 
-/* Stops the search at a provider other than the default one. */
+/* Callback for each loaded provider: saves it in `original`, and stops the iteration if it is not
+ * the default provider. */
 static int note_provider(OSSL_PROVIDER *provider, void *data)
 {
     (void)data;

@@ -13,8 +13,8 @@
 #include "schema/schema.h"
 #include "schema/tree.h"
 
-/* Change `object`, which replaces `old` (NULL: it is new) through the subresource `part` (NULL:
- * none). Returns whether the generation must be counted again. */
+/* Adjust `object` in place. `old` is NULL on creation, and `part` names the subresource or is NULL.
+ * Returns whether the generation must be recomputed. */
 bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const char *part,
     const struct doc *old, struct doc *object);
 

@@ -36,7 +36,8 @@ static uint32_t count_containers(const struct doc *pod)
            GET_COUNT(pod, Pod.spec.ephemeralContainers);
 }
 
-/* A stored pod that is beyond the limit may keep its containers. */
+/* Limit the containers per pod. A stored pod that already exceeds the limit may be updated as long
+ * as its container count does not grow. */
 static enum err check_containers(const struct admission *admission)
 {
     struct writing *writing = admission->writing;

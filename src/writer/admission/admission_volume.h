@@ -24,10 +24,8 @@ MUST_USE enum err admission_volume_class(const struct admission *admission);
 /* On an update of a PersistentVolume, maintain the time of its last phase transition. */
 MUST_USE enum err admission_volume_change(const struct admission *admission);
 
-/*
- * Why a claim may not be expanded; NULL: it may, or its request did not grow. Errors as
- * admission_volume_default_class().
- */
+/* Set `out_refusal` to the reason why the claim may not be expanded, or to NULL if it may or its
+ * request did not grow. Fails like admission_volume_default_class(). */
 MUST_USE enum err admission_volume_check_expansion(const struct view *view, const struct doc *old,
     const struct doc *claim, struct arena *arena, const char **out_refusal);
 

@@ -326,7 +326,8 @@ static bool take_any_spelling(struct allocation *allocation, struct bytes addres
     if (allocation->err != ERR_OK || is_taken) {
         return false;
     }
-    /* An older leader would delete an IPAddress whose name differs from the Service's spelling. */
+    /* Use the canonical name only from LEVEL_0_5 on. An older leader would delete an IPAddress
+     * whose name differs from the Service's spelling. */
     name = tree_copy_text(
         allocation->tree, view_level(view) < LEVEL_0_5 ? address : canonical_of(address, text));
     return allocation->tree->err == ERR_OK && take(allocation, doc_bytes(&name));

@@ -31,7 +31,8 @@ uint64_t service_alloc_random(struct allocation *allocation);
  */
 enum service_alloc_state { GRANT_FREE, GRANT_STALE, GRANT_HELD };
 
-/* Write `doc` under `key`, replacing the stale `object`; NULL: there is none. */
+/* Add an operation that writes `doc` under `key`. `object` is the stale allocation to replace, or
+ * NULL to create a new one. */
 void service_alloc_put(struct allocation *allocation, const struct object_key *key,
     const struct object *object, const struct doc *doc);
 

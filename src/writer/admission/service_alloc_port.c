@@ -235,7 +235,7 @@ void service_alloc_ports(struct allocation *allocation)
     if (!allocation->needs.has_node_ports) {
         return;
     }
-    /* Not from the arena, which would keep these 256 KiB for every Service of a command. */
+    /* Allocate on the heap, because the arena would keep 256 KiB for every Service in a command. */
     claims.asked = calloc(NUMBER_COUNT, 2 * sizeof(uint16_t));
     if (claims.asked == NULL) {
         allocation->err = ERR_NO_MEMORY;

@@ -98,7 +98,8 @@ static bool may_copy(struct identical_pods *pods, const struct view *view)
 
 /* -- Token volumes ----------------------------------------------------------------------------- */
 
-/* The offset of the next suffix of a token volume's name at or after `from`, or the body's size. */
+/* Find the next "kube-api-access-" volume name at or after `from`. Returns the offset of its random
+ * suffix, or body.size if there is none. */
 static size_t find_suffix(struct bytes body, size_t from)
 {
     static const char start[] = "\xb5kube-api-access-"; /* A MessagePack string of 21 bytes. */
@@ -118,8 +119,8 @@ static bool is_suffix(const uint8_t *text)
     return true;
 }
 
-/* Whether two encoded pods differ in each name of a token volume, and in nothing else. A name that
- * is the same in both was not generated, so a copy must not replace it. */
+/* Whether two encoded pods are equal except for the suffixes of their token volume names, all of
+ * which must differ. An equal suffix was not generated, so a copy must not replace it. */
 static bool differ_in_suffixes(struct bytes a, struct bytes b)
 {
     if (a.size != b.size) {
@@ -271,7 +272,8 @@ static struct bytes status_edit_of(const struct operation *operation)
     return find_suffix(rest, 0) == rest.size ? rest : bytes_of(NULL, 0);
 }
 
-/* Sets `*out_is_copied` unless the delta is too large to be preferred to the whole object. */
+/* Bind `pod` to `node` with a delta that reuses the previous binding's status edit, and set
+ * `*out_is_copied`. Does nothing if the delta is too large relative to the pod. */
 static enum err copy_binding(const struct identical_pods *pods, struct writing *writing,
     const struct object *pod, struct bytes node, bool *out_is_copied)
 {

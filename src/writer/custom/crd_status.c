@@ -226,8 +226,8 @@ static bool is_in_use(const struct admission *admission, struct bytes version)
     return false;
 }
 
-/* Add the storage version. Unlike in Kubernetes, a version in which no object is stored may leave
- * the spec without a manual edit of this list. */
+/* Add a new storage version to status.storedVersions. Unlike in Kubernetes, a version that is
+ * removed from the spec is dropped from the list automatically if no object is stored in it. */
 static void set_stored_versions(const struct admission *admission, struct doc *status)
 {
     struct tree *tree = &admission->writing->tree;

@@ -16,7 +16,8 @@
 /* Set acceptedNames, storedVersions and the conditions. ERR_FORBIDDEN for a reserved resource. */
 MUST_USE enum err crd_status_admit(const struct admission *admission);
 
-/* `object` is about to be deleted: hold it with the finalizer until its objects are gone. */
+/* Add the finalizer to a CRD that is being deleted, so that it remains until its custom resources
+ * are gone. */
 void crd_status_begin_deletion(struct writing *writing, struct doc *object);
 
 #endif

@@ -186,7 +186,7 @@ enum err custom_writing_drop_definition(
     if (registry_definition(writing->source.view,
             GET_TEXT(spec, CustomResourceDefinitionSpec.group),
             GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural)) != definition) {
-        return ERR_OK; /* It was never established. */
+        return ERR_OK; /* The CRD was never established, so it has no objects. */
     }
     err = drop_objects(writing, spec);
     return err == ERR_OK ? put_tombstone(writing, definition, doc) : err;

@@ -82,7 +82,8 @@ static void check_requests(const struct admission *admission, const char *path)
     struct issues *issues = &admission->writing->issues;
     const struct doc *requests = tree_at(admission->object, path);
     struct location at = location_field(NULL, path);
-    /* Kubernetes reports admin access at the path of a claim, also for a template. */
+    /* Kubernetes reports adminAccess errors at the ResourceClaim field path, even for a
+     * ResourceClaimTemplate. */
     struct location claim_at = location_field(NULL, "spec.devices.requests");
 
     FOR_EACH_AT (request, item, bounded(requests, DEVICE_LIST_MAX), &at) {
@@ -164,7 +165,8 @@ static bool is_conflict(const struct doc *a, const struct doc *b)
            !GET_BOOL(b, DeviceRequestAllocationResult.adminAccess);
 }
 
-/* A cheap test that rules out most claims. */
+/* Whether the claim's encoded allocation contains the name of a pool in `results`. This rules out
+ * most claims without decoding them. */
 static bool names_a_pool(const struct object *claim, const struct doc *results)
 {
     struct bytes packed = object_peek_value(claim, "status", "allocation");
@@ -226,8 +228,8 @@ static enum err check_free(const struct admission *admission, const struct doc *
                        TEXT_OF(GET_TEXT(held, DeviceRequestAllocationResult.device))));
 }
 
-/* Guard and rewrite the device's epoch, so that of two commands that found the device free only
- * the first takes effect. */
+/* Guard and rewrite the epoch object that the device hashes to. If two commands allocate the same
+ * device concurrently, the second then fails with a conflict. */
 static enum err advance_epoch(struct writing *writing, const struct doc *result)
 {
     static const char *const parts[] = {"driver", "pool", "device"};

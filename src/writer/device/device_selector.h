@@ -25,8 +25,8 @@ MUST_USE enum err device_selector_create(struct bytes expression, struct meter *
 /* Free the selector, if any, and set `*selector` to NULL. */
 void device_selector_destroy(struct device_selector **selector);
 
-/* Evaluate it for `device`, an element of a ResourceSlice of `driver`. The error is that of the
- * expression, such as a missing attribute. */
+/* Evaluate the selector for `device`, an element of a ResourceSlice of `driver`. Fails if the
+ * expression does, for example on a missing attribute. */
 MUST_USE enum err device_selector_match(const struct device_selector *selector, struct bytes driver,
     const struct doc *device, struct meter *meter, bool *out_is_match, struct error *error);
 

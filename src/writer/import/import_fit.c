@@ -52,7 +52,8 @@ static struct bytes fit_class(
     return bytes_of(NULL, 0);
 }
 
-/* Only the operator In ties a volume to certain nodes. */
+/* Whether the node satisfies the term's In requirements. Other operators are ignored, because they
+ * do not tie a volume to specific nodes. */
 static bool may_match(const struct object *node, const struct doc *term)
 {
     FOR_EACH (requirement, GET_LIST(term, NodeSelectorTerm.matchExpressions)) {

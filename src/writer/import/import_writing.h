@@ -33,7 +33,7 @@ struct import_writing {
     struct map taken; /* The imported UIDs that existing objects already use. */
 };
 
-/* `objects` is the array of all that will be added. ERR_NO_MEMORY. */
+/* Prepare an import. `objects` is the array of all objects that will be added. ERR_NO_MEMORY. */
 MUST_USE enum err import_writing_init(struct import_writing *import, struct writing *writing,
     const struct doc *objects, const struct doc *assumed);
 void import_writing_deinit(struct import_writing *import);
@@ -43,12 +43,12 @@ void import_writing_deinit(struct import_writing *import);
 MUST_USE enum err import_writing_add(
     struct import_writing *import, const struct doc *object, struct doc *out_result);
 
-/* For a dry run: `view` with the CRDs and ServiceCIDRs in the array `context`, as they are given.
- * ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* For a dry run, create a copy of `view` that also contains the CRDs and ServiceCIDRs in the array
+ * `context`. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err import_writing_extend(const struct view *view, const struct doc *context,
     struct arena *arena, struct view **out_view);
 
-/* Whether built-in controllers create and delete what objects of this kind own. Accepts NULL. */
+/* Whether built-in controllers create and delete the dependents of this kind. Accepts NULL. */
 bool import_writing_is_workload(const struct schema_kind *kind);
 
 #endif

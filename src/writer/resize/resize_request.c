@@ -67,7 +67,8 @@ static void check_order(const struct doc *before, const struct doc *now, const s
     }
 }
 
-/* An agent that can resize reports the resources of running containers. */
+/* Whether the pod's node supports resizing, which it shows by reporting the resources of running
+ * containers. True if no container is running. */
 static bool can_be_resized(const struct doc *pod)
 {
     FOR_EACH (status, GET_LIST(pod, Pod.status.containerStatuses)) {

@@ -190,7 +190,7 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
     if (outcome(&writing->issues) != ERR_INVALID || of_admission > 0) {
         return outcome(&writing->issues);
     }
-    /* A stored object lacks the defaults that are newer than it is. */
+    /* Apply the current defaults, because the object may have been stored before they existed. */
     err = fill(kind, held, arena, &old);
     if (err != ERR_OK) {
         return err;

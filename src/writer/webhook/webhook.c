@@ -374,7 +374,7 @@ static enum err apply_patch(const struct invocation *invocation, struct bytes js
             text_format(arena, "cannot apply the patch of admission webhook \"%.*s\": %s",
                 TEXT_OF(name), error.text));
     }
-    /* A full arena has no room for this message; the caller then names the memory limit. */
+    /* Skip this message if the arena is full. The caller then reports the memory limit instead. */
     if (err == ERR_TOO_BIG && error.code == err &&
         arena_refusal(arena, OBJECT_BODY_MAX) != ERR_TOO_BIG) {
         invocation->chain->writing->failure = failure_make(arena, (unsigned)err_http_code(err),

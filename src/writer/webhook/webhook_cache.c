@@ -48,7 +48,8 @@ static struct webhook_call *find_call(const struct webhook_cache *cache, const u
 static enum err add_call(
     struct webhook_cache *cache, const uint8_t *hash, struct webhook_call **out_call)
 {
-    static const uint8_t seed[SIPHASH_KEY_SIZE]; /* The keys are cryptographic hashes. */
+    /* A zero seed is safe, because the keys are already cryptographic hashes. */
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
     struct webhook_call *call = calloc(1, sizeof *call);
     enum err err;
 

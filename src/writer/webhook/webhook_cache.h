@@ -84,16 +84,16 @@ struct webhook_request {
     bool is_recorded;
 };
 
-/* The finished call for `request`, which then counts as used. ERR_PENDING: it is open.
- * ERR_TOO_BIG, ERR_TOO_MANY, ERR_NO_MEMORY. */
+/* Look up the result for `request`, and mark its call as used. If there is no result yet, adds the
+ * call unless it exists and returns ERR_PENDING. ERR_TOO_BIG, ERR_TOO_MANY, ERR_NO_MEMORY. */
 MUST_USE enum err webhook_cache_find(struct webhook_cache *cache,
     const struct webhook_request *request, const struct webhook_call **out_call);
 
 /* Step through the open calls; `cursor` is 0 at first. NULL after the last one. */
 struct webhook_call *webhook_cache_next_open(const struct webhook_cache *cache, uint32_t *cursor);
 
-/* Give an open call its result; both texts are copied. Without room for them the call has failed.
- */
+/* Complete a pending call with copies of `result` and `remarks`. If they do not fit in the cache,
+ * the outcome becomes WEBHOOK_FAILED. */
 void webhook_cache_finish(struct webhook_cache *cache, struct webhook_call *call,
     enum webhook_outcome outcome, struct bytes result, struct bytes remarks);
 

@@ -22,8 +22,8 @@
 enum {
     TIMEOUT_S = 30,
     HTTP_INTERNAL_ERROR = 500,
-    /* Cached conversions live as long as their object. Beyond this many, an older conversion is
-     * reused after the CRD changes. */
+    /* Cached conversions are freed only with their object. Once an object has this many, a CRD
+     * change no longer invalidates them, which bounds their memory. */
     CONVERSIONS_MAX = 16,
 };
 
@@ -55,7 +55,8 @@ static enum err read_target(
     return ERR_OK;
 }
 
-/* `given` is an object that was sent; `what` follows the webhook's name in the message. */
+/* Set a 500 failure whose message ends with `what`, and return ERR_FORBIDDEN. `given` is an object
+ * that was sent to the webhook; the message names its apiVersion. */
 static enum err fail(
     struct webhook_conversion *conversion, const struct doc *given, struct bytes what)
 {

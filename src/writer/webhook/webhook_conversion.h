@@ -28,8 +28,8 @@ struct webhook_conversion {
 MUST_USE enum err webhook_conversion_run(
     struct webhook_conversion *conversion, struct object *const *objects, uint32_t count);
 
-/* `object` itself if it needs no webhook to become `to`, else its cached conversion, which lives as
- * long as it does. NULL if there is none. */
+/* Return `object` in the version `to`: the object itself if no webhook is needed, else its cached
+ * conversion, which lives as long as `object`. Returns NULL if it is not converted yet. */
 struct object *webhook_conversion_find(
     struct object *object, const struct object *definition, const struct schema_kind *to);
 

@@ -69,7 +69,8 @@ static int compare_calls(const void *one, const void *other)
     return order != 0 ? order : memcmp(left->call->hash, right->call->hash, WEBHOOK_HASH_SIZE);
 }
 
-/* `calls` are sorted, so those with the same result follow each other and share it. */
+/* Write each distinct result once, with the hashes of its calls. `calls` must be sorted by
+ * result. */
 static void write_results(struct pack_writer *writer, const struct used_call *calls, uint32_t count)
 {
     uint32_t results = 0;

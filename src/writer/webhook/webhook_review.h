@@ -20,8 +20,8 @@
 MUST_USE enum err webhook_review_encode(const struct webhook_call *call, struct bytes uid,
     const struct secret_keys *keys, struct buffer *out);
 
-/* Finish an open call with the HTTP status and body of its response. A response that is not valid
- * makes the call fail, in Kubernetes' words. */
+/* Complete a pending call with the HTTP status and body of its response. An invalid response fails
+ * the call with the same message as in Kubernetes. */
 void webhook_review_decode(struct webhook_cache *cache, struct webhook_call *call, struct bytes uid,
     unsigned code, struct bytes body);
 

@@ -8,7 +8,8 @@
 #include "writer/admission/policy/admission_policy.h"
 #include "writer/webhook/webhook.h"
 
-/* A broken rule must never keep anybody from repairing or suspending it. */
+/* Whether the resource bypasses policies and webhooks. These groups do, so that a broken rule can
+ * always be repaired or suspended. */
 static bool is_exempt(const struct schema_kind *resource)
 {
     return strcmp(resource->group, ADMISSION_GROUP) == 0 ||
@@ -49,7 +50,8 @@ static enum err mutate_round(struct admission_chain *chain)
     return conclude(chain, err);
 }
 
-/* Built-in mutation also applies to what the first round added, such as a sidecar. */
+/* Run built-in mutation again, so that it covers anything that the first round of policies and
+ * webhooks added, such as a sidecar. */
 static enum err fill_again(
     struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data)
 {

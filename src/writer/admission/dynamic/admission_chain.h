@@ -71,8 +71,9 @@ void admission_chain_list(
  * the request gets a warning and an audit annotation. */
 bool admission_chain_is_suspended(struct admission_chain *chain, const struct object *rule);
 
-/* Whether a mutating rule runs in this round: in the second only if admission_chain_record_call()
- * was called for it and the object has changed since. The two pointers identify it. */
+/* Whether the mutating rule identified by `rule` and `part` runs in this round. All rules run in
+ * the first round. A rule runs again only if admission_chain_record_call() recorded it and the
+ * object has changed since. */
 bool admission_chain_is_due(
     const struct admission_chain *chain, const void *rule, const void *part);
 
@@ -106,7 +107,8 @@ bool admission_chain_authorize(struct writing *writing, const struct cel_access 
 
 void admission_chain_warn(struct admission_chain *chain, struct bytes text);
 
-/* Add an audit annotation. A key keeps its first value. Both texts must outlive the arena's use. */
+/* Add an audit annotation, unless `key` already has a value. The key and value are not copied, so
+ * they must live as long as the admission report. */
 void admission_chain_annotate(struct admission_chain *chain, struct bytes key, struct bytes value);
 
 #endif

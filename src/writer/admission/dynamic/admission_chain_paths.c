@@ -42,7 +42,7 @@ static void descend(struct walk *walk, struct bytes path, struct bytes key,
     }
 }
 
-/* Elements are compared by position, after the equal ones at the end have been set aside. */
+/* Skip the common suffix of the two lists, then compare the remaining elements by index. */
 static void compare_lists(
     struct walk *walk, struct bytes path, const struct doc *before, const struct doc *after)
 {

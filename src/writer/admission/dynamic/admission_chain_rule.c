@@ -13,13 +13,13 @@
 
 struct admission_invocation {
     const void *rule, *part;
-    uint32_t changes; /* chain->changes right after the call. */
+    uint32_t changes; /* The value of chain->changes after this rule ran. */
     struct admission_invocation *next;
 };
 
 bool admission_chain_has_rules(const struct view *view)
 {
-    /* With its terminating zero, the group is the prefix of its keys. */
+    /* The keys of a group's objects start with the group name and a NUL. */
     const struct bytes prefix = bytes_of(ADMISSION_GROUP, sizeof ADMISSION_GROUP);
     struct object_map_cursor cursor;
     const struct object *first;

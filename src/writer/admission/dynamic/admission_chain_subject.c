@@ -262,7 +262,8 @@ enum err admission_chain_namespace(struct admission_chain *chain, const struct d
 
 /* -- Changes ----------------------------------------------------------------------------------- */
 
-/* A rule may rename such a pod, because its controller finds it by owner reference. */
+/* Whether the object is a pod with a generated name. Admission may rename such a pod, because its
+ * controller finds it by owner reference. */
 static bool has_random_name(enum builtin kind, const struct doc *object)
 {
     return kind == KIND_POD && HAS(object, Object.metadata.generateName) &&

@@ -44,7 +44,8 @@ void admission_environment_add(struct admission_environment *environment, struct
     const struct cel_type *type =
         expression->program != NULL ? cel_program_type(expression->program) : cel_type_of(CEL_DYN);
 
-    /* As in Kubernetes, a variable keeps the type of an object only at run time. */
+    /* As in Kubernetes, a variable of an object type is declared as dyn, so its fields are checked
+     * only at run time. */
     environment->variables[environment->count++] =
         (struct cel_variable){.name = qualified.size > 0 ? (const char *)qualified.base : "",
             .type = type->kind == CEL_OBJECT ? cel_type_of(CEL_DYN) : type};
@@ -154,7 +155,8 @@ static struct cel_value read_named(
             text_format(&scope->arena, "composited variable \"%.*s\" fails to compile: %.*s",
                 TEXT_OF(name), TEXT_OF(expression->failure)));
     } else if (run(expression, scope, value, &error) != ERR_OK) {
-        /* In a long chain of variables, further names would push the cause out of the text. */
+        /* Each nested variable prefixes the error with its name. Stop adding prefixes once the
+         * message is long, so that the root cause is not truncated. */
         bool is_long = text_begins(bytes_of_string(error.text), "composited variable") &&
                        strlen(error.text) > ERROR_TEXT_MAX / 2;
 
@@ -320,7 +322,8 @@ static enum err evaluate_doc(const struct admission_expression *expression,
 
 /* -- With a memo ------------------------------------------------------------------------------- */
 
-/* Callers read only booleans and strings. */
+/* Evaluate the expression, and set `out_doc` only if the result is a boolean or a string. Callers
+ * need no other types. */
 static enum err evaluate_scalar(const struct admission_expression *expression,
     struct admission_scope *scope, struct doc *out_doc, struct bytes *out_why)
 {

@@ -35,8 +35,8 @@ struct admission_expression {
     struct bytes failure;        /* The compile error, if `program` is NULL. */
 };
 
-/* `params` is NULL if there are none. There is room for `variables_max` named expressions.
- * ERR_NO_MEMORY. */
+/* Declare the standard variables, with room for `variables_max` policy variables. `object` and
+ * `params` are their CEL types; `params` is NULL without parameters. ERR_NO_MEMORY. */
 MUST_USE enum err admission_environment_init(struct admission_environment *environment,
     const struct cel_type *object, const struct cel_type *params, size_t variables_max,
     struct arena *arena);

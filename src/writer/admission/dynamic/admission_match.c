@@ -103,7 +103,8 @@ static const struct schema_kind *find_equivalent(
     return NULL;
 }
 
-/* An exact match of any rule is preferred. */
+/* Return the resource version that `rules` match, or NULL. An exact match in any rule takes
+ * precedence over an equivalent version. */
 static const struct schema_kind *find_version(
     const struct admission_request *request, const struct doc *rules, bool is_equivalent)
 {

@@ -67,7 +67,7 @@ void admission_memo_record(struct admission_memo *memo, const struct admission_o
     if (memo == NULL || memo->meter == NULL) {
         return;
     }
-    CHECK(memo->write != NULL); /* admission_memo_rewind() has run. */
+    CHECK(memo->write != NULL); /* The caller must call admission_memo_rewind() first. */
     entry = memo->meter->is_stopped ? NULL : arena_alloc(&memo->arena, sizeof *entry);
     if (entry != NULL && copy(outcome, &memo->arena, &entry->outcome)) {
         entry->next = NULL;

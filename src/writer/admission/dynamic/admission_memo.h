@@ -49,14 +49,15 @@ void admission_memo_rewind(struct admission_memo *memo, struct meter *meter);
 
 /* -- For admission; these accept NULL ---------------------------------------------------------- */
 
-/* The expressions of one write share variables and budgets, so none or all are recorded. */
+/* Mark the start of a write. Its expressions share variables and cost budgets, so either all of
+ * their outcomes are recorded or none. */
 void admission_memo_begin_write(struct admission_memo *memo);
 
 /* The next outcome, copied to `arena`. False if no more are recorded. */
 bool admission_memo_recall(
     struct admission_memo *memo, struct arena *arena, struct admission_outcome *out_outcome);
 
-/* Add the outcome that could not be recalled. It is copied. */
+/* Record a copy of a newly evaluated outcome, after admission_memo_recall() returned false. */
 void admission_memo_record(struct admission_memo *memo, const struct admission_outcome *outcome);
 
 #endif

@@ -40,7 +40,7 @@ struct admission_caller {
     bool is_dry_run;
     /* Admission sees a controller's updates as the requests that Kubernetes would make. */
     bool is_controller;
-    bool is_recorded; /* A refusal is stored, so it must not quote a Secret. */
+    bool is_recorded; /* A denial message will be stored, so it must not quote a Secret. */
     /* The request has passed writing_admit(), so its writes skip policies and webhooks. */
     bool is_admitted;
     /* Both callbacks receive writing_source.data. If is_allowed is NULL, the view's RBAC rules
@@ -51,7 +51,7 @@ struct admission_caller {
 
 struct admission_request {
     enum admission_operation operation;
-    const struct schema_kind *resource;           /* As the URL names it. */
+    const struct schema_kind *resource;           /* The resource and version in the request URL. */
     const struct schema_subresource *subresource; /* NULL: none. */
     const struct schema_kind *kind;        /* The kind of `object` and `old`; NULL for a CONNECT. */
     struct bytes namespace;                /* Empty for a cluster-scoped resource. */

@@ -147,7 +147,8 @@ const char *admission_write_part(const struct admission *admission)
     if (kind == KIND_NAMESPACE && is_changed(admission, FIELD(Namespace.spec.finalizers))) {
         return "finalize";
     }
-    /* The revision annotation of a Deployment is written with its status. */
+    /* The Deployment controller sets the revision annotation along with the status, so its writes
+     * count as status updates too. */
     if (is_alike_beside_status(&writing->tree, admission->old, admission->object) ||
         (kind == KIND_DEPLOYMENT &&
             text_is(writing->source.caller.user, ACCOUNTS "deployment-controller"))) {

@@ -11,8 +11,8 @@
 #include "writer/admission/admission_rules.h"
 #include "writer/admission/dynamic/admission_chain.h"
 
-/* All mutation of a new object, built-in and dynamic. Rules see it without its uid and creation
- * time, and without its name unless it `is_named` by the writer. */
+/* Run built-in and dynamic mutation on a new object. Policies and webhooks do not see its uid or
+ * creation time, and see its name only if the writer chose it (`is_named`). */
 MUST_USE enum err admission_write_mutate_new(
     struct admission_chain *chain, const struct admission *admission, bool is_named);
 

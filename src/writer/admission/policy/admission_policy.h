@@ -34,7 +34,8 @@ void admission_policy_destroy(struct admission_policy **policy);
 /* Whether the policy has a rule for a resource with this plural, in any group. */
 bool admission_policy_names(const struct admission_policy *policy, struct bytes plural);
 
-/* Run one round of all mutating policies of the view; run all validating ones. */
+/* The first function runs one round of the view's mutating policies. The second runs its validating
+ * policies. */
 MUST_USE enum err admission_policy_mutate(struct admission_chain *chain);
 MUST_USE enum err admission_policy_validate(struct admission_chain *chain);
 

@@ -21,7 +21,8 @@ bool admission_policy_ignores_failures(const struct admission_policy *policy)
     return TEXT_IS(policy->spec, ValidatingAdmissionPolicySpec.failurePolicy, "Ignore");
 }
 
-/* A controller's refusal is stored in a condition, which must not change with every attempt. */
+/* The object name for a denial message. For a controller, a generated name's random suffix is
+ * omitted, so that the condition that stores the message does not change on every retry. */
 static struct bytes name_of(const struct admission_chain *chain)
 {
     const struct admission_request *request = &chain->request;
@@ -165,7 +166,8 @@ static enum err run_selected(struct policy_call *call, const struct schema_kind 
     return result;
 }
 
-/* `kind` is NULL if the policy has no parameters. */
+/* Run the policy for each parameter object that the binding selects. `kind` is the policy's
+ * paramKind, or NULL if it has none. */
 static enum err run_binding(struct policy_call *call, const struct schema_kind *kind)
 {
     const struct doc *reference =
@@ -206,7 +208,8 @@ static enum err run_binding(struct policy_call *call, const struct schema_kind *
         call, "no params found for policy binding with `Deny` parameterNotFoundAction");
 }
 
-/* `out_kind` stays NULL for a policy without parameters. False: the kind is not served. */
+/* Resolve the policy's paramKind, leaving `out_kind` unchanged if it has none. Returns false and
+ * sets `error` if the kind is not served. */
 static bool find_param_kind(
     const struct policy_call *call, const struct schema_kind **out_kind, struct error *error)
 {

@@ -61,8 +61,8 @@ struct policy_call {
     struct doc annotations;
 };
 
-/* Call `call->run` for each stored policy and binding that match, with each of their parameters.
- * A denial does not keep later validating policies from warning; the first one is returned. */
+/* Call `call->run` for each matching policy, binding and parameter object. Returns the first
+ * denial, but later validating policies still run so that they can add warnings. */
 MUST_USE enum err admission_policy_dispatch(struct policy_call *call);
 
 /* Like admission_policy_dispatch(), but only for `call->policy` and `call->binding`. */

@@ -9,8 +9,8 @@
 #include "schema/field_merge.h"
 #include "schema/patch_json.h"
 
-/* The path of the first atomic list, map or structure in `value`; false if there is none. An
- * ApplyConfiguration would silently drop what such a value had before. */
+/* Find the path of the first atomic list, map or struct in `value`; returns false if there is none.
+ * Applying such a value would silently discard the field's previous contents. */
 static bool find_atomic(struct arena *arena, const struct field_shape *shape,
     const struct doc *value, struct bytes *out_path)
 {
@@ -75,7 +75,8 @@ static enum err apply_patch(struct arena *arena, const struct admission_subject 
     return err;
 }
 
-/* ERR_INVALID with `out_why` is a failure that the failurePolicy handles. */
+/* Evaluate and apply the policy's mutation at `index`. On ERR_INVALID, `out_why` has the reason and
+ * the caller applies the failurePolicy. */
 static enum err run_mutation(const struct policy_call *call, uint32_t index, struct bytes *out_why)
 {
     struct writing *writing = call->chain->writing;

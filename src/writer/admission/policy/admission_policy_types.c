@@ -56,8 +56,8 @@ static const struct cel_type *type_of_struct(
     return &known->type;
 }
 
-/* Times, bytes and quantities are strings when the policy runs, but Kubernetes checks some of them
- * as other types: both uses are accepted. */
+/* The CEL type of a schema field. Times, bytes and quantities are dyn, because they are strings at
+ * run time but Kubernetes type-checks some of them as other types. */
 static const struct cel_type *type_of_value(struct types *types, const struct schema_field *field)
 {
     switch (field->type) {
@@ -145,7 +145,8 @@ static void add_rule(struct kinds *kinds, const struct view *view, const struct 
 
 /* -- Warnings ---------------------------------------------------------------------------------- */
 
-/* `texts` has the warning so far for each path. */
+/* Append `failure` to the warning for the expression at `at`. `texts` maps field paths to
+ * warnings. */
 static void add_warning(struct tree *tree, struct doc *texts, const struct location *at,
     const struct schema_kind *kind, struct bytes failure)
 {
