@@ -200,8 +200,9 @@ static bool is_reusable(int fd, const struct sockaddr_in *at)
            bound.sin_port == at->sin_port && bound.sin_addr.s_addr == at->sin_addr.s_addr;
 }
 
-/* With these options, a DNS server of the host that sets either of them can bind the UDP port on
- * all addresses. The socket with the exact address still gets the cluster's queries. */
+/* Set SO_REUSEADDR and, for UDP, SO_REUSEPORT. Another DNS server on the host can then bind the
+ * same UDP port on the wildcard address if it sets either option. This socket still receives the
+ * cluster's queries, because its address is more specific. */
 static void share_port(int fd, int type)
 {
     const int on = 1;

@@ -93,7 +93,8 @@ struct fairness_ticket *fairness_oldest(const struct fairness *fairness, uint64_
 /* Give up the seats, or the place in the queue. The ticket is FAIRNESS_IDLE afterwards. */
 void fairness_release(struct fairness *fairness, struct fairness_ticket *ticket);
 
-/* Detach an idle, unpaused ticket from its level. Accepts a ticket that never entered. */
+/* Detach a ticket from its priority level. It must be FAIRNESS_IDLE and not paused. Does nothing if
+ * it was never passed to fairness_enter(). */
 void fairness_leave(struct fairness_ticket *ticket);
 
 /* Count work that the ticket's request has done, in any unit. */

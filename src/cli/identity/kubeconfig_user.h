@@ -13,8 +13,9 @@
 MUST_USE enum err kubeconfig_user_read(const struct arguments *arguments,
     struct pki_identity *out_subject, uint64_t *out_ttl_ms, struct error *error);
 
-/* Replace the console's certificate and key with new ones for --user, and print the serial number
- * and expiry to standard error. Does nothing without --user, --group and --ttl. */
+/* Issue a client certificate and key for --user, replacing those in `console`, and print the serial
+ * number and expiry to standard error. Does nothing if none of --user, --group and --ttl is
+ * given. */
 MUST_USE enum err kubeconfig_user_issue(struct console *console, struct error *error);
 
 #endif

@@ -146,7 +146,7 @@ static void read_state(struct incident_analysis *analysis)
         &(struct past_scope){.range = &pods, .also = &owners}, analysis->seen.revision);
 }
 
-/* The next pod of the workload in the state. */
+/* Return the next pod in `list` that belongs to the incident's workload, or NULL. */
 static struct object *next_pod(struct incident_analysis *analysis, struct incident_pods *list)
 {
     struct object *pod;

@@ -103,9 +103,9 @@ static bool remove_path(
     return tree->err == ERR_OK && patch_json(object, &patch, tree->arena, out_rest, NULL) == ERR_OK;
 }
 
-/* Attribute the changed fields that a webhook or policy set. Each mutated path is removed from the
- * object, and the fields that disappear are the ones it set. Paths are removed last first, so that
- * list indexes stay valid. */
+/* Attribute changed fields to the webhook or policy that set them. To find a mutation's fields,
+ * remove its path from the object and diff the result. Mutations are processed in reverse order so
+ * that list indexes stay valid. */
 static void attribute_mutated(struct blame *blame, const struct past_change *change,
     const struct diff *changed, struct tree *scratch)
 {

@@ -214,10 +214,8 @@ static bool is_gap(const struct snapshot_header *here, const struct snapshot_hea
     return changes > GAP_MIN && changes * CHANGE_SIZE > here->size_packed * SNAPSHOT_WRITER_SHARE;
 }
 
-/*
- * The next gap: between two snapshots, or between the start of the log and the first snapshot.
- * ERR_NOT_FOUND: there are no more.
- */
+/* From index `from`, find the next log range with enough changes to need another snapshot. It lies
+ * between two snapshots or before the first. Returns ERR_NOT_FOUND if there is none. */
 static enum err find_gap(const struct past_log *log, uint64_t from,
     struct snapshot_header *out_here, struct snapshot_header *out_next)
 {

@@ -516,8 +516,8 @@ static enum err choose_step(
     return restore(planner, subject);
 }
 
-/* Plan the object. For a claim that now has a different volume, also warn that its data is not
- * restored. */
+/* Choose the rollback step for the object. For a PVC that is now bound to a different volume, also
+ * warn that its data is not restored. */
 static enum err plan_opened(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {

@@ -165,7 +165,9 @@ static void wake(
     }
 }
 
-/* Wake the dependents of an object, or the pods of a terminating namespace. */
+/* Append a synthetic change to `out_woken` for each dependent of `owner` and, if it is a
+ * terminating Namespace, each of its pods, so that controllers reconcile them. Skips objects
+ * already in `simulation->woken`. */
 static void wake_below(struct rollback_simulation *simulation, const struct view *view,
     const struct object *owner, struct change_list *out_woken)
 {

@@ -18,7 +18,7 @@
 #define BACKUP_NAME_SIZE 160
 #define BACKUP_TIMELINE_SIZE 20
 
-/* A timeline's ID is its number in the upper half and a random value in the lower. */
+/* A timeline ID has a sequence number in its high 32 bits and a random value in its low 32. */
 #define BACKUP_TIMELINE_FIRST (UINT64_C(1) << 32)
 
 /* -- Names ------------------------------------------------------------------------------------- */
@@ -28,7 +28,9 @@ enum backup_kind { BACKUP_TIMELINE, BACKUP_LOG, BACKUP_SNAPSHOT, BACKUP_PART, BA
 struct backup_name {
     enum backup_kind kind;
     uint64_t timeline;
-    uint64_t index; /* The last entry; for a timeline, the last entry of its parent. */
+    /* The index of the last log entry that this object covers. For BACKUP_TIMELINE, a branch of the
+     * log after a restore, the last index that it shares with the parent timeline. */
+    uint64_t index;
     /* Log: the first index. Snapshot: the number of parts. Part: its position. Timeline: the
      * backup's highest revision at the restore, or 0. */
     uint64_t number;

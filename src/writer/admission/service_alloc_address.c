@@ -571,8 +571,9 @@ static void take_addresses(struct allocation *allocation, const struct ranges *r
     }
 }
 
-/* Release the addresses that the Service no longer has. An IPAddress whose name is spelled
- * differently may belong to another Service, so the repair controller deletes it if it is stale. */
+/* Delete the IPAddresses of the ClusterIPs that the Service no longer has, by exact name. One with
+ * another spelling of the same IPv6 address may belong to another Service, so it is left to the
+ * repair controller. */
 static void release(struct allocation *allocation)
 {
     const struct doc *before = GET(allocation->before, ServiceSpec.clusterIPs);

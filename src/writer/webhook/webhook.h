@@ -18,7 +18,7 @@ MUST_USE enum err webhook_mutate(struct admission_chain *chain);
 /* Run the validating webhooks. All of their calls are opened at once. */
 MUST_USE enum err webhook_validate(struct admission_chain *chain);
 
-/* Whether the rules of any webhook name the creation of pods, whatever its selectors are. */
+/* Whether any webhook has a rule that matches pod creation. Selectors are ignored. */
 bool webhook_covers_pods(const struct view *view);
 
 /* Add an issue for each match condition of a webhook configuration that does not compile. */
