@@ -8,6 +8,12 @@ if(EXISTS /usr/bin/python3)
     set(Python3_EXECUTABLE /usr/bin/python3)
 endif()
 
+# The definition of TESTS_DIR differs between clones. Only ccache's preprocessor mode notices that
+# most tests do not use it.
+if(CCACHE AND CMAKE_C_COMPILER_LAUNCHER STREQUAL CCACHE)
+    set(CMAKE_C_COMPILER_LAUNCHER env -u CCACHE_DEPEND ${CCACHE})
+endif()
+
 # How ./check schedules a test (docs/internals/testing.md). A higher COST starts earlier. The
 # timeouts only end a test that hangs.
 set(test_timeout 900)

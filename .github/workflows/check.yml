@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Pull requests run ./check. Pushes to main and manual runs use ./check --full.
+# Pull requests run ./check. Pushes to main and manual runs use ./check --long.
 name: check
 
 on:
