@@ -62,6 +62,7 @@ if(RECKON_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND 
     add_compile_options(-fsanitize-undefined-trap-on-error)
     add_link_options(-fno-sanitize=undefined)
     add_library(asan_options OBJECT tests/support/sanitizer/asan_options.c)
+    target_compile_options(asan_options PRIVATE -fno-sanitize=all)
     link_libraries($<TARGET_OBJECTS:asan_options>)
 endif()
 # Line tables are all that a sanitizer's report needs, and they compile and link much faster.
