@@ -14,6 +14,7 @@
 #include "cli/keeper.h"
 #include "cli/kubeconfig.h"
 #include "cli/local/bridge_owner_linux.h"
+#include "cli/local/cluster_name_linux.h"
 #include "cli/up_dir.h"
 #include "cli/up_host_linux.h"
 #include "cli/up_member.h"
@@ -569,10 +570,11 @@ static enum err make_record(struct up *up, struct error *error)
     env_random(up->env, chance, sizeof chance);
     up->servers = up->options.servers != 0 ? (unsigned)up->options.servers : 1;
     up->nodes = up->options.has_nodes ? (unsigned)up->options.nodes : NODES_DEFAULT;
-    up->record = (struct up_record){.name = (uint32_t)chance[0] << 8 | chance[1],
-        .subnet = chance[2],
-        .servers = up->servers,
-        .nodes = up->nodes};
+    up->record =
+        (struct up_record){.name = cluster_name_choose((uint16_t)(chance[0] << 8 | chance[1])),
+            .subnet = chance[2],
+            .servers = up->servers,
+            .nodes = up->nodes};
     return up->nodes > 0 ? up_host_choose(&up->record.subnet, error) : ERR_OK;
 }
 
@@ -649,12 +651,13 @@ static enum err open_host(struct up *up, struct error *error)
         return err;
     }
     up->is_host_open = true;
+    cluster_name_reserve((uint16_t)up->record.name);
     err = bridge_owner_mark(&up->record, up->dir, error);
     if (err != ERR_OK) {
         return err;
     }
     if (!is_routed) {
-        tell(up, "10.244.0.0/16 leads elsewhere (conflicting route): pods are reachable only from "
+        tell(up, "10.244.0.0/16 has a conflicting route: pods are reachable only from "
                  "nodes, not from this machine");
         bridge_owner_explain_route(up->options.on_progress, up->options.data);
     }

@@ -19,6 +19,7 @@
 #include "agent/network/nftables_linux.h"
 #include "agent/network/rtnetlink_linux.h"
 #include "base/auto.h"
+#include "cli/local/cluster_name_linux.h"
 
 /* Each test has a network namespace of its own: nothing is left of it. */
 static const struct up_record record = {.name = 0xab, .subnet = 7, .servers = 3, .nodes = 2};
@@ -198,7 +199,8 @@ static void control_groups_go_with_what_is_in_them(void **cmocka_state)
 {
     static const char *const roots[] = {"/sys/fs/cgroup/pids", "/sys/fs/cgroup"};
     /* Its own name: the control groups are those of the machine. */
-    const struct up_record own = {.name = (uint32_t)getpid() & 0xffff, .servers = 1, .nodes = 0};
+    const struct up_record own = {
+        .name = cluster_name_choose((uint16_t)getpid()), .servers = 1, .nodes = 0};
     char name[UP_HOST_NAME_MAX + 1];
     char outer[128];
     char inner[160];

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/local/cluster_name_linux.h"
 #include "cli/up_host_linux.h"
 #include "unit/unit.h"
 
@@ -29,7 +30,7 @@ static void open_first(void)
         skip();
     }
     /* Unique, because cgroups are shared by the machine. */
-    first.name = (uint32_t)getpid() & 0xffff;
+    first.name = cluster_name_choose((uint16_t)getpid());
     reported[0] = '\0';
     assert_int_equal(up_host_open(&first, &is_routed, &error), ERR_OK);
     assert_true(is_routed);
