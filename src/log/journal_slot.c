@@ -117,8 +117,8 @@ static enum err adopt(const char *dir, const struct journal_slot_head *head, boo
 {
     if (is_first && (head->slots_max < JOURNAL_SLOTS_LEAST || head->slots_max > JOURNAL_SLOTS_MAX ||
                         head->number >= head->slots_max)) {
-        return error_set(error, ERR_CORRUPT, "%s/journal-%02u: the header declares %u slots", dir,
-            (unsigned)head->number, (unsigned)head->slots_max);
+        return error_set(error, ERR_CORRUPT, "%s/journal-%02u: the header declares %u segments",
+            dir, (unsigned)head->number, (unsigned)head->slots_max);
     }
     if (is_first) {
         *journal = *head;

@@ -147,7 +147,7 @@ static enum err finish_key(struct jwt_key *key, struct jwt_key **out_key, struct
     OPENSSL_free(der);
     if (der_size < 0 || base64_encode_url(bytes_of(hash, sizeof hash), &id) != ERR_OK) {
         jwt_key_destroy(&key);
-        return error_set(error, ERR_NO_MEMORY, "cannot name the token signing key");
+        return error_set(error, ERR_NO_MEMORY, "cannot compute the token signing key's ID");
     }
     snprintf(key->id, sizeof key->id, "%.*s", (int)id.size, (const char *)id.base);
     *out_key = key;
@@ -211,7 +211,7 @@ enum err jwt_key_generate(enum jws_algorithm algorithm, struct buffer *out_pem, 
     size = BIO_get_mem_data(bio, &pem);
     return buffer_append(out_pem, pem, (size_t)size) == ERR_OK
                ? ERR_OK
-               : error_set(error, ERR_TOO_BIG, "no room for an RSA key");
+               : error_set(error, ERR_TOO_BIG, "no buffer space for an RSA key");
 }
 
 static bool read_modulus(struct jwt_key *key)

@@ -153,7 +153,8 @@ enum err host_log_session_create(const struct session_options *options, const ch
 
     if (file < 0 || fstat(file, &status) != 0) {
         return errno == EXDEV
-                   ? error_set(error, ERR_FORBIDDEN, "%.300s leads out of the log directory", path)
+                   ? error_set(
+                         error, ERR_FORBIDDEN, "%.300s points outside the log directory", path)
                    : error_set(error, ERR_NOT_FOUND, "%.300s: %s", path, strerrordesc_np(errno));
     }
     if (S_ISDIR(status.st_mode)) {

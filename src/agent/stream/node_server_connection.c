@@ -127,7 +127,8 @@ static enum err begin_document(
     if (err == ERR_OK) {
         err = figures_session_create(&options, "application/json", &text, &connection->session);
     }
-    return err == ERR_OK ? err : error_set(error, err, "cannot answer: %s", err_text(err));
+    return err == ERR_OK ? err
+                         : error_set(error, err, "cannot send the response: %s", err_text(err));
 }
 
 static enum err begin_session(struct node_connection *connection, const struct http_head *head,

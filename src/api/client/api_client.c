@@ -272,7 +272,7 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
         /* Its disk is full: it did nothing, and its watches deliver nothing new. */
         leave_address(slot->client, slot->address);
         retry(slot, request, ERR_UNAVAILABLE,
-            "the server redirects to another address, as one with a full disk does");
+            "the server redirects to another address; its disk may be full");
     } else if (result == ERR_OK) {
         answer_reply(slot, request);
     } else if (request->on_line != NULL && api_connection_reply(slot->connection)->code != 0) {

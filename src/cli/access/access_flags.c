@@ -44,7 +44,7 @@ static const char *read_kubelet_options(
         .skips_verification = arguments->kubelet_insecure_tls,
         .accepts_bootstrap_tokens = arguments->enable_bootstrap_token_auth};
     if ((flags->certificate_file == NULL) != (flags->key_file == NULL)) {
-        return "--kubelet-client-certificate and --kubelet-client-key need each other";
+        return "--kubelet-client-certificate and --kubelet-client-key must be set together";
     }
     if (flags->skips_verification && flags->ca_file != NULL) {
         return "--kubelet-insecure-tls and --kubelet-certificate-authority are mutually exclusive";

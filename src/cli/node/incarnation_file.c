@@ -46,7 +46,7 @@ enum err incarnation_file_load(
     }
     if (text_next(&rest, '\n', &line) && !text_read_uint(line, &number)) {
         return error_set(
-            error, ERR_CORRUPT, "%s/incarnation holds no number: delete it", file->dir);
+            error, ERR_CORRUPT, "%s/incarnation does not contain a number: delete it", file->dir);
     }
     *out_incarnation =
         (struct api_incarnation){.newest = number, .on_raised = on_raised, .data = file};

@@ -60,7 +60,7 @@ static void on_timer_expired(void *data)
 {
     struct remote_plugin *plugin = data;
 
-    (void)error_set(&plugin->error, ERR_TIMEOUT, "it did not end within a minute");
+    (void)error_set(&plugin->error, ERR_TIMEOUT, "it did not exit within a minute");
     end_process(plugin);
     finish_if_ended(plugin);
 }

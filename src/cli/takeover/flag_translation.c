@@ -236,7 +236,7 @@ struct doc flag_translation_run(const struct static_pod pods[COMPONENTS], const 
                     static_pod_names[component], TEXT_OF(name));
             } else if (flag->value.count > 0 && !translate(&translation, component, name)) {
                 findings_add(findings, FINDING_BLOCKER,
-                    "%s --%.*s=%s is not supported; to go without it, add --ignore-flags %.*s",
+                    "%s --%.*s=%s is not supported; to proceed without it, add --ignore-flags %.*s",
                     static_pod_names[component], TEXT_OF(name), (const char *)flag->value.text,
                     TEXT_OF(name));
             }

@@ -108,7 +108,7 @@ enum err migration_report(struct migration *migration, enum finding first)
     }
     if (has_losses && !migration->arguments->yes && !migration->arguments->check) {
         return error_set(
-            &migration->error, ERR_REFUSED, "to go on without what is not carried over, add --yes");
+            &migration->error, ERR_REFUSED, "to proceed without the listed items, add --yes");
     }
     return migration->findings.tree.err;
 }

@@ -695,7 +695,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 5,
+    .version = 6,
     .on_change = on_change,
     .measure = measure,
     .react = react};

@@ -312,15 +312,17 @@ enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct 
     desired = quantity_millis(&quantity);
     if (!is_found || desired <= 0 || pack_reader_next(&reader) == PACK_STR) {
         struct bytes why = is_found && desired > 0 ? pack_read_str(&reader, TEXT_MAX)
-                                                   : bytes_of_string("nobody has told of it yet");
+                                                   : bytes_of_string("no metrics returned yet");
         *out_cause = tree_format(
             tree, "unable to get %.*s: %.*s", TEXT_OF(doc_bytes(out_cause)), TEXT_OF(why));
         return ERR_NOT_FOUND;
     }
     if (type_of(metric->metric) == PODS) {
         if (count_pods(metric, tree->arena, &reader, desired, &outcome) != ERR_OK) {
-            *out_cause = tree_format(
-                tree, "unable to get %.*s: no pod has it", TEXT_OF(doc_bytes(out_cause)));
+            *out_cause = tree_format(tree,
+                "unable to get %.*s: did not receive metrics for targeted pods (pods might be "
+                "unready)",
+                TEXT_OF(doc_bytes(out_cause)));
             return ERR_NOT_FOUND;
         }
         *out_replicas = outcome.replicas;

@@ -162,7 +162,8 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
         return err;
     }
     if (is_given(&config->certificate) != is_given(&config->key)) {
-        return error_set(error, ERR_INVALID, "client-certificate and client-key need each other");
+        return error_set(
+            error, ERR_INVALID, "client-certificate and client-key must be set together");
     }
     if (is_given(&config->token) && config->username.size > 0) {
         return error_set(error, ERR_INVALID, "token and username are mutually exclusive");

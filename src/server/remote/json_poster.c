@@ -98,7 +98,7 @@ static enum err load(struct json_poster *poster, struct error *error)
     poster->curl = poster->lib.curl_easy_init();
     if (poster->curl == NULL || !configure(poster, &config, &arena)) {
         json_poster_disconnect(poster);
-        return error_set(error, ERR_UNSUPPORTED, "%s: libcurl refuses a setting", poster->path);
+        return error_set(error, ERR_UNSUPPORTED, "%s: libcurl rejected an option", poster->path);
     }
     return ERR_OK;
 }

@@ -158,7 +158,7 @@ static bool start_call(struct caller *caller, struct review_request *request)
     } else if (read_cache(caller->webhook, request)) {
         return false;
     } else if (env_now_ms(host->env) >= request->deadline_ms) {
-        (void)error_set(&request->error, ERR_TIMEOUT, "timed out behind other requests");
+        (void)error_set(&request->error, ERR_TIMEOUT, "timed out in the request queue");
     } else if (caller->worker == NULL &&
                env_worker_create(host->env, "review", &caller->worker) != ERR_OK) {
         (void)error_set(&request->error, ERR_NO_MEMORY, "cannot start a thread");
@@ -215,7 +215,7 @@ static void on_request_arrived(struct env_job *job)
     if (read_cache(webhook, request)) {
         answer(webhook, request);
     } else if (webhook->queued == REVIEW_HOST_QUEUE_MAX) {
-        (void)error_set(&request->error, ERR_TOO_MANY, "too many requests wait for it");
+        (void)error_set(&request->error, ERR_TOO_MANY, "too many requests are queued");
         answer(webhook, request);
     } else {
         request->deadline_ms = env_now_ms(host->env) + (uint64_t)REVIEW_HOST_SECONDS * MS_PER_S;

@@ -133,5 +133,6 @@ TEST(a_missing_metric_is_named)
     assert_int_equal(count(OBJECT("\"value\":\"10\""), ITEMS(VALUE("much")), 2, text), -1);
     assert_string_equal(text, "unable to get Ingress metric m: no metrics returned");
     assert_int_equal(count(EACH, ITEMS(OF_POD("other", "1")), 2, text), -1);
-    assert_string_equal(text, "unable to get pods metric m: no pod has it");
+    assert_string_equal(text, "unable to get pods metric m: did not receive metrics for targeted "
+                              "pods (pods might be unready)");
 }

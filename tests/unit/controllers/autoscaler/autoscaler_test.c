@@ -182,9 +182,8 @@ TEST_WITH(scaling_and_metric_failures_are_reported, setup, teardown)
     crew_rig_wait(&rig, 20000);
     assert_text("horizontalpodautoscalers", "status.conditions.1.reason", "FailedGetPodsMetric");
     assert_text("horizontalpodautoscalers", "status.conditions.1.message",
-        "the HPA was unable to compute the replica count: unable to get pods metric hits: nobody "
-        "has "
-        "told of it yet");
+        "the HPA was unable to compute the replica count: unable to get pods metric hits: "
+        "no metrics returned yet");
 }
 
 /* Report the queue length, which is the HPA's external metric. */

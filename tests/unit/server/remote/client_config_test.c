@@ -82,7 +82,8 @@ TEST_WITH(unsupported_settings_are_refused_by_name, setup, teardown)
         {CLUSTER("certificate-authority-data: '?'"), "expected base64"},
         {CLUSTER("certificate-authority-data: YQ=="), "certificate-authority: expected PEM"},
         {CLUSTER("certificate-authority: a, insecure-skip-tls-verify: true"), "mutually exclusive"},
-        {USER("exec: {}"), "user: the key \"exec\""}, {USER("client-key: a"), "need each other"},
+        {USER("exec: {}"), "user: the key \"exec\""},
+        {USER("client-key: a"), "must be set together"},
         {USER("token: \"a\\r\\nHost: b\""), "token: expected one line"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
