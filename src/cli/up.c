@@ -565,16 +565,15 @@ static enum err write_record(struct up *up, struct error *error)
 
 static enum err make_record(struct up *up, struct error *error)
 {
-    uint8_t chance[3];
+    uint16_t chance[2];
 
     env_random(up->env, chance, sizeof chance);
     up->servers = up->options.servers != 0 ? (unsigned)up->options.servers : 1;
     up->nodes = up->options.has_nodes ? (unsigned)up->options.nodes : NODES_DEFAULT;
-    up->record =
-        (struct up_record){.name = cluster_name_choose((uint16_t)(chance[0] << 8 | chance[1])),
-            .subnet = chance[2],
-            .servers = up->servers,
-            .nodes = up->nodes};
+    up->record = (struct up_record){.name = cluster_name_choose(chance[0]),
+        .subnet = (uint8_t)chance[1],
+        .servers = up->servers,
+        .nodes = up->nodes};
     return up->nodes > 0 ? up_host_choose(&up->record.subnet, error) : ERR_OK;
 }
 
@@ -657,8 +656,7 @@ static enum err open_host(struct up *up, struct error *error)
         return err;
     }
     if (!is_routed) {
-        tell(up, "10.244.0.0/16 has a conflicting route: pods are reachable only from "
-                 "nodes, not from this machine");
+        tell(up, "10.244.0.0/16 has a conflicting route: pods are reachable only from nodes");
         bridge_owner_explain_route(up->options.on_progress, up->options.data);
     }
     err = up_host_lead_out(&up->record, error);
@@ -688,12 +686,11 @@ static enum err begin(struct up *up, struct error *error)
 
     if (err == ERR_OK && up->options.program == NULL) {
         err = up_host_program(up->program, error);
+    } else if (err == ERR_OK) {
+        snprintf(up->program, sizeof up->program, "%s", up->options.program);
     }
     if (err != ERR_OK) {
         return err;
-    }
-    if (up->options.program != NULL) {
-        snprintf(up->program, sizeof up->program, "%s", up->options.program);
     }
     snprintf(up->fresh, sizeof up->fresh, "%.*s/up.new", UP_DIR_MAX, up->dir);
     snprintf(up->trace, sizeof up->trace, "%.*s/up.trace", UP_DIR_MAX, up->dir);
