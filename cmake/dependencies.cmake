@@ -71,7 +71,7 @@ find_library(XXHASH_LIBRARY NAMES libxxhash.a xxhash REQUIRED)
 # Debian 13 calls it msgpack-c, Debian 12 msgpackc.
 find_library(MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
 
-# libraft 0.22.1 or newer: the system's, or the one that tools/install builds from Debian's source
+# libraft 0.22.1: the system's, or the one that tools/install builds from Debian's source
 # package. A debug build prefers the variant with assertions.
 if(DEFINED ENV{RECKON_CACHE})
     set(cache $ENV{RECKON_CACHE})
@@ -88,7 +88,7 @@ find_path(RAFT_INCLUDE raft.h HINTS ${RECKON_LIBRAFT_ROOT}/${raft_flavour}/inclu
 find_library(RAFT_LIBRARY libraft.a HINTS ${RECKON_LIBRAFT_ROOT}/${raft_flavour}/lib
     NO_DEFAULT_PATH)
 if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
-    pkg_check_modules(RAFT raft>=0.22.1)
+    pkg_check_modules(RAFT raft=0.22.1)
     # Link libraft statically, because Debian's shared library lacks functions that its header
     # declares.
     if(RAFT_FOUND)
@@ -96,7 +96,7 @@ if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
         find_path(RAFT_INCLUDE raft.h HINTS ${RAFT_INCLUDEDIR})
     endif()
     if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
-        message(FATAL_ERROR "libraft 0.22.1 or newer is missing: run tools/install")
+        message(FATAL_ERROR "libraft 0.22.1 is missing: run tools/install")
     endif()
 endif()
 
