@@ -34,7 +34,7 @@ add_compile_options(-Wall -Wextra $<$<BOOL:${RECKON_STRICT}>:-Werror> -Wshadow
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     add_compile_options(-fsigned-char)
 endif()
-# The tests are over 1,000 programs. lld links them in half the time of the default linker, and
+# The tests are hundreds of programs. lld links them in half the time of the default linker, and
 # faster still without threads (Ninja already uses every core), string merging and build IDs.
 find_program(LLD ld.lld)
 if(is_debug AND LLD)

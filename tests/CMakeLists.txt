@@ -1,17 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# A unit test per source: tests/unit/<module>/<stem>_test.c becomes the test <module>/<stem>.
 find_library(CMOCKA_LIBRARY cmocka)
 
 # The system's interpreter has the modules of packages.txt, and starts much faster than a version
 # manager's wrapper.
 if(EXISTS /usr/bin/python3)
     set(Python3_EXECUTABLE /usr/bin/python3)
-endif()
-
-# The definition of TESTS_DIR differs between clones. Only ccache's preprocessor mode notices that
-# most tests do not use it.
-if(CCACHE AND CMAKE_C_COMPILER_LAUNCHER STREQUAL CCACHE)
-    set(CMAKE_C_COMPILER_LAUNCHER env -u CCACHE_DEPEND ${CCACHE})
 endif()
 
 # How ./check schedules a test (docs/internals/testing.md). A higher COST starts earlier. The
@@ -28,10 +21,6 @@ if(RECKON_LONG)
     set(length --long)
 endif()
 
-# Unit tests whose code runs on more than one thread: ./check runs them under TSan as well.
-set(thread_tests "^base/(beacon|env|trace|queue|run)" "^log/(archive|journal|store|storage|run|recent)"
-    "^server/(ahead|reactor_host)$" "^agent/runtime/runtime_oci$" "^agent/dns/node_resolver$"
-    "^agent/stream/(output_(reader|keeper|session)|forward_session)$" "^controllers/crew_job$")
 set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
@@ -49,94 +38,8 @@ else()
     add_library(test_support INTERFACE)
 endif()
 
-# `ninja unit_tests` builds only the unit tests, and `ninja thread_tests` those that run under TSan.
-add_custom_target(unit_tests)
-add_custom_target(thread_tests)
-
 if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
-    file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit
-        ${CMAKE_CURRENT_SOURCE_DIR}/unit/*_test.c)
-    add_library(unit_main STATIC support/unit/unit_main.c)
-    target_include_directories(unit_main PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-    target_link_libraries(unit_main PUBLIC ${CMOCKA_LIBRARY})
-    set(built_on_demand)
-    if(NOT is_debug)
-        # Optimization enables more warnings, so `all` compiles the tests, but does not link them.
-        # Build `unit_tests` to run them.
-        set(built_on_demand EXCLUDE_FROM_ALL)
-        list(TRANSFORM unit_tests PREPEND unit/ OUTPUT_VARIABLE sources)
-        add_library(unit_objects OBJECT ${sources})
-        target_include_directories(unit_objects PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-        target_compile_definitions(unit_objects PRIVATE
-            TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}" RECKON="$<TARGET_FILE:reckon>")
-        target_compile_options(unit_objects PRIVATE -g0)
-        target_link_libraries(unit_objects PRIVATE sim bench_support)
-    endif()
-    foreach(source ${unit_tests})
-        string(REGEX REPLACE "_test\\.c$" "" name ${source})
-        string(REPLACE "/" "_" target "unit_${name}")
-        add_executable(${target} ${built_on_demand} unit/${source})
-        target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-        target_compile_definitions(${target} PRIVATE
-            TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
-        if(is_debug)
-            # Test cases run once: optimizing them takes longer than it saves.
-            target_compile_options(${target} PRIVATE -O0)
-        endif()
-        if(name STREQUAL "agent/images/unpack_linux")
-            # This test also writes archives, so it uses the shared libarchive for both writing and
-            # reading.
-            target_link_libraries(${target} PRIVATE ${ARCHIVE_LINK_LIBRARIES})
-        endif()
-        if(name MATCHES "^cel/")
-            target_link_libraries(${target} PRIVATE cel ${CMOCKA_LIBRARY})
-        elseif(name MATCHES "^crd/")
-            target_link_libraries(${target} PRIVATE crd ${CMOCKA_LIBRARY})
-        else()
-            target_link_libraries(${target} PRIVATE test_support cli server history api log state security
-                schema base ${CMOCKA_LIBRARY})
-        endif()
-        if(name MATCHES "^schema/" OR
-                name MATCHES "/(claims|service_pods|namespace_content|rollback|incidents)$")
-            # tests/support/work.h counts comparisons.
-            target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
-        endif()
-        if(name MATCHES "^log/(consensus|replica)|^server/log_core$")
-            target_link_libraries(${target} PRIVATE sim) # Its rig.
-        endif()
-        if(name MATCHES "^(cli|server)/")
-            add_dependencies(${target} reckon) # Which some of them start.
-            target_compile_definitions(${target} PRIVATE RECKON="$<TARGET_FILE:reckon>")
-        endif()
-        if(name MATCHES "^bench/")
-            target_link_libraries(${target} PRIVATE bench_support)
-        endif()
-        target_link_libraries(${target} PRIVATE unit_main)
-        add_dependencies(unit_tests ${target})
-        add_test(NAME ${name} COMMAND ${target})
-        set(labels unit)
-        set(load ${computes})
-        if(name MATCHES "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$" OR
-                name MATCHES "^(cli/recovery/point_restore|server/backup/backup_shipper)$" OR
-                name MATCHES "^agent/runtime/(runtime_oci|engine_linux_container)$")
-            list(APPEND labels e2e) # With real servers, each a process of its own; containers.
-            set(load ${waits})
-        endif()
-        foreach(pattern ${thread_tests})
-            if(name MATCHES ${pattern})
-                list(APPEND labels threads)
-                add_dependencies(thread_tests ${target})
-                break()
-            endif()
-        endforeach()
-        set_tests_properties(${name} PROPERTIES LABELS "${labels}" ${load}
-            ENVIRONMENT "${sanitizer_environment}" SKIP_RETURN_CODE 77)
-        if(RECKON_CHECK AND "threads" IN_LIST labels)
-            add_test(NAME tsan/${name} COMMAND ${PROJECT_SOURCE_DIR}/build/tsan/tests/${target})
-            set_tests_properties(tsan/${name} PROPERTIES LABELS tsan ${computes}
-                ENVIRONMENT "${sanitizer_environment}")
-        endif()
-    endforeach()
+    add_subdirectory(unit)
 endif()
 
 # tests/fuzz/<stem>_fuzz.c is a libFuzzer target; its corpus lies in tests/fuzz/corpus/<stem>.

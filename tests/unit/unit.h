@@ -14,21 +14,24 @@
 
 #include <cmocka.h>
 
+#include "support/unit/unit_file.h"
+
 /* The body finds what `setup` stored in `*cmocka_state`. Either function may be NULL. */
 #define TEST_WITH(name, setup, teardown)                                                           \
     static void name(void **cmocka_state);                                                         \
     __attribute__((constructor(1000 + __LINE__))) static void register_##name(void)                \
     {                                                                                              \
-        unit_register((struct CMUnitTest)cmocka_unit_test_setup_teardown(name, setup, teardown));  \
+        unit_register(                                                                             \
+            UNIT_FILE, (struct CMUnitTest)cmocka_unit_test_setup_teardown(name, setup, teardown)); \
     }                                                                                              \
     static void name(__attribute__((unused)) void **cmocka_state)
 
 #define TEST(name) TEST_WITH(name, NULL, NULL)
 
-void unit_register(struct CMUnitTest test);
+void unit_register(const char *file, struct CMUnitTest test);
 
-/* Run the registered tests between `setup` and `teardown`, which may be NULL, and return the exit
- * code. A program without tests fails. */
+/* Run this file's tests between `setup` and `teardown`, which may be NULL, and return the exit
+ * code. A file without tests fails. */
 int unit_run(CMFixtureFunction setup, CMFixtureFunction teardown);
 
 #endif

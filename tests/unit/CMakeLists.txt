@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+# <folder>/<stem>_test.c becomes the test <folder>/<stem>. The files of a folder are linked into one
+# program, which runs one file per process: a link takes longer than compiling a test.
+
+# Tests whose code runs on more than one thread: ./check runs them under TSan as well.
+string(JOIN "|" threaded "^base/(beacon|env|trace|queue|run)"
+    "^log/(archive|journal|store|storage|run|recent)" "^server/(ahead|reactor_host)$"
+    "^agent/runtime/runtime_oci$" "^agent/dns/node_resolver$"
+    "^agent/stream/(output_reader|output_keeper|output_session|forward_session)$"
+    "^controllers/crew_job$")
+# Tests that start real servers or containers.
+string(JOIN "|" end_to_end "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$"
+    "^(cli/recovery/point_restore|server/backup/backup_shipper)$"
+    "^agent/runtime/(runtime_oci|engine_linux_container)$")
+# Tests outside schema/ that count comparisons with tests/support/work.h.
+set(counting "/(claims|service_pods|namespace_content|rollback|incidents)$")
+# Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a
+# function.
+string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_linux)$"
+    "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression)$")
+
+set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
+include_directories(${tests_dir})
+add_compile_definitions(TESTS_DIR="${tests_dir}" RECKON="${PROJECT_BINARY_DIR}/reckon")
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
+add_library(unit_main STATIC ../support/unit/unit_main.c)
+target_link_libraries(unit_main PUBLIC ${CMOCKA_LIBRARY})
+add_custom_target(unit_tests)
+
+# Add the program `target`, with the libraries that the test `name` needs.
+function(unit_program target name)
+    add_library(${target}_objects OBJECT)
+    target_compile_options(${target}_objects PRIVATE -include support/unit/unit_file.h)
+    if(is_debug)
+        # Test cases run once: optimizing them takes longer than it saves.
+        target_compile_options(${target}_objects PRIVATE -O0)
+        add_executable(${target})
+    else()
+        # Optimization enables more warnings, so `all` compiles the tests, but does not link them.
+        target_compile_options(${target}_objects PRIVATE -g0)
+        add_executable(${target} EXCLUDE_FROM_ALL)
+    endif()
+    target_link_libraries(${target} PRIVATE ${target}_objects unit_main)
+    add_dependencies(unit_tests ${target})
+    if(NOT name MATCHES ${separate})
+        add_custom_command(TARGET ${target} PRE_LINK COMMAND ${tests_dir}/support/unit/check_symbols
+            ${CMAKE_NM} $<TARGET_OBJECTS:${target}_objects> COMMAND_EXPAND_LISTS)
+    endif()
+
+    set(libraries test_support)
+    if(name MATCHES "^(cel|crd)/")
+        set(libraries ${CMAKE_MATCH_1})
+    elseif(name MATCHES "^(log|server)/[^/]*$")
+        list(APPEND libraries sim)
+    elseif(name MATCHES "^bench/")
+        list(APPEND libraries bench_support)
+    elseif(name STREQUAL "agent/images/unpack_linux")
+        # This test also writes archives, so it uses the shared libarchive for reading as well.
+        list(PREPEND libraries ${ARCHIVE_LINK_LIBRARIES})
+    endif()
+    target_link_libraries(${target}_objects PUBLIC ${libraries} ${CMOCKA_LIBRARY})
+    if(name MATCHES "^schema/|${counting}")
+        target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
+    endif()
+    if(name MATCHES "^(cli|server)/")
+        add_dependencies(${target} reckon) # Some of these tests start it.
+    endif()
+endfunction()
+
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.c)
+foreach(source ${sources})
+    string(REGEX REPLACE "_test\\.c$" "" name ${source})
+    if(RECKON_SANITIZE STREQUAL "thread" AND NOT name MATCHES ${threaded})
+        continue()
+    endif()
+    cmake_path(GET name FILENAME stem)
+    cmake_path(GET name PARENT_PATH group)
+    if(name MATCHES ${separate})
+        set(group ${name}_alone)
+    endif()
+    string(REPLACE "/" "_" target unit_${group})
+    if(NOT TARGET ${target})
+        unit_program(${target} ${name})
+    endif()
+    target_sources(${target}_objects PRIVATE ${source})
+    set(command ${target})
+    if(NOT name MATCHES ${separate})
+        set_property(SOURCE ${source} PROPERTY COMPILE_DEFINITIONS UNIT_FILE="${stem}")
+        list(APPEND command ${stem})
+    endif()
+
+    add_test(NAME ${name} COMMAND ${command})
+    set_tests_properties(${name} PROPERTIES LABELS unit ${computes}
+        ENVIRONMENT "${sanitizer_environment}" SKIP_RETURN_CODE 77)
+    if(name MATCHES ${end_to_end})
+        set_tests_properties(${name} PROPERTIES LABELS "unit;e2e" ${waits})
+    endif()
+    if(RECKON_CHECK AND name MATCHES ${threaded})
+        add_test(NAME tsan/${name} COMMAND ${PROJECT_SOURCE_DIR}/build/tsan/tests/${command})
+        set_tests_properties(tsan/${name} PROPERTIES LABELS tsan ${computes}
+            ENVIRONMENT "${sanitizer_environment}")
+    endif()
+endforeach()
