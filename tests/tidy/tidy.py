@@ -499,7 +499,7 @@ def compile_flags(build):
         for index, word in enumerate(words):
             if word == "-isystem":
                 pair = [word, words[index + 1]]
-            elif word.startswith(("-I", "-D")):
+            elif word.startswith(("-I", "-D")) and not word.startswith("-DUNIT_FILE="):
                 pair = [word]
             else:
                 continue
