@@ -265,6 +265,27 @@ static void publish_update(
     consensus->callbacks.on_updated(consensus->data, &out);
 }
 
+/* libraft lets only voters vote. But a learner may have missed the entry that promotes it, and a
+ * candidate that has this entry may need its vote (Raft thesis 4.1). So a learner handles a vote
+ * request as a voter. That is safe, because a candidate counts only its own voters. */
+static int step_vote_request(struct consensus *consensus, struct input *input)
+{
+    struct raft *raft = &consensus->raft;
+
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        struct raft_server *server = &raft->configuration.servers[i];
+        if (server->id == raft->id) {
+            int role = server->role;
+            int code;
+            server->role = RAFT_VOTER;
+            code = raft_step(raft, &input->event, &consensus->update);
+            server->role = role;
+            return code;
+        }
+    }
+    return raft_step(raft, &input->event, &consensus->update);
+}
+
 static enum err process_input(struct consensus *consensus, struct input *input)
 {
     uint64_t uncommitted = consensus->raft.configuration_uncommitted_index;
@@ -277,7 +298,9 @@ static enum err process_input(struct consensus *consensus, struct input *input)
     }
     input->event.time = consensus_now(consensus);
     consensus->update = (struct raft_update){0};
-    code = raft_step(&consensus->raft, &input->event, &consensus->update);
+    code = input->message.type == RAFT_REQUEST_VOTE
+               ? step_vote_request(consensus, input)
+               : raft_step(&consensus->raft, &input->event, &consensus->update);
     if (code == 0) {
         publish_update(consensus, input, uncommitted);
         return ERR_OK;
