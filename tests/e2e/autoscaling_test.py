@@ -257,8 +257,9 @@ def nodes_answer_who_may_read_them(here):
 def what_was_measured_is_there_for_prometheus(here):
     node = here.pods("app=web")[0]["spec"]["nodeName"]
     path = "/api/v1/nodes/%s/proxy/" % node
-    here.k("get", "--raw", path + "metrics/cadvisor", tells=False,
-           expect=r'container_cpu_usage_seconds_total\{container="web",image="[^"]+"')
+    # The pod that survived the scale-down may be younger than its node's last measurement.
+    here.await_output("get", "--raw", path + "metrics/cadvisor",
+                      expect=r'container_cpu_usage_seconds_total\{container="web",image="[^"]+"')
     here.k("get", "--raw", path + "metrics/resource", tells=False,
            expect=r'pod_memory_working_set_bytes\{namespace="default",pod="web-')
     summary = json.loads(here.k("get", "--raw", path + "stats/summary", tells=False))

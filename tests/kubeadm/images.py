@@ -21,6 +21,10 @@ PAUSE = "registry.k8s.io/pause:3.10.1"
 # A web server. The tags 1 and 2 respond with "v1" and "v2".
 HTTPD = machine.image()[0]
 COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy")
+PATH = "PATH=/usr/local/bin:/bin"
+# conda-forge's CoreDNS is built with Go 1.13, which reuses a broken connection forever if the
+# server stops during the HTTP/2 handshake (golang/go#40213). kube-proxy and kubelet use HTTP/2.
+COREDNS = {"Entrypoint": ["coredns"], "Env": [PATH, "DISABLE_HTTP2=true"]}
 PROGRAMS = (*COMPONENTS, "etcd", "etcdctl", "coredns", "iptables", "iptables-save",
             "iptables-restore")
 
@@ -64,7 +68,7 @@ def write(path, tag):
     images = [
         (PAUSE, [], {"Entrypoint": ["sleep", "2147483647"]}),
         ("registry.k8s.io/etcd:" + tag["etcd"], [], {"Cmd": ["etcd"]}),
-        ("registry.k8s.io/coredns/coredns:" + tag["coredns"], [], {"Entrypoint": ["coredns"]}),
+        ("registry.k8s.io/coredns/coredns:" + tag["coredns"], [], COREDNS),
         *(("registry.k8s.io/%s:%s" % (one, tag["kubernetes"]), [], {"Cmd": [one]})
           for one in COMPONENTS),
         *(("%s:%s" % (HTTPD, one), [one], {"Cmd": ["/start"]}) for one in sample_images.VERSIONS)]
@@ -76,7 +80,7 @@ def write(path, tag):
         manifest.append({"Config": "%d.json" % number, "RepoTags": [name], "Layers": stack})
         archive.add("%d.json" % number, json.dumps({
             "architecture": sample_images.ARCHITECTURES[os.uname().machine], "os": "linux",
-            "config": {"Env": ["PATH=/usr/local/bin:/bin"], **config},
+            "config": {"Env": [PATH], **config},
             "rootfs": {"type": "layers", "diff_ids": [
                 "sha256:" + hashlib.sha256(layers[one]).hexdigest() for one in stack]},
         }).encode())
