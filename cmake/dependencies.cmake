@@ -96,7 +96,8 @@ if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
         find_path(RAFT_INCLUDE raft.h HINTS ${RAFT_INCLUDEDIR})
     endif()
     if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
-        message(FATAL_ERROR "libraft 0.22.1 is missing: run tools/install")
+        message(FATAL_ERROR "libraft 0.22.1 is missing, and no other version works. "
+            "Remove a newer libraft-dev, and run tools/install")
     endif()
 endif()
 
