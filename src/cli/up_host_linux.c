@@ -15,7 +15,6 @@
 #include "agent/network/forward_rules_linux.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/runtime/cgroup_root_linux.h"
-#include "agent/volumes/csi_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 
@@ -401,53 +400,12 @@ static enum err close_way_out(const struct up_record *record, struct error *erro
     return err;
 }
 
-/* -- The folder of nodes' drivers -------------------------------------------------------------- */
-
-static bool is_mounted_for(const char *process, const char *path)
-{
-    char name[64], wanted[128], line[1024];
-    FILE *file;
-    bool is_found = false;
-
-    (void)snprintf(name, sizeof name, "/proc/%.20s/mountinfo", process);
-    (void)snprintf(wanted, sizeof wanted, " %s ", path);
-    file = fopen(name, "re");
-    while (file != NULL && !is_found && fgets(line, sizeof line, file) != NULL) {
-        is_found = strstr(line, wanted) != NULL;
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    return is_found;
-}
-
-/* Nodes have made it to have a place for their own (node_space_linux.c). It stays where it holds
- * something, and where another cluster's nodes have it. */
-static enum err close_drivers(const struct up_record *record, struct error *error)
-{
-    DIR *dir = opendir("/proc");
-    struct dirent *entry;
-    bool is_used = dir == NULL;
-
-    (void)record;
-    (void)error;
-    while (!is_used && (entry = readdir(dir)) != NULL) {
-        is_used = entry->d_name[0] >= '0' && entry->d_name[0] <= '9' &&
-                  is_mounted_for(entry->d_name, CSI_ROOT);
-    }
-    if (dir != NULL) {
-        closedir(dir);
-    }
-    if (!is_used) {
-        (void)rmdir(CSI_ROOT);
-    }
-    return ERR_OK;
-}
-
+/* The nodes' empty mount point /var/lib/kubelet stays. Removing it would detach the mount of a node
+ * that another cluster is just starting. */
 enum err up_host_close(const struct up_record *record, struct error *error)
 {
     enum err (*const steps[])(const struct up_record *, struct error *) = {
-        close_links, close_way_out, close_cgroups, close_drivers};
+        close_links, close_way_out, close_cgroups};
     struct error first = {0};
 
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {

@@ -19,6 +19,7 @@ import polling
 import traces
 
 ADDRESS = "10.213.0.1"
+SLEEP = "sleep 3617"  # No pod of another test runs this command.
 
 
 class Node:
@@ -66,7 +67,7 @@ def check(node, kubectl, image):
     before = traces.network()
     node.join()
     subprocess.run([kubectl, "--kubeconfig", config, "run", "web", "--image", image, "--", "sh",
-                    "-c", "echo hello; exec sleep 3600"], check=True, timeout=machine.TIMEOUT_S)
+                    "-c", "echo hello; exec " + SLEEP], check=True, timeout=machine.TIMEOUT_S)
     subprocess.run([kubectl, "--kubeconfig", config, "wait", "--for=condition=Ready", "pod/web",
                     "--timeout=%ds" % machine.TIMEOUT_S], check=True)
     for form in ("/log/containers/web_default_web-*.log", "/log/pods/default_web_*/web/0.log"):
@@ -77,7 +78,7 @@ def check(node, kubectl, image):
     if "stop it first" not in node.run("agent", *node.flags, "--down", code=1):
         raise SystemExit("a node that runs was removed")
     node.end(node.agent)
-    if not any("sleep 3600" in one for one in traces.processes("sleep 3600")):
+    if not any(traces.processes(SLEEP)):
         raise SystemExit("the pod ended with its agent")
     node.run("agent", *node.flags, "--down")
     node.run("agent", *node.flags, "--down")  # A second teardown also succeeds.

@@ -59,7 +59,7 @@ def mounts(data):
 
 def cgroups(name):
     for folder, _, _ in os.walk("/sys/fs/cgroup"):
-        if "reckon-" + name in folder:
+        if "reckon-" + name in folder.split("/"):
             yield "control group %s" % folder
 
 
@@ -77,8 +77,10 @@ def find(data):
     """Every trace but the data, as texts for people."""
     data = os.path.realpath(data)
     found = list(processes(data)) + list(mounts(data)) + list(files(data, DATA))
-    record = re.search(r"^name (\d+)$", read(data + "/up").decode(), re.MULTILINE)
-    if record:
+    text = read(data + "/up").decode()
+    record = re.search(r"^name (\d+)$", text, re.MULTILINE)
+    # A cluster without nodes does not reserve its name, so another test's cluster may have it too.
+    if record and "\nnodes 0\n" not in text:
         found += cgroups("%04x" % int(record.group(1)))
     return found
 

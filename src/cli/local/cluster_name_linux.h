@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the names of a machine's `reckon up` clusters distinct.
+ * Keeps the names of a machine's running `reckon up` clusters distinct.
  *
  * A name has only 16 bits, so random names can collide, and the two clusters would then share their
  * pods' parent cgroup. That cgroup marks a name as used: unlike the cluster's bridge, it is visible
- * from every network namespace.
+ * from every network namespace. A stopped cluster does not hold its name.
  *
  * Thread   any. Everything blocks.
  */
