@@ -21,8 +21,9 @@
 
 enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
 
-/* A command that waits to be proposed, or the error from building one of a job's separate
- * commands. */
+/* An encoded command that the finish step will propose. If each decision gets its own command
+ * (`is_separate` in reactor.h), one can fail to build while the others succeed. Its output then
+ * holds the error in `result`, which the finish step reports instead. */
 struct output {
     struct list link; /* In crew_job.outputs. */
     enum err result;

@@ -59,7 +59,8 @@ struct origin_state_hash {
     uint8_t hash[SHA256_SIZE]; /* The result of image_hash(). */
 };
 
-/* Orders an object's data to be erased from all retained snapshots. */
+/* A redaction record that tells every server to erase past versions of one object from its
+ * historical snapshots. */
 struct origin_tombstone {
     struct bytes key; /* The object's encoded key; empty: no tombstone. */
     uint64_t to;      /* Erase its versions up to this revision. */

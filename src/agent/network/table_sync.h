@@ -48,7 +48,9 @@ enum err table_sync_claim(struct table_sync *keeper, struct bytes owner, struct 
  * rules, flows to other endpoints are deleted. */
 struct buffer *table_sync_udp_ends(struct table_sync *keeper);
 
-/* Call when a rule source has made its initial claims. Writing starts once all sources have. */
+/* Each producer of rules (the Service proxy, NetworkPolicies) calls this once, after it has passed
+ * its initial rules to table_sync_claim(). The table is not written to the kernel until all
+ * `options.parts` producers have called it. */
 void table_sync_begin(struct table_sync *keeper);
 
 /* Call when another program may have changed the table, which is then rewritten. If `is_certain` is

@@ -81,8 +81,9 @@ bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct v
             scope->kind != NULL ? scope->kind : builtin_kind(KIND_NAMESPACE);
         const struct object_key key = {.namespace = scope->namespace, .name = scope->name};
         struct rbac_action action = action_on(exchange, kind, &key, past);
-        /* For a rollback of a Namespace, access to any resource in it is enough. A fork's plan
-         * needs access to the Namespace itself, because the result reveals its content. */
+        /* A user who rolls back a namespace passes this check with `get` permission on any resource
+         * in it. A plan from a fork requires `get` on the Namespace object itself, because the
+         * response reveals that object's content. */
         bool is_container = kind->builtin == KIND_NAMESPACE && rollback->changes.type == DOC_NULL;
 
         if (!exchange_may(exchange, &action) &&

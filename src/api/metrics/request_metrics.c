@@ -38,7 +38,9 @@ struct series {
     struct request_metrics_key key;
     struct beacon buckets[DURATIONS + 1];
     struct beacon sum_ns;
-    char texts[]; /* Copies of the key's strings, which may be freed with a CRD. */
+    /* Storage for the strings of `key`. They are copied because the originals can belong to a CRD,
+     * and are freed when it is deleted. */
+    char texts[];
 };
 
 struct request_metrics {

@@ -17,11 +17,12 @@
 #define EXCHANGE_TURN_FULL_TEXT                                                                    \
     "too many slow requests of this user are waiting: the limit is 256, please try again later"
 
-/* The queue entry of a waiting request. */
+/* The queue entry of a waiting request. Each user's first waiting request is the head of that
+ * user's queue; `followers` and `count` are valid only in a head. */
 struct exchange_turn {
-    struct list link; /* In the list of users if it is the user's first, else in `followers`. */
-    struct list followers; /* In a user's first request: the user's other requests. */
-    unsigned count;        /* In a user's first request: the length of the user's queue. */
+    struct list link;      /* A head is in the list of users; others are in its `followers`. */
+    struct list followers; /* The user's other waiting requests, in order. */
+    unsigned count;        /* The number of the user's waiting requests, including the head. */
     struct bytes user;
 };
 

@@ -25,10 +25,9 @@ MUST_USE enum err fork_world_read_time(
 void fork_world_start_clock(struct env *env, uint64_t time_ms);
 
 /*
- * If the archive restored from a backup into `dir` belongs to a fork, mark the directory as a fork
- * and start the clock where its log ends. The restored cluster is then a fork again, and its
- * certificates are valid at that time. A mirror is marked as one too. Fails with disk errors, which
- * `error` describes.
+ * Call after restoring a backup into `dir`. If it is a backup of a fork, mark `dir` as a fork and
+ * set the clock to the time of the last log entry, at which the fork's certificates are valid. If
+ * it is a backup of a mirror, mark `dir` as a mirror. Disk errors are described in `error`.
  */
 MUST_USE enum err fork_world_restore(struct env *env, const char *dir, struct error *error);
 

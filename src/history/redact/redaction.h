@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Plans a redaction: finds every copy of some values in the retained log, and makes the entries'
- * replacements and the snapshots' masks that erase them (docs/internals/decisions/0093). It runs in
- * the administrator's command, so no server learns what is searched for.
+ * Plans a redaction, which erases values such as a leaked password from the history. It searches
+ * the retained log for every copy of the values. The plan has replacement bodies for the affected
+ * entries, and masks (tombstone.h) that tell servers which strings to erase from their snapshots.
+ * The search runs in the administrator's CLI process, so the values are never sent to a server. See
+ * docs/internals/decisions/0093.
  *
  * Owner    init/deinit; the caller's storage. What the options point to outlives it.
  * Thread   one at a time; slow.

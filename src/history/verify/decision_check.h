@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The decision check (`reckon log verify --decisions`): repeats the controllers' decisions from the
- * same inputs, with the same functions, and compares the results with the log.
+ * Implements `reckon log verify --decisions`. It replays the log, runs each logged reconcile again
+ * (reconcile.h) on the state that the controller read, and compares the result with the log.
  *
- *   log ──▶ queued entries ──▶ replay ──▶ the states that controllers read ──▶ reconcile.h
- *              └── which of them name the state that was read
+ * A controller's entry records the index of the earlier state that it read. The check queues
+ * entries ahead of the replay to learn which states they need. It keeps only those states, each
+ * until the last entry that needs it has been checked.
  *
- * Entries are read some distance ahead of the replay. The replay therefore keeps only the states on
- * which a later decision was based, and each only as long as it is needed.
+ * If the leader logged a hash of the whole state (state/origin.h), the replayed state must match
+ * it. This also verifies the state from which the replay started.
  *
- * Where a leader recorded a hash of the whole state (a state-hash record, state/origin.h), the
- * replayed state must match it. This also verifies the state from which the replay started.
- *
- * For Events only the cause is checked: it must be an earlier entry that took effect.
+ * Events are not recomputed. The check only verifies that the entry recorded as their cause is an
+ * earlier one that took effect.
  *
  * Owner    the caller's storage; deinit accepts a zeroed struct.
  * Thread   any that may read the archive; slow, so never the loop thread.

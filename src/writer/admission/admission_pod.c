@@ -21,7 +21,8 @@
 #define ACCOUNT_MOUNT "/var/run/secrets/kubernetes.io/serviceaccount"
 
 enum {
-    TOKEN_SECONDS = 3607, /* The same lifetime as Kubernetes requests. */
+    /* The expirationSeconds of a pod's default service account token, as in Kubernetes. */
+    TOKEN_SECONDS = 3607,
     TOLERATION_SECONDS = 300,
     FILE_MODE = 0644
 };
