@@ -126,6 +126,7 @@ add_custom_command(OUTPUT ${field_tables}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_fields.py
         ${CMAKE_CURRENT_BINARY_DIR}/generated ${schema_tables}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_fields.py
+        ${CMAKE_CURRENT_SOURCE_DIR}/src/schema/field/external.def
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py ${schema_tables} VERBATIM)
 # Generate C constants from this machine's time zone database.
 set(time_zones ${CMAKE_CURRENT_BINARY_DIR}/generated/time_zones.c)

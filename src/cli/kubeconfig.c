@@ -22,12 +22,10 @@ static const struct part {
     const char *content;
 } parts[] = {{"clusters", "cluster"}, {"users", "user"}, {"contexts", "context"}};
 
-static const char ca_field[] = "certificate-authority-data";
-
 static const struct doc *entry_named(const struct doc *list, struct bytes name)
 {
     FOR_EACH (item, list) {
-        if (bytes_are_equal(tree_text(item, "name"), name)) {
+        if (bytes_are_equal(GET_TEXT(item, KubeconfigEntry.name), name)) {
             return item;
         }
     }
@@ -36,7 +34,7 @@ static const struct doc *entry_named(const struct doc *list, struct bytes name)
 
 static struct bytes ca_of(const struct doc *entry)
 {
-    return tree_text(doc_get(entry, bytes_of_string("cluster")), ca_field);
+    return GET_TEXT(entry, KubeconfigEntry.cluster.certificate_authority_data);
 }
 
 /* -- Name conflicts ---------------------------------------------------------------------------- */
@@ -70,14 +68,16 @@ static bool has_name_conflict(
     const struct doc *existing, const struct doc *incoming, struct bytes former)
 {
     const struct doc *cluster = tree_at(incoming, "clusters.0");
-    const struct doc *same = entry_named(tree_at(existing, "clusters"), tree_text(cluster, "name"));
+    const struct doc *same = entry_named(
+        GET_LIST(existing, Kubeconfig.clusters), GET_TEXT(cluster, KubeconfigEntry.name));
 
     if (same != NULL && is_same_cluster(ca_of(same), ca_of(cluster), former)) {
         return false;
     }
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         FOR_EACH (item, tree_at(incoming, parts[i].list)) {
-            if (entry_named(tree_at(existing, parts[i].list), tree_text(item, "name")) != NULL) {
+            if (entry_named(tree_at(existing, parts[i].list),
+                    GET_TEXT(item, KubeconfigEntry.name)) != NULL) {
                 return true;
             }
         }
@@ -149,14 +149,14 @@ static struct doc merge_list(struct tree *tree, const struct part *part, const s
     struct doc merged = doc_array();
 
     FOR_EACH (entry, old) {
-        const struct doc *added = entry_named(new, tree_text(entry, "name"));
+        const struct doc *added = entry_named(new, GET_TEXT(entry, KubeconfigEntry.name));
         tree_append(tree, &merged,
             added == NULL ? *entry
             : is_context  ? merge_entry(tree, part->content, entry, added)
                           : *added);
     }
     FOR_EACH (item, new) {
-        if (entry_named(old, tree_text(item, "name")) == NULL) {
+        if (entry_named(old, GET_TEXT(item, KubeconfigEntry.name)) == NULL) {
             tree_append(tree, &merged, *item);
         }
     }

@@ -7,7 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 #include "security/jose/jws.h"
 
 enum { TOKEN_BYTES = 16, ARENA_MAX = 4 << 20 };
@@ -30,7 +30,7 @@ void credential_name_bearer(struct bytes token, char out_id[CREDENTIAL_ID_MAX + 
     struct jws jws;
 
     if (jws_parse(token, &arena, &jws, NULL) == ERR_OK) {
-        if (credential_read(tree_text(&jws.claims, "jti"), out_id) == ERR_OK) {
+        if (credential_read(GET_TEXT(&jws.claims, JWTClaims.jti), out_id) == ERR_OK) {
             return;
         }
         token = jws.input; /* Exclude the signature, because ECDSA signatures are malleable. */

@@ -75,9 +75,9 @@ static enum err read_entry(
     const struct doc *entry, struct arena *arena, struct runtime_credential *out)
 {
     AUTO(buffer_deinit) struct buffer plain = {0};
-    struct bytes user = tree_text(entry, "username");
-    struct bytes password = tree_text(entry, "password");
-    struct bytes both = tree_text(entry, "auth");
+    struct bytes user = GET_TEXT(entry, RegistryAuth.username);
+    struct bytes password = GET_TEXT(entry, RegistryAuth.password);
+    struct bytes both = GET_TEXT(entry, RegistryAuth.auth);
     enum err err;
 
     if (entry->type != DOC_OBJECT) {
@@ -174,7 +174,7 @@ enum err keyring_decode(
     struct doc doc;
     enum err err = read_json(text, keyring->arena, &doc, error);
 
-    return err == ERR_OK ? add_all(keyring, tree_at(&doc, "auths"), secret, error) : err;
+    return err == ERR_OK ? add_all(keyring, GET(&doc, DockerConfig.auths), secret, error) : err;
 }
 
 enum err keyring_add_entries(

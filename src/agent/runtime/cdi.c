@@ -31,10 +31,8 @@ static bool is_list_of(const struct doc *list, enum doc_type type, const char *c
     return true;
 }
 
-static enum err check_edits(const struct doc *owner, struct error *error)
+static enum err check_edits(const struct doc *edits, struct error *error)
 {
-    const struct doc *edits = tree_at(owner, "containerEdits");
-
     if (edits != NULL && edits->type != DOC_OBJECT) {
         return error_set(error, ERR_MALFORMED, "containerEdits is not an object");
     }
@@ -57,16 +55,16 @@ enum err cdi_decode(
     if (err != ERR_OK) {
         return err;
     }
-    devices = tree_at(&spec, "devices");
-    if (tree_text(&spec, "cdiVersion").size == 0 || tree_text(&spec, "kind").size == 0) {
+    devices = GET_LIST(&spec, CDISpec.devices);
+    if (GET_TEXT(&spec, CDISpec.cdiVersion).size == 0 || GET_TEXT(&spec, CDISpec.kind).size == 0) {
         return error_set(error, ERR_MALFORMED, "cdiVersion or kind is missing");
     }
     if (!is_list_of(devices, DOC_OBJECT, named)) {
         return error_set(error, ERR_MALFORMED, "devices is not a list of objects with a name");
     }
-    err = check_edits(&spec, error);
+    err = check_edits(GET(&spec, CDISpec.containerEdits), error);
     for (uint32_t i = 0; i < tree_count(devices) && err == ERR_OK; i++) {
-        err = check_edits(&devices->elements[i], error);
+        err = check_edits(GET(&devices->elements[i], CDIDevice.containerEdits), error);
     }
     if (err == ERR_OK) {
         *out_spec = spec;
@@ -78,11 +76,11 @@ const struct doc *cdi_find(const struct doc *spec, struct bytes name)
 {
     struct bytes kind;
 
-    if (!text_next(&name, '=', &kind) || !bytes_are_equal(kind, tree_text(spec, "kind"))) {
+    if (!text_next(&name, '=', &kind) || !bytes_are_equal(kind, GET_TEXT(spec, CDISpec.kind))) {
         return NULL;
     }
-    FOR_EACH (device, tree_at(spec, "devices")) {
-        if (bytes_are_equal(tree_text(device, "name"), name)) {
+    FOR_EACH (device, GET_LIST(spec, CDISpec.devices)) {
+        if (bytes_are_equal(GET_TEXT(device, CDIDevice.name), name)) {
             return device;
         }
     }
@@ -144,7 +142,7 @@ static void add_node(
     static const char *const of_node[] = {
         "path", "type", "major", "minor", "fileMode", "uid", "gid", NULL};
     static const char *const of_rule[] = {"type", "major", "minor", NULL};
-    struct bytes access = tree_text(node, "permissions");
+    struct bytes access = GET_TEXT(node, CDIDeviceNode.permissions);
     struct doc rule = pick_members(tree, node, of_rule), device = pick_members(tree, node, of_node);
 
     for (size_t i = 0; i < sizeof owners / sizeof owners[0]; i++) {
@@ -153,7 +151,7 @@ static void add_node(
         }
     }
     add(tree, platform, "devices", device, "path");
-    if (!text_is(tree_text(node, "type"), "p") && !text_is(access, "none")) {
+    if (!TEXT_IS(node, CDIDeviceNode.type, "p") && !text_is(access, "none")) {
         tree_set(tree, &rule, "allow", doc_bool(true));
         tree_set(tree, &rule, "access", access.size > 0 ? doc_string(access) : doc_text("rwm"));
         add(tree, tree_object_in(tree, platform, "resources"), "devices", rule, NULL);
@@ -165,8 +163,8 @@ static void add_mount(struct tree *tree, struct doc *config, const struct doc *e
     static const char *const names[] = {"type", "options", NULL};
     struct doc mount = pick_members(tree, edit, names);
 
-    tree_set(tree, &mount, "source", doc_string(tree_text(edit, "hostPath")));
-    tree_set(tree, &mount, "destination", doc_string(tree_text(edit, "containerPath")));
+    tree_set(tree, &mount, "source", doc_string(GET_TEXT(edit, CDIMount.hostPath)));
+    tree_set(tree, &mount, "destination", doc_string(GET_TEXT(edit, CDIMount.containerPath)));
     add(tree, config, "mounts", mount, "destination");
 }
 
@@ -176,7 +174,7 @@ static enum err add_hook(
     static const char *const stages[] = {"prestart", "createRuntime", "createContainer",
         "startContainer", "poststart", "poststop", NULL};
     static const char *const names[] = {"path", "args", "env", "timeout", NULL};
-    struct bytes stage = tree_text(edit, "hookName");
+    struct bytes stage = GET_TEXT(edit, CDIHook.hookName);
 
     for (size_t i = 0; stages[i] != NULL; i++) {
         if (text_is(stage, stages[i])) {
@@ -190,7 +188,8 @@ static enum err add_hook(
 
 static void edit_process(struct tree *tree, struct doc *process, const struct doc *edits)
 {
-    const struct doc *env = tree_at(edits, "env"), *groups = tree_at(edits, "additionalGids");
+    const struct doc *env = GET_LIST(edits, CDIEdits.env);
+    const struct doc *groups = GET_LIST(edits, CDIEdits.additionalGids);
 
     FOR_EACH (item, env) {
         add(tree, process, "env", *item, "");
@@ -207,8 +206,9 @@ static enum err apply_one(
     struct tree *tree, const struct doc *edits, struct doc *config, struct error *error)
 {
     static const char *const unsupported[] = {"intelRdt", "netDevices"};
-    const struct doc *nodes = tree_at(edits, "deviceNodes"), *mounts = tree_at(edits, "mounts");
-    const struct doc *hooks = tree_at(edits, "hooks");
+    const struct doc *nodes = GET_LIST(edits, CDIEdits.deviceNodes);
+    const struct doc *mounts = GET_LIST(edits, CDIEdits.mounts);
+    const struct doc *hooks = GET_LIST(edits, CDIEdits.hooks);
     enum err err = ERR_OK;
 
     for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++) {

@@ -72,13 +72,15 @@ static void read_files(struct resolver *resolver, const char *const *directories
  * device plugins, not for CDI devices. */
 static enum err complete_node(struct tree *tree, struct doc *node, bool is_cdi, struct error *error)
 {
-    struct bytes host = tree_text(node, tree_at(node, "hostPath") != NULL ? "hostPath" : "path");
+    struct bytes host = HAS(node, CDIDeviceNode.hostPath) ? GET_TEXT(node, CDIDeviceNode.hostPath)
+                                                          : GET_TEXT(node, CDIDeviceNode.path);
     struct doc found = doc_object();
     char path[FOLDER_PATH_MAX];
     struct stat status;
     enum err err = folder_path(path, error, "%.*s", TEXT_OF(host));
 
-    if (err != ERR_OK || (tree_at(node, "type") != NULL && tree_int(node, "major") != 0)) {
+    if (err != ERR_OK ||
+        (HAS(node, CDIDeviceNode.type) && GET_INT(node, CDIDeviceNode.major) != 0)) {
         return err;
     }
     if (stat(path, &status) != 0) {
@@ -126,7 +128,8 @@ static void add_entry(void *data, const char *name)
         (S_ISCHR(status.st_mode) || S_ISBLK(status.st_mode) || S_ISDIR(status.st_mode))) {
         tree_set(tree, &node, "hostPath", tree_format(tree, "%s", path));
         tree_set(tree, &node, "path",
-            tree_format(tree, "%.*s/%s", TEXT_OF(tree_text(&expansion->parent, "path")), name));
+            tree_format(
+                tree, "%.*s/%s", TEXT_OF(GET_TEXT(&expansion->parent, CDIDeviceNode.path)), name));
         tree_append(tree, expansion->nodes, node);
     }
 }
@@ -142,7 +145,8 @@ static enum err complete_nodes(
         struct doc node = pending.elements[i];
         char path[FOLDER_PATH_MAX];
         struct stat status;
-        enum err err = folder_path(path, error, "%.*s", TEXT_OF(tree_text(&node, "hostPath")));
+        enum err err =
+            folder_path(path, error, "%.*s", TEXT_OF(GET_TEXT(&node, CDIDeviceNode.hostPath)));
 
         if (i == NODES_MAX) {
             return error_set(error, ERR_TOO_MANY, "more than %d device nodes", NODES_MAX);
@@ -195,11 +199,12 @@ static enum err add_device(struct resolver *resolver, struct bytes name, struct 
     }
     if (!found->is_used) {
         found->is_used = true;
-        err = add_edits(resolver, tree_at(&found->spec, "containerEdits"), true, error);
+        err = add_edits(resolver, GET(&found->spec, CDISpec.containerEdits), true, error);
     }
-    return err == ERR_OK ? add_edits(resolver,
-                               tree_at(cdi_find(&found->spec, name), "containerEdits"), true, error)
-                         : err;
+    return err == ERR_OK
+               ? add_edits(resolver, GET(cdi_find(&found->spec, name), CDIDevice.containerEdits),
+                     true, error)
+               : err;
 }
 
 enum err cdi_linux_resolve(struct bytes text, const char *const *directories, struct arena *arena,

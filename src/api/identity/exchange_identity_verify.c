@@ -27,10 +27,11 @@ static enum token_source source_of(struct exchange *exchange, struct bytes token
         return SOURCE_UNKNOWN;
     }
     if (exchange->shared->token_key != NULL && jwt_key_is_adopted(exchange->shared->token_key) &&
-        text_is(tree_text(&jws.claims, "iss"), ACCOUNT_TOKEN_LEGACY_ISSUER)) {
+        TEXT_IS(&jws.claims, JWTClaims.iss, ACCOUNT_TOKEN_LEGACY_ISSUER)) {
         return SOURCE_CLUSTER;
     }
-    return account_keys_accepts(exchange_account_keys(exchange), tree_text(&jws.claims, "iss"))
+    return account_keys_accepts(
+               exchange_account_keys(exchange), GET_TEXT(&jws.claims, JWTClaims.iss))
                ? SOURCE_CLUSTER
                : SOURCE_FOREIGN_JWT;
 }

@@ -5,8 +5,8 @@
 #include "base/doc_json.h"
 #include "base/json_slice.h"
 #include "base/text.h"
+#include "schema/field/field.h"
 #include "schema/schema.h"
-#include "schema/tree.h"
 #include "state/mirror.h"
 
 /* Members are decoded individually, so that an undecodable request or response body does not make
@@ -63,11 +63,13 @@ static const char *change_of(struct bytes verb, struct bytes subresource)
 
 static struct doc key_of(struct tree *tree, const struct doc *event)
 {
-    const struct doc *reference = tree_at(event, "objectRef");
-    struct bytes group = tree_text(reference, "apiGroup"), name = tree_text(reference, "name");
-    struct bytes resource = tree_text(reference, "resource");
+    const struct doc *reference = GET(event, AuditEvent.objectRef);
+    struct bytes group = GET_TEXT(reference, AuditObjectReference.apiGroup);
+    struct bytes name = GET_TEXT(reference, AuditObjectReference.name);
+    struct bytes resource = GET_TEXT(reference, AuditObjectReference.resource);
     bool is_namespace = group.size == 0 && text_is(resource, "namespaces");
-    struct bytes namespace = is_namespace ? bytes_of_string("") : tree_text(reference, "namespace");
+    struct bytes namespace =
+        is_namespace ? bytes_of_string("") : GET_TEXT(reference, AuditObjectReference.namespace);
 
     group = text_is(group, "events.k8s.io") ? bytes_of_string("") : group;
     name = name.size > 0 ? name : tree_text(event, "name");
@@ -77,16 +79,17 @@ static struct doc key_of(struct tree *tree, const struct doc *event)
 
 static void set_user(struct tree *tree, const struct doc *event, struct doc *record)
 {
-    const struct doc *real = tree_at(event, "user"), *user = tree_at(event, "impersonatedUser");
+    const struct doc *real = GET(event, AuditEvent.user);
+    const struct doc *user = GET(event, AuditEvent.impersonatedUser);
     const struct doc *address = tree_at(event, "sourceIPs.0");
 
     if (user != NULL) {
-        tree_set_some(tree, record, "impersonator", tree_text(real, "username"));
+        tree_set_some(tree, record, "impersonator", GET_TEXT(real, UserInfo.username));
     }
     user = user != NULL ? user : real;
-    tree_set_some(tree, record, "user", tree_text(user, "username"));
-    if (tree_at(user, "groups") != NULL && tree_at(user, "groups")->type == DOC_ARRAY) {
-        tree_set(tree, record, "groups", *tree_at(user, "groups"));
+    tree_set_some(tree, record, "user", GET_TEXT(user, UserInfo.username));
+    if (HAS(user, UserInfo.groups) && GET_LIST(user, UserInfo.groups)->type == DOC_ARRAY) {
+        tree_set(tree, record, "groups", *GET_LIST(user, UserInfo.groups));
     }
     if (address != NULL) {
         tree_set(tree, record, "address", *address);
@@ -95,17 +98,18 @@ static void set_user(struct tree *tree, const struct doc *event, struct doc *rec
 
 void source_audit_add_record(struct tree *tree, const struct doc *event, struct doc *records)
 {
-    struct bytes verb = tree_text(event, "verb"), agent = tree_text(event, "userAgent"), manager;
-    struct bytes subresource = tree_text(tree_at(event, "objectRef"), "subresource");
-    int64_t code = tree_int(tree_at(event, "responseStatus"), "code");
+    struct bytes verb = GET_TEXT(event, AuditEvent.verb);
+    struct bytes agent = GET_TEXT(event, AuditEvent.userAgent), manager;
+    struct bytes subresource = GET_TEXT(event, AuditEvent.objectRef.subresource);
+    int64_t code = GET_INT(event, AuditEvent.responseStatus.code);
     const char *change = change_of(verb, subresource);
     struct doc record = doc_object();
     uint64_t revision;
     struct url url;
 
     if (change == NULL || code < 200 || code > 299 ||
-        !text_is(tree_text(event, "stage"), "ResponseComplete") ||
-        url_decode(tree_text(event, "requestURI"), tree->arena, &url) != ERR_OK ||
+        !TEXT_IS(event, AuditEvent.stage, "ResponseComplete") ||
+        url_decode(GET_TEXT(event, AuditEvent.requestURI), tree->arena, &url) != ERR_OK ||
         url_has_parameter(&url, "dryRun")) {
         return;
     }

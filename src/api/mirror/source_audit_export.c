@@ -6,6 +6,7 @@
 #include "base/doc_json.h"
 #include "base/json_slice.h"
 #include "base/text.h"
+#include "schema/field/field.h"
 #include "state/mirror.h"
 
 enum { EVENT_ARENA_MAX = 64 << 20, NAME_PARTS_MAX = 7 };
@@ -133,7 +134,8 @@ static enum err take_entry(struct source_audit_export *log, struct bytes entry)
     } else {
         event = source_audit_read_event(&tree, unwrap(&tree, entry));
     }
-    if (tree_text(&event, "verb").size == 0 || mirror_time_ms(&event, "stageTimestamp") == 0) {
+    if (GET_TEXT(&event, AuditEvent.verb).size == 0 ||
+        mirror_time_ms(&event, "stageTimestamp") == 0) {
         log->skipped++;
         return tree.err;
     }

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "cli/console_query.h"
 #include "cli/join_token.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 #include "security/token.h"
 #include "server/authority.h"
 #include "server/certificates.h"
@@ -87,7 +87,7 @@ static enum err read_config(const struct console *console, const struct doc *con
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
     AUTO(buffer_deinit) struct buffer pem = {.size_max = DATA_FILE_SIZE_MAX};
-    const struct doc *users = tree_at(config, "users");
+    const struct doc *users = GET_LIST(config, Kubeconfig.users);
     const struct doc *user;
 
     if (tree_count(users) != 1) {
@@ -95,11 +95,11 @@ static enum err read_config(const struct console *console, const struct doc *con
             "the kubeconfig has %u users: specify the certificate or token of one of them",
             tree_count(users));
     }
-    user = tree_at(&users->elements[0], "user");
-    if (tree_text(user, "token").size > 0) {
-        return read_token(tree_text(user, "token"), out_id, error);
+    user = GET(&users->elements[0], KubeconfigEntry.user);
+    if (GET_TEXT(user, KubeconfigUser.token).size > 0) {
+        return read_token(GET_TEXT(user, KubeconfigUser.token), out_id, error);
     }
-    if (base64_decode(tree_text(user, "client-certificate-data"), &pem) != ERR_OK ||
+    if (base64_decode(GET_TEXT(user, KubeconfigUser.client_certificate_data), &pem) != ERR_OK ||
         pem.size == 0) {
         return error_set(error, ERR_INVALID, "the kubeconfig contains no certificate or token");
     }

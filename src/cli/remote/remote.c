@@ -14,8 +14,8 @@
 #include "base/env_proxy.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "schema/field/field.h"
 #include "schema/moment.h"
-#include "schema/tree.h"
 #include "security/pki.h"
 
 enum {
@@ -179,18 +179,18 @@ static enum err read_credential(struct remote *remote, uint64_t *out_after_ms, s
 
     if (doc_json_decode(buffer_bytes(&remote->plugin.output), &remote->arena, &doc, NULL) !=
             ERR_OK ||
-        !text_is(tree_text(&doc, "kind"), "ExecCredential")) {
+        !TEXT_IS(&doc, ExecCredential.kind, "ExecCredential")) {
         return error_set(error, ERR_MALFORMED, "it did not print an ExecCredential in JSON");
     }
-    status = tree_at(&doc, "status");
-    config->token.data = tree_text(status, "token");
-    config->certificate.data = tree_text(status, "clientCertificateData");
-    config->key.data = tree_text(status, "clientKeyData");
+    status = GET(&doc, ExecCredential.status);
+    config->token.data = GET_TEXT(status, ExecCredentialStatus.token);
+    config->certificate.data = GET_TEXT(status, ExecCredentialStatus.clientCertificateData);
+    config->key.data = GET_TEXT(status, ExecCredentialStatus.clientKeyData);
     if (config->token.data.size + config->certificate.data.size == 0) {
         return error_set(error, ERR_MALFORMED, "it printed neither a token nor a certificate");
     }
     *out_after_ms = 0;
-    if (moment_parse(tree_text(status, "expirationTimestamp"), &end) == ERR_OK) {
+    if (moment_parse(GET_TEXT(status, ExecCredentialStatus.expirationTimestamp), &end) == ERR_OK) {
         int64_t left_ms = end.seconds * 1000 - (int64_t)env_wall_ms(remote->options.env);
         int64_t after_ms = left_ms > 2L * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2;
 
@@ -214,8 +214,8 @@ static void end_renewal(struct remote *remote, const struct error *error, uint64
 static void end_plugin(struct remote *remote, struct error *error, uint64_t after_ms)
 {
     remote_plugin_stop(&remote->plugin);
-    error_prefix(
-        error, "credential plugin %.*s", TEXT_OF(tree_text(&remote->config.exec, "command")));
+    error_prefix(error, "credential plugin %.*s",
+        TEXT_OF(GET_TEXT(&remote->config.exec, ExecConfig.command)));
     end_renewal(remote, error, after_ms);
 }
 
@@ -238,7 +238,7 @@ static void on_plugin_done(struct remote_plugin *plugin)
 static void renew(struct remote *remote)
 {
     const struct client_config *config = &remote->config;
-    struct bytes hint = tree_text(&config->exec, "installHint");
+    struct bytes hint = GET_TEXT(&config->exec, ExecConfig.installHint);
     struct error error = {0}, cause = {0};
 
     remote->is_due = true;

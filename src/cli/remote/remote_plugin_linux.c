@@ -86,12 +86,12 @@ static const char *make_info(struct tree *tree, const struct client_config *conf
         tree_set(tree, &cluster, "certificate-authority-data", doc_binary(config->authority.data));
     }
     tree_set(tree, &cluster, "config", config->exec_config);
-    if (tree_is_true(&config->exec, "provideClusterInfo")) {
+    if (GET_BOOL(&config->exec, ExecConfig.provideClusterInfo)) {
         tree_set(tree, &spec, "cluster", cluster);
     }
     tree_set(tree, &spec, "interactive", doc_bool(false));
     tree_set(tree, &info, "kind", doc_text("ExecCredential"));
-    tree_set_some(tree, &info, "apiVersion", tree_text(&config->exec, "apiVersion"));
+    tree_set_some(tree, &info, "apiVersion", GET_TEXT(&config->exec, ExecConfig.apiVersion));
     tree_set(tree, &info, "spec", spec);
     if (tree->err == ERR_OK) {
         tree->err = doc_json_encode(&info, DOC_JSON_COMPACT, &json);
@@ -114,7 +114,7 @@ static bool is_set(const char *const *variables, size_t count, const char *varia
 
 static const char *const *make_environment(struct tree *tree, const struct client_config *config)
 {
-    const struct doc *given = tree_at(&config->exec, "env");
+    const struct doc *given = GET_LIST(&config->exec, ExecConfig.env);
     size_t inherited = 0, count = 0, own;
     const char **variables;
 
@@ -128,9 +128,9 @@ static const char *const *make_environment(struct tree *tree, const struct clien
     }
     variables[count++] = make_info(tree, config);
     FOR_EACH (item, given) {
-        variables[count++] =
-            c_text(tree, text_format(tree->arena, "%.*s=%.*s", TEXT_OF(tree_text(item, "name")),
-                             TEXT_OF(tree_text(item, "value"))));
+        variables[count++] = c_text(
+            tree, text_format(tree->arena, "%.*s=%.*s", TEXT_OF(GET_TEXT(item, ExecEnvVar.name)),
+                      TEXT_OF(GET_TEXT(item, ExecEnvVar.value))));
     }
     own = count;
     for (size_t i = 0; i < inherited && tree->err == ERR_OK; i++) {
@@ -144,8 +144,8 @@ static const char *const *make_environment(struct tree *tree, const struct clien
 
 static const char *const *make_args(struct tree *tree, const char *path, const struct doc *exec)
 {
-    const struct doc *given = tree_at(exec, "args");
-    struct bytes command = tree_text(exec, "command");
+    const struct doc *given = GET_LIST(exec, ExecConfig.args);
+    struct bytes command = GET_TEXT(exec, ExecConfig.command);
     const char *slash = strrchr(path, '/');
     bool is_relative =
         slash != NULL && command.base[0] != '/' && memchr(command.base, '/', command.size) != NULL;

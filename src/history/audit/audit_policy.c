@@ -24,11 +24,6 @@ static int find_word(const char *const *words, struct bytes text)
     return -1;
 }
 
-static const struct doc *list_of(const struct doc *map, const char *key)
-{
-    return doc_get(map, bytes_of_string(key));
-}
-
 static bool has_text(const struct doc *list, struct bytes text)
 {
     const struct doc expected = doc_string(text);
@@ -50,7 +45,7 @@ static enum err check_map(
     enum err err = config_shape_check(map, keys, AUDIT_POLICY_LIST_MAX, error);
 
     for (const struct config_key *key = keys; err == ERR_OK && key->name != NULL; key++) {
-        const struct doc *list = list_of(map, key->name);
+        const struct doc *list = doc_get(map, bytes_of_string(key->name));
 
         if (key->type != DOC_ARRAY || strcmp(key->name, nested) == 0) {
             continue;
@@ -64,11 +59,10 @@ static enum err check_map(
     return err;
 }
 
-static enum err check_stages(const struct doc *map, struct error *error)
+static enum err check_stages(const struct doc *list, struct error *error)
 {
     static const char *const stages[] = {
         "RequestReceived", "ResponseStarted", "ResponseComplete", "Panic", NULL};
-    const struct doc *list = list_of(map, "omitStages");
 
     for (uint32_t i = 0; i < tree_count(list); i++) {
         if (find_word(stages, doc_bytes(&list->elements[i])) < 0) {
@@ -101,11 +95,11 @@ static enum err check_resources(const struct doc *item, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (!is_group_name(tree_text(item, "group"))) {
+    if (!is_group_name(GET_TEXT(item, AuditResources.group))) {
         return error_set(error, ERR_INVALID, "group: expected an API group without a version");
     }
-    if (tree_count(list_of(item, "resourceNames")) > 0 &&
-        tree_count(list_of(item, "resources")) == 0) {
+    if (GET_COUNT(item, AuditResources.resourceNames) > 0 &&
+        GET_COUNT(item, AuditResources.resources) == 0) {
         return error_set(error, ERR_INVALID, "resourceNames: requires at least one resource");
     }
     return ERR_OK;
@@ -113,12 +107,12 @@ static enum err check_resources(const struct doc *item, struct error *error)
 
 static bool selects_resources(const struct doc *rule)
 {
-    return tree_count(list_of(rule, "resources")) + tree_count(list_of(rule, "namespaces")) > 0;
+    return GET_COUNT(rule, AuditRule.resources) + GET_COUNT(rule, AuditRule.namespaces) > 0;
 }
 
 static enum err check_urls(const struct doc *rule, struct error *error)
 {
-    const struct doc *urls = list_of(rule, "nonResourceURLs");
+    const struct doc *urls = GET_LIST(rule, AuditRule.nonResourceURLs);
 
     if (tree_count(urls) > 0 && selects_resources(rule)) {
         return error_set(
@@ -142,13 +136,13 @@ static enum err check_rule(const struct doc *rule, struct error *error)
         {"userGroups", DOC_ARRAY}, {"verbs", DOC_ARRAY}, {"resources", DOC_ARRAY},
         {"namespaces", DOC_ARRAY}, {"nonResourceURLs", DOC_ARRAY}, {"omitStages", DOC_ARRAY},
         {"omitManagedFields", DOC_BOOL}, {0}};
-    const struct doc *resources = list_of(rule, "resources");
+    const struct doc *resources = GET_LIST(rule, AuditRule.resources);
     enum err err = check_map(rule, keys, "resources", error);
 
     if (err != ERR_OK) {
         return err;
     }
-    if (find_word(levels, tree_text(rule, "level")) < 0) {
+    if (find_word(levels, GET_TEXT(rule, AuditRule.level)) < 0) {
         return error_set(
             error, ERR_INVALID, "level: expected None, Metadata, Request or RequestResponse");
     }
@@ -159,7 +153,7 @@ static enum err check_rule(const struct doc *rule, struct error *error)
             return err;
         }
     }
-    err = check_stages(rule, error);
+    err = check_stages(GET_LIST(rule, AuditRule.omitStages), error);
     return err == ERR_OK ? check_urls(rule, error) : err;
 }
 
@@ -168,11 +162,11 @@ static enum err check_policy(const struct doc *policy, struct error *error)
     static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"kind", DOC_STRING},
         {"metadata", DOC_OBJECT}, {"rules", DOC_ARRAY}, {"omitStages", DOC_ARRAY},
         {"omitManagedFields", DOC_BOOL}, {0}};
-    const struct doc *rules = list_of(policy, "rules");
+    const struct doc *rules = GET_LIST(policy, AuditPolicy.rules);
     enum err err;
 
-    if (!text_is(tree_text(policy, "apiVersion"), "audit.k8s.io/v1") ||
-        !text_is(tree_text(policy, "kind"), "Policy")) {
+    if (!TEXT_IS(policy, AuditPolicy.apiVersion, "audit.k8s.io/v1") ||
+        !TEXT_IS(policy, AuditPolicy.kind, "Policy")) {
         return error_set(error, ERR_INVALID, "expected apiVersion audit.k8s.io/v1 and kind Policy");
     }
     err = check_map(policy, keys, "rules", error);
@@ -189,7 +183,7 @@ static enum err check_policy(const struct doc *policy, struct error *error)
             return err;
         }
     }
-    return check_stages(policy, error);
+    return check_stages(GET_LIST(policy, AuditPolicy.omitStages), error);
 }
 
 enum err audit_policy_decode(
@@ -212,16 +206,14 @@ enum err audit_policy_decode(
 /* -- Matching ---------------------------------------------------------------------------------- */
 
 /* An empty list matches everything. */
-static bool allows(const struct doc *map, const char *key, struct bytes text)
+static bool allows(const struct doc *list, struct bytes text)
 {
-    const struct doc *list = list_of(map, key);
-
     return tree_count(list) == 0 || has_text(list, text);
 }
 
 static bool allows_groups(const struct doc *rule, const struct doc *groups)
 {
-    const struct doc *expected = list_of(rule, "userGroups");
+    const struct doc *expected = GET_LIST(rule, AuditRule.userGroups);
 
     FOR_EACH (item, expected) {
         if (has_text(groups, doc_bytes(item))) {
@@ -249,11 +241,11 @@ static bool matches_pattern(struct bytes pattern, const struct audit_request *re
 
 static bool matches_item(const struct doc *item, const struct audit_request *request)
 {
-    const struct doc *patterns = list_of(item, "resources");
-    struct bytes group = tree_text(item, "group");
+    const struct doc *patterns = GET_LIST(item, AuditResources.resources);
+    struct bytes group = GET_TEXT(item, AuditResources.group);
 
     if ((!text_is(group, "*") && !bytes_are_equal(group, request->group)) ||
-        !allows(item, "resourceNames", request->name)) {
+        !allows(GET_LIST(item, AuditResources.resourceNames), request->name)) {
         return false;
     }
     FOR_EACH (pattern, patterns) {
@@ -266,9 +258,10 @@ static bool matches_item(const struct doc *item, const struct audit_request *req
 
 static bool matches_resource(const struct doc *rule, const struct audit_request *request)
 {
-    const struct doc *items = list_of(rule, "resources");
+    const struct doc *items = GET_LIST(rule, AuditRule.resources);
 
-    if (request->resource.size == 0 || !allows(rule, "namespaces", request->namespace)) {
+    if (request->resource.size == 0 ||
+        !allows(GET_LIST(rule, AuditRule.namespaces), request->namespace)) {
         return false;
     }
     FOR_EACH (item, items) {
@@ -281,7 +274,7 @@ static bool matches_resource(const struct doc *rule, const struct audit_request 
 
 static bool matches_path(const struct doc *rule, const struct audit_request *request)
 {
-    const struct doc *urls = list_of(rule, "nonResourceURLs");
+    const struct doc *urls = GET_LIST(rule, AuditRule.nonResourceURLs);
 
     for (uint32_t i = 0; request->resource.size == 0 && i < tree_count(urls); i++) {
         struct bytes url = doc_bytes(&urls->elements[i]), path = request->path;
@@ -299,7 +292,8 @@ static bool matches_path(const struct doc *rule, const struct audit_request *req
 
 static bool matches(const struct doc *rule, const struct audit_request *request)
 {
-    return allows(rule, "users", request->user) && allows(rule, "verbs", request->verb) &&
+    return allows(GET_LIST(rule, AuditRule.users), request->user) &&
+           allows(GET_LIST(rule, AuditRule.verbs), request->verb) &&
            allows_groups(rule, request->groups) &&
            (selects_resources(rule) ? matches_resource(rule, request)
                                     : matches_path(rule, request));
@@ -307,24 +301,25 @@ static bool matches(const struct doc *rule, const struct audit_request *request)
 
 static bool omits(const struct audit_policy *policy, const struct doc *rule, const char *stage)
 {
-    return has_word(list_of(&policy->doc, "omitStages"), stage) ||
-           has_word(list_of(rule, "omitStages"), stage);
+    return has_word(GET_LIST(&policy->doc, AuditPolicy.omitStages), stage) ||
+           has_word(GET_LIST(rule, AuditRule.omitStages), stage);
 }
 
 struct audit_verdict audit_policy_evaluate(
     const struct audit_policy *policy, const struct audit_request *request)
 {
-    const struct doc *rules = list_of(&policy->doc, "rules");
+    const struct doc *rules = GET_LIST(&policy->doc, AuditPolicy.rules);
 
     FOR_EACH (rule, rules) {
         if (matches(rule, request)) {
             return (struct audit_verdict){
-                .level = (enum audit_level)find_word(levels, tree_text(rule, "level")),
+                .level = (enum audit_level)find_word(levels, GET_TEXT(rule, AuditRule.level)),
                 .omits_started = omits(policy, rule, "ResponseStarted"),
                 .omits_complete = omits(policy, rule, "ResponseComplete"),
                 .omits_managed_fields =
-                    tree_is_true(tree_at(rule, "omitManagedFields") != NULL ? rule : &policy->doc,
-                        "omitManagedFields")};
+                    HAS(rule, AuditRule.omitManagedFields)
+                        ? GET_BOOL(rule, AuditRule.omitManagedFields)
+                        : GET_BOOL(&policy->doc, AuditPolicy.omitManagedFields)};
         }
     }
     return (struct audit_verdict){.level = rules == NULL ? AUDIT_METADATA : AUDIT_NONE};
@@ -337,12 +332,12 @@ struct audit_verdict audit_policy_evaluate(
 static uint32_t count_patterns(
     const struct doc *rule, const char *const *words, uint32_t *out_total)
 {
-    const struct doc *items = list_of(rule, "resources");
+    const struct doc *items = GET_LIST(rule, AuditRule.resources);
     uint32_t count = 0;
 
     *out_total = 0;
     FOR_EACH (item, items) {
-        const struct doc *patterns = list_of(item, "resources");
+        const struct doc *patterns = GET_LIST(item, AuditResources.resources);
 
         *out_total += tree_count(patterns) > 0 ? patterns->count : 1;
         FOR_EACH (pattern, patterns) {
@@ -355,7 +350,7 @@ static uint32_t count_patterns(
 static bool asks_for_reads(const struct audit_policy *policy, const struct doc *rule)
 {
     static const char *const recorded[] = {"pods/exec", "pods/attach", "pods/portforward", NULL};
-    const struct doc *verbs = list_of(rule, "verbs");
+    const struct doc *verbs = GET_LIST(rule, AuditRule.verbs);
     uint32_t total;
 
     (void)policy;
@@ -370,12 +365,12 @@ static bool asks_for_unstored(const struct audit_policy *policy, const struct do
         "subjectaccessreviews", "localsubjectaccessreviews", "selfsubjectaccessreviews",
         "selfsubjectrulesreviews", "selfsubjectreviews", "pods/proxy", "services/proxy",
         "nodes/proxy", "*/proxy", NULL};
-    const struct doc *items = list_of(rule, "resources");
+    const struct doc *items = GET_LIST(rule, AuditRule.resources);
     uint32_t total;
 
     (void)policy;
     FOR_EACH (item, items) {
-        struct bytes group = tree_text(item, "group");
+        struct bytes group = GET_TEXT(item, AuditResources.group);
 
         if (text_is(group, "authentication.k8s.io") || text_is(group, "authorization.k8s.io")) {
             return true;
@@ -394,14 +389,14 @@ static bool asks_for_receipt(const struct audit_policy *policy, const struct doc
 static bool name_rules(const struct audit_policy *policy,
     bool (*asks)(const struct audit_policy *policy, const struct doc *rule), char *out, size_t size)
 {
-    const struct doc *rules = list_of(&policy->doc, "rules");
+    const struct doc *rules = GET_LIST(&policy->doc, AuditPolicy.rules);
     unsigned count = 0;
     size_t used = 0;
 
     for (uint32_t i = 0; i < tree_count(rules) && count <= RULES_NAMED_MAX; i++) {
         const struct doc *rule = &rules->elements[i];
 
-        if (text_is(tree_text(rule, "level"), "None") || !asks(policy, rule)) {
+        if (TEXT_IS(rule, AuditRule.level, "None") || !asks(policy, rule)) {
             continue;
         }
         used += (size_t)(count == RULES_NAMED_MAX ? snprintf(out + used, size - used, " and more")

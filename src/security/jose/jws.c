@@ -9,7 +9,7 @@
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 #include "security/openssl.h"
 
 enum { DER_MAX = 160 }; /* Room for a DER-encoded ECDSA P-521 signature. */
@@ -71,13 +71,13 @@ enum err jws_parse(struct bytes text, struct arena *arena, struct jws *out_jws, 
         !decode_object(second, arena, &jws.claims)) {
         return error_set(error, ERR_MALFORMED, "the token is not a signed JWT");
     }
-    if (!jws_algorithm_find(tree_text(&header, "alg"), &jws.algorithm)) {
+    if (!jws_algorithm_find(GET_TEXT(&header, JWSHeader.alg), &jws.algorithm)) {
         return error_set(error, ERR_UNSUPPORTED, "the token's signing algorithm is not supported");
     }
-    if (tree_at(&header, "crit") != NULL) {
+    if (HAS(&header, JWSHeader.crit)) {
         return error_set(error, ERR_UNSUPPORTED, "the token has critical header parameters");
     }
-    jws.key_id = tree_text(&header, "kid");
+    jws.key_id = GET_TEXT(&header, JWSHeader.kid);
     jws.input = bytes_of(text.base, first.size + 1 + second.size);
     jws.signature = bytes_of(arena_copy(arena, buffer_bytes(&signature)), signature.size);
     if (jws.signature.base == NULL) {

@@ -9,7 +9,7 @@
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 #include "security/jose/jws.h"
 #include "security/openssl.h"
 
@@ -66,8 +66,8 @@ static EVP_PKEY *make_key(const char *type, OSSL_PARAM_BLD *builder)
 
 static EVP_PKEY *read_rsa(const struct doc *jwk, OSSL_PARAM_BLD *builder)
 {
-    AUTO(release_bignum) BIGNUM *modulus = read_number(tree_text(jwk, "n"));
-    AUTO(release_bignum) BIGNUM *exponent = read_number(tree_text(jwk, "e"));
+    AUTO(release_bignum) BIGNUM *modulus = read_number(GET_TEXT(jwk, JWK.n));
+    AUTO(release_bignum) BIGNUM *exponent = read_number(GET_TEXT(jwk, JWK.e));
 
     if (modulus == NULL || exponent == NULL || BN_num_bits(modulus) < JWS_RSA_BITS_MIN ||
         BN_num_bits(modulus) > JWS_RSA_BITS_MAX || BN_num_bits(exponent) < 2 ||
@@ -86,9 +86,9 @@ static EVP_PKEY *read_ec(const struct doc *jwk, OSSL_PARAM_BLD *builder)
     AUTO(buffer_deinit) struct buffer point = {.size_max = NUMBER_MAX};
 
     for (size_t i = 0; i < sizeof curves / sizeof curves[0]; i++) {
-        if (text_is(tree_text(jwk, "crv"), curves[i]) && buffer_append(&point, "\4", 1) == ERR_OK &&
-            append_number(tree_text(jwk, "x"), &point) &&
-            append_number(tree_text(jwk, "y"), &point) &&
+        if (TEXT_IS(jwk, JWK.crv, curves[i]) && buffer_append(&point, "\4", 1) == ERR_OK &&
+            append_number(GET_TEXT(jwk, JWK.x), &point) &&
+            append_number(GET_TEXT(jwk, JWK.y), &point) &&
             OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, curves[i], 0) >
                 0 &&
             OSSL_PARAM_BLD_push_octet_string(
@@ -103,13 +103,13 @@ static EVP_PKEY *read_key(const struct doc *jwk)
 {
     AUTO(release_builder) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 
-    if (builder == NULL || text_is(tree_text(jwk, "use"), "enc")) {
+    if (builder == NULL || TEXT_IS(jwk, JWK.use, "enc")) {
         return NULL;
     }
-    if (text_is(tree_text(jwk, "kty"), "RSA")) {
+    if (TEXT_IS(jwk, JWK.kty, "RSA")) {
         return read_rsa(jwk, builder);
     }
-    return text_is(tree_text(jwk, "kty"), "EC") ? read_ec(jwk, builder) : NULL;
+    return TEXT_IS(jwk, JWK.kty, "EC") ? read_ec(jwk, builder) : NULL;
 }
 
 static enum err read_keys(struct bytes json, struct jws_keys *keys, struct error *error)
@@ -120,7 +120,7 @@ static enum err read_keys(struct bytes json, struct jws_keys *keys, struct error
     if (doc_json_decode(json, &keys->arena, &set, NULL) != ERR_OK) {
         return error_set(error, ERR_MALFORMED, "the key set is not JSON");
     }
-    list = tree_at(&set, "keys");
+    list = GET_LIST(&set, JWKSet.keys);
     if (tree_count(list) > JWS_KEYS_MAX) {
         return error_set(error, ERR_TOO_MANY, "the key set has more than %d keys", JWS_KEYS_MAX);
     }
@@ -129,7 +129,7 @@ static enum err read_keys(struct bytes json, struct jws_keys *keys, struct error
 
         if (key != NULL) {
             keys->items[keys->count++] =
-                (struct jws_key){tree_text(&list->elements[i], "kid"), key};
+                (struct jws_key){GET_TEXT(&list->elements[i], JWK.kid), key};
         }
     }
     ERR_clear_error();

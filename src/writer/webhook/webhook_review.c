@@ -237,8 +237,8 @@ static bool check_types(struct decoder *decoder, const struct doc *response)
 static bool check_patch_fields(struct decoder *decoder, const struct doc *response)
 {
     const struct webhook_target *target = &decoder->call->target;
-    bool has_patch = tree_text(response, "patch").size > 0;
-    bool has_type = tree_at(response, "patchType") != NULL;
+    bool has_patch = GET_TEXT(response, AdmissionResponse.patch).size > 0;
+    bool has_type = HAS(response, AdmissionResponse.patchType);
 
     if (target->is_v1beta1) {
         return true;
@@ -251,9 +251,9 @@ static bool check_patch_fields(struct decoder *decoder, const struct doc *respon
         return fail(decoder, INVALID_RESPONSE "webhook returned response.%s but not response.%s",
             has_patch ? "patch" : "patchType", has_patch ? "patchType" : "patch");
     }
-    if (has_type && !text_is(tree_text(response, "patchType"), "JSONPatch")) {
+    if (has_type && !TEXT_IS(response, AdmissionResponse.patchType, "JSONPatch")) {
         return fail(decoder, "unsupported patch type \"%.*s\"",
-            TEXT_OF(excerpt(decoder, tree_text(response, "patchType"))));
+            TEXT_OF(excerpt(decoder, GET_TEXT(response, AdmissionResponse.patchType))));
     }
     return true;
 }
@@ -262,8 +262,9 @@ static bool check_patch_fields(struct decoder *decoder, const struct doc *respon
  * withheld for Secrets. */
 static bool keep_remarks(struct decoder *decoder, const struct doc *response)
 {
-    const struct doc *warnings = tree_at(response, "warnings");
-    struct doc annotations = tree_shallow(&decoder->tree, tree_at(response, "auditAnnotations"));
+    const struct doc *warnings = GET_LIST(response, AdmissionResponse.warnings);
+    struct doc annotations =
+        tree_shallow(&decoder->tree, GET(response, AdmissionResponse.auditAnnotations));
     struct doc remarks = doc_object();
 
     for (uint32_t i = 0; decoder->call->is_secret && i < tree_count(&annotations); i++) {
@@ -345,14 +346,15 @@ static void keep_patch(struct decoder *decoder, struct bytes encoded)
 
 static void decode_admission(struct decoder *decoder, const struct doc *response)
 {
-    const struct doc *status = tree_at(response, "status");
-    struct bytes patch = tree_text(response, "patch");
+    const struct doc *status = GET(response, AdmissionResponse.status);
+    struct bytes patch = GET_TEXT(response, AdmissionResponse.patch);
 
     if (!check_types(decoder, response) || !check_patch_fields(decoder, response) ||
         !keep_remarks(decoder, response)) {
         return;
     }
-    decoder->outcome = tree_is_true(response, "allowed") ? WEBHOOK_ALLOWED : WEBHOOK_DENIED;
+    decoder->outcome =
+        GET_BOOL(response, AdmissionResponse.allowed) ? WEBHOOK_ALLOWED : WEBHOOK_DENIED;
     if (decoder->outcome == WEBHOOK_ALLOWED) {
         if (decoder->call->target.type == WEBHOOK_MUTATING && patch.size > 0) {
             keep_patch(decoder, patch);
@@ -366,8 +368,8 @@ static void decode_admission(struct decoder *decoder, const struct doc *response
 
 static void decode_conversion(struct decoder *decoder, const struct doc *response)
 {
-    const struct doc *result = tree_at(response, "result");
-    const struct doc *objects = tree_at(response, "convertedObjects");
+    const struct doc *result = GET(response, ConversionResponse.result);
+    const struct doc *objects = GET_LIST(response, ConversionResponse.convertedObjects);
     struct doc none = doc_array();
 
     if (TEXT_IS(result, Status.status, "Success")) {

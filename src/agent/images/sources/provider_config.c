@@ -32,11 +32,12 @@ static enum err read_env(
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     FOR_EACH (one, list) {
-        if (config_shape_check(one, keys, 0, NULL) != ERR_OK || tree_text(one, "name").size == 0) {
+        if (config_shape_check(one, keys, 0, NULL) != ERR_OK ||
+            GET_TEXT(one, ExecEnvVar.name).size == 0) {
             return error_set(error, ERR_INVALID, "env: expected a name and a value");
         }
-        env[INDEX_OF(one)] = (const char *)text_format(
-            arena, "%.*s=%.*s", TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "value")))
+        env[INDEX_OF(one)] = (const char *)text_format(arena, "%.*s=%.*s",
+            TEXT_OF(GET_TEXT(one, ExecEnvVar.name)), TEXT_OF(GET_TEXT(one, ExecEnvVar.value)))
                                  .base;
     }
     env[tree_count(list)] = NULL;
@@ -50,7 +51,8 @@ static enum err read_provider(
     static const struct config_key keys[] = {{"name", DOC_STRING}, {"apiVersion", DOC_STRING},
         {"matchImages", DOC_ARRAY}, {"defaultCacheDuration", DOC_STRING}, {"args", DOC_ARRAY},
         {"env", DOC_ARRAY}, {0}};
-    struct bytes name = tree_text(doc, "name"), version = tree_text(doc, "apiVersion");
+    struct bytes name = GET_TEXT(doc, CredentialProvider.name);
+    struct bytes version = GET_TEXT(doc, CredentialProvider.apiVersion);
     enum err err = config_shape_check(doc, keys, PROVIDER_CONFIG_LIST_MAX, error);
 
     if (err != ERR_OK) {
@@ -65,10 +67,11 @@ static enum err read_provider(
         return error_set(
             error, ERR_INVALID, "apiVersion: expected credentialprovider.kubelet.k8s.io/v1");
     }
-    if (!text_read_duration(tree_text(doc, "defaultCacheDuration"), &provider->cache_ms)) {
+    if (!text_read_duration(
+            GET_TEXT(doc, CredentialProvider.defaultCacheDuration), &provider->cache_ms)) {
         return error_set(error, ERR_INVALID, "defaultCacheDuration: expected one such as 12h");
     }
-    if (tree_count(tree_at(doc, "matchImages")) == 0) {
+    if (GET_COUNT(doc, CredentialProvider.matchImages) == 0) {
         return error_set(error, ERR_INVALID, "matchImages: at least one pattern is needed");
     }
     provider->name = plain_text_copy(name, arena);
@@ -84,7 +87,7 @@ static enum err read_provider(
     if (err != ERR_OK) {
         return err;
     }
-    return read_env(tree_at(doc, "env"), arena, provider, error);
+    return read_env(GET_LIST(doc, CredentialProvider.env), arena, provider, error);
 }
 
 enum err provider_config_decode(
@@ -101,8 +104,9 @@ enum err provider_config_decode(
     if (err != ERR_OK) {
         return err;
     }
-    list = tree_at(&doc, "providers");
-    if (!text_is(tree_text(&doc, "kind"), "CredentialProviderConfig") || tree_count(list) == 0) {
+    list = GET_LIST(&doc, CredentialProviderConfig.providers);
+    if (!TEXT_IS(&doc, CredentialProviderConfig.kind, "CredentialProviderConfig") ||
+        tree_count(list) == 0) {
         return error_set(error, ERR_INVALID, "expected a CredentialProviderConfig with providers");
     }
     for (; config.count < list->count; config.count++) {
@@ -137,22 +141,22 @@ enum err provider_response_decode(const struct provider *provider, struct bytes 
     struct doc doc;
 
     if (doc_json_decode(text, keyring->arena, &doc, NULL) != ERR_OK ||
-        !text_is(tree_text(&doc, "kind"), "CredentialProviderResponse") ||
-        !text_is(tree_text(&doc, "apiVersion"), provider->api_version)) {
+        !TEXT_IS(&doc, CredentialProviderResponse.kind, "CredentialProviderResponse") ||
+        !TEXT_IS(&doc, CredentialProviderResponse.apiVersion, provider->api_version)) {
         return error_set(error, ERR_MALFORMED,
             "its output is not a CredentialProviderResponse of %s", provider->api_version);
     }
     while (response.scope < PROVIDER_SCOPES &&
-           !text_is(tree_text(&doc, "cacheKeyType"), scopes[response.scope])) {
+           !TEXT_IS(&doc, CredentialProviderResponse.cacheKeyType, scopes[response.scope])) {
         response.scope++;
     }
-    duration = tree_text(&doc, "cacheDuration");
+    duration = GET_TEXT(&doc, CredentialProviderResponse.cacheDuration);
     if (response.scope == PROVIDER_SCOPES ||
         (duration.size > 0 && !text_read_duration(duration, &response.cache_ms))) {
         return error_set(error, ERR_MALFORMED, "its cacheKeyType or cacheDuration is invalid");
     }
     *out_response = response;
-    return tree_at(&doc, "auth") == NULL
-               ? ERR_OK
-               : keyring_add_entries(keyring, tree_at(&doc, "auth"), error);
+    return HAS(&doc, CredentialProviderResponse.auth)
+               ? keyring_add_entries(keyring, GET(&doc, CredentialProviderResponse.auth), error)
+               : ERR_OK;
 }

@@ -8,7 +8,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/config/config_shape.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 
 enum { GROUPS_MAX = 10, PATTERN_MAX = 256, NESTED_REPETITIONS_MAX = 4 };
 
@@ -58,12 +58,12 @@ static const char *copy_or_null(struct bytes text, struct arena *arena)
 
 static struct registry_tls tls_of(const struct doc *config, struct arena *arena)
 {
-    const struct doc *tls = tree_at(config, "tls");
+    const struct doc *tls = GET(config, RegistryConfig.tls);
 
-    return (struct registry_tls){.ca_file = copy_or_null(tree_text(tls, "ca_file"), arena),
-        .cert_file = copy_or_null(tree_text(tls, "cert_file"), arena),
-        .key_file = copy_or_null(tree_text(tls, "key_file"), arena),
-        .skips_verification = tree_is_true(tls, "insecure_skip_verify")};
+    return (struct registry_tls){.ca_file = copy_or_null(GET_TEXT(tls, RegistryTLS.ca_file), arena),
+        .cert_file = copy_or_null(GET_TEXT(tls, RegistryTLS.cert_file), arena),
+        .key_file = copy_or_null(GET_TEXT(tls, RegistryTLS.key_file), arena),
+        .skips_verification = GET_BOOL(tls, RegistryTLS.insecure_skip_verify)};
 }
 
 /* -- Rewrites ---------------------------------------------------------------------------------- */
@@ -150,7 +150,8 @@ static enum err rewrite(
 static enum err check_mirror(const struct doc *mirror, struct error *error)
 {
     static const struct config_key keys[] = {{"endpoint", DOC_ARRAY}, {"rewrite", DOC_OBJECT}, {0}};
-    const struct doc *endpoints = tree_at(mirror, "endpoint"), *rules = tree_at(mirror, "rewrite");
+    const struct doc *endpoints = GET_LIST(mirror, RegistryMirror.endpoint);
+    const struct doc *rules = GET(mirror, RegistryMirror.rewrite);
     enum err err = config_shape_check(mirror, keys, REGISTRY_CONFIG_LIST_MAX, error);
     struct bytes host, path;
     const char *scheme;
@@ -181,13 +182,13 @@ static enum err check_config(const struct doc *config, struct error *error)
         {"username", DOC_STRING}, {"password", DOC_STRING}, {"auth", DOC_STRING}, {0}};
     static const struct config_key tls_keys[] = {{"ca_file", DOC_STRING}, {"cert_file", DOC_STRING},
         {"key_file", DOC_STRING}, {"insecure_skip_verify", DOC_BOOL}, {0}};
-    const struct doc *tls = tree_at(config, "tls");
+    const struct doc *tls = GET(config, RegistryConfig.tls);
     enum err err = config_shape_check(config, keys, REGISTRY_CONFIG_LIST_MAX, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = config_shape_check(tree_at(config, "auth"), auth_keys, 0, error);
+    err = config_shape_check(GET(config, RegistryConfig.auth), auth_keys, 0, error);
     if (err != ERR_OK) {
         return err;
     }
@@ -195,7 +196,8 @@ static enum err check_config(const struct doc *config, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if ((tree_text(tls, "cert_file").size == 0) != (tree_text(tls, "key_file").size == 0)) {
+    if ((GET_TEXT(tls, RegistryTLS.cert_file).size == 0) !=
+        (GET_TEXT(tls, RegistryTLS.key_file).size == 0)) {
         return error_set(error, ERR_INVALID, "cert_file and key_file are needed together");
     }
     return ERR_OK;
@@ -220,7 +222,7 @@ static enum err read_credentials(struct registry_config *config, struct error *e
 
     for (uint32_t i = 0; i < tree_count(&config->configs); i++) {
         const struct doc_member *member = &config->configs.members[i];
-        const struct doc *auth = tree_at(&member->value, "auth");
+        const struct doc *auth = GET(&member->value, RegistryConfig.auth);
 
         if (auth != NULL && text_is(doc_key(member), "*")) {
             return error_set(error, ERR_INVALID,
@@ -246,8 +248,8 @@ enum err registry_config_decode(
     if (err != ERR_OK) {
         return err;
     }
-    mirrors = tree_at(&doc, "mirrors");
-    configs = tree_at(&doc, "configs");
+    mirrors = GET(&doc, Registries.mirrors);
+    configs = GET(&doc, Registries.configs);
     config.mirrors = mirrors != NULL ? *mirrors : doc_null();
     config.configs = configs != NULL ? *configs : doc_null();
     err = check_all(mirrors, "mirrors", check_mirror, error);
@@ -271,7 +273,7 @@ enum err registry_config_endpoint(const struct registry_config *config,
     struct registry_endpoint *out_endpoint, struct error *error)
 {
     const struct doc *mirror = config == NULL ? NULL : find(&config->mirrors, reference->domain);
-    const struct doc *urls = tree_at(mirror, "endpoint");
+    const struct doc *urls = GET_LIST(mirror, RegistryMirror.endpoint);
     struct registry_endpoint endpoint = {.reference = *reference};
     struct bytes host = {0}, path = {0};
     const char *scheme = "";
@@ -292,7 +294,8 @@ enum err registry_config_endpoint(const struct registry_config *config,
         if (endpoint.url == NULL) {
             return error_set(error, ERR_NO_MEMORY, "out of memory");
         }
-        if (rewrite(tree_at(mirror, "rewrite"), &endpoint.reference, arena, error) != ERR_OK) {
+        if (rewrite(GET(mirror, RegistryMirror.rewrite), &endpoint.reference, arena, error) !=
+            ERR_OK) {
             return ERR_INVALID;
         }
     }

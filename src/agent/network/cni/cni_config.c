@@ -27,23 +27,23 @@ enum err cni_config_read(
         return err;
     }
     tree_init(&tree, arena);
-    if (tree_at(&file, "plugins") != NULL) {
-        plugins = *tree_at(&file, "plugins");
+    if (HAS(&file, CNINetwork.plugins)) {
+        plugins = *GET_LIST(&file, CNINetwork.plugins);
     } else {
         tree_append(&tree, &plugins, file);
     }
-    if (tree_text(&file, "name").size == 0 || plugins.type != DOC_ARRAY || plugins.count == 0 ||
-        plugins.count > CNI_CONFIG_PLUGINS_MAX) {
+    if (GET_TEXT(&file, CNINetwork.name).size == 0 || plugins.type != DOC_ARRAY ||
+        plugins.count == 0 || plugins.count > CNI_CONFIG_PLUGINS_MAX) {
         return error_set(error, ERR_MALFORMED, "a network needs a name and 1 to %d plugins",
             CNI_CONFIG_PLUGINS_MAX);
     }
     for (uint32_t i = 0; i < plugins.count; i++) {
-        if (!is_plugin_type(tree_text(&plugins.elements[i], "type"))) {
+        if (!is_plugin_type(GET_TEXT(&plugins.elements[i], CNIPlugin.type))) {
             return error_set(error, ERR_MALFORMED, "plugin %u has no valid type", i + 1);
         }
     }
-    tree_set_some(&tree, &network, "name", tree_text(&file, "name"));
-    tree_set_some(&tree, &network, "cniVersion", tree_text(&file, "cniVersion"));
+    tree_set_some(&tree, &network, "name", GET_TEXT(&file, CNINetwork.name));
+    tree_set_some(&tree, &network, "cniVersion", GET_TEXT(&file, CNINetwork.cniVersion));
     tree_set(&tree, &network, "plugins", plugins);
     *out_network = network;
     return tree.err == ERR_OK ? ERR_OK : error_set(error, tree.err, "%s", err_text(tree.err));
@@ -76,8 +76,8 @@ struct doc cni_config_capabilities(struct tree *tree, const struct pod_record *p
 
 bool cni_config_supports(const struct doc *network, const char *capability)
 {
-    FOR_EACH (plugin, tree_at(network, "plugins")) {
-        if (tree_is_true(tree_at(plugin, "capabilities"), capability)) {
+    FOR_EACH (plugin, GET_LIST(network, CNINetwork.plugins)) {
+        if (tree_is_true(GET(plugin, CNIPlugin.capabilities), capability)) {
             return true;
         }
     }
@@ -87,15 +87,15 @@ bool cni_config_supports(const struct doc *network, const char *capability)
 struct doc cni_config_request(struct tree *tree, const struct doc *network, uint32_t index,
     const struct doc *capabilities, const struct doc *previous)
 {
-    const struct doc *plugin = &tree_at(network, "plugins")->elements[index];
+    const struct doc *plugin = &GET_LIST(network, CNINetwork.plugins)->elements[index];
     struct doc request = tree_shallow(tree, plugin), runtime = doc_object();
 
-    tree_set_some(tree, &request, "name", tree_text(network, "name"));
-    tree_set_some(tree, &request, "cniVersion", tree_text(network, "cniVersion"));
+    tree_set_some(tree, &request, "name", GET_TEXT(network, CNINetwork.name));
+    tree_set_some(tree, &request, "cniVersion", GET_TEXT(network, CNINetwork.cniVersion));
     for (uint32_t i = 0;
          capabilities != NULL && capabilities->type == DOC_OBJECT && i < capabilities->count; i++) {
         const struct doc_member *member = &capabilities->members[i];
-        const struct doc *wanted = doc_get(tree_at(plugin, "capabilities"), doc_key(member));
+        const struct doc *wanted = doc_get(GET(plugin, CNIPlugin.capabilities), doc_key(member));
 
         if (wanted != NULL && wanted->type == DOC_BOOL && wanted->boolean) {
             tree_set_bytes(tree, &runtime, doc_key(member), member->value);
@@ -129,24 +129,25 @@ static void take_address(struct bytes cidr, struct pod_record *pod)
  * those of Multus, are not pod IPs. */
 static bool is_on_eth0(const struct doc *result, const struct doc *ip)
 {
-    const struct doc *interfaces = tree_at(result, "interfaces"), *index = tree_at(ip, "interface");
+    const struct doc *interfaces = GET_LIST(result, CNIResult.interfaces);
+    const struct doc *index = GET(ip, CNIAddress.interface);
 
     return index == NULL || index->type != DOC_INT || interfaces == NULL ||
            interfaces->type != DOC_ARRAY || index->integer < 0 ||
            index->integer >= interfaces->count ||
-           text_is(tree_text(&interfaces->elements[index->integer], "name"), "eth0");
+           TEXT_IS(&interfaces->elements[index->integer], CNIInterface.name, "eth0");
 }
 
 bool cni_config_addresses(const struct doc *result, struct pod_record *pod)
 {
-    const struct doc *ips = tree_at(result, "ips");
+    const struct doc *ips = GET_LIST(result, CNIResult.ips);
 
     for (uint32_t i = 0; ips != NULL && ips->type == DOC_ARRAY && i < ips->count; i++) {
         if (is_on_eth0(result, &ips->elements[i])) {
-            take_address(tree_text(&ips->elements[i], "address"), pod);
+            take_address(GET_TEXT(&ips->elements[i], CNIAddress.address), pod);
         }
     }
-    take_address(tree_text(tree_at(result, "ip4"), "ip"), pod); /* Before version 0.3.0. */
-    take_address(tree_text(tree_at(result, "ip6"), "ip"), pod);
+    take_address(GET_TEXT(result, CNIResult.ip4.ip), pod); /* Before version 0.3.0. */
+    take_address(GET_TEXT(result, CNIResult.ip6.ip), pod);
     return pod->address != 0;
 }

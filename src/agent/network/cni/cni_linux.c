@@ -17,6 +17,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "schema/field/field.h"
 
 enum { ARENA_MAX = 64 << 20, SHOWN_MAX = 300, PATH_SIZE = 2 * NETWORK_PATH_MAX };
 
@@ -67,7 +68,7 @@ static bool find_plugin(struct bytes dirs, const struct doc *plugin, char out_pa
 
     while (text_next(&dirs, ':', &dir)) {
         if (snprintf(out_path, PATH_SIZE, "%.*s/%.*s", TEXT_OF(dir),
-                TEXT_OF(tree_text(plugin, "type"))) < PATH_SIZE &&
+                TEXT_OF(GET_TEXT(plugin, CNIPlugin.type))) < PATH_SIZE &&
             access(out_path, X_OK) == 0) {
             return true;
         }
@@ -78,7 +79,7 @@ static bool find_plugin(struct bytes dirs, const struct doc *plugin, char out_pa
 static enum err fail_missing(struct bytes dirs, const struct doc *plugin, struct error *error)
 {
     return error_set(error, ERR_BUSY, "the CNI plugin \"%.*s\" is not in %.*s",
-        TEXT_OF(tree_text(plugin, "type")), TEXT_OF(dirs));
+        TEXT_OF(GET_TEXT(plugin, CNIPlugin.type)), TEXT_OF(dirs));
 }
 
 /* An invalid file is an error. Falling back to the next one could connect pods to the wrong
@@ -108,7 +109,7 @@ static enum err load(
         return error_set(
             error, ERR_BUSY, "invalid CNI configuration %.200s: %.200s", path, cause.text);
     }
-    plugins = tree_at(out_network, "plugins");
+    plugins = GET_LIST(out_network, CNINetwork.plugins);
     for (uint32_t i = 0; i < plugins->count; i++) {
         if (!find_plugin(bytes_of_string(cni->bin_dirs), &plugins->elements[i], path)) {
             return fail_missing(bytes_of_string(cni->bin_dirs), &plugins->elements[i], error);
@@ -198,14 +199,15 @@ static enum err explain(const struct run *run, const struct doc *plugin, int cod
     const struct doc *output, struct bytes log, struct error *error)
 {
     struct bytes why =
-        tree_text(output, "msg").size > 0 ? tree_text(output, "msg") : text_trim(log);
-    struct bytes details = tree_text(output, "details");
+        GET_TEXT(output, CNIError.msg).size > 0 ? GET_TEXT(output, CNIError.msg) : text_trim(log);
+    struct bytes details = GET_TEXT(output, CNIError.details);
 
     why = code < 0 ? bytes_of_string("timed out") : why;
     why.size = why.size < SHOWN_MAX ? why.size : SHOWN_MAX;
     return error_set(error, code < 0 ? ERR_TIMEOUT : ERR_IO,
-        "the CNI plugin \"%.*s\" failed (%s): %.*s%s%.*s", TEXT_OF(tree_text(plugin, "type")),
-        run->command, TEXT_OF(why), details.size > 0 ? "; " : "", TEXT_OF(details));
+        "the CNI plugin \"%.*s\" failed (%s): %.*s%s%.*s",
+        TEXT_OF(GET_TEXT(plugin, CNIPlugin.type)), run->command, TEXT_OF(why),
+        details.size > 0 ? "; " : "", TEXT_OF(details));
 }
 
 /* `out_output` is null if the plugin printed no JSON. */
@@ -294,7 +296,7 @@ enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char 
             "K8S_POD_UID=%s",
             names->namespace, names->name, pod->pod_uid, pod->pod_uid));
     err = save(cni, &run, error);
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(tree_at(&network, "plugins")); i++) {
+    for (uint32_t i = 0; err == ERR_OK && i < GET_COUNT(&network, CNINetwork.plugins); i++) {
         err = run_plugin(&run, i, &result, error);
         tree_set(&run.tree, &run.state, "result", result);
     }

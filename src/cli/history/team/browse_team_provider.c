@@ -6,7 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -35,14 +35,14 @@ enum err team_discover(struct browse_team *team, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (!text_is(tree_text(&found, "issuer"), issuer)) {
+    if (!TEXT_IS(&found, OIDCDiscovery.issuer, issuer)) {
         return error_set(error, ERR_INVALID, "the provider's issuer is \"%.*s\"",
-            TEXT_OF(tree_text(&found, "issuer")));
+            TEXT_OF(GET_TEXT(&found, OIDCDiscovery.issuer)));
     }
-    team->authorization_url = tree_text(&found, "authorization_endpoint");
+    team->authorization_url = GET_TEXT(&found, OIDCDiscovery.authorization_endpoint);
     team->token_url =
-        text_format(&team->arena, "%.*s", TEXT_OF(tree_text(&found, "token_endpoint")));
-    methods = tree_at(&found, "token_endpoint_auth_methods_supported");
+        text_format(&team->arena, "%.*s", TEXT_OF(GET_TEXT(&found, OIDCDiscovery.token_endpoint)));
+    methods = GET_LIST(&found, OIDCDiscovery.token_endpoint_auth_methods_supported);
     team->has_basic_auth = methods == NULL || methods->type != DOC_ARRAY ||
                            tree_has(methods, &basic) || !tree_has(methods, &post);
     return text_begins(team->token_url, "https://") &&
@@ -60,21 +60,21 @@ static enum err read_tokens(struct team_tokens *tokens, const struct doc *respon
     const struct doc client = doc_text(options->client_id), *audience;
     struct jws jws;
 
-    tokens->id_token = tree_text(response, "id_token");
-    tokens->refresh_token = tree_text(response, "refresh_token");
+    tokens->id_token = GET_TEXT(response, OIDCTokenResponse.id_token);
+    tokens->refresh_token = GET_TEXT(response, OIDCTokenResponse.refresh_token);
     if (jws_parse(tokens->id_token, &tokens->arena, &jws, NULL) != ERR_OK) {
         return error_set(&tokens->error, ERR_REFUSED, "the response has no usable ID token");
     }
-    audience = tree_at(&jws.claims, "aud");
-    if (!text_is(tree_text(&jws.claims, "iss"), options->issuer) || audience == NULL ||
+    audience = GET(&jws.claims, JWTClaims.aud);
+    if (!TEXT_IS(&jws.claims, JWTClaims.iss, options->issuer) || audience == NULL ||
         !(audience->type == DOC_ARRAY ? tree_has(audience, &client)
                                       : doc_is_equal(audience, &client))) {
         return error_set(
             &tokens->error, ERR_REFUSED, "the ID token has another issuer or audience");
     }
-    tokens->subject = tree_text(&jws.claims, "sub");
-    tokens->nonce = tree_text(&jws.claims, "nonce");
-    tokens->expiry_ms = (uint64_t)tree_int(&jws.claims, "exp") * MS_PER_S;
+    tokens->subject = GET_TEXT(&jws.claims, JWTClaims.sub);
+    tokens->nonce = GET_TEXT(&jws.claims, JWTClaims.nonce);
+    tokens->expiry_ms = (uint64_t)GET_INT(&jws.claims, JWTClaims.exp) * MS_PER_S;
     return tokens->expiry_ms > env_wall_ms(options->env)
                ? ERR_OK
                : error_set(
