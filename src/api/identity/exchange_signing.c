@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/apiregistration/proxy_name.h"
 #include "security/kubelet/request_names.h"
@@ -130,7 +131,6 @@ static void add_condition(struct exchange *exchange, struct tree *tree, const ch
     const char *reason, struct bytes message)
 {
     const struct doc *existing = GET(&exchange->doc, CertificateSigningRequest.status.conditions);
-    struct doc conditions = doc_array();
     struct doc condition = doc_object();
     char now[TIMESTAMP_SIZE + 1];
 
@@ -143,11 +143,8 @@ static void add_condition(struct exchange *exchange, struct tree *tree, const ch
         tree_copy_text(tree, bytes_of_string(now)));
     SET_FIELD(tree, &condition, CertificateSigningRequestCondition.lastTransitionTime,
         tree_copy_text(tree, bytes_of_string(now)));
-    FOR_EACH (item, existing) {
-        tree_append(tree, &conditions, *item);
-    }
-    tree_append(tree, &conditions, condition);
-    answer_set_deep(tree, &exchange->doc, "status", "conditions", conditions);
+    answer_set_deep(tree, &exchange->doc, "status", "conditions",
+        condition_replace(tree, existing, NULL, &condition));
 }
 
 /* Issue the certificate of an approved request for a built-in signer, or add a permanent Failed
@@ -163,8 +160,8 @@ static bool issue_certificate(struct exchange *exchange)
 
     if ((!text_is(signer, SIGNER_CLIENT) && !text_is(signer, SIGNER_NODE) &&
             !text_is(signer, SIGNER_SERVING)) ||
-        condition_of(&exchange->doc, bytes_of_string("Approved")) == NULL ||
-        condition_of(&exchange->doc, bytes_of_string("Failed")) != NULL ||
+        condition_find(&exchange->doc, "Approved") == NULL ||
+        condition_find(&exchange->doc, "Failed") != NULL ||
         GET_TEXT(&exchange->doc, CertificateSigningRequest.status.certificate).size > 0 ||
         exchange->shared->signer == NULL || exchange->is_dry_run) {
         return true;
@@ -351,8 +348,8 @@ static bool check_conditions(struct exchange *exchange, const struct doc *old)
 
     issues_init(&issues, &exchange->arena);
     for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        now[i] = condition_of(&exchange->doc, bytes_of_string(kept[i]));
-        if (now[i] == NULL && condition_of(old, bytes_of_string(kept[i])) != NULL) {
+        now[i] = condition_find(&exchange->doc, kept[i]);
+        if (now[i] == NULL && condition_find(old, kept[i]) != NULL) {
             char detail[96];
             snprintf(detail, sizeof detail, "updates may not remove a condition of type \"%s\"",
                 kept[i]);
