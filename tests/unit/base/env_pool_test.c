@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/env_pool.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 #include <pthread.h>
 
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_posix.h"
 #include "base/env_sim.h"
+#include "unit/unit.h"
 
 enum { THREADS = 4, ITERATIONS = 50 };
 
@@ -30,12 +26,11 @@ static void count_iteration(void *data, uint32_t index, uint32_t thread)
     counts->of_thread[thread]++;
 }
 
-static void each_iteration_runs_once(void **cmocka_state)
+TEST(each_iteration_runs_once)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(env_pool_destroy) struct env_pool *pool = NULL;
 
-    (void)cmocka_state;
     assert_int_equal(env_posix_create(&env), ERR_OK);
     assert_int_equal(env_pool_create(env, "test", THREADS, &pool), ERR_OK);
     for (uint32_t count = 0; count <= ITERATIONS; count++) {
@@ -61,13 +56,12 @@ static void meet(void *data, uint32_t index, uint32_t thread)
 }
 
 /* The barrier opens only if all iterations run at the same time. */
-static void all_threads_take_part(void **cmocka_state)
+TEST(all_threads_take_part)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(env_pool_destroy) struct env_pool *pool = NULL;
     pthread_barrier_t barrier;
 
-    (void)cmocka_state;
     assert_int_equal(env_posix_create(&env), ERR_OK);
     assert_int_equal(env_pool_create(env, "test", ENV_POOL_THREADS_MAX + 1, &pool), ERR_OK);
     assert_int_equal(env_pool_threads(pool), ENV_POOL_THREADS_MAX);
@@ -86,28 +80,16 @@ static void count_down(void *data, uint32_t index, uint32_t thread)
     assert_int_equal(index, --*left);
 }
 
-static void a_simulation_runs_the_iterations_in_reverse(void **cmocka_state)
+TEST(a_simulation_runs_the_iterations_in_reverse)
 {
     AUTO(env_sim_destroy) struct env_sim *sim = NULL;
     AUTO(env_pool_destroy) struct env_pool *pool = NULL;
     uint32_t left = ITERATIONS;
 
-    (void)cmocka_state;
     assert_int_equal(env_sim_create(1, &sim), ERR_OK);
     assert_int_equal(
         env_pool_create(env_sim_host_env(env_sim_host_create(sim, "a")), "test", 0, &pool), ERR_OK);
     assert_int_equal(env_pool_threads(pool), THREADS);
     env_pool_run(pool, ITERATIONS, count_down, &left);
     assert_int_equal(left, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_iteration_runs_once),
-        cmocka_unit_test(all_threads_take_part),
-        cmocka_unit_test(a_simulation_runs_the_iterations_in_reverse),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

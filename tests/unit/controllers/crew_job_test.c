@@ -1,11 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "base/auto.h"
 #include "base/env_posix.h"
@@ -14,6 +8,7 @@
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "support/crew_rig.h"
+#include "unit/unit.h"
 
 enum { THREADS = 4, DEPLOYMENTS = 8, REPLICAS = 9, POD_QUOTA = 66 };
 
@@ -94,13 +89,12 @@ static struct digest roll_out(struct env *env, bool has_admission)
     return digest;
 }
 
-static void the_result_does_not_depend_on_the_order_in_which_jobs_run(void **cmocka_state)
+TEST(the_result_does_not_depend_on_the_order_in_which_jobs_run)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(env_sim_destroy) struct env_sim *sim = NULL;
     struct env *simulated;
 
-    (void)cmocka_state;
     assert_int_equal(env_posix_create(&env), ERR_OK);
     assert_int_equal(env_sim_create(1, &sim), ERR_OK);
     simulated = env_sim_host_env(env_sim_host_create(sim, "a"));
@@ -153,20 +147,9 @@ static uint32_t count_parallel(void (*forget)(void *memory), bool is_fork)
     return count;
 }
 
-static void keys_that_share_state_run_one_by_one(void **cmocka_state)
+TEST(keys_that_share_state_run_one_by_one)
 {
-    (void)cmocka_state;
     assert_int_equal(count_parallel(NULL, false), DEPLOYMENTS);
     assert_int_equal(count_parallel(free, false), 0);
     assert_int_equal(count_parallel(NULL, true), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_result_does_not_depend_on_the_order_in_which_jobs_run),
-        cmocka_unit_test(keys_that_share_state_run_one_by_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

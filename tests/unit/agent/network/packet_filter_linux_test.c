@@ -4,20 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "agent/network/rtnetlink_linux.h"
 #include "agent/network/service_proxy.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "support/bridge_rig.h"
+#include "unit/unit.h"
 
 #define FIRST "0c6f1f1e-0d5e-4a5e-9a51-1f4c5b1b7f10"
 #define SECOND "1c6f1f1e-0d5e-4a5e-9a51-1f4c5b1b7f11"
@@ -205,17 +201,38 @@ static void reach(void **cmocka_state, const char *does_bridge_filter, const cha
     close_node(&node);
 }
 
-static void a_service_is_reached_from_pods_itself_and_the_node(void **cmocka_state)
+static int set_up(void **cmocka_state)
+{
+    names = &of_ipv4;
+    return bridge_rig_set_up(cmocka_state);
+}
+
+static int set_up_ipv6(void **cmocka_state)
+{
+    names = &of_ipv6;
+    return bridge_rig_set_up(cmocka_state);
+}
+
+/* Define a test that runs once with IPv4 and once with IPv6. */
+#define TEST_BOTH_FAMILIES(name)                                                                   \
+    static void name(void **cmocka_state);                                                         \
+    TEST_WITH(name##_by_ipv6, set_up_ipv6, bridge_rig_tear_down)                                   \
+    {                                                                                              \
+        name(cmocka_state);                                                                        \
+    }                                                                                              \
+    TEST_WITH(name, set_up, bridge_rig_tear_down)
+
+TEST_BOTH_FAMILIES(a_service_is_reached_from_pods_itself_and_the_node)
 {
     reach(cmocka_state, "0", "");
 }
 
-static void the_same_where_the_kernel_filters_on_bridges(void **cmocka_state)
+TEST_BOTH_FAMILIES(the_same_where_the_kernel_filters_on_bridges)
 {
     reach(cmocka_state, "1", "");
 }
 
-static void the_same_with_affinity_and_a_local_policy(void **cmocka_state)
+TEST_BOTH_FAMILIES(the_same_with_affinity_and_a_local_policy)
 {
     reach(
         cmocka_state, "0", ",\"sessionAffinity\":\"ClientIP\",\"externalTrafficPolicy\":\"Local\"");
@@ -283,7 +300,7 @@ static void assert_stays(struct homes *homes, const char *client, int pod)
     }
 }
 
-static void a_client_keeps_its_endpoint_until_that_one_is_gone(void **cmocka_state)
+TEST_BOTH_FAMILIES(a_client_keeps_its_endpoint_until_that_one_is_gone)
 {
     struct homes homes;
     const char *const clients[] = {NULL, homes.node.first};
@@ -304,41 +321,11 @@ static void a_client_keeps_its_endpoint_until_that_one_is_gone(void **cmocka_sta
     close_homes(&homes);
 }
 
-static int set_up(void **cmocka_state)
-{
-    names = &of_ipv4;
-    return bridge_rig_set_up(cmocka_state);
-}
-
-static int set_up_ipv6(void **cmocka_state)
-{
-    names = &of_ipv6;
-    return bridge_rig_set_up(cmocka_state);
-}
-
 /* One address that nft(8) could not read would fail the transaction of all Services. */
-static void unusual_external_ips_are_programmed(void **cmocka_state)
+TEST_BOTH_FAMILIES(unusual_external_ips_are_programmed)
 {
     reach(cmocka_state, "0",
         ",\"externalIPs\":[\"255.255.255.255\",\"0.0.0.1\",\"::2\",\"1::\",\"::102:304\","
         "\"::ffff:102:304\",\"1:2:3:4:5:6:7:0\",\"0:2:3:4:5:6:7:8\",\"a:b:c:d:e:f:a:b\","
         "\"ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff\"]");
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, set_up, bridge_rig_tear_down),                           \
-    {                                                                                              \
-#name "_by_ipv6", name, set_up_ipv6, bridge_rig_tear_down, NULL                            \
-    }
-    const struct CMUnitTest tests[] = {
-        TEST(a_service_is_reached_from_pods_itself_and_the_node),
-        TEST(the_same_where_the_kernel_filters_on_bridges),
-        TEST(the_same_with_affinity_and_a_local_policy),
-        TEST(unusual_external_ips_are_programmed),
-        TEST(a_client_keeps_its_endpoint_until_that_one_is_gone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

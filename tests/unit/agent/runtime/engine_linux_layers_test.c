@@ -1,18 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests image volumes with real images and containers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 
-#include <cmocka.h>
-
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "support/runtime_rig.h"
+#include "unit/unit.h"
 
 static const struct runtime_sandbox pod = {.pod_uid = "11111111-2222-3333-4444-555555555555",
     .namespace = "default",
@@ -76,7 +71,7 @@ static enum err make(struct runtime_rig *rig, const char *name, const char *scri
     return runtime_rig_create(rig, &container);
 }
 
-static void an_image_is_read_and_neither_written_nor_run(void **cmocka_state)
+TEST_WITH(an_image_is_read_and_neither_written_nor_run, open_pod, close_pod)
 {
     static const char script[] =
         "cat /model/notes /weights/deep/two /note; touch /model/new 2>&1; /model/bin/busybox 2>&1; "
@@ -99,7 +94,7 @@ static void an_image_is_read_and_neither_written_nor_run(void **cmocka_state)
     assert_non_null(strstr((const char *)text.base, " F deep\n"));
 }
 
-static void what_the_image_does_not_have_is_told(void **cmocka_state)
+TEST_WITH(what_the_image_does_not_have_is_told, open_pod, close_pod)
 {
     const struct runtime_mount mount = {
         .source = "weights/three", .target = "/model", .image_id = model, .is_read_only = true};
@@ -110,7 +105,7 @@ static void what_the_image_does_not_have_is_told(void **cmocka_state)
 }
 
 /* Simulates a crash between creation and start. */
-static void a_start_mounts_what_is_not_mounted_any_more(void **cmocka_state)
+TEST_WITH(a_start_mounts_what_is_not_mounted_any_more, open_pod, close_pod)
 {
     const struct runtime_mount mount = {
         .source = "", .target = "/model", .image_id = model, .is_read_only = true};
@@ -128,17 +123,9 @@ static void a_start_mounts_what_is_not_mounted_any_more(void **cmocka_state)
     runtime_rig_await_output(rig, "later", " F n\n", &text);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_pod, close_pod)
-
 static int run(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(an_image_is_read_and_neither_written_nor_run),
-        TEST(what_the_image_does_not_have_is_told),
-        TEST(a_start_mounts_what_is_not_mounted_any_more),
-    };
-
-    return cmocka_run_group_tests(tests, open_rig, close_rig);
+    return unit_run(open_rig, close_rig);
 }
 
 int main(void)

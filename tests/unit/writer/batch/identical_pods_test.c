@@ -1,18 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/batch/identical_pods.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "controllers/controller_user.h"
 #include "support/crew_rig.h"
+#include "unit/unit.h"
 
 enum { PODS = 6, MEMORY_MAX = 8 << 20 };
 
@@ -141,9 +135,8 @@ static void check_spec(const char *spec, uint32_t created, uint32_t bound)
     }
 }
 
-static void copies_equal_the_result_of_the_write_path(void **cmocka_state)
+TEST_WITH(copies_equal_the_result_of_the_write_path, setup, teardown)
 {
-    (void)cmocka_state;
     check_spec(CONTAINERS, PODS - 2, PODS - 1);
     check_spec(CONTAINERS ", automountServiceAccountToken: false", PODS - 2, PODS - 1);
     crew_rig_put(&rig, "{apiVersion: v1, kind: LimitRange, metadata: {name: l}, spec: {limits: "
@@ -153,16 +146,14 @@ static void copies_equal_the_result_of_the_write_path(void **cmocka_state)
     check_spec(CONTAINERS, PODS - 2, PODS - 1);
 }
 
-static void a_name_like_that_of_a_token_volume_is_kept(void **cmocka_state)
+TEST_WITH(a_name_like_that_of_a_token_volume_is_kept, setup, teardown)
 {
-    (void)cmocka_state;
     check_spec(CONTAINERS ", volumes: [{name: kube-api-access-abcde, emptyDir: {}}]", 0, 0);
     check_spec(CONTAINERS ", hostname: kube-api-access-abcde", 0, 0);
 }
 
-static void a_different_pod_takes_the_write_path(void **cmocka_state)
+TEST_WITH(a_different_pod_takes_the_write_path, setup, teardown)
 {
-    (void)cmocka_state;
     pods[PODS - 1].name = "web-2222-";
     check(false, ERR_INVALID, PODS - 3);
     pods[PODS - 1].name = "web-22222";
@@ -174,18 +165,16 @@ static void a_different_pod_takes_the_write_path(void **cmocka_state)
     check(true, ERR_OK, PODS - 2);
 }
 
-static void a_quota_refuses_a_copy_by_its_own_name(void **cmocka_state)
+TEST_WITH(a_quota_refuses_a_copy_by_its_own_name, setup, teardown)
 {
-    (void)cmocka_state;
     crew_rig_put(&rig, "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: "
                        "{pods: '4'}}}");
     check(false, ERR_FORBIDDEN, 3);
     assert_true(text_begins(write_pods(false, true).failure, "pods \"web-eeeee\" is forbidden"));
 }
 
-static void a_policy_sees_every_pod(void **cmocka_state)
+TEST_WITH(a_policy_sees_every_pod, setup, teardown)
 {
-    (void)cmocka_state;
     crew_rig_put(&rig,
         "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: "
         "{name: p}, spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
@@ -213,11 +202,10 @@ static void put_webhook(const char *kind, const char *group, const char *resourc
 }
 
 /* Without a webhook cache, a webhook that matches is skipped. */
-static void only_a_webhook_for_pods_prevents_copies(void **cmocka_state)
+TEST_WITH(only_a_webhook_for_pods_prevents_copies, setup, teardown)
 {
     static const char *const kinds[] = {"Mutating", "Validating"};
 
-    (void)cmocka_state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         put_webhook(kinds[i], "*", "*");
         check_spec(CONTAINERS, 0, 0);
@@ -228,19 +216,4 @@ static void only_a_webhook_for_pods_prevents_copies(void **cmocka_state)
         put_webhook(kinds[i], "", "secrets");
         check_spec(CONTAINERS, PODS - 2, PODS - 1);
     }
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(copies_equal_the_result_of_the_write_path),
-        TEST(a_name_like_that_of_a_token_volume_is_kept),
-        TEST(a_different_pod_takes_the_write_path),
-        TEST(a_quota_refuses_a_copy_by_its_own_name),
-        TEST(a_policy_sees_every_pod),
-        TEST(only_a_webhook_for_pods_prevents_copies),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
