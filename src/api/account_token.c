@@ -160,11 +160,14 @@ static enum err find_claims(const struct account_keys *keys, struct account_toke
 static bool has_audience(
     const struct account_keys *keys, const struct doc *audiences, struct bytes audience)
 {
-    for (uint32_t i = 0; i < tree_count(audiences); i++) {
-        struct bytes one = doc_bytes(&audiences->elements[i]);
+    for (uint32_t i = 0; i < tree_count(audiences) && audiences->type == DOC_ARRAY; i++) {
+        const struct doc *one = &audiences->elements[i];
 
-        if (audience.size == 0 ? tree_has(&keys->audiences, &audiences->elements[i])
-                               : bytes_are_equal(one, audience)) {
+        if (one->type != DOC_STRING) {
+            return false;
+        }
+        if (audience.size == 0 ? tree_has(&keys->audiences, one)
+                               : bytes_are_equal(doc_bytes(one), audience)) {
             return true;
         }
     }

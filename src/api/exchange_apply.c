@@ -99,7 +99,7 @@ static bool check_config(
 static struct doc reduce_config(
     struct exchange *exchange, struct tree *tree, const struct doc *config, const struct doc *old)
 {
-    const struct doc *metadata = doc_get(config, bytes_of_string("metadata"));
+    const struct doc *metadata = tree_at(config, "metadata");
     const char *part = exchange_is_part(exchange, "status") ? "status" : "spec";
     const struct doc *taken = doc_get(config, bytes_of_string(part));
     struct doc reduced = tree_shallow(tree, config);

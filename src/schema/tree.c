@@ -164,7 +164,7 @@ const struct doc *tree_at(const struct doc *doc, const char *path)
 
 bool tree_has(const struct doc *array, const struct doc *element)
 {
-    for (uint32_t i = 0; i < tree_count(array); i++) {
+    for (uint32_t i = 0; i < tree_count(array) && array->type == DOC_ARRAY; i++) {
         if (doc_is_equal(&array->elements[i], element)) {
             return true;
         }

@@ -78,7 +78,7 @@ const struct doc *tree_at(const struct doc *doc, const char *path);
 /* Elements or members of a container; 0 for anything else and for NULL. */
 INLINE uint32_t tree_count(const struct doc *container);
 
-/* Whether an array has an element equal to this one; NULL has none. */
+/* Whether an array has an element equal to this one; NULL and other types have none. */
 bool tree_has(const struct doc *array, const struct doc *element);
 
 /* Whether `text` has exactly the bytes of `word`. */

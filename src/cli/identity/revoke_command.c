@@ -90,6 +90,9 @@ static enum err read_config(const struct console *console, const struct doc *con
     const struct doc *users = GET_LIST(config, Kubeconfig.users);
     const struct doc *user;
 
+    if (users != NULL && users->type != DOC_ARRAY) {
+        return error_set(error, ERR_INVALID, "not a valid kubeconfig: users is not a list");
+    }
     if (tree_count(users) != 1) {
         return error_set(error, ERR_INVALID,
             "the kubeconfig has %u users: specify the certificate or token of one of them",

@@ -265,7 +265,8 @@ static enum err attribute_remaining(struct blame *blame)
         return err;
     }
     managers = GET(&object, Object.metadata.managedFields);
-    for (uint32_t i = tree_count(managers); i > 0 && blame->pending > 0; i--) {
+    for (uint32_t i = tree_count(managers);
+         i > 0 && managers->type == DOC_ARRAY && blame->pending > 0; i--) {
         const struct doc *manager = &managers->elements[i - 1];
         attribute_managed(
             blame, kind, &object, manager, author_from_manager(blame, oldest.revision, manager));

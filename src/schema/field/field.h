@@ -18,8 +18,11 @@
  * Object, ObjectList and Workload serve code that handles several kinds. A key that is reserved in
  * C has a trailing underscore (`default_`), and a dash becomes an underscore.
  *
- * Promise  every read accepts NULL and documents of any shape. A field that is missing, null or of
- *          another type reads as NULL, empty, 0 or false.
+ * Promise  every read accepts NULL and documents of any shape. A field that is missing or null
+ *          reads as NULL, empty, 0 or false. GET_TEXT, GET_INT and GET_BOOL treat a value of
+ *          another type as missing. GET and GET_LIST return a non-null value of any type, and
+ *          GET_COUNT counts both arrays and maps. Unless a schema has checked the document, use
+ *          FOR_EACH or check the type before reading `elements` or `members`.
  */
 #ifndef SCHEMA_FIELD_FIELD_H
 #define SCHEMA_FIELD_FIELD_H

@@ -152,6 +152,20 @@ static void a_token_of_an_account_that_is_gone_is_refused(void **cmocka_state)
     assert_int_equal(check(fixture, "here", NOW, &token), ERR_UNAUTHORIZED);
 }
 
+static void a_token_with_malformed_audiences_is_refused(void **cmocka_state)
+{
+    struct fixture *fixture = *cmocka_state;
+    struct tree tree = {.arena = &fixture->arena};
+    struct account_token token;
+
+    fixture->token.audiences.elements[0] = doc_int(1);
+    assert_int_equal(check(fixture, "here", NOW, &token), ERR_UNAUTHORIZED);
+    fixture->token.audiences = doc_object();
+    tree_set(&tree, &fixture->token.audiences, "a", doc_text("here"));
+    tree_set(&tree, &fixture->token.audiences, "b", doc_text("here"));
+    assert_int_equal(check(fixture, "here", NOW, &token), ERR_UNAUTHORIZED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +174,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_token_ends_with_the_pod_that_it_names, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_token_of_an_account_that_is_gone_is_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_token_with_malformed_audiences_is_refused, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

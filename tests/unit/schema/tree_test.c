@@ -39,6 +39,7 @@ static void trees_are_built_and_read(void **cmocka_state)
     assert_int_equal(tree_count(NULL), 0);
     assert_true(tree_has(tree_at(&object, "list"), &tree_at(&object, "list")->elements[1]));
     assert_false(tree_has(tree_at(&object, "list"), tree_at(&object, "text")));
+    assert_false(tree_has(&object, tree_at(&object, "text")));
     assert_false(tree_has(NULL, tree_at(&object, "text")));
     assert_null(tree_at(&object, "below.null"));
     assert_null(tree_at(NULL, "below"));

@@ -102,6 +102,9 @@ TEST_WITH(the_credential_to_revoke_is_read_from_a_kubeconfig, setup, teardown)
     write_file(path, "{users: [{name: a, user: {token: abc}}, {name: b, user: {token: abd}}]}");
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "the kubeconfig has 2 users"));
+    write_file(path, "{users: {user: {token: abc}}}");
+    assert_int_equal(revoke(path), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "users is not a list"));
     write_file(path, "token,alice,u7\n");
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "not a certificate, token or kubeconfig"));
