@@ -61,8 +61,8 @@ def drivers_of(here, node):
 
 def registers(here):
     """Each node reports the driver, its node ID and its topology."""
+    here.await_output("get", "csinodes", expect="node1 +1 .*node2 +1 ")
     for node in ("node1", "node2"):
-        here.until(lambda: drivers_of(here, node), "%s has the driver" % node)
         key = "topology.%s/rack" % DRIVER
         if drivers_of(here, node) != [{"name": DRIVER, "nodeID": "id-of-" + node,
                                        "topologyKeys": [key], "allocatable": {"count": 4}}]:
@@ -72,7 +72,6 @@ def registers(here):
         names = json.loads(about["annotations"]["csi.volume.kubernetes.io/nodeid"])
         if about["labels"][key] != "r1" or names != {DRIVER: "id-of-" + node}:
             raise SystemExit("the node does not say so: %s" % about)
-    here.k("get", "csinodes", expect="node1 +1 .*node2 +1 ")
 
 
 class Attacher(threading.Thread):

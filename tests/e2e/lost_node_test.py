@@ -24,6 +24,11 @@ def on(here, node):
     return [pod for pod in here.pods() if pod["spec"].get("nodeName") == node]
 
 
+def ready_on(here, node):
+    return [pod for pod in on(here, node)
+            if any(one["ready"] for one in pod["status"].get("containerStatuses", []))]
+
+
 def survives_a_node(here):
     """The agent of a node stands still: its pods are replaced on the other one."""
     here.k("apply", "-f", machine.MANIFEST, expect="created")
@@ -41,8 +46,8 @@ def survives_a_node(here):
         here.k("wait", "--for=condition=Ready=Unknown", "node/node2",
                "--timeout=%ds" % machine.TIMEOUT_S, expect="condition met")
         here.k("get", "nodes", expect=r"node1 +Ready .*node2 +NotReady")
-        here.until(lambda: len(on(here, "node1")) == 3 and not on(here, "node2"),
-                   "the pods are on the other node")
+        here.until(lambda: len(ready_on(here, "node1")) == len(here.pods()) == 3,
+                   "the pods are ready on the other node")
         here.k("rollout", "status", NAME, expect="successfully rolled out")
         here.expect_pages("v1")
         here.await_output("get", "events", expect="TaintManagerEviction")
@@ -103,8 +108,8 @@ def survives_a_killed_node(here):
         print("killed %d processes" % len(ended), flush=True)
         here.k("wait", "--for=condition=Ready=Unknown", "node/node2",
                "--timeout=%ds" % machine.TIMEOUT_S, expect="condition met")
-        here.until(lambda: len(on(here, "node1")) == 3 and not on(here, "node2"),
-                   "the pods are on the other node")
+        here.until(lambda: len(ready_on(here, "node1")) == len(here.pods()) == 3,
+                   "the pods are ready on the other node")
         here.k("rollout", "status", NAME, expect="successfully rolled out")
         here.expect_pages("v1")
         before = slots(here)

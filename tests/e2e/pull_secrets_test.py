@@ -60,6 +60,10 @@ def pull_with_the_pods_secret(here):
     here.k("delete", "pod", "private")
     create(here, "private", secret="reg")
     expect_waiting(here, "private", "default", ["ErrImagePull", "ImagePullBackOff"])
+    uid = here.get("pod", "private")["metadata"]["uid"]
+    here.until(lambda: any(one["involvedObject"].get("uid") == uid and
+                           "Failed to pull image" in one["message"] for one in here.get("events")),
+               "an Event reports the failed pull")
     if "hunter2" in here.k("get", "events,pods", "-o", "yaml", tells=False):
         raise SystemExit("the password is told")
     here.k("delete", "secret", "reg")

@@ -43,6 +43,8 @@ def a_quota_is_never_exceeded(here):
         "hard": {"pods": str(PODS), "requests.cpu": "1", "count/deployments.apps": "1"}})),
         expect="created")
     here.until(lambda: "used" in here.get("quota", "room")["status"], "the quota is counted")
+    for number in (1, 2, 3):  # A server enforces the quota only once its replica has it.
+        here.await_output("--server", "https://" + here.api(number), "get", "quota", expect="room")
 
     def create(number):
         path = write(here, "p%d" % number,

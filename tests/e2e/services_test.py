@@ -365,11 +365,19 @@ def survives_agents(here, kills):
 
 def survives_a_restart(here):
     """A node reboots: it loses its processes and network configuration, and keeps its disk."""
+    def ready_containers():
+        return {one["containerID"] for pod in here.pods() if pod["spec"].get("nodeName") == "node2"
+                for one in pod["status"].get("containerStatuses", []) if one["ready"]}
+
+    old = {pod["status"]["containerStatuses"][0]["containerID"] for pod in here.pods()
+           if pod["spec"]["nodeName"] == "node2"}
     agent = here.agent(2)
     with open("/proc/%d/status" % agent, encoding="utf-8") as file:
         first = int(re.search(r"^PPid:\s+(\d+)", file.read(), re.MULTILINE).group(1))
     os.kill(first, signal.SIGKILL)
     here.until(lambda: here.agent(2) != agent, "the node has begun again")
+    # Until the new agent reports, the API shows the readiness and pod IPs from before the reboot.
+    here.until(lambda: len(ready_containers() - old) == len(old), "the node's pods have restarted")
     here.expect_nodes()
     here.k("rollout", "status", NAME, expect="successfully rolled out")
     expect_equal(here)

@@ -60,7 +60,9 @@ autoscale ds/ds --max=3 | 1 | could not find scale subresource for apps/v1, Reso
 scale ds/ds --replicas=2 | 1 | the server could not find the requested resource
 rollout status ds/ds | 0 | successfully rolled out
 rollout pause ds/ds | 1 | pausing is not supported
+rollout status sts/sts | 0 | roll.* complete
 rollout restart ds/ds sts/sts | 0 | daemonset.apps/ds restarted\nstatefulset.apps/sts restarted
+rollout status sts/sts | 0 | roll.* complete
 rollout undo sts/sts | 0 | rolled back
 rollout restart rs/rs | 1 | restarting is not supported
 rollout undo rs/rs | 1 | no rollbacker has been implemented for "ReplicaSet.apps"
@@ -91,6 +93,8 @@ def kubectl_says_what_it_says_of_kubernetes(here):
     put(here, "ReplicaSet", "rs", {"replicas": 0, **spec})
     for line in WORDS.strip().split("\n"):
         words, code, expected = line.split(" | ")
+        if words.startswith("describe quota"):  # A controller writes the first status.
+            here.await_output(*words.split(), expect=expected)
         here.k(*words.split(), code=int(code), expect=expected)
 
 
@@ -112,7 +116,7 @@ def a_job_succeeds_after_failures(here):
         raise SystemExit("the Job counted wrong: %s" % status)
     here.k("get", "jobs", expect=r"work +Complete +3/3")
     here.k("logs", "-l", "batch.kubernetes.io/job-completion-index=2", expect="index 2")
-    here.k("describe", "job", "work", expect="Completed +.*Job completed")
+    here.await_output("describe", "job", "work", expect="Completed +.*Job completed")
     here.k("delete", "job", "work", expect="deleted")
     here.until(lambda: not here.get("pods"), "the pods of the Job are gone")
 
@@ -259,8 +263,8 @@ def an_important_pod_takes_the_place_of_a_lesser_one(here):
     here.k("wait", "--for=condition=Ready", "pod/important", WAIT, expect="condition met")
     here.until(lambda: [pod["metadata"]["name"] for pod in here.get("pods")] == ["important"],
                "the other pod has ended")
-    here.k("get", "events", "--field-selector", "reason=Preempted",
-           expect="pod/lesser +Preempted by pod .* on node node1")
+    here.await_output("get", "events", "--field-selector", "reason=Preempted",
+                      expect="pod/lesser +Preempted by pod .* on node node1")
     here.k("describe", "pod", "important", expect="Priority Class Name: +urgent")
     here.k("delete", "pod/important", "pc/urgent", expect="deleted")
 

@@ -83,7 +83,9 @@ def upgrade(here, old, new, path):
 
     install(new, path)
     for number in (1, 2):
+        agent = here.agent(number)
         restart(here, "agent", "node%d" % number)
+        here.await_new_agent(number, agent)
     here.expect_nodes()
     here.expect_pages("v1")
     if containers(here) != before:

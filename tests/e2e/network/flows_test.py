@@ -101,6 +101,8 @@ def udp_senders_find_each_new_pod(here):
 
 def an_invalid_segment_resets_nothing(here, pods):
     here.k("expose", "pod", "web", "--port=7000")
+    here.await_output("get", "endpointslices", "-l", "kubernetes.io/service-name=web",
+                      expect=pods["web"]["status"]["podIP"])
     services_test.expect_equal(here)
     web, client = (services_test.pod_space(here, pods[name]) for name in ("web", "client"))
     with subprocess.Popen([*web, sys.executable, "-c", STRAY], stdout=subprocess.PIPE) as server:
