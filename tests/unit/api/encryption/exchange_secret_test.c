@@ -132,6 +132,13 @@ TEST_WITH(patches_apply_to_and_return_decrypted_values, set_up_sealed, tear_down
     assert_true(answers("DELETE", SECRET "?dryRun=All", "", "", 200, "Success"));
 }
 
+TEST_WITH(an_apply_treats_null_metadata_as_missing, set_up_sealed, tear_down)
+{
+    assert_true(answers("PATCH", SECRET "?fieldManager=me", APPLY,
+        "{apiVersion: v1, kind: Secret, metadata: null, data: {new: " OTHER "}}", 200,
+        "\"new\":\"" OTHER "\""));
+}
+
 TEST_WITH(a_terminating_secret_stays_encrypted, set_up_sealed, tear_down)
 {
     assert_true(answers("PATCH", SECRET, MERGE,
