@@ -19,7 +19,7 @@
 #include "controllers/reaction.h"
 #include "controllers/scheduler/node_match.h"
 #include "controllers/scheduler/taint.h"
-#include "controllers/template_history.h"
+#include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"

@@ -16,7 +16,7 @@
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
 #include "controllers/statefulset/statefulset_pvc.h"
-#include "controllers/template_history.h"
+#include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 

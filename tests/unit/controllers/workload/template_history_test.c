@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "controllers/lookup.h"
-#include "controllers/template_history.h"
+#include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"

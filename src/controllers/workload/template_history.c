@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "controllers/template_history.h"
+#include "controllers/workload/template_history.h"
 
 #include <stdlib.h>
 

@@ -9,8 +9,8 @@
  * Owner    results belong to the arena of the input.
  * Thread   any: pure functions.
  */
-#ifndef CONTROLLERS_TEMPLATE_HISTORY_H
-#define CONTROLLERS_TEMPLATE_HISTORY_H
+#ifndef CONTROLLERS_WORKLOAD_TEMPLATE_HISTORY_H
+#define CONTROLLERS_WORKLOAD_TEMPLATE_HISTORY_H
 
 #include "controllers/owned_pods.h"
 #include "controllers/reactor.h"
