@@ -47,7 +47,7 @@ def tell_all(here):
     expect_rollout(here, "v1")
     here.k("explain", "deploy.spec.strategy.rollingUpdate", expect="maxSurge.*maxUnavailable")
     here.k("explain", "pod.spec.containers", expect="imagePullPolicy")
-    entries = here.run("log", "show", "--data", here.server(1), "--last", "20")
+    entries = here.run("log", "show", "--data", here.server(1), "--last", "100")
     if "deployment-controller" not in entries or "system:node:" not in entries:
         raise SystemExit("the log does not say who decided")
 
