@@ -35,9 +35,6 @@ static enum err read_flags(struct static_pod *pod, struct error *error)
         GET_COUNT(&pod->doc, Pod.spec.containers) != 1) {
         return error_set(error, ERR_INVALID, "expected one container with its flags in `command`");
     }
-    if (GET(&pod->doc, Pod.spec.containers)->type != DOC_ARRAY || command->type != DOC_ARRAY) {
-        return error_set(error, ERR_INVALID, "`containers` and `command` must be lists");
-    }
     for (uint32_t i = 1; i < command->count; i++) {
         struct bytes name, value;
         const struct doc *former;

@@ -46,7 +46,7 @@ TEST(flags_that_could_be_overlooked_are_refused)
     assert_int_equal(parse("spec: {containers: [{command: [sh, -c, etcd]}]}", &pod), ERR_INVALID);
     assert_int_equal(
         parse("spec: {containers: [{command: [etcd], args: [--a]}]}", &pod), ERR_INVALID);
-    assert_int_equal(parse("spec: {containers: [{command: {etcd: --a}}]}", &pod), ERR_INVALID);
-    assert_int_equal(parse("spec: {containers: {'0': {command: [etcd]}}}", &pod), ERR_INVALID);
+    assert_int_equal(parse("spec: {containers: [{command: {etcd: --a}}]}", &pod), ERR_MALFORMED);
+    assert_int_equal(parse("spec: {containers: {'0': {command: [etcd]}}}", &pod), ERR_MALFORMED);
     assert_int_not_equal(parse("", &pod), ERR_OK);
 }
