@@ -220,6 +220,7 @@ class Cluster(machines.Network):
     # The interface of machine.Machine, which the cases of tests/e2e use.
 
     k, get, pods = machine.Machine.k, machine.Machine.get, machine.Machine.pods
+    await_output = machine.Machine.await_output
 
     def command(self, words):
         return ["kubectl", "--kubeconfig", self.folder / "kubeconfig",
