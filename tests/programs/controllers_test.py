@@ -17,7 +17,7 @@ import time
 import harness
 from harness import PATIENCE_S, expect
 from workloads.scenarios import SCENARIOS, Actor, workload
-from workloads.side import Side, normalize, path_of
+from workloads.side import Side, normalize, now, path_of
 
 # Fields that differ on purpose, or between Kubernetes 1.34 and 1.36.
 DIFFERENCES = re.compile("|".join([
@@ -81,7 +81,12 @@ class Run:
     def compare_objects(self):
         fields = []
         for side, goal in zip(self.sides, self.goals):
-            lines = normalize(side.objects(self.name, self.kinds))
+            objects = side.objects(self.name, self.kinds)
+            # Controllers order objects of the same second by their random names, so the next
+            # step must not start in that second.
+            if any(one["metadata"]["creationTimestamp"] >= now() for one in objects):
+                return ["%s has an object that was created in this second" % side.name]
+            lines = normalize(objects)
             known = [re.sub(r"/\S+", "", line, count=1) for line in lines]
             if any(pattern.startswith("Event") for pattern in goal):
                 known += ["Event " + event[2] for event in side.events(self.name)]
