@@ -354,6 +354,23 @@ static bool has(struct bytes text, const char *wanted)
     return text.size > 0 && memmem(text.base, text.size, wanted, strlen(wanted)) != NULL;
 }
 
+void runtime_rig_read_attached(int socket, const char *wanted, struct buffer *out)
+{
+    buffer_clear(out);
+    do {
+        struct pollfd ready = {.fd = socket, .events = POLLIN};
+        char message[4096];
+        ssize_t size;
+
+        CHECK(poll(&ready, 1, WAIT_MS) == 1);
+        size = read(socket, message, sizeof message);
+        CHECK(size > 1);
+        /* Each message starts with its stream's number, even in the middle of a line. */
+        CHECK(message[0] == RUNTIME_ATTACH_STDOUT);
+        CHECK(buffer_append(out, message + 1, (size_t)size - 1) == ERR_OK);
+    } while (memmem(out->base, out->size, wanted, strlen(wanted)) == NULL);
+}
+
 void runtime_rig_await_output(
     struct runtime_rig *rig, const char *name, const char *text, struct buffer *out)
 {

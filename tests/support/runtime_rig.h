@@ -76,6 +76,9 @@ void runtime_rig_await_exit(struct runtime_rig *rig);
 void runtime_rig_await_output(
     struct runtime_rig *rig, const char *name, const char *text, struct buffer *out);
 
+/* Read standard output from an attach socket until it contains `wanted`. */
+void runtime_rig_read_attached(int socket, const char *wanted, struct buffer *out);
+
 /* The path of the output of the container `name`. */
 void runtime_rig_log_path(const struct runtime_rig *rig, const char *name, char out_path[256]);
 

@@ -526,24 +526,6 @@ static void on_told(void *data, const struct error *error)
     ((struct attached *)data)->answers++;
 }
 
-/* Read messages until they have `wanted` in them. */
-static void read_attached(int socket, const char *wanted, struct buffer *out)
-{
-    buffer_clear(out);
-    do {
-        struct pollfd ready = {.fd = socket, .events = POLLIN};
-        char message[4096];
-        ssize_t size;
-
-        assert_int_equal(poll(&ready, 1, WAIT_MS), 1);
-        size = read(socket, message, sizeof message);
-        assert_true(size > 1);
-        /* Each message starts with its stream's number, even in the middle of a line. */
-        assert_int_equal(message[0], RUNTIME_ATTACH_STDOUT);
-        assert_int_equal(buffer_append(out, message + 1, (size_t)size - 1), ERR_OK);
-    } while (memmem(out->base, out->size, wanted, strlen(wanted)) == NULL);
-}
-
 static void who_attaches_talks_to_a_terminal_of_his_size(void **cmocka_state)
 {
     /* conmon applies a size some time after it was written. */
@@ -572,7 +554,7 @@ static void who_attaches_talks_to_a_terminal_of_his_size(void **cmocka_state)
     }
     posix_world_run_until(&rig->world, &attached.answers, 11);
     assert_int_equal(write(attached.socket, input, strlen(input)), strlen(input));
-    read_attached(attached.socket, "a-42\r\n", &text);
+    runtime_rig_read_attached(attached.socket, "a-42\r\n", &text);
     assert_non_null(memmem(text.base, text.size, "30 90\r\n", 7));
     assert_int_equal(write(attached.socket, "exit 3\n", 7), 7);
     posix_world_run_until(&rig->world, &rig->exits, exits + 1);
