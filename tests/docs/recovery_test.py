@@ -128,7 +128,7 @@ def expect_fencing(recovered, former, node):
 def check_quorum_loss(network):
     first, second, third = install(network, 3, node=2)
     compare, recover, retire = commands(BACKUP, "Recover from quorum loss")
-    third.wait("reckon member transfer 3")
+    third.wait("reckon member transfer 3 || reckon status --json | grep '\"leader\":3'")
     third.run("for i in $(seq 20); do reckon object put /things//$i; done")
     for lost in (first, second):
         lost.run("systemctl kill --signal=KILL reckon-server")

@@ -16,7 +16,7 @@
 
 #include "support/polling.h"
 
-enum { WORDS_MAX = 32 };
+enum { WORDS_MAX = 34 };
 
 static void remove_tree(const char *path)
 {
@@ -112,8 +112,9 @@ int reckon_rig_await_end(struct reckon_rig *rig, int number)
 
 int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
 {
-    const char *words[WORDS_MAX] = {0};
-    int count = 0;
+    /* With the default of 150 ms, a busy machine causes elections that the tests do not expect. */
+    const char *words[WORDS_MAX] = {"--election-ms", "1000"};
+    int count = 2;
     int ends[2];
     bool has_metrics = false, has_api = false;
     va_list flags;
@@ -313,6 +314,22 @@ uint64_t reckon_rig_figure(struct reckon_rig *rig, int number, const char *name)
     at = strstr(rig->out, key);
     assert_non_null(at);
     return strtoull(at + strlen(key), NULL, 10);
+}
+
+void reckon_rig_make_leader(struct reckon_rig *rig, int number)
+{
+    time_t start = time(NULL);
+    char id[12];
+
+    snprintf(id, sizeof id, "%d", number);
+    while (reckon_rig_figure(rig, number, "leader") != (uint64_t)number) {
+        /* A transfer that timed out may still happen, and one to the leader fails. */
+        (void)reckon_rig_run(
+            rig, "member", "transfer", id, "--data", rig->servers[number].data, NULL);
+        if (!polling_pause(start)) {
+            fail_msg("server %d did not become the leader: %s", number, rig->err);
+        }
+    }
 }
 
 uint64_t reckon_rig_await_figure(

@@ -66,6 +66,9 @@ void reckon_rig_assert_things(struct reckon_rig *rig, int number, int count);
 /* A token for one server, valid until the next call. */
 const char *reckon_rig_token(struct reckon_rig *rig, int number);
 
+/* Transfer leadership to server `number`, unless it is the leader. */
+void reckon_rig_make_leader(struct reckon_rig *rig, int number);
+
 /* A figure in the status of server `number`. */
 uint64_t reckon_rig_figure(struct reckon_rig *rig, int number, const char *name);
 

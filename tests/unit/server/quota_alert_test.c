@@ -79,7 +79,7 @@ TEST_WITH(servers_with_different_limits_have_the_same_state, setup, teardown)
     reckon_rig_wait(&rig, "", "object", "get", "/things//19", DATA(2), NULL);
     reckon_rig_wait(&rig, "\"role\":\"voter\",\"state\":\"follower\"", "member", "list", "--json",
         DATA(1), NULL);
-    reckon_rig_wait(&rig, "", "member", "transfer", "2", DATA(1), NULL);
+    reckon_rig_make_leader(&rig, 2);
     reckon_rig_wait(&rig, "StateQuotaExceeded", "object", "get",
         "/events/default/" SIZE_QUOTA_EVENT, DATA(1), NULL);
     assert_int_equal(reckon_rig_figure(&rig, 1, "isOverQuota"), 0);

@@ -41,7 +41,7 @@ TEST_WITH(a_member_becomes_a_cluster_with_every_write_it_has, setup, teardown)
     int count;
 
     reckon_rig_start_cluster(&rig, 3);
-    reckon_rig_wait(&rig, "", "member", "transfer", "2", DATA(1), NULL);
+    reckon_rig_make_leader(&rig, 2);
     count = reckon_rig_kill_unarchived(&rig, 2);
     (void)reckon_rig_stop(&rig, 1, SIGKILL);
     (void)reckon_rig_stop(&rig, 3, SIGKILL);
