@@ -61,6 +61,8 @@ if(RECKON_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND 
     # failed check traps instead, and ASan prints its source line.
     add_compile_options(-fsanitize-undefined-trap-on-error)
     add_link_options(-fno-sanitize=undefined)
+endif()
+if(RECKON_SANITIZE MATCHES "address")
     add_library(asan_options OBJECT tests/support/sanitizer/asan_options.c)
     target_compile_options(asan_options PRIVATE -fno-sanitize=all)
     link_libraries($<TARGET_OBJECTS:asan_options>)
