@@ -54,6 +54,8 @@ trap 'tail /var/log/reckon-*.log' ERR
 """
 # Cgroups are not private: the default parent could be that of a real node.
 OWN_CGROUP = 'echo "cgroup-parent: ${scratch##*/}" >>/etc/reckon/agent.yaml\n'
+# As on a loaded machine, the daemons of ./up exec their programs some time after the fork.
+SLOW_START = 'setsid() { sleep 0.5; exec setsid "$@"; }; export -f setsid\n'
 NOTHING_LEFT = """
 test ! -e /usr/bin/reckon -a ! -e /etc/reckon -a -d /var/lib/reckon/server
 test -z "$(pgrep -x reckon)"
@@ -63,7 +65,7 @@ test -z "$(pgrep -x reckon)"
 def quickstart():
     *first, stop = blocks.commands(PAGES / "quickstart.md", languages=("bash", "sh"))
     tutorial = blocks.commands(PAGES / "tutorial-audit.md")
-    return ["trap './up --down' EXIT\n", *first, *tutorial, stop]
+    return [SLOW_START, "trap './up --down' EXIT\n", *first, *tutorial, stop]
 
 
 def install():
