@@ -54,6 +54,8 @@ static struct api_client *make_client(
         .tls = tls,
         .server_name = "kube-apiserver",
         .agent = "test",
+        /* A rejected certificate is retried, and a retry near the deadline can time out. */
+        .attempts_max = tls != NULL ? 2 : 0,
         .addresses = addresses,
         .addresses_count = second == NULL ? 1 : 2};
     struct api_client *client;
