@@ -10,6 +10,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "history/query/query_deletion.h"
 #include "schema/builtin.h"
 #include "schema/cluster_role.h"
 #include "schema/field/field.h"
@@ -385,6 +386,19 @@ static void record(struct search *search, struct object *object, bool exists)
     }
 }
 
+/* A terminating role or binding grants until it is removed. So the author is whoever deleted it,
+ * but the time is that of the removal. */
+static struct doc author_of(
+    const struct search *search, struct tree *work, const struct past_change *change)
+{
+    struct doc who = query_deletion_author(search->compliance->query, work, change);
+
+    tree_set(work, &who, "revision", doc_uint(change->revision));
+    tree_set(work, &who, "entry", doc_uint(change->index));
+    tree_set(work, &who, "time", compliance_time(work, change->header->time_ms));
+    return who;
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct search *search = data;
@@ -393,7 +407,7 @@ static enum err on_change(void *data, const struct past_change *change)
     if (change->index != search->index) {
         work.err = finish_entry(search);
         search->index = change->index;
-        search->who = query_author(search->compliance->query, &work, change);
+        search->who = author_of(search, &work, change);
     }
     record(search, change->after != NULL ? change->after : change->before, change->after != NULL);
     return work.err;

@@ -7,6 +7,7 @@
 #include "base/timestamp.h"
 #include "history/diff/diff_patch.h"
 #include "history/mirror/late_authors.h"
+#include "history/query/query_deletion.h"
 #include "history/replay/redacted.h"
 #include "schema/builtin.h"
 #include "state/mirror.h"
@@ -322,7 +323,8 @@ static bool is_incomplete(const struct past_change *change)
 enum err query_describe(const struct history_query *history_query, struct tree *tree,
     struct arena *scratch, const struct past_change *change, struct doc *out_item)
 {
-    bool is_change = change->before != NULL && change->after != NULL;
+    bool is_terminating = query_deletion_begins(change);
+    bool is_change = change->before != NULL && change->after != NULL && !is_terminating;
     bool is_all = history_query->flags & QUERY_ALL;
     struct diff diff = {0};
     struct doc item = doc_object(), fields;
@@ -347,9 +349,13 @@ enum err query_describe(const struct history_query *history_query, struct tree *
     diff_put_metadata_last(&work, &diff);
     tree_set(tree, &item, "object", query_object(history_query, tree, change->key));
     tree_set(tree, &item, "change",
-        doc_text(is_change                ? "changed"
-                 : change->before == NULL ? "created"
-                                          : "deleted"));
+        doc_text(is_change                     ? "changed"
+                 : change->before == NULL      ? "created"
+                 : query_deletion_ends(change) ? "removed"
+                                               : "deleted"));
+    if (is_terminating) {
+        tree_set(tree, &item, "terminating", doc_bool(true));
+    }
     if (is_change) {
         fields = diff_doc(&work, &diff);
         err = work.err == ERR_OK ? doc_copy(&fields, tree->arena, &fields) : work.err;

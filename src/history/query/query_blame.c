@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "history/query/query_deletion.h"
 #include "schema/field/field.h"
 #include "schema/field_merge.h"
 #include "schema/patch_json.h"
@@ -190,7 +191,7 @@ static enum err on_change(void *data, const struct past_change *change)
         return ERR_OK;
     }
     if (blame->object == NULL && change->after == NULL) {
-        blame->deleted = query_author(blame->history_query, blame->tree, change);
+        blame->deleted = query_deletion_author(blame->history_query, blame->tree, change);
         return list_fields(blame, change->before);
     }
     if (blame->object == NULL) {

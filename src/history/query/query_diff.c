@@ -2,6 +2,7 @@
 #include "history/query/query_diff.h"
 
 #include "base/check.h"
+#include "history/query/query_deletion.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
 
@@ -11,7 +12,8 @@ enum { SCRATCH_MAX = 256 << 20 };
 struct item {
     struct bytes key;
     struct diff diff;
-    struct doc *who; /* The author of each field; null until it is found. */
+    struct doc *who;    /* The author of each field; null until it is found. */
+    struct doc remover; /* Who removed the terminating object; else null. */
     uint32_t pending;
 };
 
@@ -90,7 +92,7 @@ static enum err compare(struct comparison *comparison, struct bytes key)
         return ERR_OK;
     }
     CHECK(comparison->count < comparison->seen.count);
-    *item = (struct item){.key = key};
+    *item = (struct item){.key = key, .remover = doc_null()};
     err = query_compare(
         comparison->history_query, tree, then, now, is_all ? DIFF_STATUS : 0, &item->diff);
     if (err != ERR_OK || (item->diff.count == 0 && then != NULL && now != NULL &&
@@ -185,7 +187,13 @@ static enum err attribute(void *data, const struct past_change *change)
     }
     if (object_map_get(&comparison->then, item->key) == NULL ||
         object_map_get(&comparison->now, item->key) == NULL) {
-        if (change->before == NULL || change->after == NULL) {
+        bool is_gone = object_map_get(&comparison->now, item->key) == NULL;
+
+        if (is_gone && query_deletion_ends(change)) {
+            /* The walk goes on to the start of the deletion, which may be before the range. */
+            item->remover = query_author(comparison->history_query, comparison->tree, change);
+        } else if (change->before == NULL || change->after == NULL ||
+                   (is_gone && query_deletion_begins(change))) {
             set_author(comparison, item, item->diff.count, change);
         }
         return comparison->pending == 0 ? ERR_CANCELED : comparison->tree->err;
@@ -264,6 +272,8 @@ static enum err describe_item(
     tree_set(tree, &result, "fields", fields);
     if (item->who[item->diff.count].type != DOC_NULL) {
         tree_set(tree, &result, "who", item->who[item->diff.count]);
+    } else if (item->remover.type != DOC_NULL) {
+        tree_set(tree, &result, "who", item->remover);
     }
     if (comparison->diff->has_patch && is_there) {
         err = add_patch(comparison, then, now, &result);

@@ -2,8 +2,8 @@
 /*
  * The history query: who changed what in an object or a namespace, newest first.
  *
- *   {"items": [{"object": {...}, "change": "created" | "changed" | "deleted", "fields": [...],
- *     "who": {...}}], "more": true}
+ *   {"items": [{"object": {...}, "change": "changed", "fields": [...], "who": {...}}],
+ *     "more": true}
  *
  * query.h and diff_doc() describe the parts. "more" means that older changes exist.
  */

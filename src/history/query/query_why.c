@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "history/query/query_deletion.h"
 #include "history/replay/command_body.h"
 #include "schema/field/field.h"
 #include "state/command.h"
@@ -23,6 +24,7 @@ struct target {
     int from;       /* Index of the step that led here, or NO_STEP. */
     /* The cause was inferred, not recorded: look for the last change to metadata.generation. */
     bool is_inferred;
+    bool is_deletion; /* Look for the change that made the object terminating. */
 };
 
 struct causal_chain {
@@ -35,6 +37,7 @@ struct causal_chain {
     struct doc steps;
     uint64_t index; /* The entry being searched for; 0: any. */
     bool is_inferred;
+    bool is_deletion;
     bool is_found;
     bool is_hidden; /* The change exists, but the user may not see it. */
 };
@@ -115,17 +118,24 @@ static void add_target(struct causal_chain *chain, const struct target *target)
     }
 }
 
+static struct object_key_bytes key_of(const struct past_change *change)
+{
+    struct object_key_bytes key = {.size = (uint16_t)change->key.size};
+
+    CHECK(change->key.size <= sizeof key.base);
+    memcpy(key.base, change->key.base, change->key.size);
+    return key;
+}
+
 /* The key of the object that a controller was reconciling when it made the change. */
 static struct object_key_bytes reconciled_key(
     const struct history_query *history_query, const struct past_change *change)
 {
     struct lookup lookup = {.index = change->index};
-    struct object_key_bytes key = {.size = (uint16_t)change->key.size};
+    struct object_key_bytes key = key_of(change);
     const struct origin_look *look =
         change->origin != NULL && change->origin->has_look ? &change->origin->look : NULL;
 
-    CHECK(change->key.size <= sizeof key.base);
-    memcpy(key.base, change->key.base, change->key.size);
     if (look != NULL && look->about.size > 0 && look->about.size <= sizeof key.base) {
         key.size = (uint16_t)look->about.size;
         memcpy(key.base, look->about.base, look->about.size);
@@ -223,6 +233,12 @@ static const char *follow(
     bool is_all = chain->history_query->flags & QUERY_ALL;
     bool has_causes = false;
 
+    if (query_deletion_ends(change)) {
+        target.is_deletion = true;
+        target.key = key_of(change);
+        add_target(chain, &target);
+        return NULL;
+    }
     if (author_is_user(change->header)) {
         if (!infer_cause(chain, change, &target)) {
             return "request";
@@ -268,11 +284,13 @@ static enum err on_change(void *data, const struct past_change *change)
         return ERR_CANCELED;
     }
     if ((chain->index != 0 && change->index != chain->index) ||
+        (chain->is_deletion && !query_deletion_begins(change)) ||
         (chain->is_inferred && !changes_generation(change))) {
         return ERR_OK;
     }
     /* A cause is always shown, even one that is normally filtered out as noise. */
-    history_query.flags |= chain->index != 0 || chain->is_inferred ? QUERY_ALL : 0;
+    history_query.flags |=
+        chain->index != 0 || chain->is_inferred || chain->is_deletion ? QUERY_ALL : 0;
     if (!query_is_visible(&history_query, change)) {
         chain->is_hidden = true;
         return ERR_OK;
@@ -310,6 +328,7 @@ static enum err visit_target(struct causal_chain *chain)
 
     chain->index = target->index;
     chain->is_inferred = target->is_inferred;
+    chain->is_deletion = target->is_deletion;
     chain->is_found = chain->is_hidden = false;
     if (chain->cache != NULL) {
         chain->cache->walk(chain->cache->data, &walk);

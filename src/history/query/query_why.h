@@ -7,10 +7,10 @@
  *     "end": "request"}]}
  *
  * A controller's decision leads to the entries that it names as its causes. A new leader's full
- * resync, or a node's report, leads to the object's previous version. The chain ends at the request
- * of a user or program ("request"), at something a node or controller did on its own ("report",
- * "time"), where nothing older is retained ("kept"), or where the user is not authorized to see
- * more ("hidden").
+ * resync, or a node's report, leads to the object's previous version. The removal of a terminating
+ * object leads to its deletion. The chain ends at the request of a user or program ("request"), at
+ * something a node or controller did on its own ("report", "time"), where nothing older is retained
+ * ("kept"), or where the user is not authorized to see more ("hidden").
  *
  * Promise  every chain ends: each step is older than the one before.
  */

@@ -41,11 +41,13 @@ async function momentBefore({ object: { type, namespace, name }, who: { revision
   return String(before?.who.revision ?? revision - 1);
 }
 
+const isDeletion = ({ change }) => change === "deleted" || change === "removed";
+
 function undo(item) {
   const { group, resource, namespace, name } = item.object;
   const request = { objects: [{ group, resource, namespace, name }] };
 
-  if (item.change === "deleted") {
+  if (isDeletion(item)) {
     openBack(`Undelete ${nameOf(item.object)}`, { ...request, onlyGone: true });
   } else {
     openBack(`Restore ${nameOf(item.object)}`, request, () => momentBefore(item));
@@ -62,7 +64,7 @@ export function details(item, close) {
     h("p", { class: "links" },
       h("a", { href: view("versions") }, "Versions"), h("a", { href: view("why") }, "Why"),
       h("a", { href: address("cluster", { at: who.revision }) }, "Cluster at this revision"),
-      h("button", { type: "button", onclick: () => undo(item) }, change === "deleted" ? "Undelete…" : "Roll back…")),
+      h("button", { type: "button", onclick: () => undo(item) }, isDeletion(item) ? "Undelete…" : "Roll back…")),
     facts(who),
     who.session && h("p", {}, h("a", { href: address("changes", { session: who.session }) }, "All changes of this command")),
     h("h3", {}, fields ? "Fields" : `It was ${change}.`),

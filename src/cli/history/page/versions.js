@@ -118,7 +118,7 @@ class Versions {
 
   // The object after the change `item`, or undefined if it did not exist.
   async readVersion(item) {
-    if (item === undefined || item.change === "deleted") {
+    if (item === undefined || item.change === "removed" || (item.change === "deleted" && !item.terminating)) {
       return undefined;
     }
     const { revision } = item.who;

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query_deletion.h"
+
+#include "state/object_peek.h"
+
+struct search {
+    const struct history_query *history_query;
+    struct tree *tree;
+    struct doc who;
+    bool is_over;
+};
+
+static bool is_terminating(const struct object *object)
+{
+    return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+bool query_deletion_begins(const struct past_change *change)
+{
+    return change->before != NULL && !is_terminating(change->before) &&
+           is_terminating(change->after);
+}
+
+bool query_deletion_ends(const struct past_change *change)
+{
+    return change->after == NULL && is_terminating(change->before);
+}
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct search *search = data;
+
+    if (query_deletion_begins(change)) {
+        search->who = query_author(search->history_query, search->tree, change);
+    }
+    search->is_over = !is_terminating(change->before);
+    return search->is_over ? ERR_CANCELED : ERR_OK;
+}
+
+struct doc query_deletion_author(
+    const struct history_query *history_query, struct tree *tree, const struct past_change *change)
+{
+    struct search search = {.history_query = history_query, .tree = tree, .who = doc_null()};
+    const struct past_walk walk = {.scope = {.key = change->key},
+        .to = change->revision,
+        .is_newest_first = true,
+        .on_change = on_change,
+        .data = &search};
+    enum err err = query_deletion_ends(change) ? past_changes(history_query->log, &walk) : ERR_OK;
+
+    if (!search.is_over && tree->err == ERR_OK) {
+        tree->err = err;
+    }
+    return search.who.type != DOC_NULL ? search.who : query_author(history_query, tree, change);
+}
