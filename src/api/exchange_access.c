@@ -19,6 +19,7 @@
 #include "base/utf8.h"
 #include "schema/builtin.h"
 #include "state/level.h"
+#include "state/mirror.h"
 #include "writer/secret.h"
 
 /* -- Who asks ---------------------------------------------------------------------------------- */
@@ -654,8 +655,10 @@ void exchange_forbid(struct exchange *exchange, const struct rbac_action *action
 }
 
 void exchange_forbid_because(
-    struct exchange *exchange, const struct rbac_action *action, struct bytes reason)
+    struct exchange *exchange, const struct rbac_action *action, struct bytes given)
 {
+    const struct bytes reason =
+        given.size > 0 ? given : mirror_rbac_problem(exchange->shared->window.view);
     const char *colon = reason.size > 0 ? ": " : "";
     struct arena *arena = &exchange->arena;
     struct bytes resource =

@@ -290,7 +290,7 @@ static bool has_resource(const struct doc *rule, struct bytes resource, struct b
         struct bytes second =
             slash == NULL ? bytes_of(NULL, 0) : bytes_of(slash + 1, text.size - first.size - 1);
         if (text_is(text, "*") ||
-            (bytes_are_equal(second, subresource) &&
+            (bytes_are_equal(second, subresource) && (slash == NULL || second.size > 0) &&
                 (bytes_are_equal(first, resource) || (second.size > 0 && text_is(first, "*"))))) {
             return true;
         }
@@ -305,9 +305,12 @@ static bool has_path(const struct doc *rule, struct bytes path)
 
     for (uint32_t i = 0; i < tree_count(words); i++) {
         struct bytes text = doc_bytes(&words->elements[i]);
-        bool is_open = text.size > 0 && text.base[text.size - 1] == '*';
-        if (bytes_are_equal(text, path) || (is_open && path.size >= text.size - 1 &&
-                                               memcmp(path.base, text.base, text.size - 1) == 0)) {
+        size_t size = text.size;
+        while (size > 0 && text.base[size - 1] == '*') {
+            size--;
+        }
+        if (bytes_are_equal(text, path) ||
+            (size < text.size && path.size >= size && memcmp(path.base, text.base, size) == 0)) {
             return true;
         }
     }
@@ -326,8 +329,7 @@ bool rbac_rule_allows(const struct doc *rule, const struct rbac_action *action)
     }
     return has(rule, "apiGroups", action->group, true) &&
            has_resource(rule, action->resource, action->subresource) &&
-           (tree_count(names) == 0 ||
-               (action->name.size > 0 && has(rule, "resourceNames", action->name, false)));
+           (tree_count(names) == 0 || has(rule, "resourceNames", action->name, false));
 }
 
 static bool rules_allow(const struct doc *rules, const struct rbac_action *action)

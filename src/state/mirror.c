@@ -6,6 +6,7 @@
 #include "schema/moment.h"
 #include "schema/tree.h"
 #include "state/fork.h"
+#include "state/object_peek.h"
 
 struct object *mirror_find(const struct view *view)
 {
@@ -17,6 +18,19 @@ struct object *mirror_find(const struct view *view)
 bool view_is_mirror(const struct view *view)
 {
     return mirror_find(view) != NULL;
+}
+
+struct bytes mirror_rbac_stale_since(const struct object *mirror)
+{
+    return mirror != NULL ? object_peek_text(mirror, "status", "rbacStaleSince")
+                          : bytes_of(NULL, 0);
+}
+
+struct bytes mirror_rbac_problem(const struct view *view)
+{
+    return bytes_of_string(mirror_rbac_stale_since(mirror_find(view)).size > 0
+                               ? "the mirror cannot follow the roles and bindings of its source"
+                               : "");
 }
 
 bool view_is_copy(const struct view *view)

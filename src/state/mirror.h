@@ -33,6 +33,12 @@ struct object *mirror_find(const struct view *view);
 
 bool view_is_mirror(const struct view *view);
 
+/* The time since which the source refuses to list roles or bindings; else empty. Accepts NULL. */
+struct bytes mirror_rbac_stale_since(const struct object *mirror);
+
+/* Why a mirror's roles and bindings grant nothing, for a 403; empty if they do. */
+struct bytes mirror_rbac_problem(const struct view *view);
+
 /* Whether the view's nodes, pods and webhooks are those of another cluster: a fork or a mirror. */
 bool view_is_copy(const struct view *view);
 

@@ -358,10 +358,27 @@ def check_exported_audit(source, mirror, folder):
     said = mirror.run("history", "ns/shop", "--user", "bob")
     expect(said.count("bob (audit)") == len(audit_exports.SHAPES) and "ann" not in said, "--user")
     said = mirror.run("audit", "changes", "secret/log-file", "-n", "shop", "--not-by", "ann")
-    expect("bob" in said and "ann" not in said, "--not-by")
+    expect("bob" in said and "ann" not in said.partition("\n\n")[0], "--not-by")
     expect("bob (audit)" in mirror.run("blame", "secret/gke", "-n", "shop"), "blame")
     # On a busy machine a change may reach the mirror too long after its event.
     wait_for("events without bodies match", lambda: is_matched_by_time(os.urandom(4).hex()))
+    owner = source.client().get(APPS + "deployments/web")
+    ann.ask("POST", SHOP + "secrets", {"metadata": {"name": "owned", "ownerReferences": [{
+        "apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "controller": True,
+        "uid": owner["metadata"]["uid"]}]}})
+    bob.ask("PATCH", SHOP + "secrets/owned", {"metadata": {"finalizers": ["a.b/c"]}})
+    bob.ask("DELETE", SHOP + "secrets/owned")
+    authors(mirror, "secret", "owned", 3)
+    mirror.run("mirror", "audit", stdin=json.dumps(events_of("owned", 3)))
+    wait_for("a user's deletion of a controller's object is listed", lambda: [
+        one for one in mirror.client.get("/record/changes?type=secret&namespace=shop")["items"]
+        if (one["change"], one["who"]["user"]) == ("deleted", "bob")])
+    stray = dict(events_of("gke", 2)[0], stageTimestamp="2020-01-02T03:04:05Z", responseObject=None)
+    mirror.run("mirror", "audit", stdin=json.dumps([stray, dict(stray, user=None)]))
+    expect("audit events: 1" in mirror.stderr and "no recorded change: 1" in mirror.stderr,
+           "unreadable and unmatched events are counted")
+    said = mirror.run("audit", "changes", "-n", "shop")
+    expect("match no audit event" in said and "the first sync" in said, "what a report omits")
     expect(mirror.find("/record/mirror")["delaySeconds"] == 1, "late events delay nothing")
 
 

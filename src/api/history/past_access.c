@@ -12,7 +12,9 @@ static bool may_everywhere(
     struct exchange *exchange, const struct schema_kind *kind, const char *verb)
 {
     const struct schema_subresource *subresource = exchange->route.subresource;
+    /* No object has the name "/". Without a name, a rule for the name "" would match. */
     const struct rbac_action action = {.verb = bytes_of_string(verb),
+        .name = bytes_of_string(strcmp(verb, "get") == 0 ? "/" : ""),
         .group = bytes_of_string(kind->group),
         .resource = bytes_of_string(kind->plural),
         .subresource = bytes_of_string(subresource != NULL ? subresource->name : "")};

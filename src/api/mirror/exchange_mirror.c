@@ -13,6 +13,8 @@
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 
+enum { MATCHES_SIZE_MAX = 4096 };
+
 /* Reviews use POST but store nothing, so they do not count as writes. */
 static bool is_write(const struct exchange *exchange)
 {
@@ -137,15 +139,48 @@ bool exchange_mirror_is_audit(const struct exchange *exchange)
            view_is_mirror(exchange->shared->window.view);
 }
 
+/* The batch is stored even if the check fails. The response then lacks its count. */
+static void answer_matches(struct exchange *exchange)
+{
+    const struct core_inquiry *inquiry = exchange->past.inquiry;
+    struct doc answer;
+
+    if (inquiry->result != ERR_OK || doc_json_decode(buffer_bytes(&inquiry->answer),
+                                         &exchange->arena, &answer, NULL) != ERR_OK) {
+        answer = doc_object();
+    }
+    exchange_answer(exchange, 200, &answer);
+}
+
+static void count_matches(struct exchange *exchange)
+{
+    struct core_inquiry *inquiry = arena_alloc(&exchange->arena, sizeof *inquiry);
+
+    if (inquiry == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
+    }
+    view_release(&exchange->view);
+    exchange->view = view_ref(exchange->shared->window.view);
+    *inquiry = (struct core_inquiry){
+        .question = {.verb = QUERY_AUDIT_MATCHES, .objects = tree_at(&exchange->doc, "items")},
+        .types = exchange->view,
+        .now_ms = env_wall_ms(exchange->shared->env),
+        .answer.size_max = MATCHES_SIZE_MAX};
+    exchange_run_query(exchange, inquiry, answer_matches);
+}
+
 static void on_taken(struct core_write *write)
 {
     struct exchange *exchange = LIST_ITEM(write, struct exchange, write);
     const struct doc nothing = doc_object();
 
-    if (!exchange_stop_waiting(exchange)) {
+    if (!exchange_stop_waiting(exchange) || !exchange_check(exchange, write->result)) {
         return;
     }
-    if (exchange_check(exchange, write->result)) {
+    if (exchange->doc.type == DOC_OBJECT) { /* An AuditRecordList. */
+        count_matches(exchange);
+    } else {
         exchange_answer(exchange, 200, &nothing);
     }
 }
@@ -184,6 +219,7 @@ void exchange_mirror_take_audit(struct exchange *exchange)
     err = is_export ? doc_json_decode(body, &exchange->arena, &records, NULL)
                     : source_audit_decode(body, &exchange->arena, &records);
     if (err == ERR_OK) {
+        exchange->doc = records;
         err = doc_msgpack_encode(&records, DOC_WALK_AS_IS, &exchange->command);
     }
     if (err == ERR_MALFORMED) {

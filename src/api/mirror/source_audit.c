@@ -29,6 +29,13 @@ void source_audit_read_response(struct tree *tree, struct bytes text, struct doc
         source_audit_read_member(tree, metadata, "resourceVersion"));
 }
 
+void source_audit_read_request(struct tree *tree, struct bytes text, struct doc *event)
+{
+    if (text_is(json_slice_member(text, "kind"), "\"DeleteOptions\"")) {
+        tree_set(tree, event, "dryRun", source_audit_read_member(tree, text, "dryRun"));
+    }
+}
+
 struct doc source_audit_read_event(struct tree *tree, struct bytes text)
 {
     static const char *const keys[] = {"impersonatedUser", "objectRef", "requestURI",
@@ -38,6 +45,7 @@ struct doc source_audit_read_event(struct tree *tree, struct bytes text)
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         tree_set(tree, &event, keys[i], source_audit_read_member(tree, text, keys[i]));
     }
+    source_audit_read_request(tree, json_slice_member(text, "requestObject"), &event);
     source_audit_read_response(tree, json_slice_member(text, "responseObject"), &event);
     return event;
 }
@@ -96,22 +104,37 @@ static void set_user(struct tree *tree, const struct doc *event, struct doc *rec
     }
 }
 
-void source_audit_add_record(struct tree *tree, const struct doc *event, struct doc *records)
+static bool is_complete(const struct doc *event)
+{
+    return GET_TEXT(event, AuditEvent.stage).size > 0 &&
+           GET_INT(event, AuditEvent.responseStatus.code) != 0 &&
+           GET_TEXT(event, AuditEvent.user.username).size > 0 &&
+           GET_TEXT(event, AuditEvent.objectRef.resource).size > 0 &&
+           mirror_time_ms(event, "stageTimestamp") != 0;
+}
+
+bool source_audit_add_record(struct tree *tree, const struct doc *event, struct doc *records)
 {
     struct bytes verb = GET_TEXT(event, AuditEvent.verb);
     struct bytes agent = GET_TEXT(event, AuditEvent.userAgent), manager;
     struct bytes subresource = GET_TEXT(event, AuditEvent.objectRef.subresource);
     int64_t code = GET_INT(event, AuditEvent.responseStatus.code);
+    struct bytes stage = GET_TEXT(event, AuditEvent.stage);
     const char *change = change_of(verb, subresource);
     struct doc record = doc_object();
     uint64_t revision;
     struct url url;
 
-    if (change == NULL || code < 200 || code > 299 ||
-        !TEXT_IS(event, AuditEvent.stage, "ResponseComplete") ||
-        url_decode(GET_TEXT(event, AuditEvent.requestURI), tree->arena, &url) != ERR_OK ||
-        url_has_parameter(&url, "dryRun")) {
-        return;
+    if ((change == NULL && verb.size > 0) || (code != 0 && (code < 200 || code > 299)) ||
+        (stage.size > 0 && !text_is(stage, "ResponseComplete"))) {
+        return true;
+    }
+    if (change == NULL || !is_complete(event) ||
+        url_decode(GET_TEXT(event, AuditEvent.requestURI), tree->arena, &url) != ERR_OK) {
+        return false;
+    }
+    if (url_has_parameter(&url, "dryRun") || tree_count(tree_at(event, "dryRun")) > 0) {
+        return true;
     }
     tree_set(tree, &record, "key", key_of(tree, event));
     /* An apply or an update may create the object. */
@@ -132,6 +155,7 @@ void source_audit_add_record(struct tree *tree, const struct doc *event, struct 
     tree_set_some(tree, &record, "verb", verb);
     tree_set_some(tree, &record, "subresource", subresource);
     tree_append(tree, records, record);
+    return true;
 }
 
 enum err source_audit_decode(struct bytes text, struct arena *arena, struct doc *out_records)
@@ -147,7 +171,9 @@ enum err source_audit_decode(struct bytes text, struct arena *arena, struct doc 
     while (tree.err == ERR_OK && json_slice_next(&items, &item)) {
         struct doc event = source_audit_read_event(&tree, item);
 
-        source_audit_add_record(&tree, &event, &records);
+        if (!source_audit_add_record(&tree, &event, &records)) {
+            tree_append(&tree, &records, doc_object());
+        }
     }
     if (tree.err == ERR_OK) {
         *out_records = records;

@@ -5,7 +5,7 @@
  * A record has `key` ("GROUP/RESOURCE/NAMESPACE/NAME", with an empty name if the event has none),
  * `change` (create, update or delete), `time` in milliseconds, `revision` if the event has the
  * response, and `user`, `groups`, `impersonator`, `address`, `agent`, `manager`, `verb` and
- * `subresource`.
+ * `subresource`. `mayCreate` marks an update whose event does not say if it created the object.
  *
  * Owner    results belong to the arena, and share texts with the input.
  * Thread   any: pure functions.
@@ -27,14 +27,14 @@
 
 struct source_audit_export {
     uint64_t events;  /* Audit events, including reads and failed requests. */
-    uint64_t skipped; /* Entries that are not audit events. */
+    uint64_t skipped; /* Entries that are not audit events, or are unreadable writes. */
     /* The record is valid during the call. An error ends the decoding. */
     enum err (*on_record)(void *data, const struct doc *record);
     void *data;
 };
 
-/* Convert the successful writes in a JSON EventList (audit.k8s.io/v1) to an array of records. Fails
- * with ERR_MALFORMED, ERR_TOO_BIG or ERR_NO_MEMORY. */
+/* Convert the successful writes in a JSON EventList (audit.k8s.io/v1) to an array of records. An
+ * unreadable event becomes an empty one. Fails with ERR_MALFORMED, ERR_TOO_BIG or ERR_NO_MEMORY. */
 MUST_USE enum err source_audit_decode(
     struct bytes text, struct arena *arena, struct doc *out_records);
 

@@ -58,6 +58,8 @@ static struct doc gke_event(struct tree *tree, struct bytes entry, struct bytes 
     struct doc outcome = source_audit_read_member(tree, payload, "status");
     struct doc event = doc_object(), user = doc_object(), status = doc_object();
     struct doc addresses = doc_array();
+    const bool is_dry_run =
+        json_slice_member(json_slice_member(entry, "labels"), "command.gke.io/dryRun").size > 0;
 
     if (!text_is(json_slice_member(payload, "serviceName"), "\"k8s.io\"")) {
         return event;
@@ -74,13 +76,25 @@ static struct doc gke_event(struct tree *tree, struct bytes entry, struct bytes 
     tree_set(tree, &event, "responseStatus", status);
     tree_set(tree, &event, "sourceIPs", addresses);
     tree_set(tree, &event, "stage", doc_text("ResponseComplete"));
-    tree_set(tree, &event, "requestURI", doc_text("/"));
+    tree_set(tree, &event, "requestURI", doc_text(is_dry_run ? "/?dryRun=All" : "/"));
     tree_set(
         tree, &event, "objectRef", gke_reference(tree, embedded(tree, payload, "resourceName")));
     tree_set_some(tree, &event, "stageTimestamp", embedded(tree, entry, "timestamp"));
     tree_set_some(tree, &event, "userAgent", embedded(tree, request, "callerSuppliedUserAgent"));
+    source_audit_read_request(tree, json_slice_member(payload, "request"), &event);
     source_audit_read_response(tree, json_slice_member(payload, "response"), &event);
     return event;
+}
+
+/* GKE omits the query, which may name the field manager, and the HTTP code that shows a creation.
+ */
+static void adapt_gke_record(struct tree *tree, struct doc *record)
+{
+    (void)doc_object_remove(record, bytes_of_string("manager"));
+    if (text_is(tree_text(record, "change"), "update") &&
+        tree_text(record, "subresource").size == 0) {
+        tree_set(tree, record, "mayCreate", doc_bool(true));
+    }
 }
 
 /* A row of the Log Analytics table AKSAudit or AKSAuditAdmin. */
@@ -101,6 +115,7 @@ static struct doc aks_event(struct tree *tree, struct bytes row)
             tree_set(tree, &event, documents[i][0], value);
         }
     }
+    source_audit_read_request(tree, embedded(tree, row, "RequestObject"), &event);
     source_audit_read_response(tree, embedded(tree, row, "ResponseObject"), &event);
     return event;
 }
@@ -140,14 +155,14 @@ static enum err take_entry(struct source_audit_export *log, struct bytes entry)
         return tree.err;
     }
     log->events++;
-    source_audit_add_record(&tree, &event, &records);
+    log->skipped += !source_audit_add_record(&tree, &event, &records);
     if (tree.err != ERR_OK || records.count == 0) {
         return tree.err;
     }
-    if (gke_payload.size > 0) { /* GKE omits the query, which may name the field manager. */
-        (void)doc_object_remove(&records.elements[0], bytes_of_string("manager"));
+    if (gke_payload.size > 0) {
+        adapt_gke_record(&tree, &records.elements[0]);
     }
-    return log->on_record(log->data, &records.elements[0]);
+    return tree.err != ERR_OK ? tree.err : log->on_record(log->data, &records.elements[0]);
 }
 
 enum err source_audit_export_decode(struct source_audit_export *log, struct bytes text)

@@ -17,11 +17,15 @@ struct doc source_audit_read_member(struct tree *tree, struct bytes text, const 
 /* Set the event's `name` and `resourceVersion` from the JSON text of its response. */
 void source_audit_read_response(struct tree *tree, struct bytes text, struct doc *event);
 
+/* Set the event's `dryRun` from the JSON text of its request: DeleteOptions are in the body. */
+void source_audit_read_request(struct tree *tree, struct bytes text, struct doc *event);
+
 /* Decode the fields of an audit Event that a record needs, including `name` and `resourceVersion`
  * from its response. */
 struct doc source_audit_read_event(struct tree *tree, struct bytes text);
 
-/* Append a record for `event` if it is a successful write. */
-void source_audit_add_record(struct tree *tree, const struct doc *event, struct doc *records);
+/* Append a record for `event` if it is a successful write. Returns false if the event lacks what is
+ * needed to tell that, or to name the object and the user. */
+bool source_audit_add_record(struct tree *tree, const struct doc *event, struct doc *records);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "cli/output/shown_print.h"
 #include "schema/field/field.h"
 
 enum { TABLE_FIELDS_MAX = 8 };
@@ -71,8 +72,9 @@ static struct bytes join_names(struct tree *tree, const struct doc *names)
     AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
 
     for (uint32_t i = 0; tree->err == ERR_OK && i < names->count; i++) {
-        const struct bytes name = text_format(
-            tree->arena, "%s%.*s", i > 0 ? " " : "", TEXT_OF(doc_bytes(&names->elements[i])));
+        const struct bytes name = text_format(tree->arena, "%s%.*s%s", i > 0 ? " " : "",
+            TEXT_OF(doc_bytes(&names->elements[i])),
+            doc_bytes(&names->elements[i]).size == 0 ? "\"\"" : "");
 
         tree->err = buffer_append(&text, name.base, name.size);
     }
@@ -103,10 +105,29 @@ static struct bytes cell_of(
     }
 }
 
+/* "Warning: ..." for missing data, or "Note: ..." for what the report omits by design. */
+static struct bytes describe_omission(struct history_printer *writing, const struct doc *omission)
+{
+    const struct bytes reason = tree_text(omission, "reason");
+
+    return text_format(writing->tree.arena, "%s: %.*s.",
+        text_is(reason, "filter") || text_is(reason, "scope") ? "Note" : "Warning",
+        TEXT_OF(tree_text(omission, "message")));
+}
+
+static void append_cell(struct history_printer *writing, struct bytes cell, struct buffer *line)
+{
+    enum err err = line->size > 0 ? buffer_append(line, ",", 1) : ERR_OK;
+
+    if (err != ERR_OK || audit_report_quote(cell, line) != ERR_OK) {
+        writing->tree.err = ERR_TOO_BIG;
+    }
+}
+
 /* Write the row for `item`, or the header row if it is NULL. A CSV line is added as a single table
- * cell, so that the table escapes its control characters. */
-static void write_row(
-    struct history_printer *writing, const struct column *column, const struct doc *item)
+ * cell, so that the table escapes its control characters. `last` is its last cell. */
+static void write_row(struct history_printer *writing, const struct column *column,
+    const struct doc *item, struct bytes last)
 {
     AUTO(buffer_deinit) struct buffer line = {.size_max = TEXT_TABLE_SIZE_MAX};
 
@@ -115,36 +136,48 @@ static void write_row(
             item != NULL ? cell_of(writing, item, column->path) : bytes_of_string(column->title);
 
         if (is_csv(writing)) {
-            enum err err = line.size > 0 ? buffer_append(&line, ",", 1) : ERR_OK;
-
-            if (err != ERR_OK || audit_report_quote(cell, &line) != ERR_OK) {
-                writing->tree.err = ERR_TOO_BIG;
-            }
+            append_cell(writing, cell, &line);
         } else if (!column->is_csv_only) {
             text_table_add(&writing->table, cell);
         }
     }
     if (is_csv(writing)) {
+        append_cell(writing, last, &line);
         text_table_add(&writing->table, buffer_bytes(&line));
     }
     text_table_end_line(&writing->table);
 }
 
+/* In CSV the omissions are the title of an empty last column. That keeps them in the file, also of
+ * an empty report, and adds no rows. */
 static void write_report(
     struct history_printer *writing, const struct column *columns, const struct doc *answer)
 {
     const struct doc *items = tree_at(answer, "items"), *from = tree_at(answer, "from"),
-                     *to = tree_at(answer, "to");
+                     *to = tree_at(answer, "to"), *omitted = tree_at(answer, "omitted");
+    struct bytes title = bytes_of_string("OMITTED");
 
+    /* Servers before 0.6.0 send no `omitted`. */
     (void)fprintf(stderr, "%sPeriod: %.*s (revision %lld) to %.*s (revision %lld)\n",
-        tree_is_true(answer, "truncated")
+        omitted == NULL && tree_is_true(answer, "truncated")
             ? "Warning: the log does not reach back as far as requested.\n"
             : "",
         TEXT_OF(tree_text(from, "time")), (long long)tree_int(from, "revision"),
         TEXT_OF(tree_text(to, "time")), (long long)tree_int(to, "revision"));
-    write_row(writing, columns, NULL);
+    FOR_EACH (omission, omitted) {
+        const struct bytes line = describe_omission(writing, omission);
+
+        if (is_csv(writing)) {
+            title = text_format(writing->tree.arena, "%.*s %.*s", TEXT_OF(title), TEXT_OF(line));
+            shown_text_print(stderr, line, false);
+            (void)fputs("\n", stderr);
+        } else {
+            tree_set_bytes(&writing->tree, &writing->footer, line, doc_null());
+        }
+    }
+    write_row(writing, columns, NULL, title);
     FOR_EACH (item, items) {
-        write_row(writing, columns, item);
+        write_row(writing, columns, item, bytes_of_string(""));
     }
 }
 

@@ -205,12 +205,12 @@ static enum err find_patch(
                      "the object was created or deleted, which a patch cannot express");
 }
 
-static enum err append_logins(const struct doc *logins, struct buffer *out)
+static enum err append_footer(const struct doc *footer, struct buffer *out)
 {
-    enum err err = logins->count > 0 ? append(out, "\n") : ERR_OK;
+    enum err err = footer->count > 0 ? append(out, "\n") : ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < logins->count; i++) {
-        err = shown_text_append(doc_key(&logins->members[i]), false, out);
+    for (uint32_t i = 0; err == ERR_OK && i < footer->count; i++) {
+        err = shown_text_append(doc_key(&footer->members[i]), false, out);
         err = err == ERR_OK ? append(out, "\n") : err;
     }
     return err;
@@ -219,7 +219,7 @@ static enum err append_logins(const struct doc *logins, struct buffer *out)
 static enum err write_result(struct query_run *query_run, const struct doc *answer,
     history_write_fn on_answered, struct buffer *out)
 {
-    struct history_printer writing = {.arguments = query_run->arguments, .logins = doc_object()};
+    struct history_printer writing = {.arguments = query_run->arguments, .footer = doc_object()};
     enum err err = ERR_OK;
 
     if (is_format(query_run->arguments, "json-patch")) {
@@ -247,7 +247,7 @@ static enum err write_result(struct query_run *query_run, const struct doc *answ
     on_answered(&writing, answer);
     err = writing.tree.err == ERR_OK ? text_table_write(&writing.table, out) : writing.tree.err;
     text_table_deinit(&writing.table);
-    return err == ERR_OK ? append_logins(&writing.logins, out) : err;
+    return err == ERR_OK ? append_footer(&writing.footer, out) : err;
 }
 
 /* A plan applies only to clusters that share this history. Record the UID of kube-system, which
@@ -392,7 +392,7 @@ void history_command_add_author(struct history_printer *writing, const struct do
     struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
 
     if (login.size > 0) {
-        tree_set_bytes(&writing->tree, &writing->logins,
+        tree_set_bytes(&writing->tree, &writing->footer,
             text_format(
                 writing->tree.arena, "%.*s: %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(login)),
             doc_null());

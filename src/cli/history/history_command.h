@@ -22,7 +22,7 @@ struct history_printer {
     const struct arguments *arguments;
     struct tree tree;        /* For generated strings. */
     struct text_table table; /* The output. */
-    struct doc logins;       /* A set of footer lines that identify the authors' OIDC tokens. */
+    struct doc footer;       /* A set of lines to print below the table. */
 };
 
 typedef void (*history_write_fn)(struct history_printer *writing, const struct doc *answer);

@@ -12,6 +12,7 @@
 #include "cli/arguments.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/remote/stream_input_linux.h"
+#include "schema/tree.h"
 
 enum {
     OBJECT_MAX = 256 << 20,
@@ -28,6 +29,7 @@ struct upload {
     struct source_audit_export log;
     struct buffer batch; /* A request without its closing brackets. */
     uint64_t waiting, sent, due_ms;
+    uint64_t unmatched, unchecked; /* Counts of sent records. */
     bool has_begun, has_text;
     struct error error;
 };
@@ -36,9 +38,14 @@ static enum err post_batch(struct upload *upload)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc response;
-
-    return kubectl_call_raw(
+    enum err err = kubectl_call_raw(
         &upload->call, "/", buffer_bytes(&upload->batch), &arena, &response, &upload->error);
+
+    if (err == ERR_OK) {
+        upload->unmatched += (uint64_t)tree_int(&response, "unmatched");
+        upload->unchecked += tree_at(&response, "unmatched") == NULL ? upload->waiting : 0;
+    }
+    return err;
 }
 
 static enum err flush(struct upload *upload)
@@ -128,8 +135,18 @@ static enum err run(struct upload *upload, const char *path)
             "no audit events found: expected JSON from kube-apiserver, EKS, GKE or AKS");
     }
     if (skipped > 0) {
-        fprintf(stderr, "Warning: entries that are truncated or not audit events: %" PRIu64 "\n",
+        fprintf(stderr,
+            "Warning: entries that are incomplete, truncated or not audit events: %" PRIu64 "\n",
             skipped);
+    }
+    if (upload->unmatched > 0) {
+        fprintf(stderr, "Warning: writes that match no recorded change: %" PRIu64 "\n",
+            upload->unmatched);
+    }
+    if (upload->unchecked > 0) {
+        fprintf(stderr,
+            "Warning: writes that the mirror stored without checking for a match: %" PRIu64 "\n",
+            upload->unchecked);
     }
     printf("Audit events read: %" PRIu64 ". Successful writes sent: %" PRIu64 ".\n",
         upload->log.events, upload->sent);

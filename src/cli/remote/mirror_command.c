@@ -180,19 +180,35 @@ static struct bytes describe_problem(const struct doc *problem, struct arena *ar
         TEXT_OF(namespace), TEXT_OF(tree_text(problem, "message")));
 }
 
+static struct bytes describe_state(const struct doc *status, struct arena *arena)
+{
+    const struct bytes stale = tree_text(status, "staleSince"),
+                       rbac = tree_text(status, "rbacStaleSince");
+
+    if (rbac.size > 0) {
+        return text_format(arena, "%s since %.*s; RBAC grants no access to the mirror",
+            stale.size > 0 ? "out of sync, for roles and bindings"
+                           : "roles and bindings are out of sync",
+            TEXT_OF(rbac));
+    }
+    return stale.size > 0
+               ? text_format(arena, "out of sync since %.*s", TEXT_OF(stale))
+               : text_format(arena, "in sync%s, at most %lld s behind",
+                     tree_count(tree_at(status, "refused")) > 0 ? " except for refused resources"
+                                                                : "",
+                     (long long)tree_int(status, "delaySeconds"));
+}
+
 static enum err write_status(const struct doc *status, struct arena *arena, struct buffer *out)
 {
     AUTO(text_table_deinit) struct text_table table = {0};
     const struct doc *gaps = tree_at(status, "gaps"), *problems = tree_at(status, "problems");
-    struct bytes stale = tree_text(status, "staleSince");
+    const struct doc *events = tree_at(status, "auditEvents");
     struct bytes exported = tree_text(status, "auditLogUntil");
 
     text_table_init(&table);
     add_line(&table, "Source:", tree_text(status, "server"));
-    add_line(&table, "State:",
-        stale.size > 0 ? text_format(arena, "out of sync since %.*s", TEXT_OF(stale))
-                       : text_format(arena, "in sync, at most %lld s behind",
-                             (long long)tree_int(status, "delaySeconds")));
+    add_line(&table, "State:", describe_state(status, arena));
     add_line(&table, "Since:", tree_text(status, "since"));
     add_line(&table, "Authors:",
         bytes_of_string(text_is(tree_text(status, "authors"), "audit") || exported.size > 0
@@ -201,6 +217,12 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
     if (exported.size > 0) {
         add_line(
             &table, "Audit:", text_format(arena, "log received up to %.*s", TEXT_OF(exported)));
+    }
+    if (events != NULL) {
+        add_line(&table, "Audit:",
+            text_format(arena, "webhook events: %lld unreadable, %lld without a matching change",
+                (long long)tree_int(events, "unreadable"),
+                (long long)tree_int(events, "unmatched")));
     }
     add_line(&table, "Secrets:",
         bytes_of_string(tree_is_true(status, "withoutSecrets") ? "not recorded"

@@ -12,6 +12,7 @@
 #include "controllers/controller_user.h"
 #include "history/audit/audit_event_impl.h"
 #include "history/replay/command_body.h"
+#include "history/replay/impersonation.h"
 #include "history/replay/marker.h"
 #include "log/purge.h"
 #include "schema/field/field.h"
@@ -56,16 +57,6 @@ static struct doc user_info(
     return user;
 }
 
-/* The header names the impersonated user, and its credential is "METHOD as IMPERSONATOR". */
-static struct bytes impersonator_name(const struct actor *actor)
-{
-    struct bytes name = actor->credential, word;
-
-    (void)text_next(&name, ' ', &word);
-    (void)text_next(&name, ' ', &word);
-    return name;
-}
-
 /* Report a controller under its Kubernetes user name, such as system:kube-scheduler, because audit
  * policies and detection rules match those names. */
 static void name_controller(struct audit_source *source)
@@ -92,6 +83,7 @@ static void read_users(struct audit_source *source, const struct doc *details)
 {
     const struct actor *actor = &source->entry->header->actor;
     struct tree *tree = &source->tree;
+    const struct doc impersonator = impersonation_find(tree, actor, details);
     struct doc groups = doc_array();
 
     for (uint32_t i = 0; i < actor->groups_count; i++) {
@@ -100,13 +92,11 @@ static void read_users(struct audit_source *source, const struct doc *details)
     source->user = user_info(tree, actor->user, &groups, details);
     if (text_is(actor->method, "reactor")) {
         name_controller(source);
-    } else if (text_is(actor->method, "impersonation") ||
-               tree_at(details, "impersonator") != NULL) {
-        details = tree_at(details, "impersonator");
+    } else if (impersonator.type != DOC_NULL) {
+        details = &impersonator;
         source->impersonated = source->user;
-        source->user = user_info(tree,
-            details != NULL ? tree_text(details, "username") : impersonator_name(actor),
-            tree_at(details, "groups"), details);
+        source->user =
+            user_info(tree, tree_text(details, "username"), tree_at(details, "groups"), details);
     }
     source->issuer = tree_text(details, "issuer");
     source->subject = tree_text(details, "subject");
@@ -140,10 +130,22 @@ static enum err write_changes(struct audit_source *source)
     struct doc details;
 
     command_body_open_entry(&body, source->entry->header->kind, source->entry->stored);
-    read_origin(source, &body);
+    read_origin(source, source->entry->remains != NULL ? source->entry->remains : &body);
     details = decode_map(source, source->origin.user);
     read_users(source, &details);
     return source->tree.err == ERR_OK ? audit_event_write_changes(source) : source->tree.err;
+}
+
+/* Only the header remains of an erased access record: who made a request, and when. */
+static enum err write_erased_access(struct audit_source *source)
+{
+    struct audit_draft draft = {.uri = bytes_of_string("/"),
+        .status = doc_object(),
+        .request = {.verb = bytes_of_string("unknown"), .path = bytes_of_string("/")}};
+
+    read_users(source, NULL);
+    return audit_draft_select(source, &draft) ? audit_draft_write(source, &draft)
+                                              : source->tree.err;
 }
 
 static enum err write_access(struct audit_source *source)
@@ -155,7 +157,7 @@ static enum err write_access(struct audit_source *source)
     pack_read_array_of(&reader, 0);
     record = decode_map(source, pack_read_value(&reader));
     if (record.type != DOC_OBJECT) {
-        return source->tree.err; /* The entry's body was purged. */
+        return source->entry->stored->is_purged ? write_erased_access(source) : source->tree.err;
     }
     if (tree_at(&record, "annotations") != NULL) {
         source->annotations = *tree_at(&record, "annotations");

@@ -13,6 +13,7 @@
 #define HISTORY_AUDIT_AUDIT_EVENT_H
 
 #include "history/audit/audit_policy.h"
+#include "history/replay/command_body.h"
 #include "log/archive.h"
 #include "log/entry.h"
 #include "state/change.h"
@@ -30,7 +31,8 @@ struct audit_entry {
     const struct archive_entry *stored;
     const struct entry_header *header;
     const struct change_list *changes;
-    const struct view *view; /* The state after the command. */
+    const struct view *view;            /* The state after the command. */
+    const struct command_body *remains; /* What remains of an erased body; else NULL. */
     bool may_be_uncommitted;
 };
 

@@ -151,6 +151,10 @@ static void annotate_entry(struct audit_source *source, struct audit_draft *draf
         tree_format(tree, "%" PRIu64, stored->index));
     tree_set(tree, &draft->annotations, "reckon.dev/entry-hash",
         tree_copy_text(tree, bytes_of(hash, sizeof hash)));
+    if (stored->is_purged) {
+        tree_set(tree, &draft->annotations, "reckon.dev/erased",
+            doc_text(source->origin.has_request || source->origin.has_look ? "values" : "request"));
+    }
     if (source->entry->may_be_uncommitted) {
         tree_set(tree, &draft->annotations, "reckon.dev/committed", doc_text("unknown"));
     }

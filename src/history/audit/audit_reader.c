@@ -2,6 +2,7 @@
 #include "history/audit/audit_reader.h"
 
 #include "base/auto.h"
+#include "history/replay/redacted.h"
 
 struct pass {
     struct audit_reader *reader;
@@ -9,6 +10,7 @@ struct pass {
     uint64_t after;
     struct audit_batch *batch;
     struct change_list changes;
+    struct redacted redacted;
     bool is_full;
 };
 
@@ -22,13 +24,18 @@ static enum err write_events(
 {
     const struct audit_reader *reader = pass->reader;
     AUTO(view_release) struct view *view = replay_view(reader->replay);
+    AUTO(command_body_deinit) struct command_body remains = {0};
     const struct audit_entry entry = {.stored = stored,
         .header = header,
         .changes = &pass->changes,
         .view = view,
+        .remains = stored->is_purged ? &remains : NULL,
         .may_be_uncommitted = reader->uncommitted != 0 && stored->index >= reader->uncommitted};
+    enum err err = stored->is_purged && command_body_is(header->kind)
+                       ? redacted_open(&pass->redacted, pass->log, stored, header->kind, &remains)
+                       : ERR_OK;
 
-    return audit_event_write(reader->policy, &entry, &pass->batch->lines);
+    return err == ERR_OK ? audit_event_write(reader->policy, &entry, &pass->batch->lines) : err;
 }
 
 static enum err on_entry_read(void *data, const struct archive_entry *entry)
@@ -69,6 +76,7 @@ enum err audit_reader_read(struct audit_reader *reader, const struct past_log *l
             reader->last != 0 && reader->last < last ? reader->last : last, on_entry_read, &pass);
     }
     change_list_deinit(&pass.changes);
+    redacted_deinit(&pass.redacted);
     if (err != ERR_OK && !pass.is_full) {
         audit_reader_deinit(reader);
         return err;

@@ -3,36 +3,6 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "base/timestamp.h"
-#include "history/query/query_history.h"
-
-struct doc compliance_time(struct tree *tree, uint64_t time_ms)
-{
-    char text[TIMESTAMP_SIZE + 1];
-
-    timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, text);
-    return tree_copy_text(tree, bytes_of_string(text));
-}
-
-bool compliance_may_read(const struct compliance *compliance, struct object *object)
-{
-    const struct past_change change = {
-        .key = object_key_encoded(object), .revision = object_revision(object), .after = object};
-
-    return query_is_visible(compliance->query, &change);
-}
-
-enum err compliance_walk(const struct compliance *compliance, const struct past_scope *scope,
-    past_change_fn on_change, void *data)
-{
-    const struct past_walk walk = {.scope = *scope,
-        .after = compliance->from.revision,
-        .to = compliance->to.revision,
-        .on_change = on_change,
-        .data = data};
-
-    return walk.after < walk.to ? past_changes(compliance->query->log, &walk) : ERR_OK;
-}
 
 /* Resolve a time or revision; an empty text means now. For a time, the result has the requested
  * time rather than that of the entry. */
@@ -76,7 +46,8 @@ static enum err on_namespace_changed(void *data, const struct past_change *chang
     return ERR_EXISTS;
 }
 
-/* Check the requested namespace, so that a misspelled one gives an error, not an empty report. */
+/* Check the requested namespace, so that a misspelled one gives an error, not an empty report.
+ * Users who may not read Namespaces are not told. */
 static enum err check_namespace(const struct compliance *compliance, struct error *error)
 {
     AUTO(view_release) struct view *view = NULL;
@@ -90,6 +61,10 @@ static enum err check_namespace(const struct compliance *compliance, struct erro
         return key.name.size == 0 ? ERR_OK : err;
     }
     scope.key = object_key_bytes_of(&encoded);
+    if (!query_is_visible(
+            compliance->query, &(struct past_change){.key = scope.key, .revision = INT64_MAX})) {
+        return ERR_OK;
+    }
     err = past_state(compliance->query->log, &compliance->to, &scope, &view);
     if (err != ERR_OK || view_get(view, &key) != NULL) {
         return err;
@@ -102,29 +77,22 @@ static enum err check_namespace(const struct compliance *compliance, struct erro
     return err == ERR_EXISTS ? ERR_OK : err;
 }
 
-static enum err find_changes(struct compliance *compliance, struct error *error)
+static enum err describe_retention(struct compliance *compliance, bool is_truncated)
 {
-    const struct query_history history = {.scope = compliance->subject->scope,
-        .after = compliance->from.revision,
-        .to = compliance->to.revision,
-        .except = compliance->question->except,
-        .count_max = QUERY_HISTORY_MAX};
-    struct doc found;
-    enum err err;
+    const struct query_question *question = compliance->question;
+    const bool is_whole_log = question->from.size == 0 && question->verb != QUERY_WHO_CAN;
+    const struct doc start = compliance_time(&compliance->tree, compliance->from.time_ms);
+    const struct past_log *log = compliance->query->log;
+    struct archive_floor floor = {0};
+    enum err err = log->ops->get_floor(log->archive, &floor);
 
-    if (history.after >= history.to) {
-        return ERR_OK;
+    if (is_truncated || (is_whole_log && floor.index > 1)) {
+        compliance_omit(compliance, "retention",
+            tree_format(&compliance->tree, "the log does not reach back %s: it starts at %.*s",
+                is_truncated ? "as far as requested" : "to the cluster's creation",
+                TEXT_OF(doc_bytes(&start))));
     }
-    err = query_history_run(compliance->query, &history, compliance->tree.arena, &found);
-    if (err != ERR_OK) {
-        return err;
-    }
-    compliance->items = *tree_at(&found, "items");
-    return tree_is_true(&found, "more")
-               ? error_set(error, ERR_TOO_BIG,
-                     "more than %d changes: choose a shorter period, a namespace or a type",
-                     QUERY_HISTORY_MAX)
-               : ERR_OK;
+    return err;
 }
 
 static struct doc describe_point(struct tree *tree, const struct past_point *point)
@@ -140,26 +108,38 @@ enum err compliance_run(const struct query_question *question,
     const struct history_query *history_query, const struct query_subject *subject, uint64_t now_ms,
     struct arena *arena, struct doc *out_result, struct error *error)
 {
-    struct compliance compliance = {
-        .question = question, .query = history_query, .subject = subject, .items = doc_array()};
+    struct compliance compliance = {.question = question,
+        .query = history_query,
+        .subject = subject,
+        .tree = {.arena = arena},
+        .items = doc_array(),
+        .omitted = doc_array()};
     struct tree *tree = &compliance.tree;
     bool is_truncated = false;
     enum err err = find_period(&compliance, now_ms, &is_truncated);
 
+    if (err == ERR_OK) {
+        err = describe_retention(&compliance, is_truncated);
+    }
+    if (err == ERR_OK) {
+        err = compliance_check_access(&compliance, error);
+    }
     if (err == ERR_OK) {
         err = check_namespace(&compliance, error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    tree_init(tree, arena);
     memcpy(compliance.seed, &now_ms, sizeof now_ms); /* Users cannot predict this hash seed. */
     err = question->verb == QUERY_WHO_CAN  ? compliance_find_grants(&compliance, error)
           : question->verb == QUERY_IMAGES ? compliance_find_images(&compliance)
-                                           : find_changes(&compliance, error);
+                                           : compliance_find_changes(&compliance, error);
     if (err == ERR_TOO_MANY) {
         return error_set(error, ERR_TOO_BIG,
             "more than %d rows: choose a shorter period or a namespace", COMPLIANCE_ROWS_MAX);
+    }
+    if (err == ERR_OK) {
+        err = compliance_check_log(&compliance);
     }
     if (err != ERR_OK) {
         return err;
@@ -168,6 +148,7 @@ enum err compliance_run(const struct query_question *question,
     tree_set(tree, out_result, "from", describe_point(tree, &compliance.from));
     tree_set(tree, out_result, "to", describe_point(tree, &compliance.to));
     tree_set(tree, out_result, "truncated", doc_bool(is_truncated));
+    tree_set(tree, out_result, "omitted", compliance.omitted);
     tree_set(tree, out_result, "items", compliance.items);
     return tree->err;
 }

@@ -6,7 +6,8 @@
  * Owner    results belong to the arena.
  * Thread   as for point-in-time reads (history/replay/past.h).
  * Limit    COMPLIANCE_ROWS_MAX rows, and QUERY_HISTORY_MAX changes.
- * Promise  a result beyond a limit is an error, and is never cut short.
+ * Promise  a result beyond a limit is an error, and is never cut short. A result states in
+ *          "omitted" what the query could not see.
  */
 #ifndef HISTORY_COMPLIANCE_COMPLIANCE_H
 #define HISTORY_COMPLIANCE_COMPLIANCE_H

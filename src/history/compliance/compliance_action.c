@@ -7,7 +7,10 @@
 #include "state/registry/type_registry.h"
 
 #define VERBS                                                                                      \
-    "get list watch create update patch delete deletecollection impersonate bind escalate use *"
+    "get list watch create update patch delete deletecollection impersonate bind escalate use "    \
+    "approve sign attest *"
+/* The kubelet API authorizes these subresources of nodes. */
+#define KUBELET_SUBRESOURCES "checkpoint configz healthz log metrics pods proxy spec stats"
 #define PATH_VERBS "get head post put patch delete *"
 
 static bool is_among(struct bytes word, const char *words)
@@ -22,13 +25,46 @@ static bool is_among(struct bytes word, const char *words)
     return false;
 }
 
+/* Includes those that exist only in rules. */
+static bool is_subresource(const struct schema_kind *kind, struct bytes name)
+{
+    return schema_subresource_find(kind, name) != NULL || text_is(name, "finalizers") ||
+           (kind->builtin == KIND_NODE && is_among(name, KUBELET_SUBRESOURCES)) ||
+           (kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST &&
+               is_among(name, "nodeclient selfnodeclient"));
+}
+
+/* Read a resource that exists only in rules. Returns false for others. */
+static bool read_virtual_resource(struct bytes type, struct rbac_action *action)
+{
+    static const char *const resources[][2] = {{"groups", ""}, {"signers", "certificates.k8s.io"},
+        {"uids", "authentication.k8s.io"}, {"userextras", "authentication.k8s.io"}, {"users", ""}};
+    struct bytes resource = {0};
+
+    (void)text_next(&type, '.', &resource);
+    for (size_t i = 0; i < sizeof resources / sizeof resources[0]; i++) {
+        if (!text_is(resource, resources[i][0]) ||
+            (type.size > 0 && !text_is(type, resources[i][1]))) {
+            continue;
+        }
+        action->resource = resource;
+        action->group = bytes_of_string(resources[i][1]);
+        if (text_is(resource, "userextras") && action->subresource.size == 0) {
+            action->subresource = action->name; /* The key; names are its values. */
+            action->name = bytes_of(NULL, 0);
+        }
+        return true;
+    }
+    return false;
+}
+
 static enum err read_resource(
     const struct schema_kind *kind, struct rbac_action *action, struct error *error)
 {
     action->group = bytes_of_string(kind->group);
     action->resource = bytes_of_string(kind->plural);
     /* As in a Role, "pods/exec" means a subresource, not a pod named "exec". */
-    if (action->subresource.size == 0 && schema_subresource_find(kind, action->name) != NULL) {
+    if (action->subresource.size == 0 && is_subresource(kind, action->name)) {
         action->subresource = action->name;
         action->name = bytes_of(NULL, 0);
     }
@@ -37,10 +73,9 @@ static enum err read_resource(
     } else if (!kind->is_namespaced && !text_is(action->verb, "bind")) {
         action->namespace = bytes_of(NULL, 0);
     }
-    /* The kubelet API authorizes further subresources of nodes. */
+    /* Newer kubelets may authorize further subresources of nodes. */
     if (action->subresource.size > 0 && kind->builtin != KIND_NODE &&
-        !text_is(action->subresource, "finalizers") &&
-        schema_subresource_find(kind, action->subresource) == NULL) {
+        !is_subresource(kind, action->subresource)) {
         return error_set(error, ERR_INVALID, "%s have no subresource \"%.*s\"", kind->plural,
             TEXT_OF(action->subresource));
     }
@@ -66,7 +101,7 @@ enum err compliance_read_action(const struct query_question *question, const str
         out_action->path = type;
         return ERR_OK;
     }
-    if (is_among(type, "users groups")) {
+    if (read_virtual_resource(type, out_action)) {
         return ERR_OK;
     }
     out_action->namespace = question->namespace;

@@ -14,6 +14,7 @@
 #include "schema/builtin.h"
 #include "schema/cluster_role.h"
 #include "schema/field/field.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -34,6 +35,7 @@ struct grant {
 struct search {
     struct compliance *compliance;
     struct rbac_action action;
+    bool is_mirror;
     struct object_map objects[KINDS];
     struct arena role_arena;
     struct doc cluster_roles; /* Maps role names to non-null results of evaluate_rules(). */
@@ -59,29 +61,70 @@ static struct doc decode(struct tree *work, int kind, const struct object *objec
     return doc;
 }
 
+/* A query for userextras without a key asks about any key. Return the first that the rule names. */
+static struct bytes extra_key_of(const struct doc *rule)
+{
+    FOR_EACH (element, GET(rule, PolicyRule.resources)) {
+        struct bytes key = doc_bytes(element), resource;
+
+        if (text_next(&key, '/', &resource) && key.size > 0 &&
+            (text_is(resource, "userextras") || text_is(resource, "*"))) {
+            return key;
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Whether requests for the action can name no object, and still reach all of them. */
+static bool can_be_unnamed(const struct rbac_action *action)
+{
+    return action->subresource.size == 0 &&
+           (text_is(action->verb, "list") || text_is(action->verb, "watch") ||
+               text_is(action->verb, "create") || text_is(action->verb, "deletecollection"));
+}
+
+/* Whether the rule allows the action for the object that it names, or else for all. */
+static bool allows(struct tree *work, const struct doc *rule, struct rbac_action action)
+{
+    struct bytes rest = action.name, domain;
+
+    if ((action.name.size > 0 || GET_COUNT(rule, PolicyRule.resourceNames) == 0) &&
+        rbac_rule_allows(rule, &action)) {
+        return true;
+    }
+    if (text_is(action.resource, "signers") && text_next(&rest, '/', &domain)) {
+        action.name = text_format(work->arena, "%.*s/*", TEXT_OF(domain));
+        return rbac_rule_allows(rule, &action);
+    }
+    action.name = bytes_of(NULL, 0); /* A rule with the name "" allows such a request. */
+    return can_be_unnamed(&action) && rbac_rule_allows(rule, &action);
+}
+
 /* Add the access that a role's rules grant to `allowed`, which is null (none), true (all objects)
  * or a list of resource names. */
 static void evaluate_rules(
     const struct search *search, struct tree *work, const struct doc *role, struct doc *allowed)
 {
-    const struct doc *rules = GET(role, Role.rules);
-
-    for (uint32_t i = 0; i < tree_count(rules) && allowed->type != DOC_BOOL; i++) {
-        const struct doc *names = GET(&rules->elements[i], PolicyRule.resourceNames);
+    FOR_EACH (rule, GET(role, Role.rules)) {
+        const struct doc *names = GET(rule, PolicyRule.resourceNames);
         struct rbac_action action = search->action;
-        bool is_restricted = action.name.size == 0 && tree_count(names) > 0;
 
-        for (uint32_t j = 0; j < tree_count(names) && action.name.size == 0; j++) {
-            action.name = doc_bytes(&names->elements[j]);
+        if (text_is(action.resource, "userextras") && action.subresource.size == 0) {
+            action.subresource = extra_key_of(rule);
         }
-        if (!rbac_rule_allows(&rules->elements[i], &action)) {
+        if (allowed->type == DOC_BOOL || allows(work, rule, action)) {
+            *allowed = doc_bool(true);
+            return;
+        }
+        if (action.name.size > 0 || tree_count(names) == 0) {
             continue;
         }
-        if (!is_restricted || allowed->type == DOC_NULL) {
-            *allowed = is_restricted ? doc_array() : doc_bool(true);
-        }
-        for (uint32_t j = 0; is_restricted && j < names->count; j++) {
-            tree_append(work, allowed, names->elements[j]);
+        action.name = doc_bytes(&names->elements[0]);
+        if (rbac_rule_allows(rule, &action)) {
+            *allowed = allowed->type == DOC_NULL ? doc_array() : *allowed;
+            FOR_EACH (name, names) {
+                tree_append(work, allowed, *name);
+            }
         }
     }
 }
@@ -106,7 +149,8 @@ static struct doc evaluate_cluster_roles(const struct search *search, struct tre
         struct cluster_role_givers sources = {.roles = &roles[i], .count = 1};
         struct doc allowed = doc_null();
 
-        if (HAS(roles[i], ClusterRole.aggregationRule)) {
+        /* Kubernetes authorizes by the rules that its controller has copied into the role. */
+        if (!search->is_mirror && HAS(roles[i], ClusterRole.aggregationRule)) {
             work->err = cluster_role_find_givers(roles, count, roles[i], work->arena, &sources);
         }
         for (uint32_t j = 0; work->err == ERR_OK && j < sources.count; j++) {
@@ -375,6 +419,7 @@ static void record(struct search *search, struct object *object, bool exists)
 {
     const int kind = kind_of(object);
 
+    compliance_check_object(search->compliance, object);
     object_unref(exists ? object_map_put(&search->objects[kind], object_ref(object))
                         : object_map_delete(&search->objects[kind], object_key_encoded(object)));
     if (kind == CLUSTER_ROLES) {
@@ -470,6 +515,7 @@ static enum err replay(struct search *search)
 enum err compliance_find_grants(struct compliance *compliance, struct error *error)
 {
     struct search search = {.compliance = compliance,
+        .is_mirror = compliance->query->types != NULL && view_is_mirror(compliance->query->types),
         .role_arena.size_max = COMPLIANCE_SCRATCH_MAX,
         .entry_arena.size_max = COMPLIANCE_SCRATCH_MAX};
     struct tree *tree = &compliance->tree;
@@ -487,6 +533,9 @@ enum err compliance_find_grants(struct compliance *compliance, struct error *err
     map_init(&search.grants, compliance->seed, COMPLIANCE_ROWS_MAX);
     map_init(&search.bindings, compliance->seed, MAP_COUNT_MAX);
     err = replay(&search);
+    compliance_omit(compliance, "scope",
+        doc_text("only RBAC is covered: not node authorization, authorization webhooks or the "
+                 "members of groups"));
     for (int i = 0; i < KINDS; i++) {
         object_map_deinit(&search.objects[i]);
     }

@@ -173,8 +173,11 @@ static enum err record_pod(struct search *search, struct object *object, struct 
     struct doc pod;
     enum err err;
 
-    if (object == NULL ||
-        (word.size > 0 && memmem(object_body(object).base, object_body(object).size, word.base,
+    if (object == NULL) {
+        return ERR_OK;
+    }
+    compliance_check_object(search->compliance, object);
+    if ((word.size > 0 && memmem(object_body(object).base, object_body(object).size, word.base,
                               word.size) == NULL) ||
         !compliance_may_read(search->compliance, object)) {
         return ERR_OK;
@@ -248,6 +251,8 @@ enum err compliance_find_images(struct compliance *compliance)
         err = compliance_walk(compliance, scope, on_change, &search);
     }
     collect(&search);
+    compliance_omit(compliance, "scope",
+        doc_text("only containers that nodes reported as started in a pod's status are covered"));
     map_deinit(&search.items);
     arena_deinit(&search.scratch);
     return err;

@@ -12,6 +12,12 @@
 
 #define COMPLIANCE_SCRATCH_MAX (256u << 20)
 
+/* The first few names of a list. A zeroed struct is empty. */
+struct compliance_names {
+    struct doc shown;
+    bool has_more;
+};
+
 struct compliance {
     const struct query_question *question;
     const struct history_query *query;
@@ -20,6 +26,8 @@ struct compliance {
     uint8_t seed[SIPHASH_KEY_SIZE]; /* Hash seed for maps. */
     struct tree tree;
     struct doc items;
+    struct doc omitted;             /* Statements of what the report could not see. */
+    struct compliance_names erased; /* Objects of which data was redacted or purged. */
 };
 
 /* The time as RFC 3339 text. */
@@ -32,9 +40,25 @@ bool compliance_may_read(const struct compliance *compliance, struct object *obj
 MUST_USE enum err compliance_walk(const struct compliance *compliance,
     const struct past_scope *scope, past_change_fn on_change, void *data);
 
-/* Both append to `compliance->items`. They return ERR_TOO_MANY or ERR_TOO_BIG beyond the row
+/* These append to `compliance->items`. They return ERR_TOO_MANY or ERR_TOO_BIG beyond the row
  * limit. */
+MUST_USE enum err compliance_find_changes(struct compliance *compliance, struct error *error);
 MUST_USE enum err compliance_find_grants(struct compliance *compliance, struct error *error);
 MUST_USE enum err compliance_find_images(struct compliance *compliance);
+
+/* -- compliance_omitted.c ---------------------------------------------------------------------- */
+
+/* Add a statement to `compliance->omitted`. history-api.md lists the reasons. */
+void compliance_omit(struct compliance *compliance, const char *reason, struct doc message);
+
+/* Note erased data in a version that the report reads, or in a change that the user may see. */
+void compliance_check_object(struct compliance *compliance, struct object *object);
+void compliance_check_change(struct compliance *compliance, const struct past_change *change);
+
+/* State what the user may not read. ERR_FORBIDDEN, with a message: that is everything. */
+MUST_USE enum err compliance_check_access(struct compliance *compliance, struct error *error);
+
+/* State the erased data that was noted, and what a mirror missed. Errors as mirror_read(). */
+MUST_USE enum err compliance_check_log(struct compliance *compliance);
 
 #endif

@@ -62,8 +62,7 @@ static bool next_number(struct bytes *text, uint64_t *out_number)
     return text_next(text, ' ', &word) && text_read_uint(word, out_number);
 }
 
-/* Parse LATE_AUTHORS_ANNOTATION. Returns false if the entry lacks it, and so needs no lookup. */
-static bool describe(
+bool late_authors_describe(
     const struct past_change *change, struct arena *arena, struct mirror_audit_change *out)
 {
     const struct origin *origin = change->origin;
@@ -134,7 +133,7 @@ enum err late_authors_find(struct late_authors *authors, const struct past_chang
     enum err err;
 
     *out_record = doc_null();
-    if (authors == NULL || !describe(change, arena, &target)) {
+    if (authors == NULL || !late_authors_describe(change, arena, &target)) {
         return ERR_OK;
     }
     period =

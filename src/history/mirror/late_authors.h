@@ -34,6 +34,10 @@ void late_authors_key(uint64_t period, struct object_key_bytes *out_key);
 /* The value of LATE_AUTHORS_ANNOTATION for the entry of a change; empty if memory runs out. */
 struct bytes late_authors_annotation(const struct mirror_audit_change *change, struct arena *arena);
 
+/* Parse LATE_AUTHORS_ANNOTATION. Returns false if the entry lacks it, and so needs no lookup. */
+bool late_authors_describe(
+    const struct past_change *change, struct arena *arena, struct mirror_audit_change *out);
+
 void late_authors_init(struct late_authors *authors, const struct past_log *log);
 void late_authors_deinit(struct late_authors *authors);
 

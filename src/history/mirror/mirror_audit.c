@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "history/replay/past_scope.h"
 #include "schema/tree.h"
 
 enum {
@@ -21,9 +22,39 @@ struct record {
     struct record *older, *newer; /* Neighbours among the records with the same key. */
     uint64_t arrival_ms, time_ms, revision;
     struct bytes key, change, user, manager, packed; /* These point into `texts`. */
+    bool may_create;
+    bool is_awaited; /* It is expected, and no change has matched it yet. */
     size_t size;
     uint8_t texts[];
 };
+
+bool mirror_audit_read_key(const struct doc *record, struct object_key *out_key)
+{
+    struct object_key key = {.name = tree_text(record, "key")};
+
+    if (!text_next(&key.name, '/', &key.group) || !text_next(&key.name, '/', &key.resource)) {
+        return false;
+    }
+    (void)text_next(&key.name, '/', &key.namespace);
+    *out_key = key;
+    return true;
+}
+
+bool mirror_audit_is_system_user(struct bytes user)
+{
+    return text_begins(user, "system:serviceaccount:")
+               ? text_begins(user, "system:serviceaccount:kube-system:")
+               : text_begins(user, "system:");
+}
+
+bool mirror_audit_is_expected(const struct doc *record)
+{
+    struct object_key key;
+
+    return mirror_audit_read_key(record, &key) && !past_scope_is_periodic(&key) &&
+           (tree_text(record, "impersonator").size > 0 ||
+               !mirror_audit_is_system_user(tree_text(record, "user")));
+}
 
 void mirror_audit_init(struct mirror_audit *audit, const uint8_t seed[SIPHASH_KEY_SIZE])
 {
@@ -49,6 +80,7 @@ static void drop_oldest(struct mirror_audit *audit)
     } else {
         (void)map_remove(&audit->newest, record->key);
     }
+    audit->unmatched += record->is_awaited;
     audit->size -= record->size;
     free(record);
 }
@@ -83,8 +115,9 @@ static enum err add(struct mirror_audit *audit, const struct doc *doc, uint64_t 
     struct record *record;
     uint8_t *at;
 
-    if (err != ERR_OK) {
-        /* Skip an oversized record. Its change is then attributed to the field manager. */
+    if (err != ERR_OK || key.size == 0) {
+        /* Skip an oversized or empty record. Its change is attributed to the field manager. */
+        audit->unreadable++;
         return err == ERR_NO_MEMORY ? err : ERR_OK;
     }
     record = malloc(size);
@@ -95,6 +128,8 @@ static enum err add(struct mirror_audit *audit, const struct doc *doc, uint64_t 
         .arrival_ms = now_ms,
         .time_ms = (uint64_t)tree_int(doc, "time"),
         .revision = (uint64_t)tree_int(doc, "revision"),
+        .may_create = tree_is_true(doc, "mayCreate"),
+        .is_awaited = mirror_audit_is_expected(doc),
         .size = size};
     at = record->texts;
     record->key = store(&at, key);
@@ -129,17 +164,22 @@ enum err mirror_audit_add(struct mirror_audit *audit, const struct doc *records,
     for (uint32_t i = 0; i < records->count && err == ERR_OK; i++) {
         uint64_t time_ms = (uint64_t)tree_int(&records->elements[i], "time");
 
-        if (time_ms < now_ms && now_ms - time_ms > audit->late_ms[0]) {
+        if (time_ms != 0 && time_ms < now_ms && now_ms - time_ms > audit->late_ms[0]) {
             audit->late_ms[0] = now_ms - time_ms;
         }
         err = add(audit, &records->elements[i], now_ms);
     }
+    mirror_audit_expire(audit, now_ms);
+    return err;
+}
+
+void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms)
+{
     while (audit->size > MIRROR_AUDIT_SIZE_MAX ||
            (audit->size > 0 &&
                oldest_of(audit)->arrival_ms + mirror_audit_delay_ms(audit) + KEEP_MS < now_ms)) {
         drop_oldest(audit);
     }
-    return err;
 }
 
 uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
@@ -157,7 +197,9 @@ uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
 
 struct search {
     const struct mirror_audit_change *change;
+    struct record *newest; /* Of the key that was searched last. */
     const struct record *exact, *likely;
+    bool takes_updates; /* An update that may have created the object matches its creation. */
     bool is_ambiguous;
 };
 
@@ -173,19 +215,23 @@ static bool fits_manager(const struct record *record, const struct mirror_audit_
 
 /* Whether the record matches the change by type, time and field manager. A record with a different
  * revision matches only a deletion, whose response may not carry the deletion's own revision. */
-static bool is_likely(const struct record *record, const struct mirror_audit_change *change)
+static bool is_likely(const struct record *record, const struct search *search)
 {
-    return text_is(record->change, change->change) &&
+    const struct mirror_audit_change *change = search->change;
+
+    return (text_is(record->change, change->change) ||
+               (search->takes_updates && record->may_create)) &&
            (record->revision == 0 || text_is(record->change, "delete")) &&
            record->time_ms + MIRROR_AUDIT_WINDOW_MS >= change->seen_ms &&
            record->time_ms <= change->seen_ms + MIRROR_AUDIT_WINDOW_MS &&
            fits_manager(record, change);
 }
 
-static void search_records(struct search *search, const struct record *record)
+static void search_records(struct search *search, struct record *record)
 {
     const struct mirror_audit_change *change = search->change;
 
+    search->newest = record;
     for (unsigned count = 0; record != NULL && count < SEARCH_MAX;
          record = record->older, count++) {
         if (record->revision != 0 && record->revision == change->revision) {
@@ -194,7 +240,7 @@ static void search_records(struct search *search, const struct record *record)
                 (search->exact == NULL || record->time_ms <= search->exact->time_ms)) {
                 search->exact = record;
             }
-        } else if (is_likely(record, change)) {
+        } else if (is_likely(record, search)) {
             search->is_ambiguous |=
                 search->likely != NULL && !bytes_are_equal(search->likely->user, record->user);
             search->likely = record;
@@ -203,7 +249,22 @@ static void search_records(struct search *search, const struct record *record)
     search->is_ambiguous |= record != NULL;
 }
 
-bool mirror_audit_find(const struct mirror_audit *audit, const struct mirror_audit_change *change,
+/* Mark the found record and its duplicates, since an event may arrive twice. */
+static void mark_matched(const struct search *search, const struct record *found)
+{
+    struct record *record = search->newest;
+
+    for (unsigned count = 0; record != NULL && count < SEARCH_MAX;
+         record = record->older, count++) {
+        if (bytes_are_equal(record->user, found->user) &&
+            (found == search->exact ? record->revision == found->revision
+                                    : is_likely(record, search))) {
+            record->is_awaited = false;
+        }
+    }
+}
+
+bool mirror_audit_find(struct mirror_audit *audit, const struct mirror_audit_change *change,
     struct arena *arena, struct doc *out_record)
 {
     const struct object_key *key = &change->key;
@@ -226,6 +287,14 @@ bool mirror_audit_find(const struct mirror_audit *audit, const struct mirror_aud
         text.size -= key->name.size;
         search_records(&search, map_get(&audit->newest, text));
     }
+    if (search.exact == NULL && search.likely == NULL && !change->is_generated &&
+        strcmp(change->change, "create") == 0) {
+        search.takes_updates = true;
+        search_records(&search, search.newest);
+    }
     found = search.exact != NULL ? search.exact : search.is_ambiguous ? NULL : search.likely;
+    if (found != NULL) {
+        mark_matched(&search, found);
+    }
     return found != NULL && doc_msgpack_decode(found->packed, arena, out_record, NULL) == ERR_OK;
 }

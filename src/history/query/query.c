@@ -8,6 +8,7 @@
 #include "history/diff/diff_patch.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/query_deletion.h"
+#include "history/replay/impersonation.h"
 #include "history/replay/redacted.h"
 #include "schema/builtin.h"
 #include "state/mirror.h"
@@ -91,18 +92,19 @@ static void set_text(struct tree *tree, struct doc *who, const char *key, struct
 
 /* Add the issuer and subject of the author's OIDC token. Under impersonation, they are the
  * impersonator's. */
-static void set_login(struct tree *tree, const struct origin *origin, struct doc *who)
+static void set_login(struct tree *tree, const struct past_change *change, struct doc *who)
 {
+    const struct origin *origin = change->origin;
     const struct doc *user;
-    struct doc details;
+    struct doc details, impersonator;
 
     if (origin == NULL || origin->user.size == 0 ||
         doc_msgpack_decode(origin->user, tree->arena, &details, NULL) != ERR_OK) {
-        return;
+        details = doc_null();
     }
-    user = tree_at(&details, "impersonator");
-    set_text(tree, who, "impersonator", tree_text(user, "username"));
-    user = user != NULL ? user : &details;
+    impersonator = impersonation_find(tree, &change->header->actor, &details);
+    set_text(tree, who, "impersonator", tree_text(&impersonator, "username"));
+    user = impersonator.type != DOC_NULL ? &impersonator : &details;
     set_text(tree, who, "issuer", tree_text(user, "issuer"));
     set_text(tree, who, "subject", tree_text(user, "subject"));
 }
@@ -122,7 +124,7 @@ static void set_late_author(const struct history_query *history_query, struct tr
     actor.user = tree_text(&record, "user");
     actor.command = tree_text(&record, "manager");
     actor.agent = tree_text(&record, "agent");
-    if (change->header->causes.reactor.size > 0 && text_begins(actor.user, "system:")) {
+    if (change->header->causes.reactor.size > 0 && mirror_audit_is_system_user(actor.user)) {
         set_text(tree, who, "reactor", actor.user);
     } else {
         (void)doc_object_remove(who, bytes_of_string("reactor"));
@@ -134,6 +136,7 @@ static void set_late_author(const struct history_query *history_query, struct tr
     if (history_query->flags & QUERY_ACTORS) {
         set_text(tree, who, "address", tree_text(&record, "address"));
         set_text(tree, who, "agent", actor.agent);
+        set_text(tree, who, "impersonator", tree_text(&record, "impersonator"));
     }
 }
 
@@ -178,7 +181,7 @@ struct doc query_author(
         set_text(tree, &who, "address", actor->source);
         set_text(tree, &who, "credential", actor->credential);
         set_text(tree, &who, "agent", actor->agent);
-        set_login(tree, change->origin, &who);
+        set_login(tree, change, &who);
     }
     if (history_query->late_authors != NULL) {
         set_late_author(history_query, tree, change, &who);

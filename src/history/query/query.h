@@ -79,7 +79,8 @@ MUST_USE enum err query_document(const struct history_query *history_query, stru
 bool query_is_visible(const struct history_query *history_query, const struct past_change *change);
 
 /*
- * Describe a change: "object", "change" ("created", "changed", "deleted"), "fields" and "who".
+ * Describe a change: "object", "change" ("created", "changed", "deleted", or "removed" as in
+ * query_deletion.h), "fields" and "who".
  * Without QUERY_ALL the result is null if only the status changed, or if a controller changed only
  * annotations or finalizers. `scratch` is reset and holds only temporary data. Errors as
  * query_compare().

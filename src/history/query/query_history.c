@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_history.h"
 
-#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
-#include "schema/field/field.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
 
@@ -16,77 +14,6 @@ struct listing {
     struct doc items;
     bool has_more;
 };
-
-static bool is_listed(struct bytes list, bool is_group, struct bytes name)
-{
-    const size_t skipped = is_group ? strlen("group:") : 0;
-    struct bytes pattern;
-
-    while (text_next(&list, ',', &pattern)) {
-        struct bytes compared = name;
-
-        pattern = text_trim(pattern);
-        if (text_begins(pattern, "group:") != is_group || pattern.size == skipped) {
-            continue;
-        }
-        pattern = bytes_of(pattern.base + skipped, pattern.size - skipped);
-        if (pattern.base[pattern.size - 1] == '*' && name.size >= pattern.size - 1) {
-            compared.size = --pattern.size;
-        }
-        if (bytes_are_equal(pattern, compared)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* An impersonator is matched by name only, because the audit record lacks their groups. */
-static bool is_record_listed(struct bytes list, const struct doc *record)
-{
-    const struct doc *groups = tree_at(record, "groups");
-
-    if (tree_text(record, "impersonator").size > 0) {
-        return is_listed(list, false, tree_text(record, "impersonator"));
-    }
-    for (uint32_t i = 0; i < tree_count(groups) && groups->type == DOC_ARRAY; i++) {
-        if (groups->elements[i].type == DOC_STRING &&
-            is_listed(list, true, doc_bytes(&groups->elements[i]))) {
-            return true;
-        }
-    }
-    return is_listed(list, false, tree_text(record, "user"));
-}
-
-/* Whether the author is in the `except` list. A failure sets the result tree's error. */
-static bool is_excepted(struct listing *listing, const struct past_change *change)
-{
-    const struct bytes list = listing->history->except;
-    const struct actor *actor = &change->header->actor;
-    const struct doc *impersonator = NULL, *groups;
-    struct doc details;
-    bool is_found;
-
-    arena_reset(&listing->scratch);
-    listing->tree->err = late_authors_find(
-        listing->history_query->late_authors, change, &listing->scratch, &details);
-    if (listing->tree->err != ERR_OK || details.type != DOC_NULL) {
-        return listing->tree->err != ERR_OK || is_record_listed(list, &details);
-    }
-    if (change->origin != NULL && change->origin->user.size > 0 &&
-        doc_msgpack_decode(change->origin->user, &listing->scratch, &details, NULL) == ERR_OK) {
-        impersonator = tree_at(&details, "impersonator");
-    }
-    groups = tree_at(impersonator, "groups");
-    is_found = is_listed(
-        list, false, impersonator != NULL ? tree_text(impersonator, "username") : actor->user);
-    FOR_EACH (group, groups) {
-        is_found = is_found || is_listed(list, true, doc_bytes(group));
-    }
-    for (uint32_t i = 0; impersonator == NULL && i < actor->groups_count; i++) {
-        is_found = is_found || is_listed(list, true, actor->groups[i]);
-    }
-    return is_found;
-}
 
 /* Authors from audit records imported later are not in the log index, so the walk cannot filter by
  * them. */
@@ -117,7 +44,6 @@ static enum err on_change(void *data, const struct past_change *change)
     enum err err;
 
     if (!query_is_visible(listing->history_query, change) ||
-        (listing->history->except.size > 0 && is_excepted(listing, change)) ||
         (filters_late(listing) && !is_by_user(listing, change))) {
         return listing->tree->err;
     }
@@ -152,8 +78,7 @@ enum err query_history_run(const struct history_query *history_query,
 
     /* For one object, list everyone's changes. For a wider scope, list only those of users, because
      * the rest follows from them. */
-    walk.who.is_asking = !is_all && (history->scope.key.size == 0 || history->except.size > 0) &&
-                         history->user.size == 0;
+    walk.who.is_asking = !is_all && history->scope.key.size == 0 && history->user.size == 0;
     walk.scope.excludes_noise = !is_all;
     if (filters_late(&listing)) {
         walk.who.actor = bytes_of(NULL, 0);

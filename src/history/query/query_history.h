@@ -19,10 +19,7 @@ struct query_history {
     uint64_t after, to;   /* As in past_walk. */
     struct bytes user;    /* Only changes by this user; empty: by all. */
     struct bytes session; /* Only changes by one kubectl command. */
-    /* Comma-separated authors to omit: "NAME", "PREFIX*" or "group:NAME". A change under
-     * impersonation is omitted only if the impersonator is listed. */
-    struct bytes except;
-    uint32_t count_max; /* From 1 to QUERY_HISTORY_MAX. */
+    uint32_t count_max;   /* From 1 to QUERY_HISTORY_MAX. */
 };
 
 /* Errors as past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */

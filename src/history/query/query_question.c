@@ -8,12 +8,15 @@
 #include "history/backtest/backtest.h"
 #include "history/compliance/compliance.h"
 #include "history/incidents/incidents.h"
+#include "history/mirror/audit_matches.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/query_blame.h"
 #include "history/query/query_diff.h"
 #include "history/query/query_history.h"
 #include "history/query/query_why.h"
 #include "schema/builtin.h"
+#include "state/mirror.h"
+#include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 #include "state/when.h"
 
@@ -42,7 +45,8 @@ static const char *const verbs[] = {[QUERY_HISTORY] = "history",
     [QUERY_INCIDENTS] = "incidents",
     [QUERY_WHO_CAN] = "who-can",
     [QUERY_IMAGES] = "images",
-    [QUERY_CHANGES] = "changes"};
+    [QUERY_CHANGES] = "changes",
+    [QUERY_AUDIT_MATCHES] = "audit-matches"};
 
 const char *query_verb_name(enum query_verb verb)
 {
@@ -278,6 +282,28 @@ static enum err run_history(const struct query_question *question,
     return err == ERR_OK ? query_history_run(history_query, history, arena, out_result) : err;
 }
 
+static enum err run_audit_matches(const struct query_question *question,
+    const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
+    struct doc *out_result)
+{
+    const struct object *mirror =
+        history_query->types != NULL ? mirror_find(history_query->types) : NULL;
+    uint64_t delay_ms, count = 0;
+    enum err err;
+
+    if (mirror == NULL) {
+        return ERR_INVALID;
+    }
+    delay_ms = (uint64_t)object_peek_int(mirror, "status", "delaySeconds") * 1000 +
+               2 * (uint64_t)MIRROR_AUDIT_WINDOW_MS;
+    err = audit_matches_count_missing(
+        history_query->log, question->objects, now_ms - delay_ms, &count);
+    *out_result = doc_object();
+    return err == ERR_OK
+               ? doc_object_set(out_result, arena, bytes_of_string("unmatched"), doc_uint(count))
+               : err;
+}
+
 static enum err explain(enum err err, const struct history_query *history_query,
     const struct query_question *question, struct error *error)
 {
@@ -371,6 +397,9 @@ static enum err run_query(const struct query_question *question,
     case QUERY_IMAGES:
     case QUERY_CHANGES:
         err = compliance_run(question, &query, &subject, now_ms, arena, out_result, error);
+        break;
+    case QUERY_AUDIT_MATCHES:
+        err = run_audit_matches(question, &query, now_ms, arena, out_result);
         break;
     case QUERY_VERBS:
         err = ERR_INVALID;

@@ -23,6 +23,7 @@ enum query_verb {
     QUERY_WHO_CAN,
     QUERY_IMAGES,
     QUERY_CHANGES,
+    QUERY_AUDIT_MATCHES, /* Has no route: a mirror runs it for each batch of audit records. */
     QUERY_VERBS
 };
 
@@ -47,8 +48,8 @@ struct query_question {
     struct bytes permission;   /* For who-can: the RBAC verb. */
     struct bytes subresource;  /* For who-can. */
     struct bytes image;        /* For images: a name, a name and tag, or a digest. */
-    struct bytes except;       /* For changes: as in struct query_history. */
-    const struct doc *objects; /* For a backtest: the items of the request body. */
+    struct bytes except;       /* For changes: the value of --not-by. */
+    const struct doc *objects; /* For a backtest or audit matches: the request's items. */
 };
 
 struct query_question_field {

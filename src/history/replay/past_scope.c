@@ -2,7 +2,7 @@
 #include "history/replay/past_scope.h"
 
 #include "base/text.h"
-#include "schema/schema.h"
+#include "state/mirror.h"
 #include "state/origin.h"
 
 #define NODE_USER "system:node:"
@@ -40,11 +40,20 @@ struct bytes past_scope_namespace(const struct object_key *key)
                : key->namespace;
 }
 
+static bool is_resource(const struct object_key *key, const char *group, const char *resource)
+{
+    return text_is(key->resource, resource) && text_is(key->group, group);
+}
+
+bool past_scope_is_periodic(const struct object_key *key)
+{
+    return is_resource(key, "", "events") || is_resource(key, "coordination.k8s.io", "leases");
+}
+
 bool past_scope_is_noise(const struct object_key *key)
 {
-    static const char *const noise[] = {"events", "leases", "endpoints", "endpointslices", NULL};
-
-    return schema_list_has(noise, key->resource);
+    return past_scope_is_periodic(key) || is_resource(key, "", "endpoints") ||
+           is_resource(key, "discovery.k8s.io", "endpointslices");
 }
 
 /* The first of `scope->keys` that is at least `key`; empty if there is none. */
@@ -164,9 +173,12 @@ void past_scope_common(
 
 /* -- Author filters ---------------------------------------------------------------------------- */
 
+/* Whoever impersonates a node is a user. A mirror records a real node as a controller. */
 bool author_is_user(const struct entry_header *header)
 {
-    return header->causes.reactor.size == 0 && !text_begins(header->actor.user, NODE_USER);
+    return header->causes.reactor.size == 0 && (!text_begins(header->actor.user, NODE_USER) ||
+                                                   text_is(header->actor.method, "impersonation") ||
+                                                   text_is(header->actor.method, MIRROR_BY_AUDIT));
 }
 
 bool author_filter_matches(

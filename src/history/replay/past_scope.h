@@ -46,7 +46,10 @@ void past_scope_common(
 /* An object's namespace or, for a Namespace, its name. */
 struct bytes past_scope_namespace(const struct object_key *key);
 
-/* Events, Leases and endpoints, which are written automatically all the time. */
+/* Events and Leases, which many programs write all the time. */
+bool past_scope_is_periodic(const struct object_key *key);
+
+/* Those, and the Endpoints and EndpointSlices that follow every change of a pod. */
 bool past_scope_is_noise(const struct object_key *key);
 
 /* Whether a user or program requested an entry, rather than a controller or node. */

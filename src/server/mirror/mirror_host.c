@@ -19,6 +19,7 @@ enum {
     DISCOVERY_MS = 600000,
     RETRY_MS = 2000,
     TRIM_MS = 5000,
+    COUNT_MS = 60000, /* Each change of the status is a log entry. */
     NAMES_MAX = 16 << 20
 };
 
@@ -190,11 +191,36 @@ static void on_settled(void *data)
     }
 }
 
-/* Return freed memory to the kernel, because a list briefly needs several times the size of its
- * objects. */
+static void count_audit_events(struct mirror_host *host)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    const struct doc *known = tree_at(&host->status.fields, "auditEvents");
+    const uint64_t now_ms = env_wall_ms(host->options.env);
+    struct mirror_audit *audit = &host->audit;
+    struct tree tree = {.arena = &arena};
+    struct doc counts = doc_object();
+
+    mirror_audit_expire(audit, now_ms);
+    if (audit->unreadable + audit->unmatched == 0 || now_ms - host->counted_ms < COUNT_MS) {
+        return;
+    }
+    tree_set(&tree, &counts, "unreadable",
+        doc_uint((uint64_t)tree_int(known, "unreadable") + audit->unreadable));
+    tree_set(&tree, &counts, "unmatched",
+        doc_uint((uint64_t)tree_int(known, "unmatched") + audit->unmatched));
+    if (tree.err == ERR_OK) {
+        audit->unreadable = audit->unmatched = 0;
+        host->counted_ms = now_ms;
+        mirror_status_set(&host->status, "auditEvents", counts);
+        mirror_host_wake(host);
+    }
+}
+
+/* Also return freed memory to the kernel, because a list briefly needs several times the size of
+ * its objects. */
 static void on_trim_due(void *data)
 {
-    (void)data;
+    count_audit_events(data);
     hoard_release();
 }
 

@@ -45,7 +45,7 @@ static struct bytes controller_of(struct bytes user, struct bytes manager)
     if (text_begins(user, "system:node:")) {
         return user;
     }
-    if (!text_begins(user, "system:") || !mirror_manager_is_component(manager)) {
+    if (!mirror_audit_is_system_user(user) || !mirror_manager_is_component(manager)) {
         return bytes_of(NULL, 0);
     }
     return text_begins(user, SYSTEM_ACCOUNT)
@@ -69,7 +69,6 @@ static void take_record(struct tree *tree, const struct doc *record, struct mirr
             actor->groups[actor->groups_count++] = truncate_utf8(doc_bytes(&groups->elements[i]));
         }
     }
-    author->causes.reactor = controller_of(actor->user, actor->command);
     author->origin.request.verb = truncate_utf8(tree_text(record, "verb"));
     author->origin.request.subresource = truncate_utf8(tree_text(record, "subresource"));
     if (tree_text(record, "impersonator").size > 0) {
@@ -77,6 +76,8 @@ static void take_record(struct tree *tree, const struct doc *record, struct mirr
             tree, &impersonator, "username", truncate_utf8(tree_text(record, "impersonator")));
         tree_set(tree, &details, "impersonator", impersonator);
         author->origin.user = pack_doc(tree, &details);
+    } else {
+        author->causes.reactor = controller_of(actor->user, actor->command);
     }
 }
 
@@ -131,7 +132,7 @@ static bool awaits_audit(const struct mirror_author *author)
                author->causes.reactor.size == 0);
 }
 
-enum err mirror_host_find_author(const struct mirror_host *host, const struct mirror_change *change,
+enum err mirror_host_find_author(struct mirror_host *host, const struct mirror_change *change,
     const struct doc *before, const struct doc *after, struct arena *arena,
     struct mirror_author *out_author)
 {
@@ -169,7 +170,7 @@ enum err mirror_host_find_author(const struct mirror_host *host, const struct mi
     if (change->pruned.size > 0) {
         tree_set(&tree, &annotations, ORIGIN_PRUNED, doc_string(truncate_utf8(change->pruned)));
     }
-    if (awaits_audit(out_author) && !past_scope_is_noise(&query.key)) {
+    if (awaits_audit(out_author) && !past_scope_is_periodic(&query.key)) {
         tree_set_some(
             &tree, &annotations, LATE_AUTHORS_ANNOTATION, late_authors_annotation(&query, arena));
     }

@@ -31,6 +31,7 @@ struct mirror_host {
     bool is_closed;
     /* mirror_host.c */
     struct env_timer *discovery_timer, *trim_timer;
+    uint64_t counted_ms; /* When the status last got new counts of audit events. */
     struct api_request *request;
     struct api_resources *discovery;
     struct api_resources *discovered; /* NULL until the first discovery has ended. */
@@ -95,7 +96,7 @@ MUST_USE enum err mirror_host_store_audit(
 /* -- mirror_host_author.c ---------------------------------------------------------------------- */
 
 /* `before` and `after` are the stored bodies, or NULL. Fails with ERR_NO_MEMORY or ERR_TOO_BIG. */
-MUST_USE enum err mirror_host_find_author(const struct mirror_host *host,
+MUST_USE enum err mirror_host_find_author(struct mirror_host *host,
     const struct mirror_change *change, const struct doc *before, const struct doc *after,
     struct arena *arena, struct mirror_author *out_author);
 

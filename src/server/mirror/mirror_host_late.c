@@ -19,14 +19,13 @@ enum { OVERLAP_MS = 10000 };
  * because managedFields identifies their other writes. */
 static bool is_useful(const struct doc *record)
 {
-    struct bytes key = tree_text(record, "key"), user = tree_text(record, "user");
-    struct object_key parts = {0};
+    struct bytes user = tree_text(record, "user");
+    struct object_key key;
 
-    if (user.size == 0 || !text_next(&key, '/', &parts.group) ||
-        !text_next(&key, '/', &parts.resource) || past_scope_is_noise(&parts)) {
+    if (user.size == 0 || !mirror_audit_read_key(record, &key) || past_scope_is_periodic(&key)) {
         return false;
     }
-    return text_is(tree_text(record, "change"), "delete") || !text_begins(user, "system:") ||
+    return text_is(tree_text(record, "change"), "delete") || mirror_audit_is_expected(record) ||
            !mirror_manager_is_component(tree_text(record, "manager"));
 }
 

@@ -103,7 +103,12 @@ static void set_without_secrets(struct mirror_host *host, bool is_without)
 static void on_watching(void *data)
 {
     struct followed *followed = data;
+    const uint64_t refused_ms = mirror_status_resume(&followed->host->status, followed->name);
 
+    if (refused_ms != 0) { /* The refusal may be older than this process. */
+        followed->lost_ms = refused_ms;
+        open_gap(followed, "the source refused to list or watch it");
+    }
     if (followed->refusals >= REFUSALS_MAX) {
         mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
             bytes_of(NULL, 0));
@@ -114,6 +119,18 @@ static void on_watching(void *data)
     followed->lost_ms = 0;
     followed->refusals = 0;
     stop_awaiting(followed);
+}
+
+/* The mirror authorizes by these resources, so their first 403 already counts. */
+static bool is_rbac(const struct followed *followed)
+{
+    return text_is(followed->resource.group, builtin_kind(KIND_ROLE)->group);
+}
+
+static void record_refusal(struct followed *followed)
+{
+    mirror_status_refuse(&followed->host->status, followed->name, followed->lost_ms);
+    mirror_host_wake(followed->host);
 }
 
 static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
@@ -138,6 +155,9 @@ static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
         }
     }
     followed->refusals += is_refusal && followed->refusals < REFUSALS_MAX;
+    if (failure->code == 403 && is_rbac(followed)) {
+        record_refusal(followed);
+    }
     if (!is_refusal || followed->refusals < REFUSALS_MAX) {
         return 0;
     }
@@ -146,6 +166,7 @@ static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
         stop_awaiting(followed);
         return OPTIONAL_PAUSE_MS;
     }
+    record_refusal(followed);
     mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
         text_format(&arena, "not followed: %s", failure->text));
     stop_awaiting(followed);
@@ -418,6 +439,9 @@ void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uin
 
     if (followed != NULL && (uid == NULL || memcmp(uid, followed->uid, OBJECT_UID_SIZE) == 0)) {
         mirror_status_clear(&host->status, name);
+        if (uid != NULL) {
+            mirror_status_forget_refusal(&host->status, name);
+        }
         (void)map_remove(&host->resources, name);
         stop_awaiting(followed);
         destroy(followed);

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
+#include "schema/moment.h"
 #include "state/mirror.h"
 
 enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400 };
@@ -38,10 +39,13 @@ static struct doc time_of(struct mirror_status *status, uint64_t time_ms)
 
 void mirror_status_init(struct mirror_status *status, const struct doc *stored)
 {
-    static const char *const derived[] = {"gaps", "problems", "staleSince"};
+    static const char *const derived[] = {"gaps", "problems", "rbacStaleSince", "staleSince"};
 
-    *status = (struct mirror_status){
-        .fields = doc_object(), .gaps = doc_array(), .problems = doc_object(), .is_changed = true};
+    *status = (struct mirror_status){.fields = doc_object(),
+        .gaps = doc_array(),
+        .problems = doc_object(),
+        .resumed = doc_object(),
+        .is_changed = true};
     arena_init(&status->arena, ARENA_MAX);
     tree_init(&status->tree, &status->arena);
     if (stored != NULL) {
@@ -64,6 +68,74 @@ void mirror_status_set(struct mirror_status *status, const char *key, struct doc
         tree_set(&status->tree, &status->fields, key, copy_of(status, &value));
         status->is_changed = true;
     }
+}
+
+/* -- Refused resources ------------------------------------------------------------------------- */
+
+static void set_member(
+    struct mirror_status *status, struct doc *object, struct bytes key, struct doc value)
+{
+    const struct doc copy = tree_copy_text(&status->tree, key);
+
+    if (object != NULL && copy.type == DOC_STRING) {
+        tree_set_bytes(&status->tree, object, doc_bytes(&copy), value);
+    }
+}
+
+void mirror_status_refuse(struct mirror_status *status, struct bytes resource, uint64_t since_ms)
+{
+    (void)doc_object_remove(&status->resumed, resource);
+    if (doc_get(tree_at(&status->fields, "refused"), resource) == NULL) {
+        const struct doc since = time_of(status, since_ms);
+
+        set_member(
+            status, tree_object_in(&status->tree, &status->fields, "refused"), resource, since);
+        status->is_changed = true;
+    }
+}
+
+uint64_t mirror_status_resume(struct mirror_status *status, struct bytes resource)
+{
+    const struct doc *since = doc_get(tree_at(&status->fields, "refused"), resource);
+    struct moment moment;
+
+    if (since == NULL || since->type != DOC_STRING ||
+        moment_parse(doc_bytes(since), &moment) != ERR_OK) {
+        return 0;
+    }
+    set_member(status, &status->resumed, resource, doc_bool(true));
+    return (uint64_t)moment.seconds * 1000;
+}
+
+void mirror_status_forget_refusal(struct mirror_status *status, struct bytes resource)
+{
+    struct doc *refused = tree_member(&status->fields, "refused");
+
+    if (refused != NULL && refused->type == DOC_OBJECT && doc_object_remove(refused, resource)) {
+        status->is_changed = true;
+        if (refused->count == 0) {
+            (void)doc_object_remove(&status->fields, bytes_of_string("refused"));
+        }
+    }
+}
+
+/* The earliest refusal of roles or bindings; empty if there is none. */
+static struct bytes find_rbac_refusal(const struct mirror_status *status)
+{
+    const struct doc *refused = tree_at(&status->fields, "refused");
+    struct bytes earliest = {0};
+
+    for (uint32_t i = 0; i < tree_count(refused) && refused->type == DOC_OBJECT; i++) {
+        const struct doc *since = &refused->members[i].value;
+        struct bytes group = doc_key(&refused->members[i]), plural;
+
+        if (text_next(&group, '.', &plural) && text_is(group, "rbac.authorization.k8s.io") &&
+            since->type == DOC_STRING &&
+            (earliest.size == 0 || bytes_compare(doc_bytes(since), earliest) < 0)) {
+            earliest = doc_bytes(since);
+        }
+    }
+    return earliest;
 }
 
 /* -- Gaps -------------------------------------------------------------------------------------- */
@@ -140,6 +212,10 @@ void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms)
         tree_set(&status->tree, last_gap(status), "to", time_of(status, to_ms));
         status->is_changed = true;
     }
+    for (uint32_t i = 0; i < status->resumed.count; i++) {
+        mirror_status_forget_refusal(status, doc_key(&status->resumed.members[i]));
+    }
+    status->resumed = doc_object();
 }
 
 /* -- Problems ---------------------------------------------------------------------------------- */
@@ -214,8 +290,10 @@ enum err mirror_status_doc(struct mirror_status *status, struct doc *out_doc)
     status->fields = copy_of(status, &status->fields);
     status->gaps = copy_of(status, &status->gaps);
     status->problems = copy_of(status, &status->problems);
+    status->resumed = copy_of(status, &status->resumed);
     arena_deinit(&former);
     doc = tree_shallow(tree, &status->fields);
+    tree_set_some(tree, &doc, "rbacStaleSince", find_rbac_refusal(status));
     if (mirror_status_has_gap(status)) {
         tree_set_some(tree, &doc, "staleSince", tree_text(last_gap(status), "from"));
     }

@@ -24,6 +24,7 @@ struct mirror_status {
     struct doc fields;   /* All fields except the gaps and problems. */
     struct doc gaps;     /* Only the last one may be open. */
     struct doc problems; /* Keyed by "RESOURCE/NAMESPACE/NAME". */
+    struct doc resumed;  /* The set of refused resources that are being watched again. */
     bool is_changed;     /* Since the last mirror_status_doc(). */
 };
 
@@ -44,6 +45,16 @@ bool mirror_status_has_gap(const struct mirror_status *status);
 void mirror_status_open_gap(
     struct mirror_status *status, uint64_t from_ms, struct bytes resource, const char *reason);
 void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms);
+
+/* Record that the source refuses a resource since `since_ms`. Unlike a problem, this survives a
+ * restart. It ends with the first gap that closes after mirror_status_resume(). */
+void mirror_status_refuse(struct mirror_status *status, struct bytes resource, uint64_t since_ms);
+
+/* A resource is being watched. Returns since when it was refused; 0 if it was not. */
+uint64_t mirror_status_resume(struct mirror_status *status, struct bytes resource);
+
+/* Remove the refusal of a resource, if there is one. */
+void mirror_status_forget_refusal(struct mirror_status *status, struct bytes resource);
 
 /* Set the problem of `subject`, or clear it with an empty message. Returns whether anything
  * changed. */

@@ -13,9 +13,11 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../apply"))
 
-from apply_cluster import RBAC, binding, config_map, expect, has, main, manifest, role  # noqa: E402
+from apply_cluster import (RBAC, binding, config_map, expect, has, main, manifest,  # noqa: E402
+                           role, server_group)
 
 USERS = {"u1", "u2", "u3"}
+OPERATOR = "system:serviceaccount:default:operator"
 
 
 def report(cluster, *words):
@@ -121,6 +123,103 @@ def changes_outside_the_pipeline_are_listed(cluster):
     expect([one["who"]["user"] for one in found["items"]] == ["ann"], found)
 
 
+def omitted(cluster, *words):
+    """The statements of a report by reason. Every format must have them."""
+    found = json.loads(cluster.cli("audit", *words, "-o", "json"))["omitted"]
+    for output in [], ["-o", "csv"]:
+        has(cluster.cli("audit", *words, *output), *(one["message"] for one in found))
+    return {one["reason"]: " ".join(other["message"] for other in found
+                                    if other["reason"] == one["reason"]) for one in found}
+
+
+def a_deletion_with_a_finalizer_has_its_author(cluster):
+    held = binding("held", "view", "guest", kind="ClusterRole")
+    held["metadata"]["finalizers"] = ["example.com/hold"]
+    cluster.apply([held, binding("deleter", "admin", "dora", kind="ClusterRole")])
+    since = ("--since", str(cluster.revision()), "-n", "default")
+    cluster.k("delete", "rolebinding", "held", "--wait=false", "--as", "dora")
+    cluster.k("patch", "rolebinding", "held", "--type=merge",
+              "-p", '{"metadata":{"finalizers":[]}}')
+    expect([(one["USER"], one["CHANGE"]) for one in report(cluster, "changes", *since)]
+           == [("admin", "removed"), ("dora", "deleted")], "two steps")
+    expect([one["REVOKED BY"] for one in report(cluster, "who-can", "get", "pods", *since)
+            if one["SUBJECT"] == "User/guest"] == ["dora"], "who revoked it")
+
+
+def changes_are_filtered_by_their_author(cluster):
+    cluster.apply([binding("operator", "cluster-admin", OPERATOR, kind="ClusterRole"), manifest(
+        "apiextensions.k8s.io/v1", "CustomResourceDefinition", "leases.example.com", spec={
+            "group": "example.com", "scope": "Namespaced",
+            "names": {"plural": "leases", "kind": "Lease"}, "versions": [{
+                "name": "v1", "served": True, "storage": True,
+                "schema": {"openAPIV3Schema": {"type": "object"}}}]})])
+    cluster.k("wait", "--for=condition=Established", "crd/leases.example.com")
+    since = ("--since", str(cluster.revision()), "-n", "default")
+    for user, name in ([], "person"), (cluster.login(OPERATOR), "program"):
+        cluster.apply([manifest(version, kind, name) for version, kind in (
+            ("v1", "Endpoints"), ("coordination.k8s.io/v1", "Lease"), ("example.com/v1", "Lease"))],
+            *user)
+    cluster.k("create", "configmap", "node", "--as", "system:node:a", "--as-group=system:masters")
+    found = {one["OBJECT"].replace("/default", "") for one in report(cluster, "changes", *since)}
+    expect(found == {"configmap/node", "endpoints/person", "endpoints/program", "lease/person",
+                     "lease.example.com/person", "lease.example.com/program"}, found)
+    has(omitted(cluster, "changes", *since, "--not-by", "ci-*")["filter"], "ci-*", "--all")
+    has(cluster.cli("history", "ns/default"), "lease.example.com/program")
+
+
+def a_tenant_learns_nothing_else(cluster):
+    cluster.apply([binding("tenant", "view", "tina", kind="ClusterRole"),
+                   binding("bot", "edit", "bot", kind="ClusterRole")])
+    cluster.k("create", "clusterrolebinding", "tina", "--clusterrole=reckon:past", "--user=tina")
+    words = ("changes", "--since", str(cluster.revision()), *cluster.login("tina"))
+    cluster.k("create", "configmap", "by-bot", "--as", "bot")
+    expect(cluster.cli("audit", *words, "-n", "kube-public", code=1)
+           == cluster.cli("audit", *words, "-n", "absent", code=1), "the same refusal")
+    has(cluster.cli("audit", *words, code=1), "-n")
+    for guess in "adm*", "adx*", "group:system:masters", "bot":
+        has(cluster.cli("audit", *words, "-n", "default", "--not-by", guess), "by-bot")
+    has(omitted(cluster, *words, "-n", "default", "--not-by", "a")["permissions"],
+        "you may not list", "/record/actors")
+
+
+def erased_data_is_stated(cluster):
+    def events():
+        return [one for one in map(json.loads, cluster.run(
+            1, "log", "export", "--format", "audit", "--from", str(first["entry"])
+        ).stdout.splitlines())
+            if one["objectRef"].get("name") == "erased" and "impersonatedUser" in one]
+
+    cluster.apply([binding("temporary", "admin", "contractor", kind="ClusterRole"),
+                   binding("eraser", "edit", "eraser", kind="ClusterRole"), config_map("erased")])
+    since = ("--since", str(cluster.revision()), "-n", "default")
+    for value in "first", "second":
+        cluster.k("patch", "configmap", "erased", "--as", "eraser",
+                  "-p", '{"data":{"a":"%s"}}' % value)
+    cluster.k("delete", "rolebinding/temporary", "configmap/erased")
+    _, second, first, _ = (one["who"] for one in cluster.call(
+        "GET", "/record/history?type=cm&namespace=default&name=erased")["items"])
+    expect("erased" not in omitted(cluster, "who-can", "get", "secrets", *since), "nothing yet")
+    cluster.run(1, "redact", "rolebinding/temporary", "-n", "default", "--yes")
+    cluster.run(1, "redact", "configmap/erased", "-n", "default", "--field", "a", "--yes",
+                "--to", str(first["revision"]))
+    cluster.run(1, "log", "purge", str(second["entry"]), "--yes")
+    found = server_group.wait_for("the bodies are erased", lambda: [
+        one["annotations"].get("reckon.dev/erased") for one in events()] == ["values", "request"]
+        and events())
+    expect([(one["verb"], one["user"]["username"]) for one in found]
+           == [("patch", "admin"), ("update", "admin")], found)
+    has(omitted(cluster, "who-can", "get", "secrets", *since)["erased"], "default/temporary")
+    words = ("changes", "configmaps", *since, "--not-by", "eraser")
+    rows = report(cluster, *words)
+    expect([one["IMPERSONATOR"] for one in rows] == ["", "admin", "admin"]
+           and rows[1]["FIELDS"] == "", rows)
+    has(omitted(cluster, *words)["erased"], "default/erased")
+    has(omitted(cluster, "images", "--since", "9d")["retention"], "does not reach back")
+    expect("retention" not in omitted(cluster, "images"), "the log is complete")
+
+
 if __name__ == "__main__":
     main(1, [periods_agree_with_the_authorizer, a_brief_grant_is_reported,
-             images_are_found_after_their_pods_are_gone, changes_outside_the_pipeline_are_listed])
+             images_are_found_after_their_pods_are_gone, changes_outside_the_pipeline_are_listed,
+             a_deletion_with_a_finalizer_has_its_author, changes_are_filtered_by_their_author,
+             a_tenant_learns_nothing_else, erased_data_is_stated])

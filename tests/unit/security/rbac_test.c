@@ -142,6 +142,21 @@ static void names_and_stars_count(void **cmocka_state)
     assert_true(allows(fixture, "who", "system:masters", "delete any thing - x y"));
 }
 
+static void an_empty_name_allows_requests_without_a_name(void **cmocka_state)
+{
+    const struct doc *rule = parse(*cmocka_state,
+        "{\"verbs\":[\"*\"],\"apiGroups\":[\"\"],\"resources\":[\"secrets\",\"pods/\"],"
+        "\"resourceNames\":[\"\"]}");
+    struct rbac_action action = {
+        .verb = bytes_of_string("list"), .resource = bytes_of_string("pods")};
+
+    assert_false(rbac_rule_allows(rule, &action));
+    action.resource = bytes_of_string("secrets");
+    assert_true(rbac_rule_allows(rule, &action));
+    action.name = bytes_of_string("db");
+    assert_false(rbac_rule_allows(rule, &action));
+}
+
 static void paths_are_no_resources(void **cmocka_state)
 {
     struct fixture *fixture = *cmocka_state;
@@ -239,6 +254,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(rights_follow_bindings_and_namespaces, set_up, tear_down),
         cmocka_unit_test_setup_teardown(names_and_stars_count, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            an_empty_name_allows_requests_without_a_name, set_up, tear_down),
         cmocka_unit_test_setup_teardown(paths_are_no_resources, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_not_held_is_missing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rules_are_listed, set_up, tear_down),

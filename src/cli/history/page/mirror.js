@@ -12,11 +12,12 @@ export function gapsOf({ gaps = [] }) {
   }));
 }
 
-export function drawMirror({ server, authors, staleSince, problems = [] }) {
+export function drawMirror({ server, authors, staleSince, rbacStaleSince, problems = [] }) {
   const [problem] = problems;
 
   return h("p", { class: `notice one-line${staleSince || problem ? "" : " calm"}`, role: "status" },
     staleSince && h("b", {}, "Out of date since ", time(staleSince), ". "),
+    rbacStaleSince && h("b", {}, "Roles and bindings are out of date since ", time(rbacStaleSince), ". "),
     `Read-only mirror of ${server}. Authors come from ${authors === "audit" ? "its audit events" : "field managers"}.`,
     problem && ` ${count(problems.length, "problem")}: ${problem.resource}: ${problem.message}`);
 }

@@ -42,6 +42,11 @@ TEST(requests_without_effect_are_omitted)
     assert_int_equal(decode("update", "/a", 409, SECRET).count, 0);
     assert_int_equal(decode("update", "/a?dryRun=All", 200, SECRET).count, 0);
     assert_int_equal(
+        decode("delete", "/a", 200,
+            SECRET ",\"requestObject\":{\"kind\":\"DeleteOptions\",\"dryRun\":[\"All\"]}")
+            .count,
+        0);
+    assert_int_equal(
         decode("create", "/a", 201, "\"objectRef\":{\"subresource\":\"token\"}").count, 0);
     assert_int_equal(
         source_audit_decode(bytes_of_string("{}"), yaml_doc_arena(), &records), ERR_MALFORMED);
@@ -52,17 +57,27 @@ static enum err keep_record(void *data, const struct doc *record)
     return doc_copy(record, yaml_doc_arena(), data);
 }
 
-static bool has_gke_key(const char *name, int code, const char *key)
+static struct doc decode_gke(const char *name, int code, const char *labels)
 {
     struct doc record = doc_object();
     struct source_audit_export log = {.on_record = keep_record, .data = &record};
     struct bytes text = text_format(yaml_doc_arena(),
-        "{\"timestamp\":\"1970-01-01T00:00:01Z\",\"protoPayload\":{\"serviceName\":\"k8s.io\","
+        "{\"timestamp\":\"1970-01-01T00:00:01Z\",\"labels\":{%s},"
+        "\"protoPayload\":{\"serviceName\":\"k8s.io\",\"authenticationInfo\":{\"principalEmail\":"
+        "\"ann\"},"
         "\"methodName\":\"io.k8s.any.update\",\"resourceName\":\"%s\",\"status\":{\"code\":%d}}}",
-        name, code);
+        labels, name, code);
 
     assert_int_equal(source_audit_export_decode(&log, text), ERR_OK);
     assert_int_equal(log.events, 1);
+    assert_int_equal(log.skipped, 0);
+    return record;
+}
+
+static bool has_gke_key(const char *name, int code, const char *key)
+{
+    const struct doc record = decode_gke(name, code, "");
+
     return text_is(tree_text(&record, "key"), key);
 }
 
@@ -74,4 +89,26 @@ TEST(gke_resource_names_become_keys)
     assert_true(has_gke_key("core/v1/namespaces/a/finalize", 0, "/namespaces//a"));
     assert_true(has_gke_key("core/v1/namespaces/a/pods/b/exec", 0, ""));
     assert_true(has_gke_key("apps/v1/namespaces/a/deployments/b/scale", 0, "apps/deployments/a/b"));
+}
+
+TEST(gke_marks_dry_runs_with_a_label_and_hides_creations)
+{
+    const struct doc record = decode_gke("core/v1/nodes/a", 0, "");
+
+    assert_true(tree_is_true(&record, "mayCreate"));
+    assert_int_equal(
+        decode_gke("core/v1/nodes/a", 0, "\"command.gke.io/dryRun\":\"All\"").count, 0);
+}
+
+TEST(an_unreadable_write_is_counted)
+{
+    const struct doc records = decode("update", "/a", 200, "\"objectRef\":7");
+    struct source_audit_export log = {0};
+
+    yaml_doc_assert(&records, "[{}]");
+    assert_int_equal(
+        source_audit_export_decode(&log,
+            bytes_of_string("{\"verb\":\"patch\",\"stageTimestamp\":\"1970-01-01T00:00:01Z\"}")),
+        ERR_OK);
+    assert_int_equal(log.skipped, 1);
 }

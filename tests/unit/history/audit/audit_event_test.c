@@ -222,6 +222,19 @@ TEST_WITH(a_purged_change_keeps_its_event_without_the_data, setup, teardown)
         "{resource: logentries, name: '1', apiGroup: reckon.dev, apiVersion: v1}");
 }
 
+TEST_WITH(a_purged_access_keeps_its_user_and_is_marked, setup, teardown)
+{
+    const struct doc *events;
+
+    write_access("{resource: pods, subresource: exec, name: web, options: {command: [hidden]}}");
+    history_rig_purge(&rig,
+        &(struct purge){.indices = {1}, .taken = {pack_yaml("[]")}, .count = 1, .has_taken = true});
+    events = events_of("{level: Request}");
+    assert_at(events, "0.verb", "unknown");
+    assert_at(events, "0.user.username", "ann");
+    assert_annotation(tree_at(events, "0"), "reckon.dev/erased", "request");
+}
+
 TEST_WITH(an_event_can_be_truncated_once, setup, teardown)
 {
     AUTO(buffer_deinit) struct buffer out = {.size_max = 4096};

@@ -15,8 +15,7 @@ static void add(struct mirror_audit *audit, const char *name, const char *fields
         ERR_OK);
 }
 
-static bool is_by(
-    const struct mirror_audit *audit, struct mirror_audit_change change, const char *user)
+static bool is_by(struct mirror_audit *audit, struct mirror_audit_change change, const char *user)
 {
     struct doc record = doc_object();
 
@@ -68,4 +67,42 @@ TEST(the_delay_follows_the_lateness_of_events)
     add(&audit, "b", "time: 1400000", 1400000);
     assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);
     assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, ""));
+}
+
+TEST(an_update_explains_a_creation_only_if_nothing_else_does)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    const struct mirror_audit_change change = {.change = "create", .seen_ms = 9000};
+
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: eve, time: 9000", 9100);
+    assert_true(is_by(&audit, change, ""));
+    add(&audit, "a", "change: update, mayCreate: true, user: ann, time: 9000", 9100);
+    assert_true(is_by(&audit, change, "ann"));
+    add(&audit, "a", "change: create, user: bob, time: 8990", 9100);
+    assert_true(is_by(&audit, change, "bob"));
+}
+
+TEST(unreadable_and_unmatched_records_are_counted)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    mirror_audit_init(&audit, seed);
+    assert_int_equal(mirror_audit_add(&audit, yaml_doc("[{}]"), 9100), ERR_OK);
+    add(&audit, "a", "change: update, user: ann, revision: 7, time: 9000", 9100);
+    add(&audit, "b", "change: update, user: bob, revision: 8, time: 9000", 9100);
+    add(&audit, "c", "change: update, user: 'system:node:a', time: 9000", 9100);
+    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, "ann"));
+    mirror_audit_expire(&audit, 100000);
+    assert_int_equal(audit.unreadable, 1);
+    assert_int_equal(audit.unmatched, 1);
+    assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);
+}
+
+TEST(a_tenants_service_account_is_no_system_user)
+{
+    assert_true(mirror_audit_is_system_user(bytes_of_string("system:kube-scheduler")));
+    assert_true(
+        mirror_audit_is_system_user(bytes_of_string("system:serviceaccount:kube-system:a")));
+    assert_false(mirror_audit_is_system_user(bytes_of_string("system:serviceaccount:shop:a")));
 }

@@ -81,7 +81,7 @@ TEST_WITH(only_matching_blocks_are_read, begin, end)
     rig.user = "system:node:one";
     write_one(300, "bob", "secrets", "shop");
     write_one(1300, "bob", "secrets", "shop"); /* Rejected: it already exists. */
-    write_one(2300, "bob", "leases", "shop");
+    write_one(2300, "bob", "events", "shop");
     history_rig_fill(&rig, 3299);
     rig.origin = &origin;
     write_one(3300, "eve", "secrets", "pay");

@@ -29,7 +29,7 @@ static int end(void **cmocka_state)
 
 enum { ENTRIES = 2 * LOG_INDEX_ENTRIES + 1500, OPERATIONS_MAX = 3, NAMES = 150, QUESTIONS = 12 };
 
-static const char *const resources[] = {"configmaps", "leases", "secrets"};
+static const char *const resources[] = {"configmaps", "events", "secrets"};
 static const char *const namespaces[] = {"pay", "rare", "shop"};
 static const char *const users[] = {"system:node:one", "ann", "rare"};
 

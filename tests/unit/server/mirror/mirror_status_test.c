@@ -69,3 +69,27 @@ TEST(problems_are_bounded_and_go_with_their_resource)
     yaml_doc_assert(tree_at(&doc, "problems"),
         "[{resource: '*', message: there are more problems than can be listed}]");
 }
+
+TEST(a_refusal_survives_a_restart_and_ends_with_a_sync)
+{
+    AUTO(mirror_status_deinit) struct mirror_status status = {0};
+    AUTO(mirror_status_deinit) struct mirror_status again = {0};
+    const struct bytes roles = bytes_of_string("roles.rbac.authorization.k8s.io");
+    struct doc doc;
+
+    mirror_status_init(&status, NULL);
+    mirror_status_refuse(&status, bytes_of_string("pods"), 1000);
+    doc = doc_of(&status);
+    assert_null(tree_at(&doc, "rbacStaleSince"));
+    mirror_status_refuse(&status, roles, 2000);
+    doc = doc_of(&status);
+    mirror_status_init(&again, &doc);
+    mirror_status_close_gap(&again, 3000);
+    assert_int_equal(mirror_status_resume(&again, roles), 2000);
+    doc = doc_of(&again);
+    assert_int_equal(mirror_time_ms(&doc, "rbacStaleSince"), 2000);
+    mirror_status_close_gap(&again, 4000);
+    doc = doc_of(&again);
+    assert_null(tree_at(&doc, "rbacStaleSince"));
+    yaml_doc_assert(tree_at(&doc, "refused"), "{pods: '1970-01-01T00:00:01.000Z'}");
+}

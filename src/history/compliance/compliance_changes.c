@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The changes query. Whether a change is listed depends on who wrote it. */
+#include "history/compliance/compliance_impl.h"
+
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "history/mirror/late_authors.h"
+#include "history/query/query_history.h"
+#include "history/replay/impersonation.h"
+#include "history/replay/redacted.h"
+#include "schema/field/field.h"
+#include "state/mirror.h"
+
+#define GROUP_PREFIX "group:"
+
+struct search {
+    struct compliance *compliance;
+    struct history_query unfiltered; /* With QUERY_ALL, so that it checks only permissions. */
+    struct arena scratch;            /* Reset for each change. */
+    uint64_t unverified;             /* Mirrored changes that match no audit event. */
+};
+
+struct author {
+    struct bytes name; /* Under impersonation, the impersonator's. */
+    struct doc groups;
+    bool is_impersonating;
+    bool is_automatic; /* A node or a built-in controller. */
+    bool is_verified;  /* Otherwise `name` is a field manager's, or "unknown". */
+};
+
+/* -- Authors ----------------------------------------------------------------------------------- */
+
+/* An audit record that a mirror received later lacks the groups of an impersonator. */
+static struct author author_of_record(const struct doc *record, bool seems_automatic)
+{
+    const struct bytes impersonator = tree_text(record, "impersonator");
+    const struct doc *groups = impersonator.size > 0 ? NULL : tree_at(record, "groups");
+
+    return (struct author){.name = impersonator.size > 0 ? impersonator : tree_text(record, "user"),
+        .groups = groups != NULL ? *groups : doc_array(),
+        .is_impersonating = impersonator.size > 0,
+        .is_automatic = seems_automatic && !mirror_audit_is_expected(record),
+        .is_verified = true};
+}
+
+static struct author find_author(
+    const struct history_query *query, struct tree *work, const struct past_change *change)
+{
+    const struct actor *actor = &change->header->actor;
+    struct author author = {.name = actor->user,
+        .groups = doc_array(),
+        .is_automatic = !author_is_user(change->header),
+        .is_verified =
+            mirror_author_source(actor->method) == NULL || text_is(actor->method, MIRROR_BY_AUDIT)};
+    struct doc details, impersonator;
+
+    work->err = late_authors_find(query->late_authors, change, work->arena, &details);
+    if (details.type != DOC_NULL) {
+        return author_of_record(&details, author.is_automatic);
+    }
+    if (change->origin == NULL || change->origin->user.size == 0 ||
+        doc_msgpack_decode(change->origin->user, work->arena, &details, NULL) != ERR_OK) {
+        details = doc_null();
+    }
+    impersonator = impersonation_find(work, actor, &details);
+    if (impersonator.type != DOC_NULL) {
+        const struct doc *groups = tree_at(&impersonator, "groups");
+
+        author.name = tree_text(&impersonator, "username");
+        author.groups = groups != NULL ? *groups : doc_array();
+        author.is_impersonating = true;
+        return author;
+    }
+    for (uint32_t i = 0; i < actor->groups_count; i++) {
+        tree_append(work, &author.groups, doc_string(actor->groups[i]));
+    }
+    return author;
+}
+
+/* `list` has comma-separated patterns: "NAME", "PREFIX*", or one of these after "group:". */
+static bool is_listed(struct bytes list, bool is_group, struct bytes name)
+{
+    const size_t skipped = is_group ? strlen(GROUP_PREFIX) : 0;
+    struct bytes pattern;
+
+    while (text_next(&list, ',', &pattern)) {
+        struct bytes compared = name;
+
+        pattern = text_trim(pattern);
+        if (text_begins(pattern, GROUP_PREFIX) != is_group || pattern.size == skipped) {
+            continue;
+        }
+        pattern = bytes_of(pattern.base + skipped, pattern.size - skipped);
+        if (pattern.base[pattern.size - 1] == '*' && name.size >= pattern.size - 1) {
+            compared.size = --pattern.size;
+        }
+        if (bytes_are_equal(pattern, compared)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without QUERY_ACTORS, groups and impersonators are not compared: the result would confirm guesses
+ * of what the user may not read. */
+static bool is_excepted(const struct compliance *compliance, const struct author *author)
+{
+    const struct bytes list = compliance->question->except;
+    const struct doc *groups = author->groups.type == DOC_ARRAY ? &author->groups : NULL;
+
+    if (!(compliance->query->flags & QUERY_ACTORS)) {
+        return !author->is_impersonating && is_listed(list, false, author->name);
+    }
+    FOR_EACH (group, groups) {
+        if (group->type == DOC_STRING && is_listed(list, true, doc_bytes(group))) {
+            return true;
+        }
+    }
+    return is_listed(list, false, author->name);
+}
+
+/* Whether the change needs --all. Operators write Events and Leases all the time. */
+static bool is_routine(const struct past_change *change, const struct author *author)
+{
+    struct object_key key;
+
+    if (author->is_automatic || object_key_decode(change->key, &key) != ERR_OK ||
+        !past_scope_is_periodic(&key)) {
+        return author->is_automatic;
+    }
+    return author->is_verified ? text_begins(author->name, "system:")
+                               : !text_begins(author->name, "kubectl");
+}
+
+/* -- The walk ---------------------------------------------------------------------------------- */
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct search *search = data;
+    struct compliance *compliance = search->compliance;
+    struct tree work = {.arena = &search->scratch};
+    struct author author;
+    struct doc item;
+    enum err err;
+
+    if (!query_is_visible(&search->unfiltered, change)) {
+        return ERR_OK;
+    }
+    arena_reset(&search->scratch);
+    author = find_author(compliance->query, &work, change);
+    if (work.err != ERR_OK ||
+        (!(compliance->query->flags & QUERY_ALL) && is_routine(change, &author))) {
+        return work.err;
+    }
+    compliance_check_change(compliance, change);
+    search->unverified += !author.is_verified && !author.is_automatic;
+    if (is_excepted(compliance, &author)) {
+        return compliance->tree.err;
+    }
+    err = query_describe(compliance->query, &compliance->tree, &search->scratch, change, &item);
+    if (err != ERR_OK || item.type == DOC_NULL) {
+        return err;
+    }
+    if (compliance->items.count >= QUERY_HISTORY_MAX) {
+        return ERR_CANCELED;
+    }
+    /* Compared with a purged version, every field would seem to be removed. */
+    if (change->after != NULL && redacted_is_bare(change->after)) {
+        (void)doc_object_remove(&item, bytes_of_string("fields"));
+    }
+    tree_append(&compliance->tree, &compliance->items, item);
+    return compliance->tree.err;
+}
+
+static void describe_filters(const struct search *search)
+{
+    struct compliance *compliance = search->compliance;
+    const struct bytes except = compliance->question->except;
+    struct tree *tree = &compliance->tree;
+
+    if (search->unverified > 0) {
+        compliance_omit(compliance, "mirror",
+            tree_format(tree,
+                "changes that match no audit event of the source: %llu. Their user is a field "
+                "manager, which clients name themselves, or unknown",
+                (unsigned long long)search->unverified));
+    }
+    if (except.size > 0 && !(compliance->query->flags & QUERY_ACTORS)) {
+        compliance_omit(compliance, "permissions",
+            doc_text("without get on /record/actors, --not-by matches no groups and no changes "
+                     "under impersonation"));
+    }
+    if (except.size > 0) {
+        compliance_omit(compliance, "filter",
+            tree_format(tree, "changes by %.*s are omitted", TEXT_OF(except)));
+    }
+    if (compliance->query->flags & QUERY_ALL) {
+        return;
+    }
+    compliance_omit(compliance, "filter",
+        doc_text("without --all, these are omitted: status updates, changes by nodes and "
+                 "built-in controllers, and the Events and Leases of programs"));
+    if (compliance->query->types != NULL && view_is_mirror(compliance->query->types)) {
+        compliance_omit(compliance, "filter",
+            doc_text("a change that matches no audit event counts as a controller's if it has the "
+                     "field manager of one, or if it has none and the object has a controller"));
+    }
+}
+
+enum err compliance_find_changes(struct compliance *compliance, struct error *error)
+{
+    struct search search = {.compliance = compliance,
+        .unfiltered = *compliance->query,
+        .scratch.size_max = COMPLIANCE_SCRATCH_MAX};
+    const struct past_walk walk = {.scope = compliance->subject->scope,
+        .after = compliance->from.revision,
+        .to = compliance->to.revision,
+        .is_newest_first = true,
+        /* A late audit record may show that a user made what seemed a controller's change. */
+        .who = {.is_asking = !(compliance->query->flags & QUERY_ALL) &&
+                             compliance->query->late_authors == NULL},
+        .on_change = on_change,
+        .data = &search};
+    enum err err;
+
+    search.unfiltered.flags |= QUERY_ALL;
+    err = walk.after < walk.to ? past_changes(compliance->query->log, &walk) : ERR_OK;
+    arena_deinit(&search.scratch);
+    if (err == ERR_CANCELED && compliance->items.count >= QUERY_HISTORY_MAX) {
+        return error_set(error, ERR_TOO_BIG,
+            "more than %d changes: choose a shorter period, a namespace or a type",
+            QUERY_HISTORY_MAX);
+    }
+    describe_filters(&search);
+    return err;
+}
