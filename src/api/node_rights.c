@@ -9,6 +9,7 @@
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
 #include "schema/device/pod_claims.h"
+#include "schema/field/field.h"
 #include "schema/kubelet/mirror_pod.h"
 #include "schema/tree.h"
 #include "state/object_doc.h"
@@ -63,33 +64,58 @@ bool node_rights_has_pod(const struct view *view, struct bytes node, struct byte
            bytes_are_equal(answer_text_at(&pod, "spec", "serviceAccountName"), account);
 }
 
-/* Names of things that a pod refers to, by the key that the name stands behind. */
-static bool names_in(const struct doc *doc, const char *const *keys, const char *member,
-    struct bytes name, unsigned depth);
+/* The fields of a pod that name a Secret or a ConfigMap. Other keys, such as those of a node
+ * selector, are a user's text and must not count. */
+static const struct references {
+    const char *volume[12];
+    const char *projection, *env, *env_from;
+} secret_references = {{"secret.secretName", "azureFile.secretName", "cephfs.secretRef.name",
+                           "cinder.secretRef.name", "csi.nodePublishSecretRef.name",
+                           "flexVolume.secretRef.name", "iscsi.secretRef.name",
+                           "rbd.secretRef.name", "scaleIO.secretRef.name",
+                           "storageos.secretRef.name"},
+    "secret.name", "valueFrom.secretKeyRef.name", "secretRef.name"},
+  map_references = {
+      {"configMap.name"}, "configMap.name", "valueFrom.configMapKeyRef.name", "configMapRef.name"};
 
-static bool is_named(const struct doc *value, const char *member, struct bytes name)
+static bool is_named(const struct doc *doc, const char *path, struct bytes name)
 {
-    return value->type == DOC_STRING ? bytes_are_equal(doc_bytes(value), name)
-                                     : bytes_are_equal(tree_text(value, member), name);
+    const struct doc *value = tree_at(doc, path);
+
+    return value != NULL && value->type == DOC_STRING && bytes_are_equal(doc_bytes(value), name);
 }
 
-/* Recurses at most as deep as a pod's structures. */
-static bool names_in(const struct doc *doc, const char *const *keys, const char *member,
-    struct bytes name, unsigned depth)
+static bool is_named_in(const struct doc *list, const char *path, struct bytes name)
 {
-    if (depth == 0) {
-        return false;
-    }
-    for (uint32_t i = 0; doc->type == DOC_ARRAY && i < doc->count; i++) {
-        if (names_in(&doc->elements[i], keys, member, name, depth - 1)) {
+    FOR_EACH (item, list) {
+        if (is_named(item, path, name)) {
             return true;
         }
     }
-    for (uint32_t i = 0; doc->type == DOC_OBJECT && i < doc->count; i++) {
-        const struct doc *value = &doc->members[i].value;
-        if ((schema_list_has(keys, doc_key(&doc->members[i])) &&
-                (is_named(value, member, name) || is_named(value, "secretName", name))) ||
-            names_in(value, keys, member, name, depth - 1)) {
+    return false;
+}
+
+static bool volume_refers_to(const struct doc *volume, struct bytes resource, struct bytes name)
+{
+    const struct references *paths =
+        text_is(resource, "secrets") ? &secret_references : &map_references;
+
+    for (const char *const *path = paths->volume; *path != NULL; path++) {
+        if (is_named(volume, *path, name)) {
+            return true;
+        }
+    }
+    return is_named_in(tree_at(volume, "projected.sources"), paths->projection, name);
+}
+
+static bool containers_refer_to(const struct doc *list, struct bytes resource, struct bytes name)
+{
+    const struct references *paths =
+        text_is(resource, "secrets") ? &secret_references : &map_references;
+
+    FOR_EACH (container, list) {
+        if (is_named_in(GET(container, Container.env), paths->env, name) ||
+            is_named_in(GET(container, Container.envFrom), paths->env_from, name)) {
             return true;
         }
     }
@@ -134,28 +160,22 @@ static bool has_resource_claim(const struct doc *pod, struct bytes claim)
 
 static bool refers_to(const struct doc *pod, struct bytes resource, struct bytes name)
 {
-    static const char *const secret_keys[] = {
-        "secret", "secretRef", "secretKeyRef", "secretName", "nodePublishSecretRef", NULL};
-    static const char *const map_keys[] = {"configMap", "configMapRef", "configMapKeyRef", NULL};
-    const struct doc *spec = doc_get(pod, bytes_of_string("spec"));
-    const struct doc *pulls = tree_at(spec, "imagePullSecrets");
-
-    if (spec == NULL) {
-        return false;
-    }
     if (text_is(resource, "persistentvolumeclaims")) {
         return has_claim(pod, name);
     }
     if (text_is(resource, "resourceclaims")) {
         return has_resource_claim(pod, name);
     }
-    for (uint32_t i = 0; text_is(resource, "secrets") && i < tree_count(pulls); i++) {
-        if (bytes_are_equal(tree_text(&pulls->elements[i], "name"), name)) {
+    FOR_EACH (volume, GET(pod, Pod.spec.volumes)) {
+        if (volume_refers_to(volume, resource, name)) {
             return true;
         }
     }
-    return names_in(spec, text_is(resource, "secrets") ? secret_keys : map_keys, "name", name,
-        SCHEMA_DEPTH_MAX);
+    return (text_is(resource, "secrets") &&
+               is_named_in(GET(pod, Pod.spec.imagePullSecrets), "name", name)) ||
+           containers_refer_to(GET(pod, Pod.spec.containers), resource, name) ||
+           containers_refer_to(GET(pod, Pod.spec.initContainers), resource, name) ||
+           containers_refer_to(GET(pod, Pod.spec.ephemeralContainers), resource, name);
 }
 
 /* Whether the object's body has the text anywhere: far cheaper than to make a document of it. */
@@ -290,13 +310,12 @@ static bool has_source(
     }
     for (uint32_t count = pack_read_array(&reader, UINT32_MAX); count > 0; count--) {
         struct bytes packed = pack_read_value(&reader);
-        struct doc pod = doc_object(), volume;
+        struct doc volume;
 
         if (packed.size > 0 &&
             memmem(packed.base, packed.size, action->name.base, action->name.size) != NULL &&
             doc_msgpack_decode(packed, arena, &volume, NULL) == ERR_OK &&
-            doc_object_set(&pod, arena, bytes_of_string("spec"), volume) == ERR_OK &&
-            refers_to(&pod, action->resource, action->name)) {
+            volume_refers_to(&volume, action->resource, action->name)) {
             return true;
         }
     }

@@ -9,5 +9,12 @@ add_test(NAME twin/requests COMMAND ${Python3_EXECUTABLE} -B
 set_tests_properties(twin/requests PROPERTIES LABELS programs ${cluster_load}
     SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 
+foreach(name nodes rbac)
+    add_test(NAME twin/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:reckon>)
+    set_tests_properties(twin/${name} PROPERTIES LABELS programs ${cluster_load}
+        SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+endforeach()
+
 add_test(NAME twin/docs COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py)
 set_tests_properties(twin/docs PROPERTIES LABELS docs ${computes})

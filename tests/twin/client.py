@@ -23,7 +23,7 @@ def root_of(api_version):
 class Server:
     def __init__(self, port, tls, is_peer):
         self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls, timeout=180)
-        self.is_peer = is_peer
+        self.is_peer, self.headers = is_peer, {}
         self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
         self.ask("POST", "/api/v1/namespaces/%s/serviceaccounts" % NAMESPACE,
                  {"metadata": {"name": "default"}})
@@ -33,7 +33,8 @@ class Server:
         data = None if body is None else json.dumps(body, separators=(",", ":")).encode()
         try:
             self.connection.request(method, path, data, {
-                "Accept": "application/json", "Content-Type": media, "User-Agent": "twin"})
+                "Accept": "application/json", "Content-Type": media, "User-Agent": "twin",
+                **self.headers})
             response = self.connection.getresponse()
             text = response.read().decode(errors="replace")
         except (OSError, http.client.HTTPException) as error:

@@ -8,13 +8,16 @@
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "api/node_rights.h"
+#include "base/auto.h"
+#include "base/base64.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/kubelet/mirror_pod.h"
 #include "schema/kubelet/node_label.h"
+#include "security/pki_identity.h"
 
-enum { LABELS_SHOWN_MAX = 32 };
+enum { LABELS_SHOWN_MAX = 32, REQUEST_SIZE_MAX = 1 << 20 };
 
 static bool forbid(struct exchange *exchange, struct bytes name, struct bytes why)
 {
@@ -89,8 +92,8 @@ static bool check_labels(struct exchange *exchange, struct bytes node, const str
 
 /* -- Objects ----------------------------------------------------------------------------------- */
 
-/* An empty list equals a missing one. */
-static bool is_same_list(const struct doc *one, const struct doc *other)
+/* An empty list or map equals a missing one. */
+static bool is_same(const struct doc *one, const struct doc *other)
 {
     return tree_count(one) == 0 ? tree_count(other) == 0 : doc_is_equal(one, other);
 }
@@ -106,8 +109,7 @@ static bool check_own_node(struct exchange *exchange, struct bytes node, const s
 
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         if ((old != NULL || !lists[i].is_allowed_on_create) &&
-            !is_same_list(
-                field_get(&exchange->doc, lists[i].path), field_get(old, lists[i].path))) {
+            !is_same(field_get(&exchange->doc, lists[i].path), field_get(old, lists[i].path))) {
             return forbid(exchange, node,
                 text_format(&exchange->arena, "node \"%.*s\" is not allowed to modify %s",
                     TEXT_OF(node), lists[i].name));
@@ -184,6 +186,46 @@ static bool check_new_pod(struct exchange *exchange, struct bytes node)
                text_format(&exchange->arena, "node \"%.*s\" %s%s", TEXT_OF(node), rule, reference));
 }
 
+/* A pod's claim statuses give its node access to these claims. */
+static bool check_pod_status(struct exchange *exchange, struct bytes node, const struct doc *old)
+{
+    static const struct {
+        field_id path;
+        const char *name;
+    } fields[] = {{FIELD(Pod.status.resourceClaimStatuses), "resource claim statuses"},
+        {FIELD(Pod.status.extendedResourceClaimStatus), "extended resource claim status"}};
+
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (!is_same(field_get(&exchange->doc, fields[i].path), field_get(old, fields[i].path))) {
+            return forbid(exchange, exchange->route.name,
+                text_format(&exchange->arena, "node \"%.*s\" cannot update %s through pod status",
+                    TEXT_OF(node), fields[i].name));
+        }
+    }
+    return true;
+}
+
+/* For the signers of kubelet certificates, a node may request only its own name. */
+static bool check_signing_request(struct exchange *exchange, struct bytes user)
+{
+    AUTO(buffer_deinit) struct buffer request = {.size_max = REQUEST_SIZE_MAX};
+    const struct doc *spec = GET(&exchange->doc, CertificateSigningRequest.spec);
+    const struct bytes signer = GET_TEXT(spec, CertificateSigningRequestSpec.signerName);
+    struct pki_identity subject;
+
+    if (!text_is(signer, "kubernetes.io/kubelet-serving") &&
+        !text_is(signer, "kubernetes.io/kube-apiserver-client-kubelet")) {
+        return true;
+    }
+    return (base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request) ==
+                   ERR_OK &&
+               pki_identity_read_request(buffer_bytes(&request), &subject, NULL) == ERR_OK &&
+               text_is(user, subject.common_name)) ||
+           forbid(exchange, GET_TEXT(&exchange->doc, Object.metadata.name),
+               text_format(
+                   &exchange->arena, "can only create a node CSR with CN=%.*s", TEXT_OF(user)));
+}
+
 bool exchange_check_node(struct exchange *exchange, const struct doc *old)
 {
     struct rbac_user user = exchange_rbac_user(exchange);
@@ -202,7 +244,9 @@ bool exchange_check_node(struct exchange *exchange, const struct doc *old)
                              "node \"%.*s\" is not allowed to modify node \"%.*s\"", TEXT_OF(node),
                              TEXT_OF(name)));
     case KIND_POD:
-        return old != NULL || check_new_pod(exchange, node);
+        return old != NULL ? check_pod_status(exchange, node, old) : check_new_pod(exchange, node);
+    case KIND_CERTIFICATE_SIGNING_REQUEST:
+        return old != NULL || check_signing_request(exchange, user.name);
     case KIND_LEASE:
         return bytes_are_equal(name, node) ||
                forbid(exchange, name,

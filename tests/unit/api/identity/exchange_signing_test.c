@@ -100,8 +100,9 @@ TEST_WITH(only_the_node_itself_is_approved_automatically, setup, teardown)
     api_answer_deinit(&answer);
     assert_int_equal(just("DELETE", REQUESTS "/a", "", ""), 200);
     assert_int_equal(just("POST", "/api/v1/nodes", JSON, "{\"metadata\":{\"name\":\"n1\"}}"), 201);
-    ask(NODE_SIGNER, "system:node:n2", "system:nodes", AS_NODE, &answer); /* Another node's name. */
-    assert_int_equal(api_answer_text(&answer, "status.certificate").size, 0);
+    signer_paper_ask(NODE_SIGNER, "system:node:n2", "system:nodes", &body, NULL);
+    api_rig_request(&rig, "POST", REQUESTS, JSON AS_NODE, buffer_bytes(&body), &answer);
+    assert_int_equal(answer.code, 403); /* Another node's name. */
     api_answer_deinit(&answer);
     assert_int_equal(paper.signed_count, 0);
 }
