@@ -5,8 +5,10 @@
 import contextlib
 import http.client
 import json
+import os
 import ssl
 import sys
+import time
 import urllib.parse
 
 import harness
@@ -16,6 +18,7 @@ import polling
 from harness import PATIENCE_S, expect, wait_for
 
 MAPS = "/api/v1/namespaces/default/configmaps"
+LIFETIME_S = 20
 
 
 class Visitor:
@@ -123,9 +126,29 @@ def each_user_has_their_own_permissions(site):
 
 
 def a_renewed_token_has_the_current_groups(site):
-    visitor = Visitor(site).sign_in("cy", lifetime=20)
+    visitor = Visitor(site).sign_in("cy", lifetime=LIFETIME_S)
     site.provider.add_account("cy", email="cy@example.org", groups=["oncall"])
     expect(any(visitor.ask(MAPS)[0] == 200 for _ in polling.attempts(PATIENCE_S)), "a renewal")
+
+
+def a_revoked_token_is_not_renewed(site):
+    def revoke(name):
+        """A visitor whose token was revoked before its renewal; else None."""
+        before = cluster.get(MAPS)["metadata"]["resourceVersion"]
+        cluster.create(MAPS, {"metadata": {"name": name}})
+        started = time.monotonic()
+        visitor = Visitor(site).sign_in(name, groups=["oncall"], lifetime=LIFETIME_S)
+        visitor.expect(200, "/record/rollback", {"to": before, "objects": [
+            {"resource": "configmaps", "namespace": "default", "name": name}]})
+        change = cluster.get("/record/history?type=cm&namespace=default&name=" + name)["items"][0]
+        cluster.group.run(1, "revoke", change["who"]["credential"])
+        return visitor if time.monotonic() - started < LIFETIME_S / 2 - 1 else None
+
+    cluster = site.cluster
+    idle = wait_for("a token is revoked", lambda: revoke(os.urandom(4).hex()))
+    # This session is younger, so its renewal comes after the revoked one was due.
+    a_renewed_token_has_the_current_groups(site)
+    idle.expect(401, MAPS)
 
 
 def a_shared_link_survives_the_login(site):
@@ -165,7 +188,7 @@ def main():
     with cluster:
         process = site.start()
         for case in (a_login_belongs_to_the_browser_that_began_it,
-                     each_user_has_their_own_permissions, a_renewed_token_has_the_current_groups,
+                     each_user_has_their_own_permissions, a_revoked_token_is_not_renewed,
                      a_shared_link_survives_the_login):
             print(case.__name__, flush=True)
             case(site)

@@ -11,9 +11,6 @@
 #include "base/utf8.h"
 #include "schema/field/field.h"
 
-#define REVIEW_LINE "POST /apis/authentication.k8s.io/v1/selfsubjectreviews"
-#define REVIEW "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}"
-
 /* The text as a JSON string. */
 static struct bytes quote(struct arena *arena, struct bytes text)
 {
@@ -36,11 +33,6 @@ static void fail(struct browse_team_call *call, unsigned code, const char *messa
             TEXT_OF(quoted), code == 401 ? "LoginRequired" : "Browse", code));
 }
 
-static void on_api_progressed(void *data, struct http_reply *reply, struct buffer *body)
-{
-    (void)data, (void)reply, (void)body; /* The connection collects the body. */
-}
-
 static void on_api_ended(void *data, enum err result, const char *why, bool is_sent)
 {
     struct browse_team_call *call = data;
@@ -55,6 +47,7 @@ static void on_api_ended(void *data, enum err result, const char *why, bool is_s
     if (result != ERR_OK) {
         fail(call, 502, why);
     } else if (code == 401) {
+        team_session_end(team_session_get(call->team, bytes_of_string(call->session_id)));
         fail(call, 401,
             "The cluster does not accept your ID token. If signing in again does not help, check "
             "the cluster's OpenID Connect settings.");
@@ -75,30 +68,22 @@ static void forward(struct browse_team_call *call, const struct http_head *head,
     struct bytes body)
 {
     static const struct api_connection_hooks hooks = {
-        .on_progress = on_api_progressed, .on_ended = on_api_ended};
-    struct browse_team *team = call->team;
-    const struct api_connection_options options = {
-        .env = team->options.env, .tls = team->tls, .address = team->api_address, .hooks = &hooks};
-    const struct team_session *session = team_session_find(team, head);
-    const struct bytes accepted = http_head_value(head, "accept");
-    struct bytes parts[] = {line, {0}, body};
+        .on_progress = team_ignore_progress, .on_ended = on_api_ended};
+    const struct team_request request = {.line = line,
+        .accepted = http_head_value(head, "accept"),
+        .body = body,
+        .hooks = &hooks,
+        .data = call};
+    const struct team_session *session = team_session_find(call->team, head);
     struct error error = {0};
 
     if (session == NULL) {
         fail(call, 401, "Sign in to use this page.");
         return;
     }
-    parts[1] = text_format(&call->arena,
-        " HTTP/1.1\r\nHost: %s\r\nUser-Agent: reckon-browse/%s\r\n"
-        "Authorization: Bearer %.*s\r\nAccept: %.*s\r\n"
-        "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-        team->api_address, RECKON_VERSION, TEXT_OF(session->tokens->id_token),
-        TEXT_OF(accepted.size > 0 ? accepted : bytes_of_string("*/*")), body.size);
-    if (api_connection_create(&options, &call->connection, &error) != ERR_OK) {
+    memcpy(call->session_id, session->id, sizeof call->session_id);
+    if (team_session_ask(session, &request, &call->connection, &error) != ERR_OK) {
         fail(call, 502, error.text);
-    } else if (api_connection_ask(call->connection, parts, sizeof parts / sizeof parts[0], false,
-                   call) != ERR_OK) {
-        fail(call, 502, "The request could not be sent to the cluster.");
     }
 }
 
@@ -116,7 +101,7 @@ static void dispatch(struct browse_team_call *call, const struct http_head *head
         team_logout(call, head);
     } else if (text_is(url.path, "/auth/user")) {
         call->wants_user = true;
-        forward(call, head, bytes_of_string(REVIEW_LINE), bytes_of_string(REVIEW));
+        forward(call, head, bytes_of_string(TEAM_REVIEW_LINE), bytes_of_string(TEAM_REVIEW));
     } else {
         forward(call, head,
             text_format(&call->arena, "%.*s %.*s", TEXT_OF(head->method), TEXT_OF(head->target)),

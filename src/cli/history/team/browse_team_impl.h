@@ -15,6 +15,8 @@
 
 #define TEAM_SECRET_SIZE 64 /* Hexadecimal digits of a session ID or a login's secret. */
 #define TEAM_ARENA_MAX (32u << 20)
+#define TEAM_REVIEW_LINE "POST /apis/authentication.k8s.io/v1/selfsubjectreviews"
+#define TEAM_REVIEW "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}"
 
 struct browse_team {
     /* Constant after creation, so the workers may read these. */
@@ -50,7 +52,8 @@ struct team_tokens {
 struct team_session {
     struct list link;
     char id[TEAM_SECRET_SIZE + 1];
-    struct team_tokens *tokens, *renewal;   /* `renewal` is NULL unless one is under way. */
+    struct team_tokens *tokens, *renewal; /* `renewal` is NULL unless one is under way. */
+    struct api_connection *check;         /* The check of the token before a renewal; else NULL. */
     uint64_t created_ms, used_ms, renew_ms; /* Wall times. */
 };
 
@@ -60,6 +63,7 @@ struct browse_team_call {
     struct env_timer *timer; /* Delivers the reply. */
     struct browse_team_reply reply;
     struct api_connection *connection;
+    char session_id[TEAM_SECRET_SIZE + 1]; /* Of the session whose token was sent. */
     bool wants_user;
     struct team_tokens *tokens; /* The pending token request of a login. */
     struct bytes nonce, next;   /* The login's expected nonce and return URL. */
@@ -99,8 +103,24 @@ void team_make_secret(struct browse_team *team, char out_secret[TEAM_SECRET_SIZE
  * reached, the oldest session under that limit is ended. */
 struct team_session *team_session_create(struct browse_team *team, struct team_tokens **tokens);
 
-/* The session of the request's cookie; NULL if it has none that is valid. */
+/* The session with this ID, or that of the request's cookie; NULL if there is none. */
+struct team_session *team_session_get(struct browse_team *team, struct bytes id);
 struct team_session *team_session_find(struct browse_team *team, const struct http_head *head);
+
+/* A request to the API. `line` is "METHOD TARGET". */
+struct team_request {
+    struct bytes line, accepted, body;
+    const struct api_connection_hooks *hooks;
+    void *data;
+};
+
+/* Send the request with the session's ID token, on a new connection that the caller destroys. */
+MUST_USE enum err team_session_ask(const struct team_session *session,
+    const struct team_request *request, struct api_connection **out_connection,
+    struct error *error);
+
+/* For hooks.on_progress: the connection collects the body. */
+void team_ignore_progress(void *data, struct http_reply *reply, struct buffer *body);
 
 /* Accepts NULL. */
 void team_session_end(struct team_session *session);

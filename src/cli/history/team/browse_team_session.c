@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions of signed-in users. A session ends when its ID token expires and cannot be refreshed. */
+/* Sessions of signed-in users. A session ends when the cluster refuses its ID token, or when that
+ * expires and cannot be refreshed. */
 #include "cli/history/team/browse_team_impl.h"
 
 #include <openssl/crypto.h>
@@ -7,6 +8,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/trace.h"
 
 enum {
     USER_SESSIONS_MAX = 16,
@@ -80,10 +82,8 @@ static bool is_expired(const struct team_session *session, uint64_t now_ms)
            now_ms >= session->created_ms + BROWSE_TEAM_SESSION_MS;
 }
 
-struct team_session *team_session_find(struct browse_team *team, const struct http_head *head)
+struct team_session *team_session_get(struct browse_team *team, struct bytes id)
 {
-    const struct bytes id = browse_team_cookie(head, team->session_cookie);
-
     for (struct list *link = team->sessions.next;
          id.size == TEAM_SECRET_SIZE && link != &team->sessions; link = link->next) {
         struct team_session *session = LIST_ITEM(link, struct team_session, link);
@@ -96,6 +96,48 @@ struct team_session *team_session_find(struct browse_team *team, const struct ht
     return NULL;
 }
 
+struct team_session *team_session_find(struct browse_team *team, const struct http_head *head)
+{
+    return team_session_get(team, browse_team_cookie(head, team->session_cookie));
+}
+
+enum err team_session_ask(const struct team_session *session, const struct team_request *request,
+    struct api_connection **out_connection, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = TEAM_ARENA_MAX};
+    const struct browse_team *team = session->tokens->team;
+    const struct api_connection_options options = {.env = team->options.env,
+        .tls = team->tls,
+        .address = team->api_address,
+        .hooks = request->hooks};
+    const struct bytes parts[] = {request->line,
+        text_format(&arena,
+            " HTTP/1.1\r\nHost: %s\r\nUser-Agent: reckon-browse/%s\r\n"
+            "Authorization: Bearer %.*s\r\nAccept: %.*s\r\n"
+            "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
+            team->api_address, RECKON_VERSION, TEXT_OF(session->tokens->id_token),
+            TEXT_OF(request->accepted.size > 0 ? request->accepted : bytes_of_string("*/*")),
+            request->body.size),
+        request->body};
+    enum err err = api_connection_create(&options, out_connection, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = api_connection_ask(
+        *out_connection, parts, sizeof parts / sizeof parts[0], false, request->data);
+    if (err != ERR_OK) {
+        api_connection_destroy(out_connection);
+        return error_set(error, err, "The request could not be sent to the cluster.");
+    }
+    return ERR_OK;
+}
+
+void team_ignore_progress(void *data, struct http_reply *reply, struct buffer *body)
+{
+    (void)data, (void)reply, (void)body;
+}
+
 void team_session_end(struct team_session *session)
 {
     if (session == NULL) {
@@ -104,6 +146,7 @@ void team_session_end(struct team_session *session)
     if (session->renewal != NULL) {
         session->renewal->owner = NULL;
     }
+    api_connection_destroy(&session->check);
     list_remove(&session->link);
     team_tokens_destroy(&session->tokens);
     free(session);
@@ -142,6 +185,40 @@ static void renew(struct browse_team *team, struct team_session *session)
         on_tokens_renewed);
 }
 
+static void on_token_checked(void *data, enum err result, const char *why, bool is_sent)
+{
+    struct team_session *session = data;
+    struct browse_team *team = session->tokens->team;
+    const unsigned code = result == ERR_OK ? api_connection_reply(session->check)->code : 0;
+
+    (void)why, (void)is_sent;
+    api_connection_destroy(&session->check);
+    if (code == 401) {
+        team_session_end(session);
+    } else if (code == 201 || code == 403) { /* Either way, the user was authenticated. */
+        renew(team, session);
+    }
+}
+
+/* A revocation names one token, so the cluster would accept its successor. Renew only a token that
+ * the cluster still accepts. A check that fails or hangs is repeated. */
+static void check_token(struct team_session *session, uint64_t now_ms)
+{
+    static const struct api_connection_hooks hooks = {
+        .on_progress = team_ignore_progress, .on_ended = on_token_checked};
+    const struct team_request request = {.line = bytes_of_string(TEAM_REVIEW_LINE),
+        .body = bytes_of_string(TEAM_REVIEW),
+        .hooks = &hooks,
+        .data = session};
+    struct error error = {0};
+
+    api_connection_destroy(&session->check);
+    session->renew_ms = now_ms + RETRY_MS;
+    if (team_session_ask(session, &request, &session->check, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "ui", "cannot check a token before its renewal: %s", error.text);
+    }
+}
+
 void team_sessions_maintain(void *data)
 {
     struct browse_team *team = data;
@@ -154,14 +231,11 @@ void team_sessions_maintain(void *data)
         if (session->renewal != NULL) {
             continue;
         }
-        if (now_ms >= session->created_ms + BROWSE_TEAM_SESSION_MS) {
-            session->tokens->refresh_token.size = 0;
-        }
-        if (session->tokens->refresh_token.size > 0 && now_ms >= session->renew_ms &&
-            now_ms < session->used_ms + IDLE_MS) {
-            renew(team, session);
-        } else if (is_expired(session, now_ms)) {
+        if (is_expired(session, now_ms)) {
             team_session_end(session);
+        } else if (session->tokens->refresh_token.size > 0 && now_ms >= session->renew_ms &&
+                   now_ms < session->used_ms + IDLE_MS) {
+            check_token(session, now_ms);
         }
     }
 }
