@@ -269,6 +269,11 @@ def check_apply_to_source(source, mirror):
         return {one["metadata"]["name"]: one.get("spec", one.get("data"))
                 for path in (maps, apps, widgets) for one in admin.get(path)["items"]}
 
+    def release(name, version):
+        kubectl(source, "ann", "apply", "--server-side", "--field-manager=helm", "-n", "store",
+                "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "ConfigMap",
+                                             "metadata": {"name": name}, "data": {"v": version}}))
+
     admin = source.client()
     maps, apps, widgets = (path.replace("shop", "store")
                            for path in (SHOP + "configmaps", APPS + "deployments", WIDGETS))
@@ -278,11 +283,15 @@ def check_apply_to_source(source, mirror):
     admin.ask("POST", widgets, widget("part", size=1.5))
     admin.ask("POST", maps, {"data": {"a": "1"}, "metadata": {
         "name": "lost", "labels": {"kustomize.toolkit.fluxcd.io/name": "store"}}})
+    for name in ("changed", "deleted"):
+        release(name, "good")
     mirror.wait("the namespace is complete", maps + "/kube-root-ca.crt")
     before, good = catch_up(source, mirror), state()
     admin.ask("PATCH", apps + "/web", {"spec": {"template": {"spec": {"hostname": "added"}}}})
     admin.ask("PATCH", widgets + "/part", {"spec": {"size": 2}})
     admin.ask("DELETE", maps + "/lost")
+    release("changed", "bad")
+    admin.ask("DELETE", maps + "/deleted")
     admin.ask("POST", maps, {"metadata": {"name": "new"}})
     catch_up(source, mirror)
     bad = state()
@@ -291,7 +300,7 @@ def check_apply_to_source(source, mirror):
            "warnings about GitOps")
     source.bind("partial", ["viewer"], [
         {"apiGroups": [""], "resources": ["namespaces", "configmaps"], "verbs": ["*"]}])
-    wait_for("some changes are forbidden", lambda: "2 of 4 changes" in roll_back("viewer", code=1))
+    wait_for("some changes are forbidden", lambda: "2 of 6 changes" in roll_back("viewer", code=1))
     plan = json.loads(mirror.run("rollback", "ns/store", "--to", before, "--json"))
     expect("is not the mirror's source" in apply_saved_plan(
         source, mirror, dict(plan, namespaceUids={"kube-system": "other"})), "another cluster")
@@ -301,7 +310,9 @@ def check_apply_to_source(source, mirror):
     catch_up(source, mirror)
     roll_back("ann")
     expect(state() == good, state())
-    before = catch_up(source, mirror)
+    for name in ("changed", "deleted"):
+        release(name, "fixed")  # The fields are back with their manager, so this is no conflict.
+    before, good = catch_up(source, mirror), state()
     admin.ask("DELETE", "/api/v1/namespaces/store")
     wait_for("the namespace is gone", lambda: not mirror.find("/api/v1/namespaces/store"))
     roll_back("ann")

@@ -13,9 +13,12 @@
 #include "cli/remote/remote.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback.h"
+#include "schema/apply/field_ownership.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+
+#define FIELD_MANAGER "reckon-rollback"
 
 enum { ARENA_MAX = 256 << 20, REQUEST_MS = 60000, ATTEMPTS_MAX = 5 };
 
@@ -101,7 +104,7 @@ static enum err request(struct source *source, struct api_ask ask, struct object
     }
     target = text_format(&source->arena, "%s%s%.*s%s%s", (const char *)collection.base,
         has_name ? "/" : "", TEXT_OF(buffer_bytes(&name)),
-        is_write ? "?fieldManager=reckon-rollback" : "",
+        is_write ? "?fieldManager=" FIELD_MANAGER : "",
         is_write && source->is_dry_run ? "&dryRun=All" : "");
     if (target.size == 0 || source->tree.err != ERR_OK) {
         return error_set(&source->error, ERR_NO_MEMORY, "out of memory");
@@ -178,22 +181,87 @@ static bool is_as_planned(struct source *source, const struct doc *change, const
            doc_is_equal(&fields, tree_at(planned, "expected"));
 }
 
-static enum err patch(struct source *source, const struct doc *change, struct bytes revision)
+static struct doc replacement(struct tree *tree, const char *path, struct doc value)
 {
-    struct tree *tree = &source->tree;
-    struct doc operations = tree_shallow(tree, tree_at(change, "source.patch"));
-    struct doc precondition = doc_object(), response;
+    struct doc operation = doc_object();
+
+    tree_set(tree, &operation, "op", doc_text("replace"));
+    tree_set(tree, &operation, "path", doc_text(path));
+    tree_set(tree, &operation, "value", value);
+    return operation;
+}
+
+/* Send a JSON patch that holds only for the object's `revision`. */
+static enum err send_patch(struct source *source, const struct doc *change, struct doc operations,
+    struct bytes revision, struct doc *out_response)
+{
     const struct api_ask ask = {
         .method = "PATCH", .content_type = "application/json-patch+json", .body = &operations};
 
-    if (operations.type != DOC_ARRAY) {
+    tree_append(&source->tree, &operations,
+        replacement(&source->tree, "/metadata/resourceVersion", doc_string(revision)));
+    return request_for(source, ask, change, out_response);
+}
+
+static enum err patch_managers(
+    struct source *source, const struct doc *change, const struct doc *live)
+{
+    struct tree *tree = &source->tree;
+    const struct doc *current = GET(live, Object.metadata.managedFields);
+    struct doc managers = field_ownership_hand_back(
+        tree, current, tree_at(change, "source.managers"), bytes_of_string(FIELD_MANAGER));
+    struct doc operations = doc_array(), response;
+
+    if (tree->err == ERR_OK && (current == NULL || doc_is_equal(current, &managers))) {
+        return ERR_OK;
+    }
+    if (managers.count == 0) { /* Kubernetes ignores an empty list, and takes [{}] for one. */
+        tree_append(tree, &managers, doc_object());
+    }
+    tree_append(tree, &operations, replacement(tree, "/metadata/managedFields", managers));
+    return send_patch(
+        source, change, operations, GET_TEXT(live, Object.metadata.resourceVersion), &response);
+}
+
+/* Give the fields that were just written back to their former managers, whose next server-side
+ * apply would otherwise conflict. This takes a second request, because Kubernetes always assigns
+ * the changed fields to the writer. */
+static void restore_managers(struct source *source, const struct doc *change, struct doc written)
+{
+    enum err err;
+
+    if (source->is_dry_run || tree_at(change, "source.managers") == NULL) {
+        return;
+    }
+    err = patch_managers(source, change, &written);
+    /* Controllers react to the first write, so the resourceVersion may have changed. */
+    for (unsigned attempt = 1; err == ERR_INVALID && attempt < ATTEMPTS_MAX; attempt++) {
+        err = request_for(source, (struct api_ask){.method = "GET"}, change, &written);
+        err = err == ERR_OK ? patch_managers(source, change, &written) : err;
+    }
+    if (err != ERR_OK) {
+        print_line(stderr, "Warning: ", change,
+            text_format(&source->arena,
+                "its fields stay with the manager " FIELD_MANAGER
+                ", so its next server-side apply may need --force-conflicts: %s",
+                source->error.text));
+    }
+}
+
+static enum err patch(struct source *source, const struct doc *change, struct bytes revision)
+{
+    const struct doc *planned = tree_at(change, "source.patch");
+    struct doc response = doc_null();
+    enum err err;
+
+    if (planned == NULL || planned->type != DOC_ARRAY) {
         return error_set(&source->error, ERR_MALFORMED, "the plan has no patch for it");
     }
-    tree_set(tree, &precondition, "op", doc_text("replace"));
-    tree_set(tree, &precondition, "path", doc_text("/metadata/resourceVersion"));
-    tree_set(tree, &precondition, "value", doc_string(revision));
-    tree_append(tree, &operations, precondition);
-    return request_for(source, ask, change, &response);
+    err = send_patch(source, change, tree_shallow(&source->tree, planned), revision, &response);
+    if (err == ERR_OK) {
+        restore_managers(source, change, response);
+    }
+    return err;
 }
 
 static enum err delete_object(
@@ -264,7 +332,7 @@ static enum err create(struct source *source, const struct doc *change, const ch
 {
     const struct api_ask ask = {.method = "POST", .body = tree_at(change, "source.manifest")};
     const struct object_key key = key_of(change);
-    struct doc response;
+    struct doc response = doc_null();
     enum err err = request_for(source, ask, change, &response);
     const struct error refusal = source->error;
 
@@ -276,6 +344,9 @@ static enum err create(struct source *source, const struct doc *change, const ch
         request_for(source, (struct api_ask){.method = "GET"}, change, &response) == ERR_OK) {
         *out_outcome = "left as Kubernetes has recreated it";
         return ERR_OK;
+    }
+    if (err == ERR_OK) {
+        restore_managers(source, change, response);
     }
     source->error = refusal;
     source->has_new_parent |=

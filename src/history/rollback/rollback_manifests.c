@@ -213,6 +213,9 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
         tree_set(tree, &request, "warning",
             doc_text("it binds only after you remove spec.claimRef.uid from its PersistentVolume"));
     }
+    if (step->managers.type == DOC_ARRAY) {
+        tree_set(tree, &request, "managers", step->managers);
+    }
     if (step->verb == ROLLBACK_UNDELETE) {
         tree_set(tree, &request, "manifest", manifest_of(tree, step));
         return request;
