@@ -15,6 +15,7 @@
 #include "cli/envtest/envtest.h"
 #include "cli/help_command.h"
 #include "cli/syntax/default_data.h"
+#include "cli/syntax/flag_rules.h"
 #include "cli/syntax/settings.h"
 #include "cli/syntax/suggestion.h"
 
@@ -65,7 +66,7 @@ static void print_usage_error(int argc, char **argv, const char *topic, const st
 int main(int argc, char **argv)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SETTINGS_ARENA_MAX};
-    struct arguments arguments;
+    struct arguments arguments, typed;
     const struct subcommand *subcommand;
     struct error error = {0};
     const char *plugin = argc > 0 ? arguments_plugin(argv[0]) : NULL;
@@ -91,8 +92,12 @@ int main(int argc, char **argv)
     if (arguments.help) {
         return (int)help_command_show(subcommand, arguments.group);
     }
+    typed = arguments;
     if (settings_read(subcommand, &arguments, &arena, &error) != ERR_OK) {
         fprintf(stderr, "reckon %s: %s\n", subcommand->words, error.text);
+        return EXIT_CODE_USAGE;
+    }
+    if (!flag_rules_check(subcommand, &typed, &arguments, stderr)) {
         return EXIT_CODE_USAGE;
     }
     find_data(subcommand, &arguments, &arena);

@@ -23,6 +23,7 @@ import sys
 import tempfile
 
 import field_paths as field_lookups
+import flag_use
 
 # What a module may include, beside itself. "x/y" allows the header y.h and those whose stem
 # begins with y_ (and, where x/y is a folder, what is in it).
@@ -612,6 +613,13 @@ def fuzz_per_decoder(tree):
 def field_paths(tree):
     """A literal field name in a document lookup is in the schema tables (field_paths.py)."""
     for found in field_lookups.findings(tree.root, list(tree.files((".c", ".h"), "src"))):
+        yield Finding(*found)
+
+
+@rule
+def flags_are_read(tree):
+    """The code of each subcommand reads every flag that the subcommand accepts (flag_use.py)."""
+    for found in flag_use.findings(tree, functions):
         yield Finding(*found)
 
 

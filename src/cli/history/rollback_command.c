@@ -11,14 +11,22 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "cli/history/kubectl_call.h"
+#include "cli/history/plan_deletions.h"
 #include "cli/history/plan_print.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/terminal_prompt_linux.h"
 #include "cli/remote/source_rollback.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "server/data_dir.h"
 
-enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20 };
+enum {
+    REQUEST_MAX = 8 << 20,
+    ARENA_MAX = 256 << 20,
+    /* A revision up to this is more likely a number of minutes, or a revision of `kubectl rollout`.
+     * A new cluster has about as many once its built-in objects exist. */
+    DOUBTFUL_REVISION_MAX = 60
+};
 
 struct rollback {
     const struct arguments *arguments;
@@ -27,6 +35,7 @@ struct rollback {
     struct arena arena;
     struct tree tree;
     struct doc changes; /* The contents of the --plan file; null if there is none. */
+    bool is_plan_shown; /* The plan was printed before a question. */
     struct error error;
 };
 
@@ -79,6 +88,22 @@ static struct doc object_of(struct tree *tree, const struct doc *named)
     return object;
 }
 
+/* A session or a plan file is reverted as a whole, so -n must cover each of its objects. */
+static enum err check_namespace(struct rollback *rollback, const struct doc *object)
+{
+    const char *wanted = rollback->arguments->namespace;
+    bool is_namespace = tree_text(object, "group").size == 0 &&
+                        text_is(tree_text(object, "resource"), "namespaces");
+
+    if (wanted == NULL || text_is(tree_text(object, is_namespace ? "name" : "namespace"), wanted)) {
+        return ERR_OK;
+    }
+    return error_set(&rollback->error, ERR_INVALID,
+        "nothing was changed: the changes reach beyond the namespace %.63s, and -n cannot select "
+        "some of them; omit -n, or name the objects",
+        wanted);
+}
+
 static bool is_session(const char *text)
 {
     return text[strspn(
@@ -110,6 +135,10 @@ static enum err read_session(
     FOR_EACH (item, items) {
         struct doc object = object_of(tree, tree_at(item, "object"));
         int64_t revision = tree_int(tree_at(item, "who"), "revision");
+
+        if (check_namespace(rollback, &object) != ERR_OK) {
+            return ERR_INVALID;
+        }
         first = revision < first ? revision : first;
         last = revision > last ? revision : last;
         if (!tree_has(objects, &object)) {
@@ -159,7 +188,7 @@ static bool has_changes(const struct rollback *rollback)
     return rollback->changes.type != DOC_NULL;
 }
 
-static enum err make_request(struct rollback *rollback, bool only_gone, struct buffer *out)
+static enum err make_request(struct rollback *rollback, bool only_gone, struct doc *out_request)
 {
     const struct arguments *arguments = rollback->arguments;
     const struct {
@@ -208,8 +237,21 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
     if (objects.count > 0) {
         tree_set(tree, &request, "objects", objects);
     }
-    err = tree->err == ERR_OK ? doc_json_encode(&request, DOC_JSON_COMPACT, out) : tree->err;
-    return err == ERR_OK ? ERR_OK : error_set(&rollback->error, err, "%s", err_text(err));
+    *out_request = request;
+    return ERR_OK;
+}
+
+static enum err post(struct rollback *rollback, const struct doc *request, struct doc *out_answer)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
+    enum err err = rollback->tree.err;
+
+    if (err == ERR_OK) {
+        err = doc_json_encode(request, DOC_JSON_COMPACT, &text);
+    }
+    return err == ERR_OK ? kubectl_call_raw(&rollback->call, "/record/rollback",
+                               buffer_bytes(&text), &rollback->arena, out_answer, &rollback->error)
+                         : error_set(&rollback->error, err, "%s", err_text(err));
 }
 
 /* -- The response ------------------------------------------------------------------------------ */
@@ -294,10 +336,9 @@ static void print_outcome(const struct rollback *rollback, const struct doc *ans
     }
 }
 
-static void print_summary(const struct rollback *rollback, const struct doc *answer)
+static void print_summary(struct rollback *rollback, const struct doc *answer)
 {
     uint32_t count = tree_count(tree_at(answer, "changes"));
-    long long restarts = (long long)tree_int(answer, "restarts");
     bool differs = tree_count(tree_at(answer, "consequences")) > 0;
 
     if (count == 0) {
@@ -315,12 +356,21 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
         printf("%s.\n", differs ? "; the differences above remain" : "");
         return;
     }
-    if (restarts == 0) {
-        printf("; no pod restarts.\n");
-    } else {
-        printf("; the pods of %lld workload%s restart.\n", restarts, restarts == 1 ? "" : "s");
+    printf("; %.*s.\n", TEXT_OF(plan_deletions_summary(answer, &rollback->arena)));
+}
+
+static void print_plan(struct rollback *rollback, const struct doc *answer)
+{
+    const struct arguments *arguments = rollback->arguments;
+
+    plan_print(&(struct plan_print){.arena = &rollback->arena,
+                   .has_namespaces = arguments->operands_count == 0 || arguments->apply_to != NULL,
+                   .is_forward = has_changes(rollback)},
+        answer);
+    if (arguments->dry_run && arguments->apply_to == NULL) {
+        warn_of_replacements(tree_at(answer, "changes"));
     }
-    print_outcome(rollback, answer);
+    print_summary(rollback, answer);
 }
 
 /* Only the manifests go to standard output, so that it can be piped to kubectl. */
@@ -353,32 +403,119 @@ static void print_response(struct rollback *rollback, const struct doc *answer)
     if (!rollback->arguments->json && tree_is_true(answer, "mirror")) {
         print_manifests(rollback, answer);
     } else if (!rollback->arguments->json) {
-        plan_print(&(struct plan_print){.arena = &rollback->arena,
-                       .has_namespaces = rollback->arguments->operands_count == 0,
-                       .is_forward = has_changes(rollback)},
-            answer);
-        if (rollback->arguments->dry_run) {
-            warn_of_replacements(tree_at(answer, "changes"));
+        if (!rollback->is_plan_shown) {
+            print_plan(rollback, answer);
         }
-        print_summary(rollback, answer);
+        rollback->is_plan_shown = false;
+        if (tree_count(tree_at(answer, "changes")) > 0) {
+            print_outcome(rollback, answer);
+        }
     } else {
         plan_print_json(answer);
     }
 }
 
+/* -- Confirmation ------------------------------------------------------------------------------ */
+
+static bool is_doubtful_revision(const struct arguments *arguments)
+{
+    uint64_t revision;
+
+    return arguments->moment != NULL && arguments->until == NULL && arguments->plan == NULL &&
+           text_read_uint(bytes_of_string(arguments->moment), &revision) &&
+           revision <= DOUBTFUL_REVISION_MAX;
+}
+
+/* Whether deletions need the user's consent. A script is stopped only for a likely slip. */
+static bool is_guarded(const struct rollback *rollback)
+{
+    const struct arguments *arguments = rollback->arguments;
+
+    return strcmp(rollback->name, "rollback") == 0 && !arguments->yes && !arguments->dry_run &&
+           (terminal_prompt_is_possible() || is_doubtful_revision(arguments));
+}
+
+/* The deletions to confirm; empty also if the plan will be refused anyway. */
+static struct bytes find_critical(struct rollback *rollback, const struct doc *plan)
+{
+    return tree_int(plan, "refused") > 0 ||
+                   (tree_int(plan, "dataLoss") > 0 && !rollback->arguments->delete_data)
+               ? bytes_of(NULL, 0)
+               : plan_deletions_critical(plan, rollback->arguments, &rollback->arena);
+}
+
+static enum err confirm(struct rollback *rollback, struct bytes deletions)
+{
+    const char *moment = rollback->arguments->moment;
+
+    (void)fflush(stdout);
+    if (is_doubtful_revision(rollback->arguments)) {
+        fprintf(stderr,
+            "--to %s is a revision at the start of the log. For %s minutes ago, use --to -%sm.\n",
+            moment, moment, moment);
+    }
+    fprintf(stderr, "This deletes ");
+    shown_text_print(stderr, deletions, false);
+    fprintf(stderr, ".\n");
+    if (!terminal_prompt_is_possible()) {
+        return error_set(
+            &rollback->error, ERR_CANCELED, "nothing was changed: to proceed, add --yes");
+    }
+    return terminal_prompt_confirm("Continue?")
+               ? ERR_OK
+               : error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
+}
+
+/* Get the plan with a dry run, have its deletions confirmed, and restrict `request` to that plan.
+ */
+static enum err preview(struct rollback *rollback, struct doc *request)
+{
+    struct tree *tree = &rollback->tree;
+    struct doc trial = tree_shallow(tree, request), plan = doc_null();
+    struct bytes deletions;
+    enum err err;
+
+    tree_set(tree, &trial, "dryRun", doc_bool(true));
+    err = post(rollback, &trial, &plan);
+    if (err != ERR_OK || tree_is_true(&plan, "mirror")) {
+        return err;
+    }
+    if (rollback->arguments->moment != NULL) { /* A relative time moves on. */
+        tree_set(tree, request, "to", doc_int(tree_int(&plan, "to")));
+    }
+    tree_set(tree, request, "plan", doc_string(tree_text(&plan, "plan")));
+    deletions = find_critical(rollback, &plan);
+    if (deletions.size == 0) {
+        return ERR_OK;
+    }
+    if (!rollback->arguments->json) {
+        print_plan(rollback, &plan);
+        rollback->is_plan_shown = true;
+    }
+    return confirm(rollback, deletions);
+}
+
+/* -- --apply-to -------------------------------------------------------------------------------- */
+
 static enum err apply_to_source(struct rollback *rollback, const struct doc *answer)
 {
+    const struct bytes deletions =
+        is_guarded(rollback) ? find_critical(rollback, answer) : bytes_of(NULL, 0);
     enum err err;
 
     if (!tree_is_true(answer, "mirror")) {
         return error_set(&rollback->error, ERR_INVALID,
             "nothing was changed: --apply-to needs a mirror, and this is a cluster");
     }
-    plan_print(
-        &(struct plan_print){
-            .arena = &rollback->arena, .has_namespaces = true, .is_forward = has_changes(rollback)},
-        answer);
+    if (tree_count(tree_at(answer, "changes")) > 0) {
+        print_plan(rollback, answer);
+    } else {
+        plan_print(&(struct plan_print){.arena = &rollback->arena, .has_namespaces = true}, answer);
+    }
     source_rollback_warn(answer);
+    if (deletions.size > 0 && confirm(rollback, deletions) != ERR_OK) {
+        return ERR_CANCELED;
+    }
     err = source_rollback_apply(rollback->arguments, answer, &rollback->error);
     if (err == ERR_OK && rollback->arguments->dry_run &&
         tree_count(tree_at(answer, "changes")) > 0) {
@@ -408,20 +545,14 @@ static enum err await_deletion(struct rollback *rollback, const struct doc *chan
  * run has shown the user which data this request would destroy. */
 static enum err recreate(struct rollback *rollback, struct doc objects, int64_t to)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     struct tree *tree = &rollback->tree;
-    struct doc request = doc_object(), response;
+    struct doc request = doc_object(), response = doc_null();
     enum err err;
 
     tree_set(tree, &request, "to", doc_int(to));
     tree_set(tree, &request, "onlyGone", doc_bool(true));
     tree_set(tree, &request, "objects", objects);
-    err = tree->err == ERR_OK ? doc_json_encode(&request, DOC_JSON_COMPACT, &text) : tree->err;
-    if (err != ERR_OK) {
-        return error_set(&rollback->error, err, "%s", err_text(err));
-    }
-    err = kubectl_call_raw(&rollback->call, "/record/rollback", buffer_bytes(&text),
-        &rollback->arena, &response, &rollback->error);
+    err = post(rollback, &request, &response);
     if (err == ERR_OK) {
         print_response(rollback, &response);
     }
@@ -459,6 +590,23 @@ static enum err replace(struct rollback *rollback, const struct doc *answer)
 
 /* -- The command ------------------------------------------------------------------------------- */
 
+static enum err check_plan_file(struct rollback *rollback, bool only_gone)
+{
+    const struct arguments *arguments = rollback->arguments;
+
+    if (arguments->operands_count > 0 || arguments->all || arguments->session != NULL ||
+        arguments->moment != NULL || only_gone) {
+        return error_set(&rollback->error, ERR_INVALID,
+            "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
+    }
+    FOR_EACH (item, tree_at(&rollback->changes, "items")) {
+        if (check_namespace(rollback, tree_at(item, "object")) != ERR_OK) {
+            return ERR_INVALID;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err check(struct rollback *rollback, bool only_gone)
 {
     const struct arguments *arguments = rollback->arguments;
@@ -474,14 +622,18 @@ static enum err check(struct rollback *rollback, bool only_gone)
         return error_set(&rollback->error, ERR_INVALID, "--until requires --to");
     }
     if (has_changes(rollback)) {
-        return arguments->operands_count == 0 && !arguments->all && arguments->session == NULL &&
-                       arguments->moment == NULL && !only_gone
-                   ? ERR_OK
-                   : error_set(&rollback->error, ERR_INVALID,
-                         "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
+        return check_plan_file(rollback, only_gone);
     }
     if (arguments->plan_id != NULL) {
         return error_set(&rollback->error, ERR_INVALID, "--plan-id requires --plan FILE");
+    }
+    if (arguments->namespace != NULL && arguments->operands_count == 0 &&
+        arguments->session == NULL) {
+        return error_set(&rollback->error, ERR_INVALID,
+            "%s; for the whole namespace, use: reckon %s ns/%.63s",
+            arguments->all ? "--all is the whole cluster, and cannot be combined with -n"
+                           : "TYPE/NAME is required",
+            rollback->name, arguments->namespace);
     }
     if ((arguments->operands_count > 0) + arguments->all + (arguments->session != NULL) != 1) {
         return error_set(&rollback->error, ERR_INVALID, "one of TYPE/NAME%s or --all is required",
@@ -501,17 +653,17 @@ static enum err check(struct rollback *rollback, bool only_gone)
 
 static enum err send_request(struct rollback *rollback, bool only_gone)
 {
-    AUTO(buffer_deinit) struct buffer request = {.size_max = REQUEST_MAX};
     const struct arguments *arguments = rollback->arguments;
-    struct doc answer;
+    struct doc request = doc_null(), answer = doc_null();
     bool is_mirror;
     enum err err = make_request(rollback, only_gone, &request);
 
-    if (err != ERR_OK) {
-        return err;
+    if (err == ERR_OK && arguments->apply_to == NULL && is_guarded(rollback)) {
+        err = preview(rollback, &request);
     }
-    err = kubectl_call_raw(&rollback->call, "/record/rollback", buffer_bytes(&request),
-        &rollback->arena, &answer, &rollback->error);
+    if (err == ERR_OK) {
+        err = post(rollback, &request, &answer);
+    }
     if (err != ERR_OK) {
         return err;
     }

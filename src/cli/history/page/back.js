@@ -45,6 +45,24 @@ function drawChange(change) {
     keptBy && h("p", { class: "quiet" }, `These pods keep the old values until they restart: ${keptBy.join(", ")}`));
 }
 
+// The effects of a plan on objects and pods, as `reckon rollback` counts them.
+function summarize({ changes, consequences, incomplete, omitted, refused, restarts }) {
+  const isPartial = incomplete || omitted > 0 || refused > 0;
+  const lead = isPartial ? "At least " : "";
+  const direct = changes.filter(({ action }) => action === "delete");
+  const indirect = consequences.filter(({ effect }) => effect === "delete" || (effect === "deleteData" && !incomplete));
+  const objects = new Set([...direct, ...indirect].map(({ group, resource, namespace, name }) => [group, resource, namespace, name].join("/"))).size;
+  const pods = direct.filter(({ group, resource }) => !group && resource === "pods").length
+    + consequences.reduce((sum, one) => sum + (one.effect === "deletePods" ? one.pods : 0), 0);
+
+  return [
+    objects > 0 && `${lead}${count(objects, "object")} deleted.`,
+    pods > 0 && `${lead}${count(pods, "pod")} stopped.`,
+    restarts > 0 && `The pods of ${count(restarts, "workload")} restart.`,
+    pods === 0 && !restarts && (isPartial ? "The effect on pods is not known." : "No pod restarts."),
+  ].filter(Boolean).join(" ");
+}
+
 // The response to a dry run.
 export function drawPlan({ changes, consequences = [], incomplete, manifests, omitted, refused, restarts, to, time: when }) {
   const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
@@ -54,7 +72,7 @@ export function drawPlan({ changes, consequences = [], incomplete, manifests, om
   }
   return [
     h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, time(when), ". ",
-      restarts > 0 ? `The pods of ${count(restarts, "workload")} restart.` : "No pod restarts."),
+      summarize({ changes, consequences, incomplete, omitted, refused, restarts })),
     refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
     incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences."),
     h("ul", {}, changes.map(drawChange)),

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "support/fake_terminal.h"
 #include "support/kubectl_paper.h"
 #include "support/reckon_rig.h"
 #include "unit/unit.h"
@@ -46,7 +47,8 @@ TEST_WITH(arguments_become_the_request, setup, teardown)
         "restore   configmap/settings  data.colour: red → blue\n"
         "          old values stay in use until restart: pod/a, pod/b\n"
         "delete    secret/db           created since\n"
-        "2 changes to restore revision 4703 (2026-12-21T02:06:02Z); no pod restarts.\n"
+        "2 changes to restore revision 4703 (2026-12-21T02:06:02Z); 1 object deleted; no pod "
+        "restarts.\n"
         "Dry run: nothing was changed. To apply this plan: "
         "reckon rollback cm/settings --to 4703 -n shop "
         "--keep-new --replace --restart --plan 4710-9f3c01ab\n"));
@@ -76,8 +78,8 @@ TEST_WITH(a_confirmation_does_not_cover_the_recreation, setup, teardown)
         "{\"to\":7,\"plan\":\"9-ab\",\"changes\":[{\"action\":\"replace\",\"kind\":\"namespace\","
         "\"resource\":\"namespaces\",\"name\":\"a\"}]}",
         0);
-    assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace", "--delete-data", NULL),
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace",
+                         "--delete-data", "--yes", NULL),
         0);
     assert_non_null(strstr(kubectl_paper_request(&paper), "onlyGone"));
     assert_null(strstr(kubectl_paper_request(&paper), "deleteData"));
@@ -153,4 +155,71 @@ TEST_WITH(a_plan_file_needs_no_other_arguments, setup, teardown)
         EXIT_CODE_USAGE);
     assert_int_equal(
         reckon_rig_run(&rig, "rollback", "--all", "--plan", path, NULL), EXIT_CODE_USAGE);
+}
+
+TEST_WITH(a_namespace_flag_is_never_ignored, setup, teardown)
+{
+    kubectl_paper_answer(&paper,
+        "{\"items\":[{\"object\":{\"resource\":\"secrets\",\"namespace\":\"shop\",\"name\":\"a\"}}]"
+        "}",
+        0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "-n", "shop", "--to", "99", NULL),
+        EXIT_CODE_USAGE);
+    assert_non_null(strstr(rig.err, "use: reckon rollback ns/shop\n"));
+    assert_int_equal(reckon_rig_run(&rig, "undelete", "--all", "-n", "shop", "--to", "99", NULL),
+        EXIT_CODE_USAGE);
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "-n", "shop", "--to", "99", NULL), EXIT_CODE_USAGE);
+    assert_non_null(strstr(rig.err, "use: reckon rollback ns/shop\n"));
+    assert_null(strstr(rig.err, "--all"));
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "--session", "s", "-n", "other", NULL), EXIT_CODE_FAILED);
+    assert_string_equal(kubectl_paper_request(&paper), "");
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "--session", "s", "-n", "shop", NULL), 0);
+}
+
+static const char deletion[] =
+    "{\"to\":15,\"plan\":\"70-ab\",\"revision\":71,\"changes\":[{\"action\":\"delete\","
+    "\"resource\":\"namespaces\",\"kind\":\"namespace\",\"name\":\"shop\"}]}";
+static char screen[FAKE_TERMINAL_SCREEN_SIZE];
+
+static int roll_back_shop(void *yes)
+{
+    static struct arguments arguments = {
+        .operands = {"ns/shop"}, .operands_count = 1, .moment = "-15m"};
+
+    arguments.yes = yes != NULL;
+    return (int)run_rollback(&arguments);
+}
+
+TEST_WITH(a_terminal_is_asked_before_a_deletion, setup, teardown)
+{
+    kubectl_paper_answer(&paper, deletion, 0);
+    assert_int_equal(fake_terminal_run("\n", screen, roll_back_shop, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(screen, "1 object deleted"));
+    assert_non_null(strstr(screen, "This deletes namespace/shop.\r\nContinue? [y/N] "));
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"dryRun\":true"));
+    assert_int_equal(fake_terminal_run("y\n", screen, roll_back_shop, NULL), 0);
+    assert_non_null(strstr(screen, "[y/N] Done, in one entry"));
+    assert_string_equal(kubectl_paper_request(&paper),
+        "{\"to\":15,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
+        "\"plan\":\"70-ab\"}");
+    assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, screen), 0);
+    assert_null(strstr(screen, "Continue?"));
+    kubectl_paper_answer(&paper, answer, 0);
+    assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, NULL), 0);
+    assert_null(strstr(screen, "Continue?"));
+}
+
+TEST_WITH(a_script_is_stopped_only_for_a_likely_slip, setup, teardown)
+{
+    kubectl_paper_answer(&paper, deletion, 0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "-15m", NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "4703", NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "15", "--yes", NULL), 0);
+    assert_null(strstr(kubectl_paper_request(&paper), "dryRun"));
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "15", NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "use --to -15m"));
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"dryRun\":true"));
 }
