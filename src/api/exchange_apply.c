@@ -7,14 +7,13 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "schema/apply/client_side_apply.h"
 #include "schema/builtin.h"
 #include "schema/groups/autoscaling/scale.h"
 #include "schema/managed_fields.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 #include "writer/webhook/webhook_conversion.h"
-
-#define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
 
 /* -- What is applied ----------------------------------------------------------------------------
  */
@@ -221,7 +220,7 @@ static enum err renew_annotation(
     enum err err;
 
     if (!text_is(manager, "kubectl") ||
-        doc_get(annotations, bytes_of_string(LAST_APPLIED)) == NULL) {
+        doc_get(annotations, bytes_of_string(CLIENT_SIDE_APPLY_ANNOTATION)) == NULL) {
         return ERR_OK;
     }
     buffer_init(&text, EXCHANGE_BODY_MAX);
@@ -233,7 +232,8 @@ static enum err renew_annotation(
         return err;
     }
     renewed = tree_shallow(tree, annotations);
-    tree_set(tree, &renewed, LAST_APPLIED, tree_copy_text(tree, buffer_bytes(&text)));
+    tree_set(
+        tree, &renewed, CLIENT_SIDE_APPLY_ANNOTATION, tree_copy_text(tree, buffer_bytes(&text)));
     answer_set_deep(tree, merged, "metadata", "annotations", renewed);
     return tree->err;
 }
@@ -252,6 +252,7 @@ static bool merge_config(struct exchange *exchange, struct tree *tree, const str
 {
     const struct schema_kind *kind = exchange->route.kind;
     struct managed_fields_writer writer = exchange_writer(exchange, true);
+    const struct client_side_apply input = {tree, kind->object, live, config, &writer};
     struct error error = {0};
     struct writing writing;
     enum err err;
@@ -262,7 +263,11 @@ static bool merge_config(struct exchange *exchange, struct tree *tree, const str
         }
         writer.converter = webhook_conversion_converter(&writing, kind, false);
     }
-    err = managed_fields_apply(tree, kind->object, live, config, &writer, apply, &error);
+    err = client_side_apply_merge(&input, apply, &error);
+    /* kubectl migrates with further requests, which an atomic apply cannot send. */
+    if (err == ERR_OK && exchange->stage != NULL) {
+        err = client_side_apply_migrate(&input, apply, &error);
+    }
     if (err == ERR_CONFLICT) {
         fail_conflicts(exchange, apply);
     } else if (writer.converter.convert != NULL && (err == ERR_PENDING || err == ERR_FORBIDDEN)) {

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_json.h"
+#include "schema/apply/client_side_apply.h"
 #include "schema/managed_fields.h"
 #include "schema/schema_decode.h"
 
@@ -44,6 +45,19 @@ static void apply(struct arena *arena, const struct doc *live, const struct doc 
     CHECK(tree.err != ERR_OK || managed_fields_are_alike(&tree, live, live));
 }
 
+static void migrate(struct arena *arena, const struct doc *live, const struct doc *config)
+{
+    const struct managed_fields_writer writer = {
+        .manager = bytes_of_string("kubectl"), .version = bytes_of_string("apps/v1")};
+    struct managed_fields_apply made = {0};
+    struct tree tree = {.arena = arena};
+    const struct client_side_apply input = {&tree, deployment(), live, config, &writer};
+    enum err err = client_side_apply_merge(&input, &made, NULL);
+
+    err = err == ERR_OK ? client_side_apply_migrate(&input, &made, NULL) : err;
+    CHECK(err != ERR_CONFLICT || made.conflicts_count > 0);
+}
+
 /* The object and the configuration stand one behind the other, divided by a zero byte. */
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
@@ -64,5 +78,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
         return 0;
     }
     apply(&arena, &live, &config);
+    migrate(&arena, &live, &config);
     return 0;
 }

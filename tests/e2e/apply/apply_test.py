@@ -209,6 +209,40 @@ def files_directories_and_kustomizations(cluster):
     expect(cluster.data_of("unwritten") is None, "a file that cannot be read stops all")
 
 
+def objects_of_client_side_apply_are_migrated(cluster):
+    def release(**data):
+        pod = {"restartPolicy": "Never", "containers": [{"name": "app", "image": "app"}]}
+        return [config_map("app", **data), manifest("v1", "Secret", "app", stringData=data),
+                deployment("app", data["a"], env=[{"name": key} for key in data]),
+                manifest("v1", "Service", "app", spec={"type": "NodePort", "ports": [{"port": 1}]}),
+                manifest("batch/v1", "Job", "app", spec={"template": {"spec": pod}}),
+                manifest("v1", "PersistentVolumeClaim", "app", spec={
+                    "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1"}}})]
+
+    def contents(kinds):
+        found = json.loads(cluster.k("get", kinds, "app", "-n", "moved", "-o", "json"))
+        return [one.get("data") or one["spec"] for one in found["items"]]
+
+    def check(**data):
+        plain, secret, spec = contents("configmap,secret,deployment")
+        container = spec["template"]["spec"]["containers"][0]
+        expect(plain == data and set(secret) >= set(data), (plain, secret))
+        expect(container["image"] == data["a"] and len(container["env"]) == len(data), container)
+
+    cluster.k("create", "namespace", "moved")
+    cluster.k("apply", "-n", "moved", "-f", cluster.file(*release(a="1", b="1")))
+    untouched = contents("service,job,pvc")
+    cluster.apply(release(a="2"), "-n", "moved")
+    check(a="2")
+    expect(contents("service,job,pvc") == untouched, "defaults and allocated values stay")
+    has(cluster.apply(release(a="2"), "-n", "moved"), "6 unchanged")
+    cluster.apply(release(a="3", c="1"), "-n", "moved")
+    cluster.k("apply", "-n", "moved", "-f", cluster.file(*release(a="4", d="1")))
+    check(a="4", d="1")
+    cluster.k("apply", "--server-side", "-n", "moved", "-f", cluster.file(*release(a="5")))
+    check(a="5")
+
+
 def limits_are_named(cluster):
     large = [config_map("large-%d" % number, text="compressible " * 40000) for number in range(9)]
     has(cluster.apply(large, "--data", cluster.data(1)), "9 created")
@@ -224,4 +258,5 @@ if __name__ == "__main__":
     main(1, [a_release_is_one_entry, all_errors_are_reported_and_nothing_changes,
              each_document_is_authorized, each_document_is_admitted,
              a_dry_run_shows_the_diff_and_the_consequences, concurrent_applies_do_not_mix,
-             files_directories_and_kustomizations, limits_are_named])
+             files_directories_and_kustomizations, objects_of_client_side_apply_are_migrated,
+             limits_are_named])
