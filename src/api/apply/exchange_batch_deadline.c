@@ -95,7 +95,7 @@ static struct doc describe_spec(struct exchange *exchange, struct tree *tree)
             tree_append(tree, &objects, rollback_deadline_reference(tree, &key));
         }
         if (batch->health_s > 0 && i < batch->sent &&
-            rollback_health_applies(document->scope.kind)) {
+            rollback_health_is_awaited(document->scope.kind, document->object)) {
             tree_append(tree, &workloads, rollback_deadline_reference(tree, &key));
         }
     }

@@ -3,7 +3,8 @@
  * Enforcement of RollbackDeadlines. Each action runs as an internal request without a client:
  *
  *   tick ──▶ decide again in the newest state ──▶ roll back, as the author ──▶ record its failure
- *                                             └─▶ write the status, or delete the object
+ *                                             ├─▶ write the status, or delete the object
+ *                                             └─▶ read the log, and decide again
  */
 #include "api/apply/exchange_deadline_impl.h"
 
@@ -24,7 +25,7 @@ enum {
     SCRATCH_MAX = 64 << 20
 };
 
-static void end_job(struct exchange_deadline_job *job)
+static void destroy_job(struct exchange_deadline_job *job)
 {
     list_remove(&job->link);
     exchange_destroy(&job->exchange);
@@ -32,7 +33,20 @@ static void end_job(struct exchange_deadline_job *job)
     view_release(&job->view);
     object_release(&job->object);
     arena_deinit(&job->arena);
+    rollback_verdict_log_deinit(&job->log);
     free(job);
+}
+
+/* Keep what the job has read from the log, so that the next tick need not read it again. */
+static void end_job(struct exchange_deadline_job *job)
+{
+    if (job->log.count == 0) {
+        destroy_job(job);
+        return;
+    }
+    exchange_destroy(&job->exchange);
+    rights_forget(&job->rights);
+    view_release(&job->view);
 }
 
 static struct exchange_deadline_job *job_of(struct list *link)
@@ -45,7 +59,7 @@ void exchange_deadline_stop(struct exchange_shared *shared)
     struct list *link;
 
     while ((link = list_pop_front(&shared->deadlines)) != NULL) {
-        end_job(job_of(link));
+        destroy_job(job_of(link));
     }
 }
 
@@ -88,6 +102,8 @@ static enum err write_action(struct exchange_deadline_job *job,
                : ERR_CORRUPT;
 }
 
+static void act_as_server(struct exchange_deadline_job *job);
+
 static void on_newest(struct exchange *exchange)
 {
     struct exchange_deadline_job *job = exchange->sink_data;
@@ -106,7 +122,8 @@ static void on_newest(struct exchange *exchange)
         return;
     }
     if (job->failure.size == 0) {
-        action = rollback_deadline_decide(&writing.tree, exchange->view, found, now_s, &deadline);
+        action = rollback_deadline_decide(
+            &writing.tree, exchange->view, found, &job->log, now_s, &deadline);
     } else if (rollback_deadline_read(&writing.tree, found, now_s, &deadline) == ERR_OK) {
         deadline.reason = job->reason;
         rollback_deadline_fail(&deadline, job->failure, job->is_temporary);
@@ -117,6 +134,8 @@ static void on_newest(struct exchange *exchange)
         job->reason = text_format(&job->arena, "%.*s", TEXT_OF(deadline.reason));
         renew_exchange(job);
         exchange_deadline_roll_back(job);
+    } else if (action == ROLLBACK_DEADLINE_READ_LOG) {
+        exchange_deadline_read_log(job, &deadline, act_as_server);
     } else if (action != ROLLBACK_DEADLINE_WAIT &&
                write_action(job, action, &deadline, &writing) == ERR_OK) {
         exchange_write_all(exchange, &writing, on_done);
@@ -166,6 +185,13 @@ static void on_replied(void *data)
         end_job(job);
         return;
     }
+    /* The author may lack the permission, or a policy may protect the pods. */
+    if (job->deletes_pods) {
+        job->deletes_pods = false;
+        job->spares_pods = true;
+        act_as_server(job);
+        return;
+    }
     job->failure = read_failure(job, buffer_bytes(&job->exchange->reply.body));
     /* 410 counts as temporary because a newly joined server may still be fetching the history. */
     job->is_temporary =
@@ -175,19 +201,28 @@ static void on_replied(void *data)
 
 /* -- Starting jobs ----------------------------------------------------------------------------- */
 
-static bool has_room(struct exchange_shared *shared, const struct object *object, struct bytes user)
+static struct exchange_deadline_job *find_job(
+    struct exchange_shared *shared, const struct object *object)
+{
+    for (struct list *link = shared->deadlines.next; link != &shared->deadlines;
+         link = link->next) {
+        if (bytes_are_equal(object_key_encoded(job_of(link)->object), object_key_encoded(object))) {
+            return job_of(link);
+        }
+    }
+    return NULL;
+}
+
+static bool has_room(struct exchange_shared *shared, struct bytes user)
 {
     unsigned count = 0, own = 0;
 
     for (struct list *link = shared->deadlines.next; link != &shared->deadlines;
          link = link->next) {
-        const struct object *running = job_of(link)->object;
-
-        if (bytes_are_equal(object_key_encoded(running), object_key_encoded(object))) {
-            return false;
+        if (job_of(link)->exchange != NULL) {
+            count++;
+            own += rollback_deadline_is_by(job_of(link)->object, user);
         }
-        count++;
-        own += rollback_deadline_is_by(running, user);
     }
     return count < JOBS_MAX && own < USER_JOBS_MAX;
 }
@@ -195,26 +230,48 @@ static bool has_room(struct exchange_shared *shared, const struct object *object
 static void start_if_due(struct exchange_shared *shared, struct object *object)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    struct exchange_deadline_job *former = find_job(shared, object), *job;
     struct rollback_deadline deadline = {0};
-    struct exchange_deadline_job *job;
     struct tree tree = {.arena = &scratch};
 
-    if (rollback_deadline_decide(&tree, shared->window.view, object,
-            exchange_deadline_now_s(shared), &deadline) == ROLLBACK_DEADLINE_WAIT ||
-        !has_room(shared, object, GET_TEXT(&deadline.doc, RollbackDeadline.spec.author.username))) {
+    if ((former != NULL && former->exchange != NULL) ||
+        rollback_deadline_decide(&tree, shared->window.view, object,
+            former != NULL ? &former->log : NULL, exchange_deadline_now_s(shared),
+            &deadline) == ROLLBACK_DEADLINE_WAIT ||
+        !has_room(shared, GET_TEXT(&deadline.doc, RollbackDeadline.spec.author.username))) {
         return;
     }
     job = malloc(sizeof *job);
     CHECK(job != NULL);
     *job = (struct exchange_deadline_job){.shared = shared, .object = object_ref(object)};
+    if (former != NULL) {
+        job->log = former->log;
+        former->log = (struct rollback_verdict_log){0};
+        destroy_job(former);
+    }
     arena_init(&job->arena, SCRATCH_MAX);
     rights_init(&job->rights);
     list_push_back(&shared->deadlines, &job->link);
     act_as_server(job);
 }
 
+static void destroy_idle_jobs(struct exchange_shared *shared)
+{
+    for (struct list *link = shared->deadlines.next; link != &shared->deadlines;) {
+        struct exchange_deadline_job *job = job_of(link);
+        const struct object *found =
+            object_map_get(view_map(shared->window.view), object_key_encoded(job->object));
+
+        link = link->next;
+        if (job->exchange == NULL && (found == NULL || !rollback_deadline_is_pending(found))) {
+            destroy_job(job);
+        }
+    }
+}
+
 void exchange_deadline_tick(struct exchange_shared *shared)
 {
+    destroy_idle_jobs(shared);
     /* A mirror does not enforce deadlines, because they belong to its source cluster. */
     if (shared->aside != NULL || !core_is_leader(shared->core) ||
         mirror_find(shared->window.view) != NULL) {

@@ -12,17 +12,34 @@
 #include "api/history/exchange_rollback_impl.h"
 #include "history/rollback/rollback_deadline.h"
 
-/* The running action for one deadline. Its internal requests have the job as their `sink_data`. */
+struct exchange_deadline_job;
+
+/* A read of the log, for the resource and namespace of `wanted`. */
+struct exchange_deadline_scan {
+    struct core_catchup catchup;
+    struct object_key wanted; /* In the exchange's arena. */
+    struct object_key_range range;
+    unsigned pages;
+    void (*on_read)(struct exchange_deadline_job *job);
+};
+
+/* The running action for one deadline. Its internal requests have the job as their `sink_data`. A
+ * job that has read the log stays in the list, without an exchange, while its deadline is pending.
+ */
 struct exchange_deadline_job {
     struct list link;
     struct exchange_shared *shared;
-    struct exchange *exchange; /* The request that is under way. */
+    struct exchange *exchange; /* The request that is under way; NULL: the job is idle. */
     struct object *object;     /* The RollbackDeadline that the job acts on. */
     struct arena arena;
     struct doc spec;      /* The spec of `object` during the rollback, in the exchange's arena. */
     struct bytes reason;  /* Why the rollback is due, or empty. */
     struct bytes failure; /* Why the rollback failed, or empty. */
     bool is_temporary;
+    bool deletes_pods; /* The rollback also deletes stuck pods of StatefulSets. */
+    bool spares_pods;  /* It has failed with these deletions, and runs without them. */
+    struct rollback_verdict_log log;
+    struct exchange_deadline_scan scan;
     struct view *view;    /* The state with the restored roles and admission rules; may be NULL. */
     struct rights rights; /* The RBAC rules of `view`. */
 };
@@ -31,6 +48,11 @@ static inline int64_t exchange_deadline_now_s(const struct exchange_shared *shar
 {
     return (int64_t)(env_wall_ms(shared->env) / 1000);
 }
+
+/* exchange_deadline_log.c: read the changes that `deadline` wants into job->log, and call
+ * `on_read`. A temporary failure sends an error response instead. */
+void exchange_deadline_read_log(struct exchange_deadline_job *job,
+    const struct rollback_deadline *deadline, void (*on_read)(struct exchange_deadline_job *job));
 
 /* exchange_deadline_rollback.c: start the rollback in job->exchange, acting as the author. */
 void exchange_deadline_roll_back(struct exchange_deadline_job *job);

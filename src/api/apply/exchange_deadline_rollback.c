@@ -9,6 +9,7 @@
 #include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "history/rollback/rollback_stuck_pods.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -113,7 +114,23 @@ static struct bytes describe(struct exchange *exchange, struct bytes text)
                      plan->consequences_count - KEPT_NAMED);
 }
 
-static bool end_deadline(struct exchange *exchange)
+/* Let the old version run again. `out_message` is the reason for the rollback, with the pods. */
+static bool resolve_stuck_pods(struct exchange *exchange, struct bytes *out_message)
+{
+    struct exchange_deadline_job *job = exchange->sink_data;
+    const struct rollback_source source = exchange_rollback_source(exchange);
+    struct bytes pods = {0};
+    enum err err = rollback_stuck_pods_resolve(
+        &exchange->past.back.rollback->plan, &source, !job->spares_pods, &pods);
+
+    job->deletes_pods = !job->spares_pods && pods.size > 0;
+    *out_message = pods.size == 0 ? job->reason
+                                  : text_format(&exchange->arena, "%.*s; %.*s",
+                                        TEXT_OF(job->reason), TEXT_OF(pods));
+    return exchange_check(exchange, err);
+}
+
+static bool end_deadline(struct exchange *exchange, struct bytes message)
 {
     struct exchange_deadline_job *job = exchange->sink_data;
     struct writing *writing = &exchange->past.back.rollback->writing;
@@ -122,7 +139,7 @@ static bool end_deadline(struct exchange *exchange)
         &writing->tree, job->object, exchange_deadline_now_s(job->shared), &deadline);
 
     if (err == ERR_OK) {
-        rollback_deadline_end(&deadline, "RolledBack", describe(exchange, job->reason));
+        rollback_deadline_end(&deadline, "RolledBack", describe(exchange, message));
         err = rollback_deadline_write(&deadline, writing);
     }
     return exchange_check(exchange, err);
@@ -133,6 +150,7 @@ static bool on_planned(struct exchange *exchange)
     struct exchange_deadline_job *job = exchange->sink_data;
     const struct object *found =
         object_map_get(view_map(exchange->view), object_key_encoded(job->object));
+    struct bytes message = {0};
 
     if (found == NULL || object_revision(found) != object_revision(job->object)) {
         exchange_fail_err(exchange, ERR_CONFLICT); /* The deadline was just confirmed. */
@@ -143,7 +161,8 @@ static bool on_planned(struct exchange *exchange)
         return false;
     }
     return restore_rules(exchange) && exchange_deadline_check_author(job) &&
-           authorize_steps(exchange) && end_deadline(exchange);
+           resolve_stuck_pods(exchange, &message) && authorize_steps(exchange) &&
+           end_deadline(exchange, message);
 }
 
 /* -- The request ------------------------------------------------------------------------------- */

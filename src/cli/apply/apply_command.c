@@ -289,19 +289,29 @@ static enum err print_outcome(const struct doc *deadline, bool is_quiet)
 {
     const struct doc *status = GET(deadline, RollbackDeadline.status);
     struct bytes phase = GET_TEXT(status, RollbackDeadlineStatus.phase);
+    struct bytes message = GET_TEXT(status, RollbackDeadlineStatus.message);
     bool is_rolled_back = text_is(phase, "RolledBack");
+    bool is_unknown = text_begins(message, ROLLBACK_VERDICT_UNKNOWN);
 
     if (is_rolled_back || text_is(phase, "Stopped")) {
         (void)fputs(
             is_rolled_back ? "reckon apply: rolled back: " : "reckon apply: NOT rolled back: ",
             stderr);
-        shown_text_print(stderr, GET_TEXT(status, RollbackDeadlineStatus.message), true);
+        shown_text_print(stderr, message, true);
         (void)fputs("\n", stderr);
         return ERR_REFUSED;
     }
+    if (is_unknown) {
+        (void)fputs("Warning: ", stderr);
+        shown_text_print(stderr, message, true);
+        (void)fputs("\n", stderr);
+    }
     if (!is_quiet) {
-        (void)printf(text_is(phase, "Confirmed") ? "The change was confirmed, and stays.\n"
-                                                 : "All workloads are healthy.\n");
+        (void)puts(text_is(phase, "Confirmed") ? "The change was confirmed, and stays."
+                   : is_unknown                ? "No workload is known to have failed."
+                   : GET_COUNT(deadline, RollbackDeadline.spec.workloads) == 0
+                       ? "The input has no workloads, so nothing was checked."
+                       : "All workloads are healthy.");
     }
     return ERR_OK;
 }

@@ -8,13 +8,11 @@
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "history/rollback/rollback_health.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/type_registry.h"
 
 #define COMPONENT "rollback-deadline-controller"
 
@@ -143,48 +141,24 @@ static int64_t time_of(const struct object *object, const char *part, const char
     return lookup_seconds(object_peek_text(object, part, field));
 }
 
-/* The worst health of the workloads; `deadline->reason` names the first that has it. A workload
- * that was deleted, as a Job is after its TTL, does not count. */
-static enum rollback_health worst_health(
-    struct rollback_deadline *deadline, const struct view *view)
-{
-    const struct doc *workloads = GET(&deadline->doc, RollbackDeadline.spec.workloads);
-    struct arena *arena = deadline->tree->arena;
-    enum rollback_health worst = ROLLBACK_HEALTHY;
-
-    FOR_EACH (item, workloads) {
-        const struct object_key key = rollback_deadline_read_key(item);
-        const struct object *workload = view_get(view, &key);
-        const struct schema_kind *kind = registry_kind_of(view, &key);
-        const struct arena_mark mark = arena_mark(arena);
-        struct bytes why = {0};
-        enum rollback_health health = workload == NULL || kind == NULL ? ROLLBACK_HEALTHY
-                                      : kind->custom != NULL
-                                          ? rollback_health_of_custom(workload, arena, &why)
-                                          : rollback_health_of(workload, arena, &why);
-
-        if (health <= worst) {
-            arena_release(arena, mark);
-            continue;
-        }
-        worst = health;
-        deadline->reason = text_format(arena, "%s/%.*s%s%.*s %s (%.*s)", kind->singular,
-            TEXT_OF(key.name), key.namespace.size > 0 ? " -n " : "", TEXT_OF(key.namespace),
-            health == ROLLBACK_FAILED ? "failed" : "was not healthy in time", TEXT_OF(why));
-    }
-    return worst;
-}
-
 /* Choose the next action from the workloads' health. They must stay healthy for a while, because a
  * pod without a readiness probe is briefly ready before it crashes. */
-static enum rollback_deadline_action decide_health(
-    struct rollback_deadline *deadline, const struct view *view)
+static enum rollback_deadline_action decide_health(struct rollback_deadline *deadline,
+    const struct view *view, const struct rollback_verdict_log *log)
 {
-    enum rollback_health health = worst_health(deadline, view);
+    const struct rollback_verdict verdict =
+        rollback_verdict_find(view, GET(&deadline->doc, RollbackDeadline.spec),
+            object_created_revision(deadline->object), log, deadline->tree->arena);
+    const enum rollback_health health = verdict.health;
     int64_t since_s = time_of(deadline->object, "status", "healthySince");
     bool is_over = deadline->now_s >= time_of(deadline->object, "spec", "healthyBy");
 
+    if (verdict.needs_log) {
+        deadline->wanted = verdict.wanted;
+        return ROLLBACK_DEADLINE_READ_LOG;
+    }
     if (health == ROLLBACK_FAILED || (health == ROLLBACK_WAITING && is_over)) {
+        deadline->reason = verdict.text;
         return ROLLBACK_DEADLINE_ROLL_BACK;
     }
     if (health == ROLLBACK_WAITING) {
@@ -195,8 +169,9 @@ static enum rollback_deadline_action decide_health(
         (since_s != 0 && deadline->now_s >= since_s + ROLLBACK_DEADLINE_STABLE_SECONDS)) {
         set_status(deadline, FIELD(RollbackDeadlineStatus.healthy), doc_bool(true));
         if (time_of(deadline->object, "spec", "confirmBy") == 0) {
-            rollback_deadline_end(
-                deadline, "Succeeded", bytes_of_string("all workloads are healthy"));
+            rollback_deadline_end(deadline, "Succeeded", verdict.text);
+        } else if (health == ROLLBACK_UNKNOWN) {
+            set_message(deadline, verdict.text);
         }
         return ROLLBACK_DEADLINE_UPDATE;
     }
@@ -209,7 +184,8 @@ static enum rollback_deadline_action decide_health(
 }
 
 enum rollback_deadline_action rollback_deadline_decide(struct tree *tree, const struct view *view,
-    const struct object *object, int64_t now_s, struct rollback_deadline *out_deadline)
+    const struct object *object, const struct rollback_verdict_log *log, int64_t now_s,
+    struct rollback_deadline *out_deadline)
 {
     int64_t confirm_s = time_of(object, "spec", "confirmBy");
     bool is_unconfirmed = confirm_s != 0 && now_s >= confirm_s;
@@ -233,7 +209,7 @@ enum rollback_deadline_action rollback_deadline_decide(struct tree *tree, const 
     }
     return GET_BOOL(&out_deadline->doc, RollbackDeadline.status.healthy)
                ? ROLLBACK_DEADLINE_WAIT
-               : decide_health(out_deadline, view);
+               : decide_health(out_deadline, view, log);
 }
 
 /* -- Operations -------------------------------------------------------------------------------- */

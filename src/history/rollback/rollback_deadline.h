@@ -15,6 +15,7 @@
 #ifndef HISTORY_ROLLBACK_ROLLBACK_DEADLINE_H
 #define HISTORY_ROLLBACK_ROLLBACK_DEADLINE_H
 
+#include "history/rollback/rollback_verdict.h"
 #include "writer/writing.h"
 
 #define ROLLBACK_DEADLINE_SECONDS_MAX (24 * 3600)
@@ -26,7 +27,8 @@
 
 enum rollback_deadline_action {
     ROLLBACK_DEADLINE_WAIT,
-    ROLLBACK_DEADLINE_UPDATE, /* Write the changed status. */
+    ROLLBACK_DEADLINE_UPDATE,   /* Write the changed status. */
+    ROLLBACK_DEADLINE_READ_LOG, /* Read the changes of `wanted`, and decide again. */
     ROLLBACK_DEADLINE_ROLL_BACK,
     ROLLBACK_DEADLINE_DELETE
 };
@@ -37,7 +39,8 @@ struct rollback_deadline {
     const struct object *object; /* The stored version; NULL if it is being created. */
     struct doc doc;
     int64_t now_s;
-    struct bytes reason; /* Why the rollback is due. */
+    struct bytes reason;      /* Why the rollback is due. */
+    struct object_key wanted; /* As in struct rollback_verdict. */
 };
 
 /* The key of the deadline with this name, and a walk over all of them. */
@@ -62,9 +65,10 @@ MUST_USE enum err rollback_deadline_read(struct tree *tree, const struct object 
     int64_t now_s, struct rollback_deadline *out_deadline);
 
 /* Decide the next action for `object`. `out_deadline` is set unless the action is to wait or to
- * delete. A failure sets `tree->err`. */
+ * delete. `log` may be NULL. A failure sets `tree->err`. */
 enum rollback_deadline_action rollback_deadline_decide(struct tree *tree, const struct view *view,
-    const struct object *object, int64_t now_s, struct rollback_deadline *out_deadline);
+    const struct object *object, const struct rollback_verdict_log *log, int64_t now_s,
+    struct rollback_deadline *out_deadline);
 
 /* Move the deadline from Pending to the final `phase`. */
 void rollback_deadline_end(

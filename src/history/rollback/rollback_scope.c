@@ -5,6 +5,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "history/rollback/rollback_stuck_pods.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -298,6 +299,7 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     if (scope->also != NULL || is_custom(scope->kind)) {
         rollback_order(rollback);
     }
+    rollback_stuck_pods_note(rollback, &source);
     return rollback_find_stale_pods(rollback, &source, options->restarts);
 }
 

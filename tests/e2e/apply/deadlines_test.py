@@ -50,10 +50,10 @@ def set_pod_status(cluster, namespace, label, status, server=1):
 class Release:
     """A change that is rolled back when fail() is called. Its client is killed at once."""
 
-    def __init__(self, cluster, job, objects, *flags, namespace="default"):
+    def __init__(self, cluster, job, objects, *flags, namespace="default", **job_spec):
         self.cluster, self.job, self.namespace = cluster, job, namespace
         trigger = manifest("batch/v1", "Job", job, namespace, spec={
-            "backoffLimit": 0, "template": {"spec": {
+            **job_spec, "backoffLimit": 0, "template": {"spec": {
                 "restartPolicy": "Never", "containers": [{"name": "app", "image": "app"}]}}})
         with cluster.start_apply([*objects, trigger], "--rollback-on-failure", "--timeout", "1h",
                                  *flags) as client:
@@ -120,6 +120,69 @@ def health_decides(cluster):
     has(cluster.apply([deployment("app", "app:broken")], "--rollback-on-failure", "--timeout", "1s",
                       code=1), "rolled back: deployment/app -n default was not healthy in time")
     has(cluster.k("get", "deployment/app", "-o", "wide"), "app:1")
+
+
+def a_failed_job_counts_after_its_deletion(cluster):
+    cluster.apply([config_map("migrated", a="1")])
+    release = Release(cluster, "expiring", [config_map("migrated", a="2")],
+                      ttlSecondsAfterFinished=0)
+    has(release.fail("RolledBack"), "job/expiring -n default failed")
+    expect(cluster.data_of("migrated") == {"a": "1"}, "the change is reverted")
+
+
+def claims_and_definitions_are_judged(cluster):
+    def claim(name, storage_class):
+        return manifest("v1", "PersistentVolumeClaim", name, spec={
+            "storageClassName": storage_class, "accessModes": ["ReadWriteOnce"],
+            "resources": {"requests": {"storage": "1Gi"}}})
+
+    flags = ("--rollback-on-failure", "--timeout", "1s")
+    cluster.apply([definition("Gadget"), manifest(
+        "storage.k8s.io/v1", "StorageClass", "late", provisioner="example.com/late",
+        volumeBindingMode="WaitForFirstConsumer")])
+    has(cluster.apply([claim("unbound", "absent")], *flags, code=1), "is not bound")
+    has(cluster.apply([definition("Gadget", plural="others")], "--rollback-on-failure", code=1),
+        "its names were not accepted")
+    with cluster.start_apply([claim("unused", "late"), resource("Gadget", "quiet")],
+                             *flags) as client:
+        shown = client.stdout.read()
+    has(shown, "Warning: cannot judge the health of persistentvolumeclaim/unused",
+        "gadget/quiet -n default (it has no status)")
+    expect(client.returncode == 0 and "All workloads" not in shown, shown)
+
+
+def an_old_failure_does_not_count(cluster):
+    stalled = deployment("stalled", "app")
+    stalled["spec"]["progressDeadlineSeconds"] = 1
+    cluster.apply([stalled])
+    cluster.watch("/apis/apps/v1/namespaces/default/deployments",
+                  lambda one: "ProgressDeadlineExceeded" in json.dumps(one["status"]))
+    stalled["spec"]["revisionHistoryLimit"] = 3
+    has(cluster.apply([stalled], "--rollback-on-failure", "--timeout", "2s", code=1),
+        "was not healthy in time (since before the apply")
+
+
+def a_stateful_set_gets_its_old_pods_back(cluster):
+    def stateful_set(name, image):
+        return {**deployment(name, image), "kind": "StatefulSet"}
+
+    def await_pod(name, image):
+        cluster.watch(CORE % "default" + "pods", lambda one: one["metadata"]["name"] == name + "-0"
+                      and one["spec"]["containers"][0]["image"] == image)
+
+    def break_and_fail(name, *flags):
+        cluster.apply([stateful_set(name, "good")])
+        set_pod_status(cluster, "default", name, {
+            "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+        release = Release(cluster, "breaks-" + name, [stateful_set(name, "bad")], *flags)
+        await_pod(name, "bad")
+        return release.fail("RolledBack")
+
+    has(break_and_fail("db"), "deleted the unready pods of the reverted version: pod/db-0")
+    await_pod("db", "good")
+    cluster.grant("sam", ["*"], "*", "statefulsets", "jobs")
+    has(break_and_fail("queue", *cluster.login("sam")), "run: kubectl delete pod queue-0")
+    await_pod("queue", "bad")
 
 
 def a_user_who_locks_herself_out_gets_back_in(cluster):
@@ -400,6 +463,8 @@ def the_deadline_outlives_the_leader(cluster):
 
 if __name__ == "__main__":
     main(3, [an_unconfirmed_change_is_reverted, a_confirmed_change_stays, health_decides,
+             a_failed_job_counts_after_its_deletion, claims_and_definitions_are_judged,
+             an_old_failure_does_not_count, a_stateful_set_gets_its_old_pods_back,
              a_user_who_locks_herself_out_gets_back_in,
              a_policy_or_webhook_does_not_block_its_own_rollback,
              a_failing_webhook_of_others_delays_the_rollback,

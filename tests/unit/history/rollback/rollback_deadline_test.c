@@ -54,7 +54,7 @@ static enum rollback_deadline_action step(int64_t seconds, const char *failure)
         &writing, &(struct writing_source){
                       .view = view, .arena = &rollback_rig.arena, .on_chance_wanted = fill_random});
     action = rollback_deadline_decide(
-        &writing.tree, view, the_deadline(), applied_s + seconds, &deadline);
+        &writing.tree, view, the_deadline(), NULL, applied_s + seconds, &deadline);
     if (failure != NULL && action == ROLLBACK_DEADLINE_ROLL_BACK) {
         rollback_deadline_fail(&deadline, bytes_of_string(failure), true);
     } else if (action != ROLLBACK_DEADLINE_UPDATE) {
@@ -126,16 +126,17 @@ TEST_WITH(the_golden_deadline_is_enforced, rollback_rig_setup, rollback_rig_tear
     file = fopen(TESTS_DIR "/golden/rollback-deadline-1.bin", "rb");
     assert_non_null(file);
     object = object_create(&(struct object_parts){object_key_encoded(the_deadline()),
-        object_uid(the_deadline()), 1, 1, bytes_of(golden, fread(golden, 1, sizeof golden, file))});
+        object_uid(the_deadline()), object_created_revision(the_deadline()),
+        object_revision(the_deadline()), bytes_of(golden, fread(golden, 1, sizeof golden, file))});
     assert_int_equal(fclose(file), 0);
     view = state_view(rollback_rig.api.state);
     tree_init(&tree, &rollback_rig.arena);
     due_s = lookup_seconds(object_peek_text(object, "spec", "healthyBy"));
     assert_true(rollback_deadline_is_pending(object));
     assert_true(rollback_deadline_is_by(object, bytes_of_string("test")));
-    assert_int_equal(rollback_deadline_decide(&tree, view, object, due_s - 1, &deadline),
+    assert_int_equal(rollback_deadline_decide(&tree, view, object, NULL, due_s - 1, &deadline),
         ROLLBACK_DEADLINE_WAIT);
-    assert_int_equal(rollback_deadline_decide(&tree, view, object, due_s, &deadline),
+    assert_int_equal(rollback_deadline_decide(&tree, view, object, NULL, due_s, &deadline),
         ROLLBACK_DEADLINE_ROLL_BACK);
     assert_true(
         text_is(rollback_deadline_read_key(tree_at(&deadline.doc, "spec.objects.0")).name, "web"));
