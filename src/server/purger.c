@@ -15,13 +15,12 @@ enum {
     LOOK_MS = 100,
     RETRY_MS = 60000,
     NUMBER_SIZE = 8,
-    CAPACITY = DATA_FILE_SIZE_MAX / NUMBER_SIZE /* Of the file. */
+    FILE_SIZE_MAX = (PURGER_PENDING_MAX + 1) * NUMBER_SIZE,
+    BATCH_MAX = 64 /* Bodies per job; the archive's other writes wait meanwhile. */
 };
 
 /* In the file: not a body that is to go, but the purge behind which the archive is written anew. */
 #define CLEANING (1ull << 63)
-
-_Static_assert(PURGER_PENDING_MAX < CAPACITY, "the file holds them all");
 
 struct purger {
     struct env *env;
@@ -29,20 +28,23 @@ struct purger {
     struct store *store;
     struct replica *replica; /* NULL before the start and after the close. */
     struct env_timer *timer;
-    uint64_t *pending; /* CAPACITY of them. */
-    size_t count;
+    uint64_t *pending;
+    size_t count, capacity;
+    size_t unsaved;    /* Removed bodies that the file still lists. */
     bool is_dirty;     /* The file does not say what is pending. */
     bool is_busy;      /* The job is under way. */
     bool is_scrubbing; /* The journal's files may still have erased data. */
     bool is_failing;   /* The file could not be written: told once. */
     struct store_job job;
-    struct buffer file; /* What the job writes. */
-    uint64_t index;     /* What the job removes. */
-    uint64_t skipped;   /* Not there yet; 0 for none. */
-    uint64_t cleaning;  /* The last purge behind which the archive was not written anew; 0: none. */
-    uint64_t cleaned;   /* The same when the job that does it began. */
-    bool is_cleaned;    /* Once already; again when the journal is scrubbed. */
-    uint64_t retry_ms;  /* Not before this time. */
+    struct buffer file;          /* What the job writes. */
+    uint64_t batch[BATCH_MAX];   /* What the job removes. */
+    enum err results[BATCH_MAX]; /* Of the first `batch_count`, once the job is done. */
+    size_t batch_count;
+    uint64_t skipped;  /* Not there yet; 0 for none. */
+    uint64_t cleaning; /* The last purge behind which the archive was not written anew; 0: none. */
+    uint64_t cleaned;  /* The same when the job that does it began. */
+    bool is_cleaned;   /* Once already; again when the journal is scrubbed. */
+    uint64_t retry_ms; /* Not before this time. */
     void (*on_removed)(void *data); /* NULL: nobody is told. */
     void *removed_data;
 };
@@ -84,22 +86,41 @@ static void save(struct purger *purger)
     uint8_t *at;
 
     buffer_clear(&purger->file);
-    at = buffer_reserve(&purger->file, DATA_FILE_SIZE_MAX);
+    at = buffer_reserve(&purger->file, (purger->count + 1) * NUMBER_SIZE);
     if (at == NULL) {
         return; /* Tried again when the timer expires. */
     }
     for (size_t i = 0; i < purger->count; i++) {
         bytes_put_u64(at + i * NUMBER_SIZE, purger->pending[i]);
     }
-    if (purger->cleaning != 0 && purger->count < CAPACITY) {
+    if (purger->cleaning != 0) {
         bytes_put_u64(at + purger->count * NUMBER_SIZE, CLEANING | purger->cleaning);
         buffer_commit(&purger->file, NUMBER_SIZE);
     }
     buffer_commit(&purger->file, purger->count * NUMBER_SIZE);
     purger->is_dirty = false;
+    purger->unsaved = 0;
     purger->is_busy = true;
     purger->job = (struct store_job){.run = write_file, .on_done = on_file_written};
     store_submit(purger->store, &purger->job, true);
+}
+
+static bool add_pending(struct purger *purger, uint64_t index)
+{
+    if (purger->count == purger->capacity) {
+        size_t capacity = purger->capacity == 0 ? PURGE_MAX : 2 * purger->capacity;
+        uint64_t *grown = capacity > PURGER_PENDING_MAX
+                              ? NULL
+                              : realloc(purger->pending, capacity * sizeof *grown);
+
+        if (grown == NULL) {
+            return false;
+        }
+        purger->pending = grown;
+        purger->capacity = capacity;
+    }
+    purger->pending[purger->count++] = index;
+    return true;
 }
 
 static enum err load(struct purger *purger, struct error *error)
@@ -107,7 +128,7 @@ static enum err load(struct purger *purger, struct error *error)
     AUTO(buffer_deinit) struct buffer file = {0};
     enum err err;
 
-    buffer_init(&file, DATA_FILE_SIZE_MAX);
+    buffer_init(&file, FILE_SIZE_MAX);
     err = data_dir_read(purger->env, purger->dir, DATA_FILE_PURGES, &file, error);
     if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -120,8 +141,8 @@ static enum err load(struct purger *purger, struct error *error)
 
         if (number & CLEANING) {
             purger->cleaning = number & ~CLEANING;
-        } else {
-            purger->pending[purger->count++] = number;
+        } else if (!add_pending(purger, number)) {
+            return error_set(error, ERR_NO_MEMORY, "%s/purges: out of memory", purger->dir);
         }
     }
     return ERR_OK;
@@ -129,23 +150,57 @@ static enum err load(struct purger *purger, struct error *error)
 
 /* -- The work ---------------------------------------------------------------------------------- */
 
-static enum err purge_body(
-    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+/* ERR_INVALID: it has no body. ERR_GONE: the whole entry is gone. */
+static bool is_removed(enum err result)
 {
-    return ops->purge_body(archive, LIST_ITEM(job, struct purger, job)->index);
+    return result == ERR_OK || result == ERR_GONE || result == ERR_INVALID;
 }
 
-static void forget(struct purger *purger, uint64_t index)
+/* The batch is cut after the first body that cannot be removed. */
+static enum err purge_bodies(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    size_t kept = 0;
+    struct purger *purger = LIST_ITEM(job, struct purger, job);
+    size_t count = purger->batch_count;
+    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < purger->count; i++) {
-        if (purger->pending[i] != index) {
-            purger->pending[kept++] = purger->pending[i];
+    for (purger->batch_count = 0; purger->batch_count < count && is_removed(err);) {
+        err = ops->purge_body(archive, purger->batch[purger->batch_count]);
+        purger->results[purger->batch_count++] = err;
+    }
+    return is_removed(err) ? ERR_OK : err;
+}
+
+static bool has_index(const uint64_t *indices, size_t count, uint64_t index)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (indices[i] == index) {
+            return true;
         }
     }
+    return false;
+}
+
+/* A long list is saved only when it has shrunk by an eighth: a purge can be repeated. */
+static void forget(struct purger *purger, const uint64_t *indices, size_t count)
+{
+    uint64_t low = UINT64_MAX, high = 0;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        low = indices[i] < low ? indices[i] : low;
+        high = indices[i] > high ? indices[i] : high;
+    }
+    for (size_t i = 0; i < purger->count; i++) {
+        uint64_t index = purger->pending[i];
+
+        if (index < low || index > high || !has_index(indices, count, index)) {
+            purger->pending[kept++] = index;
+        }
+    }
+    purger->unsaved += purger->count - kept;
     purger->count = kept;
-    purger->is_dirty = true;
+    purger->is_dirty |= purger->unsaved > kept / 8;
 }
 
 static bool is_fetching(const struct purger *purger)
@@ -161,24 +216,33 @@ static bool is_fetching(const struct purger *purger)
 static void on_purged(struct store_job *job, enum err result)
 {
     struct purger *purger = LIST_ITEM(job, struct purger, job);
+    uint64_t removed[BATCH_MAX];
+    size_t count = 0;
 
     purger->is_busy = false;
-    if (result == ERR_GONE && is_fetching(purger)) {
-        /* It may still come, with its body: the others are waited for in the meantime. */
-        purger->skipped = purger->index;
+    for (size_t i = 0; i < purger->batch_count; i++) {
+        uint64_t index = purger->batch[i];
+
+        if (purger->results[i] == ERR_GONE && is_fetching(purger)) {
+            /* It may still come, with its body: the others are waited for in the meantime. */
+            purger->skipped = index;
+        } else if (is_removed(purger->results[i])) {
+            removed[count++] = index;
+            trace(TRACE_INFO, "purger", "erased the body of entry %" PRIu64, index);
+        } else if (purger->results[i] != ERR_BUSY) { /* ERR_BUSY: very soon. */
+            trace(TRACE_WARNING, "purger", "cannot erase the body of entry %" PRIu64 " yet: %s",
+                index, err_text(purger->results[i]));
+        }
+    }
+    if (count == 0) {
         return;
     }
-    /* ERR_INVALID: it has no body. ERR_GONE: the whole entry is gone. ERR_BUSY: very soon. */
-    if (result == ERR_OK || result == ERR_GONE || result == ERR_INVALID) {
-        forget(purger, purger->index);
-        if (purger->on_removed != NULL) {
-            purger->on_removed(purger->removed_data);
-        }
-        trace(TRACE_INFO, "purger", "erased the body of entry %" PRIu64, purger->index);
+    forget(purger, removed, count);
+    if (purger->on_removed != NULL) {
+        purger->on_removed(purger->removed_data);
+    }
+    if (result == ERR_OK) {
         go_on(purger);
-    } else if (result != ERR_BUSY) {
-        trace(TRACE_WARNING, "purger", "cannot erase the body of entry %" PRIu64 " yet: %s",
-            purger->index, err_text(result));
     }
 }
 
@@ -240,33 +304,32 @@ static void begin_cleaning(
     }
 }
 
-static void begin_purge(struct purger *purger, uint64_t index)
+static void begin_purge(struct purger *purger)
 {
-    purger->index = index;
+    for (size_t i = 0; i < purger->batch_count; i++) {
+        purger->results[i] = ERR_BUSY; /* If the job does not run. */
+    }
     purger->is_busy = true;
-    purger->job = (struct store_job){.run = purge_body, .on_done = on_purged};
+    purger->job = (struct store_job){.run = purge_bodies, .on_done = on_purged};
     store_submit(purger->store, &purger->job, true);
 }
 
-/* The first that may go and stands behind the one that was skipped last; 0: none. */
-static uint64_t choose(const struct purger *purger, uint64_t limit)
+/* Fill the batch with bodies that may go, starting after the one that was skipped last. */
+static void choose(struct purger *purger, uint64_t limit)
 {
-    uint64_t first = 0;
-    bool is_behind = false;
+    size_t start = 0;
 
-    for (size_t i = 0; i < purger->count; i++) {
-        uint64_t index = purger->pending[i];
-
-        if (index > limit) {
-            continue;
-        }
-        if (is_behind) {
-            return index;
-        }
-        first = first == 0 ? index : first;
-        is_behind = index == purger->skipped;
+    for (size_t i = 0; purger->skipped != 0 && start == 0 && i < purger->count; i++) {
+        start = purger->pending[i] == purger->skipped ? i + 1 : 0;
     }
-    return first;
+    purger->batch_count = 0;
+    for (size_t i = 0; i < purger->count && purger->batch_count < BATCH_MAX; i++) {
+        uint64_t index = purger->pending[(start + i) % purger->count];
+
+        if (index <= limit) {
+            purger->batch[purger->batch_count++] = index;
+        }
+    }
 }
 
 static void go_on(struct purger *purger)
@@ -274,7 +337,6 @@ static void go_on(struct purger *purger)
     struct replica_status status;
     uint64_t wanted = 0;
     uint64_t limit;
-    uint64_t due;
 
     if (purger->is_busy || purger->replica == NULL) {
         return;
@@ -293,9 +355,9 @@ static void go_on(struct purger *purger)
             wanted = index;
         }
     }
-    due = choose(purger, limit);
-    if (due != 0) {
-        begin_purge(purger, due);
+    choose(purger, limit);
+    if (purger->batch_count > 0) {
+        begin_purge(purger);
     } else if (wanted != 0) {
         replica_want_image(purger->replica, wanted);
     } else {
@@ -320,14 +382,12 @@ static void on_timer_expired(void *data)
 void purger_add(struct purger *purger, const struct purge *purge)
 {
     for (uint32_t i = 0; i < purge->count; i++) {
-        if (purger->count >= PURGER_PENDING_MAX) {
+        if (!add_pending(purger, purge->indices[i])) {
             trace(TRACE_ERROR, "purger",
                 "too many pending purges: the body of entry %" PRIu64
                 " was not erased, purge it again",
                 purge->indices[i]);
-            continue;
         }
-        purger->pending[purger->count++] = purge->indices[i];
     }
     purger->is_dirty = true;
     if (!purger->is_busy) {
@@ -389,10 +449,8 @@ enum err purger_create(struct env *env, const char *dir, struct store *store,
     purger->env = env;
     purger->dir = dir;
     purger->store = store;
-    buffer_init(&purger->file, DATA_FILE_SIZE_MAX);
-    purger->pending = calloc(CAPACITY, sizeof *purger->pending);
-    err = purger->pending == NULL ? ERR_NO_MEMORY
-                                  : env_timer_create(env, on_timer_expired, purger, &purger->timer);
+    buffer_init(&purger->file, FILE_SIZE_MAX);
+    err = env_timer_create(env, on_timer_expired, purger, &purger->timer);
     if (err != ERR_OK) {
         error_set(error, err, "out of memory");
     } else {

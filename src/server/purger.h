@@ -21,7 +21,7 @@
 #include "log/purge.h"
 #include "log/replica.h"
 
-#define PURGER_PENDING_MAX 8192
+#define PURGER_PENDING_MAX (1u << 24)
 
 struct purger;
 

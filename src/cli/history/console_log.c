@@ -8,11 +8,10 @@
 
 enum {
     ENTRIES_BODIES = 2,
-    BATCH = 256, /* Entries per request. */
+    BATCH = 256,          /* Entries per request, */
+    BATCH_SIZE = 8 << 20, /* and bytes after which further replies are dropped. */
     ARGUMENTS_MAX = 64
 };
-
-#define BATCH_SIZE_MAX ((size_t)BATCH * (ENTRY_BODY_MAX + 2 * ENTRY_HEADER_MAX))
 
 /* Implements the part of log/archive.h that a replay needs, by RPCs to the server. */
 struct archive {
@@ -22,7 +21,8 @@ struct archive {
 
 static enum err collect(void *data, struct bytes payload, struct error *error)
 {
-    enum err err = buffer_append(data, payload.base, payload.size);
+    struct buffer *out = data;
+    enum err err = out->size < BATCH_SIZE ? buffer_append(out, payload.base, payload.size) : ERR_OK;
 
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
 }
@@ -67,18 +67,21 @@ static enum err forward_entry(void *data, const struct archive_entry *entry)
 static enum err read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
     archive_entry_fn on_entry, void *data)
 {
-    AUTO(buffer_deinit) struct buffer batch = {.size_max = BATCH_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer batch = {.size_max = BATCH_SIZE + REPLY_PAYLOAD_MAX};
     struct entry_counter entry_counter = {.on_entry = on_entry, .data = data, .count = BATCH};
+    uint64_t wanted = BATCH;
     enum err err = ERR_OK;
 
     while (err == ERR_OK && entry_counter.count > 0 && entries_max > 0) {
         err = call_server(archive, VERB_ENTRIES,
-            (uint64_t[]){index, entries_max < BATCH ? entries_max : BATCH, ENTRIES_BODIES}, 3,
+            (uint64_t[]){index, entries_max < wanted ? entries_max : wanted, ENTRIES_BODIES}, 3,
             &batch);
         entry_counter.count = 0;
         if (err == ERR_OK) {
             err = log_cursor_decode_all(buffer_bytes(&batch), forward_entry, &entry_counter);
         }
+        wanted = batch.size >= BATCH_SIZE ? entry_counter.count : 2 * wanted;
+        wanted = wanted < BATCH ? wanted : BATCH;
         index += entry_counter.count;
         entries_max -= entry_counter.count;
     }

@@ -11,9 +11,9 @@
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "cli/access/admin_api.h"
 #include "cli/apply/apply_input.h"
 #include "cli/console_query.h"
+#include "cli/daemon/memory_limit_linux.h"
 #include "cli/history/console_entries.h"
 #include "cli/history/console_log.h"
 #include "cli/number_text.h"
@@ -23,10 +23,10 @@
 #include "state/level.h"
 
 enum {
-    BATCH_SIZE = ENTRY_BODY_MAX / 2, /* Bytes of replacements or masks per entry. */
-    MASK_OVERHEAD = 32,
     VALUE_MAX = 1 << 20,
-    POLL_MS = 100
+    ROUND_SIZE_MAX = 64 << 20,
+    MEMORY_PER_ROUND = 16, /* A round takes at most this part of the memory limit. */
+    OLD_ENTRIES_MAX = 8000 /* Servers before 0.6.0 drop purges that overflow their queue. */
 };
 
 struct redacting {
@@ -37,7 +37,6 @@ struct redacting {
     struct buffer value;
     struct seal_keys roots, keys;
     struct redaction redaction;
-    struct purge purge;
     struct error error;
 };
 
@@ -123,22 +122,26 @@ static bool is_builtin(const char *operand)
 
 /* -- Planning ---------------------------------------------------------------------------------- */
 
+static enum err read_latest(struct redacting *redacting)
+{
+    struct status_record status;
+    /* A server that lags behind would miss copies. */
+    enum err err = console_query_status(&redacting->console, &status, &redacting->error);
+
+    console_log_close(&redacting->log);
+    return err == ERR_OK ? console_log_open(&redacting->console, &redacting->log, &redacting->error)
+                         : err;
+}
+
 static enum err open_log(
     struct redacting *redacting, const struct arguments *arguments, bool reads_types)
 {
     struct error *error = &redacting->error;
-    struct status_record status;
     enum err err = console_open(&redacting->console, arguments, error);
 
-    if (err != ERR_OK) {
-        return err;
+    if (err == ERR_OK) {
+        err = read_latest(redacting);
     }
-    /* A server that lags behind would miss copies. */
-    err = console_query_status(&redacting->console, &status, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_log_open(&redacting->console, &redacting->log, error);
     if (err != ERR_OK || !reads_types) {
         return err;
     }
@@ -206,6 +209,35 @@ static enum err read_live(void *data, struct bytes key, struct object **out_obje
                          : err;
 }
 
+/* Plan for the same values on the log as it is now. */
+static enum err plan_again(struct redacting *redacting)
+{
+    enum err err;
+
+    redacting->error = (struct error){0};
+    err = read_latest(redacting);
+    return err == ERR_OK ? redaction_plan_again(&redacting->redaction, &redacting->error) : err;
+}
+
+/* After ERR_BUSY, let the server finish the earlier redaction, and plan again. */
+static enum err await_earlier(struct redacting *redacting, enum err err)
+{
+    if (err != ERR_BUSY) {
+        return err;
+    }
+    fprintf(stderr, "Waiting for the server to finish an earlier redaction.\n");
+    return redact_command_await(&redacting->redaction, &redacting->console, true)
+               ? plan_again(redacting)
+               : err;
+}
+
+static size_t round_size(void)
+{
+    uint64_t size = memory_limit_read("") / MEMORY_PER_ROUND;
+
+    return size < ROUND_SIZE_MAX ? (size_t)size : ROUND_SIZE_MAX;
+}
+
 static enum err plan(struct redacting *redacting, const struct arguments *arguments, uint64_t to)
 {
     struct redaction_options options = {.log = &redacting->log.log,
@@ -214,6 +246,7 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
         .fields = bytes_of_string(arguments->redacted_fields.text),
         .to = to,
         .keeps_live = arguments->keep_live,
+        .round_size = round_size(),
         .gunzip = gzip_decompress,
         .find_key = find_key,
         .read_live = read_live,
@@ -234,110 +267,79 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
     }
     options.has_replacements = level >= LEVEL_0_5;
     redaction_init(&redacting->redaction, &options);
-    return redaction_plan(&redacting->redaction, &redacting->error);
+    return await_earlier(redacting, redaction_plan(&redacting->redaction, &redacting->error));
 }
 
 /* -- Erasing ----------------------------------------------------------------------------------- */
 
-/* Commit one redaction entry that purges as many log entries as fit, and advance `*next`. */
-static enum err purge_batch(struct redacting *redacting, size_t *next)
+static enum err on_level_read(void *data, const struct state_record *record, struct error *error)
 {
-    const struct redaction_entry *entries = (const void *)redacting->redaction.entries.base;
-    size_t count = redacting->redaction.entries.size / sizeof *entries, size = 0;
-    struct purge *purge = &redacting->purge;
-    struct console_outcome outcome;
-    enum err err;
+    struct level_record level;
 
-    purge->has_taken = true;
-    for (purge->count = 0; *next < count && purge->count < PURGE_MAX; ++*next) {
-        size += entries[*next].remains.size;
-        if (purge->count > 0 && size > BATCH_SIZE) {
-            break;
-        }
-        purge->indices[purge->count] = entries[*next].index;
-        purge->taken[purge->count++] = entries[*next].remains;
-    }
-    err = console_entries_purge(&redacting->console, purge, &outcome, &redacting->error);
-    if (err == ERR_OK) {
-        printf("redaction committed as entry %" PRIu64
-               "; every server will erase the values from %" PRIu32 " entries\n",
-            outcome.index, purge->count);
-    }
-    return err;
-}
-
-/* Commit the next batch of masks, which make each server erase the values from its own historical
- * snapshots. */
-static enum err mask_batch(struct redacting *redacting, size_t *next)
-{
-    const struct tombstone_mask *masks = (const void *)redacting->redaction.masks.base;
-    size_t count = redacting->redaction.masks.size / sizeof *masks, first = *next, size = 0;
-    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
-    struct console_outcome outcome;
-    uint8_t salt[ENTRY_SALT_SIZE];
-    enum err err;
-
-    do {
-        size += masks[*next].key.size + masks[*next].strings.size + MASK_OVERHEAD;
-    } while (++*next < count && size < BATCH_SIZE / 2 && masks[first].strings.size > 0);
-    env_random(redacting->console.env, salt, sizeof salt);
-    err = buffer_append(&body, salt, sizeof salt);
-    if (err == ERR_OK) {
-        err = tombstone_encode(&masks[first], (uint32_t)(*next - first), &body);
-    }
-    return err == ERR_OK ? console_propose(&redacting->console, COMMAND_ORIGIN, buffer_bytes(&body),
-                               &outcome, &redacting->error)
-                         : error_set(&redacting->error, err, "%s", err_text(err));
-}
-
-static enum err on_entry_read(void *data, const struct archive_entry *entry, struct error *error)
-{
     (void)error;
-    *(bool *)data = entry->is_purged;
+    *(bool *)data |= !level_is_cluster(record->key) &&
+                     level_decode(record->body, &level) == ERR_OK &&
+                     text_begins(level.version, "0.5.");
     return ERR_OK;
 }
 
-/* Wait until the connected server has purged the entries; false on timeout. It purges them in
- * order, so only the last one is polled. */
-static bool wait_until_erased(struct redacting *redacting)
+static enum err check_servers(struct redacting *redacting)
 {
-    struct console *console = &redacting->console;
-    const struct purge *purge = &redacting->purge;
-    uint64_t deadline_ms = env_now_ms(console->env) + console->timeout_ms;
-    struct error ignored = {0};
-    bool is_purged = purge->count == 0;
+    const struct state_query query = {
+        .kind = STATE_QUERY_LIST, .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", "")};
+    const struct redaction *redaction = &redacting->redaction;
+    bool has_old = !redaction->options.has_replacements;
+    enum err err;
 
-    while (!is_purged && env_now_ms(console->env) < deadline_ms &&
-           admin_api_pause(console->env, POLL_MS) == ERR_OK &&
-           console_entries_read(console, purge->indices[purge->count - 1], 1, false, on_entry_read,
-               &is_purged, &ignored) == ERR_OK) {
+    if (redaction->entries_total <= OLD_ENTRIES_MAX) {
+        return ERR_OK;
     }
-    return is_purged;
+    err =
+        console_query_read(&redacting->console, &query, on_level_read, &has_old, &redacting->error);
+    if (err != ERR_OK || !has_old) {
+        return err;
+    }
+    return error_set(&redacting->error, ERR_VERSION,
+        "nothing was erased: the values are in %" PRIu64 " entries, and servers before 0.6.0 can "
+        "erase only %d; upgrade all servers first",
+        redaction->entries_total, OLD_ENTRIES_MAX);
 }
 
-/* Erase the values from snapshots first and from log entries last. A failed run can then be
- * repeated, because the values can still be found in the entries. */
+static enum err next_round(struct redacting *redacting)
+{
+    struct redaction *redaction = &redacting->redaction;
+    enum err err;
+
+    if (!redact_command_await(redaction, &redacting->console, false)) {
+        return error_set(&redacting->error, ERR_TIMEOUT, "the server makes no progress");
+    }
+    err = await_earlier(redacting, plan_again(redacting));
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (redact_command_count(redaction, REDACTION_LIVE) > 0) {
+        return error_set(&redacting->error, ERR_INVALID, "a live object has the value again");
+    }
+    printf("%" PRIu64 " entries remain\n", redaction->entries_total);
+    return redact_command_commit(redaction, &redacting->console, false, &redacting->error);
+}
+
 static enum err erase(struct redacting *redacting)
 {
     const struct redaction *redaction = &redacting->redaction;
-    enum err err = ERR_OK;
+    enum err err = redact_command_commit(redaction, &redacting->console, false, &redacting->error);
 
-    for (size_t next = 0;
-         err == ERR_OK && next * sizeof(struct tombstone_mask) < redaction->masks.size;) {
-        err = mask_batch(redacting, &next);
-    }
-    for (size_t next = 0;
-         err == ERR_OK && next * sizeof(struct redaction_entry) < redaction->entries.size;) {
-        err = purge_batch(redacting, &next);
+    while (err == ERR_OK && redaction->unlisted > 0) {
+        err = next_round(redacting);
     }
     if (err != ERR_OK) {
         error_prefix(
-            &redacting->error, "the redaction is incomplete; repeat it with --value-stdin");
+            &redacting->error, "the redaction is incomplete; repeat the command to resume");
         return err;
     }
     if (redaction->entries.size == 0) {
         printf("redaction committed; every server will erase the values from its snapshots\n");
-    } else if (!wait_until_erased(redacting)) {
+    } else if (!redact_command_await(redaction, &redacting->console, false)) {
         printf("This server is still erasing them; reckon log show marks each entry as purged.\n");
     }
     return ERR_OK;
@@ -360,6 +362,13 @@ static enum err execute_plan(struct redacting *redacting, const struct arguments
     if (redaction->entries.size == 0 && redaction->masks.size == 0) {
         return error_set(
             &redacting->error, ERR_NOT_FOUND, "the retained log has no copy that can be erased");
+    }
+    err = check_servers(redacting);
+    if (err == ERR_OK) {
+        err = redact_command_commit(redaction, &redacting->console, true, &redacting->error);
+    }
+    if (err != ERR_OK) {
+        return err;
     }
     redact_command_print_recipients(redaction, &redacting->console);
     if (!arguments->yes) {

@@ -22,4 +22,18 @@ void redact_command_print_remaining(struct redaction *redaction, const struct vi
 /* Print which backups, audit sinks, mirrors and forks may have the values. */
 void redact_command_print_recipients(struct redaction *redaction, struct console *console);
 
+/*
+ * Commit the plan's current round, in as many log entries as it needs. A dry run builds and checks
+ * the same entries, and proposes none.
+ */
+MUST_USE enum err redact_command_commit(const struct redaction *redaction, struct console *console,
+    bool is_dry_run, struct error *error);
+
+/*
+ * Wait until the connected server has purged the plan's entries, or only the pending ones. Returns
+ * false if it makes no progress within the console's timeout.
+ */
+bool redact_command_await(
+    const struct redaction *redaction, struct console *console, bool is_only_pending);
+
 #endif

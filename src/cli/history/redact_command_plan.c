@@ -97,6 +97,13 @@ void redact_command_print_erased(struct redaction *redaction, const struct view 
             print_copy(stdout, redaction, types, &copies[i]);
         }
     }
+    if (redaction->unlisted > 0) {
+        printf("  and those in %" PRIu64 " more entries\n", redaction->unlisted);
+    }
+    if (redaction->unlisted_stripped > 0) {
+        printf("%" PRIu64 " of these entries lose the data of all their objects.\n",
+            redaction->unlisted_stripped);
+    }
     for (size_t i = 0; i < redaction->entries.size / sizeof *entries; i++) {
         if (entries[i].is_stripped) {
             printf("Entry %" PRIu64 " loses the data of all its objects: %s.\n", entries[i].index,

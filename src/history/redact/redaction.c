@@ -11,7 +11,8 @@ void redaction_init(struct redaction *redaction, const struct redaction_options 
     *redaction = (struct redaction){.options = *options,
         .copies.size_max = REDACTION_SIZE_MAX,
         .entries.size_max = REDACTION_SIZE_MAX,
-        .masks.size_max = REDACTION_SIZE_MAX};
+        .masks.size_max = REDACTION_SIZE_MAX,
+        .sources.size_max = REDACTION_SIZE_MAX};
     value_set_init(&redaction->values, REDACTION_SIZE_MAX);
     value_set_init(&redaction->kept, REDACTION_SIZE_MAX);
     arena_init(&redaction->arena, REDACTION_SIZE_MAX);
@@ -22,15 +23,28 @@ void redaction_deinit(struct redaction *redaction)
     buffer_deinit(&redaction->copies);
     buffer_deinit(&redaction->entries);
     buffer_deinit(&redaction->masks);
+    buffer_deinit(&redaction->sources);
     value_set_deinit(&redaction->values);
     value_set_deinit(&redaction->kept);
     arena_deinit(&redaction->arena);
+}
+
+static enum err scan_anew(struct redaction *redaction)
+{
+    buffer_clear(&redaction->copies);
+    buffer_clear(&redaction->entries);
+    buffer_clear(&redaction->masks);
+    arena_reset(&redaction->arena);
+    redaction->source_mask = (struct tombstone_mask){0};
+    redaction->unlisted = redaction->unlisted_stripped = 0;
+    return redaction_scan(redaction);
 }
 
 /* Scan again, excluding the live objects that still contain a value to redact. */
 static enum err leave_out_live(struct redaction *redaction)
 {
     const struct redaction_copy *copies = (const void *)redaction->copies.base;
+    const uint32_t before = redaction->kept.values.count;
 
     for (size_t i = 0; i < redaction->copies.size / sizeof *copies; i++) {
         enum err err = copies[i].place == REDACTION_LIVE
@@ -41,14 +55,7 @@ static enum err leave_out_live(struct redaction *redaction)
             return err;
         }
     }
-    if (redaction->kept.values.count == 0) {
-        return ERR_OK;
-    }
-    buffer_clear(&redaction->copies);
-    buffer_clear(&redaction->entries);
-    buffer_clear(&redaction->masks);
-    arena_reset(&redaction->arena);
-    return redaction_scan(redaction);
+    return redaction->kept.values.count == before ? ERR_OK : scan_anew(redaction);
 }
 
 static enum err explain(enum err err, struct error *error)
@@ -59,14 +66,10 @@ static enum err explain(enum err err, struct error *error)
     case ERR_BUSY:
         return error_set(error, err,
             "the server has not finished an earlier redaction of the same entries: try again");
-    case ERR_TOO_MANY:
-        return error_set(error, err,
-            "the values are in more than %d entries, the limit of one redaction: name fewer values",
-            REDACTION_ENTRIES_MAX);
     case ERR_TOO_BIG:
         return error_set(error, err,
-            "the values or their copies take more than %u MiB, the limit of one redaction: name "
-            "fewer values",
+            "the values, or the list of the objects that have them, take more than %u MiB, the "
+            "limit of one redaction",
             REDACTION_SIZE_MAX >> 20);
     default:
         return error->code != ERR_OK
@@ -79,7 +82,33 @@ static int compare_entries(const void *a, const void *b)
 {
     const struct redaction_entry *first = a, *second = b;
 
-    return (first->index > second->index) - (first->index < second->index);
+    return first->is_last != second->is_last
+               ? first->is_last - second->is_last
+               : (first->index > second->index) - (first->index < second->index);
+}
+
+/* Sort the entries, and leave what must be erased last to the final round. ERR_BUSY. */
+static enum err order_entries(struct redaction *redaction)
+{
+    struct redaction_entry *entries = (void *)redaction->entries.base;
+    size_t count = redaction->entries.size / sizeof *entries, early = 0;
+
+    redaction->entries_total = count + redaction->unlisted;
+    if (count > 0) {
+        qsort(entries, count, sizeof *entries, compare_entries);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].is_pending) {
+            return ERR_BUSY;
+        }
+        early += !entries[i].is_last;
+    }
+    if (redaction->unlisted > 0) {
+        redaction->source_mask = (struct tombstone_mask){0};
+        /* If such entries fill the round, they cannot wait. */
+        redaction->entries.size = (2 * early >= count ? early : count) * sizeof *entries;
+    }
+    return ERR_OK;
 }
 
 enum err redaction_plan(struct redaction *redaction, struct error *error)
@@ -95,18 +124,17 @@ enum err redaction_plan(struct redaction *redaction, struct error *error)
         return error_set(
             error, ERR_INVALID, "the value is part of the placeholder %s", REDACTED_VALUE);
     }
-    err = redaction_scan(redaction);
+    return redaction_plan_again(redaction, error);
+}
+
+enum err redaction_plan_again(struct redaction *redaction, struct error *error)
+{
+    enum err err = scan_anew(redaction);
+
     if (err == ERR_OK && redaction->options.keeps_live) {
         err = leave_out_live(redaction);
     }
-    if (err != ERR_OK) {
-        return explain(err, error);
-    }
-    if (redaction->entries.size > 0) {
-        qsort(redaction->entries.base, redaction->entries.size / sizeof(struct redaction_entry),
-            sizeof(struct redaction_entry), compare_entries);
-    }
-    return ERR_OK;
+    return explain(err == ERR_OK ? order_entries(redaction) : err, error);
 }
 
 bool redaction_may_show(struct redaction *redaction, struct bytes text)

@@ -8,9 +8,11 @@
  *
  * Owner    init/deinit; the caller's storage. What the options point to outlives it.
  * Thread   one at a time; slow.
- * Limit    REDACTION_ENTRIES_MAX entries; REDACTION_SIZE_MAX bytes each of values and of results.
- *          It replays the log up to three times, with one whole state in memory.
- * Promise  the plan contains none of the values.
+ * Limit    REDACTION_SIZE_MAX bytes each of values and of results. A plan covers the entries that
+ *          fit into `round_size`; the others need further rounds. A round replays the log up to
+ *          three times, with one whole state in memory.
+ * Promise  the plan contains none of the values. If `masks`, `entries` and `source_mask` are
+ *          committed in this order and the work is interrupted, the same options find the rest.
  */
 #ifndef HISTORY_REDACT_REDACTION_H
 #define HISTORY_REDACT_REDACTION_H
@@ -21,7 +23,6 @@
 #include "security/seal.h"
 #include "state/view.h"
 
-#define REDACTION_ENTRIES_MAX 8000 /* Must fit into a server's queue (PURGER_PENDING_MAX). */
 #define REDACTION_SIZE_MAX (256u << 20)
 #define REDACTION_FIELDS_MAX 64
 
@@ -37,6 +38,7 @@ struct redaction_options {
     uint64_t to;           /* Only values that the object had up to this revision; 0: any. */
     bool keeps_live;       /* Skip live objects that still contain one of the values. */
     bool has_replacements; /* The cluster's storage format supports replacements and masks. */
+    size_t round_size;     /* Bytes of replacements and copies in one round; 0: no limit. */
     value_search_gunzip_fn gunzip;
     /* Return the encryption key with this ID in `view`, or NULL if it is unavailable. */
     const struct seal_key *(*find_key)(void *data, const struct view *view, const uint8_t *id);
@@ -73,13 +75,20 @@ struct redaction_entry {
     struct bytes remains; /* The retained part of the body, for struct purge. */
     bool is_stripped;     /* The entry gets no replacement body; all its data is erased. */
     bool has_body;        /* The entry has not been purged before. */
+    bool is_pending;      /* An earlier redaction lists it, and the server has yet to purge it. */
+    bool is_last;         /* An interrupted redaction needs the entry to find the rest. */
 };
 
 struct redaction {
     struct redaction_options options;
     struct buffer copies;  /* struct redaction_copy, in the order of the log. */
-    struct buffer entries; /* struct redaction_entry, by index. */
+    struct buffer entries; /* struct redaction_entry, by `is_last` and index. */
     struct buffer masks;   /* struct tombstone_mask. */
+    /* Erases the values of `fields` from the oldest state; its key is empty if none is needed. */
+    struct tombstone_mask source_mask;
+    uint64_t entries_total; /* In this round and the later ones. */
+    uint64_t unlisted;      /* Entries of later rounds, which `copies` omits. */
+    uint64_t unlisted_stripped;
     /* The first entry that contains a value to redact; 0 if the value predates the retained log. */
     uint64_t first_index;
     uint64_t first_ms;
@@ -87,7 +96,8 @@ struct redaction {
     bool is_mirror;
     struct value_set values; /* Private. */
     struct value_set kept;   /* Private: the keys of the objects that `keeps_live` leaves out. */
-    struct arena arena;      /* Private. */
+    struct buffer sources; /* Private: the ascending indexes of the entries that set the values. */
+    struct arena arena;    /* Private. */
 };
 
 void redaction_init(struct redaction *redaction, const struct redaction_options *options);
@@ -97,10 +107,16 @@ void redaction_deinit(struct redaction *redaction);
 
 /*
  * Build the plan. It must not be carried out if any copy is REDACTION_LIVE. ERR_NOT_FOUND: the
- * object or a field had no such value; ERR_BUSY: an earlier redaction is unfinished; ERR_INVALID,
- * ERR_TOO_MANY, ERR_TOO_BIG, and the errors of replay_apply().
+ * object or a field had no such value; ERR_BUSY: some `entries` are pending; ERR_INVALID,
+ * ERR_TOO_BIG, and the errors of replay_apply().
  */
 MUST_USE enum err redaction_plan(struct redaction *redaction, struct error *error);
+
+/*
+ * Plan again for the same values, after ERR_BUSY or if `unlisted` is not 0. The options' log must
+ * show by then that the previous plan's entries are purged. Errors as redaction_plan().
+ */
+MUST_USE enum err redaction_plan_again(struct redaction *redaction, struct error *error);
 
 /* Whether `text` is safe to print, because it contains none of the redacted values. */
 bool redaction_may_show(struct redaction *redaction, struct bytes text);

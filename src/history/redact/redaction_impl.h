@@ -66,7 +66,7 @@ MUST_USE enum err redaction_mask(
 /* Fill `values` from the object's versions (redaction_select.c). */
 MUST_USE enum err redaction_select(struct redaction *redaction, struct error *error);
 
-/* Add the copies of `values` to the plan (redaction_scan.c). ERR_BUSY, ERR_TOO_MANY. */
+/* Add the copies of `values` to the plan (redaction_scan.c). ERR_TOO_BIG. */
 MUST_USE enum err redaction_scan(struct redaction *redaction);
 
 #endif

@@ -4,6 +4,8 @@
  */
 #include "history/redact/redaction_impl.h"
 
+#include <stdlib.h>
+
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/replay/redacted.h"
@@ -11,7 +13,10 @@
 #include "state/mirror.h"
 #include "state/origin.h"
 
-enum { REMAINS_MAX = ENTRY_BODY_MAX - (64 << 10) /* A replacement must fit into one log entry. */ };
+enum {
+    REMAINS_MAX = ENTRY_BODY_MAX - (64 << 10), /* A replacement must fit into one log entry. */
+    COPY_COST = 512 /* Estimated bytes for the records of one copy: its holder, mask and entry. */
+};
 
 static const uint8_t no_operations[] = {0x90}, no_origin[] = {0x80};
 
@@ -32,6 +37,8 @@ struct scan {
     struct value_set seen; /* The mirrors already reported. */
     struct buffer operations, replacement;
     uint64_t index, time_ms; /* The current entry; 0 while scanning the oldest state. */
+    size_t size;             /* Bytes of this round's replacements and copies. */
+    bool is_full;            /* The current entry belongs to a later round. */
     bool has_first;
 };
 
@@ -58,6 +65,10 @@ static enum err report(struct scan *scan, struct redaction_copy copy)
 {
     struct redaction *redaction = scan->pass.redaction;
 
+    if (copy.place < REDACTION_LIVE && scan->is_full) {
+        return ERR_OK;
+    }
+    scan->size += copy.place < REDACTION_LIVE ? COPY_COST + copy.key.size + copy.fields.size : 0;
     if (!scan->has_first && copy.place < REDACTION_LIVE) {
         scan->has_first = true;
         redaction->first_index = scan->index;
@@ -100,10 +111,29 @@ static struct redaction_entry *find_entry(const struct scan *scan, uint64_t inde
     return map_get(&scan->entries, bytes_of(&index, sizeof index));
 }
 
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t *first = a, *second = b;
+
+    return (*first > *second) - (*first < *second);
+}
+
 static enum err add_entry(struct scan *scan, struct redaction_entry entry)
 {
-    struct redaction_entry *kept = arena_alloc(&scan->pass.redaction->arena, sizeof *kept);
+    struct redaction *redaction = scan->pass.redaction;
+    const struct buffer *sources = &redaction->sources;
+    struct redaction_entry *kept;
 
+    if (scan->is_full) {
+        redaction->unlisted++;
+        redaction->unlisted_stripped += entry.is_stripped;
+        return ERR_OK;
+    }
+    scan->size += entry.remains.size;
+    entry.is_last |= sources->size > 0 &&
+                     bsearch(&entry.index, sources->base, sources->size / sizeof entry.index,
+                         sizeof entry.index, compare_indexes) != NULL;
+    kept = arena_alloc(&redaction->arena, sizeof *kept);
     if (kept == NULL || !keep(scan, &entry.remains)) {
         return ERR_TOO_BIG;
     }
@@ -114,11 +144,13 @@ static enum err add_entry(struct scan *scan, struct redaction_entry entry)
 /* Plan to erase the whole body of the current entry, which has no readable operations. */
 static enum err add_bare_entry(struct scan *scan, enum redaction_copy_kind place)
 {
+    const struct redaction_entry entry = {.index = scan->index,
+        .remains = bytes_of(no_operations, 1),
+        .has_body = true,
+        .is_last = place == REDACTION_EARLIER};
     enum err err = report(scan, (struct redaction_copy){.place = place});
 
-    return err == ERR_OK ? add_entry(scan, (struct redaction_entry){.index = scan->index,
-                                               .remains = bytes_of(no_operations, 1)})
-                         : err;
+    return err == ERR_OK ? add_entry(scan, entry) : err;
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -187,6 +219,9 @@ static enum err track(struct scan *scan, struct bytes key, const struct object *
                              holder != NULL ? holder->mask.strings : bytes_of(NULL, 0))) {
         return err;
     }
+    if (scan->is_full && (holder == NULL || holder->mask.strings.size == 0)) {
+        return ERR_OK; /* A later round finds this version. */
+    }
     holder = get_or_add_holder(scan, key);
     if (holder == NULL) {
         return ERR_TOO_BIG;
@@ -204,13 +239,30 @@ static enum err track(struct scan *scan, struct bytes key, const struct object *
     return keep(scan, &holder->mask.strings) && keep(scan, &holder->fields) ? err : ERR_TOO_BIG;
 }
 
+/* The values of `fields` may be known only from the oldest state, which therefore gets a mask of
+ * its own. */
+static void split_source_mask(struct scan *scan, struct holder *holder)
+{
+    struct redaction *redaction = scan->pass.redaction;
+    AUTO(view_release) struct view *view = replay_view(scan->pass.replay);
+
+    redaction->source_mask = holder->mask;
+    redaction->source_mask.to = view_stat(view)->revision;
+    holder->mask.from = redaction->source_mask.to + 1;
+}
+
 static enum err on_oldest(struct redaction_pass *pass, const struct object *object)
 {
     struct scan *scan = (struct scan *)(void *)pass;
     struct redaction_masking masking;
     enum err err =
         track(scan, object_key_encoded(object), object, object_revision(object), &masking);
+    const struct redaction_options *options = &pass->redaction->options;
 
+    if (err == ERR_OK && masking.masked.size > 0 && options->fields.size > 0 &&
+        options->has_replacements && bytes_are_equal(object_key_encoded(object), options->key)) {
+        split_source_mask(scan, map_get(&scan->holders, options->key));
+    }
     return err == ERR_OK && masking.masked.size > 0
                ? report(scan, (struct redaction_copy){.place = REDACTION_OLDEST,
                                   .key = object_key_encoded(object),
@@ -400,12 +452,35 @@ static enum err scan_dropped(struct scan *scan, uint64_t index, struct bytes rem
     return err == ERR_MALFORMED || err == ERR_TOO_DEEP ? ERR_OK : err;
 }
 
+/*
+ * Whether the current entry must be erased because of the `remains` that it records for entry
+ * `index`. Only an interrupted redaction leaves a superseded replacement, which has its value.
+ */
+static enum err scan_remains(struct scan *scan, uint64_t index, struct bytes remains,
+    bool *out_is_superseded, bool *has_value)
+{
+    bool is_replacement = command_body_is_replacement(remains);
+    struct redaction_entry *entry;
+    enum err err = redacted_is_superseded(
+        &scan->redacted, scan->pass.redaction->options.log, index, scan->index, out_is_superseded);
+
+    if (err == ERR_OK && is_replacement && !*out_is_superseded && index < scan->pass.first) {
+        err = scan_dropped(scan, index, remains);
+    }
+    entry = find_entry(scan, index);
+    if (entry != NULL) {
+        entry->is_pending = entry->has_body;
+    }
+    *has_value |= is_replacement && (entry != NULL || *out_is_superseded);
+    return err;
+}
+
 /* If the replacement bodies of an earlier redaction contain a value, erase that entry too, and
  * carry everything that it recorded over to this redaction. */
 static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
 {
     struct purge purge;
-    bool has_value = false;
+    bool has_value = false, is_superseded[PURGE_MAX] = {0};
     enum err err = ERR_OK;
 
     if (purge_decode(body, has_taken, &purge) != ERR_OK ||
@@ -413,18 +488,10 @@ static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
         return ERR_OK; /* The servers rejected this purge. */
     }
     for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
-        bool is_replacement = command_body_is_replacement(purge.taken[i]);
-        const struct redaction_entry *entry;
-
-        if (is_replacement && purge.indices[i] < scan->pass.first) {
-            err = scan_dropped(scan, purge.indices[i], purge.taken[i]);
-        }
-        entry = find_entry(scan, purge.indices[i]);
-        err = entry != NULL && entry->has_body ? ERR_BUSY : err;
-        has_value |= entry != NULL && is_replacement;
+        err = scan_remains(scan, purge.indices[i], purge.taken[i], &is_superseded[i], &has_value);
     }
     for (uint32_t i = 0; err == ERR_OK && has_value && i < purge.count; i++) {
-        if (find_entry(scan, purge.indices[i]) == NULL) {
+        if (!is_superseded[i] && find_entry(scan, purge.indices[i]) == NULL) {
             err = add_entry(scan,
                 (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]});
         }
@@ -432,17 +499,29 @@ static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
     return err == ERR_OK && has_value ? add_bare_entry(scan, REDACTION_EARLIER) : err;
 }
 
+/* Move `out_reader` to the member `key` of an access record; false: it has none. */
+static bool find_member(struct bytes access, const char *key, struct pack_reader *out_reader)
+{
+    pack_reader_init(out_reader, access);
+    pack_read_skip(out_reader);
+    return pack_enter(out_reader, key);
+}
+
+/* Whether the request got an error, and so no data. */
+static bool has_failed(struct bytes access)
+{
+    struct pack_reader reader;
+
+    return find_member(access, "refused", &reader) ||
+           (find_member(access, "code", &reader) && pack_read_uint(&reader, UINT32_MAX) >= 400);
+}
+
 static bool is_fork(struct bytes access)
 {
-    struct string_walk walk;
+    struct pack_reader reader;
 
-    string_walk_init(&walk, access);
-    while (string_walk_next(&walk)) {
-        if (text_is(string_walk_key(&walk), "path") && text_begins(walk.text, "/record/fork")) {
-            return true;
-        }
-    }
-    return false;
+    return find_member(access, "path", &reader) &&
+           text_begins(pack_read_str(&reader, access.size), "/record/fork");
 }
 
 static enum err scan_access(struct scan *scan, const struct actor *actor, struct bytes body)
@@ -459,7 +538,10 @@ static enum err scan_access(struct scan *scan, const struct actor *actor, struct
         err = masking.is_outside ? report(scan, (struct redaction_copy){.place = REDACTION_OUTSIDE})
                                  : add_bare_entry(scan, REDACTION_REQUEST);
     }
-    if (err == ERR_OK && scan->has_first && is_fork(body)) {
+    if (err != ERR_OK || has_failed(body)) {
+        return err;
+    }
+    if (scan->has_first && is_fork(body)) {
         err = report(scan, (struct redaction_copy){.place = REDACTION_FORK, .fields = who});
     }
     if (err != ERR_OK || !text_begins(actor->agent, "reckon-mirror/") ||
@@ -475,6 +557,7 @@ static enum err scan_access(struct scan *scan, const struct actor *actor, struct
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
 {
     struct scan *scan = (struct scan *)(void *)pass;
+    const size_t round_size = pass->redaction->options.round_size;
     struct bytes body = entry->entry.body;
     struct entry_header header;
     enum err err = ERR_OK;
@@ -487,6 +570,7 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
     }
     scan->index = entry->index;
     scan->time_ms = header.time_ms;
+    scan->is_full = round_size > 0 && scan->size >= round_size && scan->entries.count > 0;
     if (!redaction_may_show(pass->redaction, entry->entry.header)) {
         err = report(scan, (struct redaction_copy){.place = REDACTION_PERMANENT});
     }
@@ -505,17 +589,22 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
 
 /* -- Live objects ------------------------------------------------------------------------------ */
 
+static enum err scan_live(struct scan *scan, const struct object *live)
+{
+    struct redaction_masking masking;
+
+    arena_reset(&scan->pass.scratch);
+    return track(scan, object_key_encoded(live), live, object_revision(live), &masking);
+}
+
 /* An earlier redaction left only a stub in the replayed state, so read the live object instead. */
 static enum err scan_stub(struct scan *scan, struct bytes key)
 {
     const struct redaction_options *options = &scan->pass.redaction->options;
     AUTO(object_release) struct object *live = NULL;
-    struct redaction_masking masking;
     enum err err = options->read_live(options->data, key, &live);
 
-    arena_reset(&scan->pass.scratch);
-    return err == ERR_OK && live != NULL ? track(scan, key, live, object_revision(live), &masking)
-                                         : err;
+    return err == ERR_OK && live != NULL ? scan_live(scan, live) : err;
 }
 
 static enum err report_live(struct scan *scan)
@@ -523,15 +612,21 @@ static enum err report_live(struct scan *scan)
     AUTO(view_release) struct view *view = replay_view(scan->pass.replay);
     struct object_map_cursor cursor;
     const struct object *object;
+    const bool was_full = scan->is_full;
     enum err err = ERR_OK;
 
+    scan->is_full = false;
     scan->pass.redaction->is_mirror = view_is_mirror(view);
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
     while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
         struct bytes key = object_key_encoded(object);
         const struct holder *holder;
 
-        err = redacted_is_stub(object) ? scan_stub(scan, key) : ERR_OK;
+        if (redacted_is_stub(object)) {
+            err = scan_stub(scan, key);
+        } else if (was_full) { /* The objects of later rounds were not tracked. */
+            err = scan_live(scan, object);
+        }
         holder = map_get(&scan->holders, key);
         if (err == ERR_OK && holder != NULL && holder->mask.strings.size > 0) {
             err = report(scan, (struct redaction_copy){
@@ -555,7 +650,7 @@ enum err redaction_scan(struct redaction *redaction)
     enum err err;
 
     map_init(&scan.holders, seed, MAP_COUNT_MAX);
-    map_init(&scan.entries, seed, REDACTION_ENTRIES_MAX);
+    map_init(&scan.entries, seed, MAP_COUNT_MAX);
     value_set_init(&scan.seen, REDACTION_SIZE_MAX);
     err = redaction_pass_run(&scan.pass);
     if (err == ERR_OK) {

@@ -147,11 +147,16 @@ static enum err on_version(struct redaction_pass *pass, const struct object *obj
 
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
 {
+    const struct selection *selection = (struct selection *)(void *)pass;
+    const uint32_t before = selection->past.values.count;
     enum err err = ERR_OK;
 
-    (void)entry;
     for (uint32_t i = 0; err == ERR_OK && i < pass->changes.count; i++) {
         err = on_version(pass, pass->changes.items[i].after);
+    }
+    if (err == ERR_OK && selection->past.values.count > before &&
+        redaction_is_specific(pass->redaction)) {
+        err = buffer_append(&pass->redaction->sources, &entry->index, sizeof entry->index);
     }
     return err;
 }

@@ -9,6 +9,7 @@
 enum {
     ESCAPES_MAX = 3,  /* Levels of JSON nested in JSON strings. */
     WRAPPED_MIN = 64, /* Minimum line length of line-wrapped base64. */
+    TEXT_MIN = 12,    /* Shorter text within decoded binary data is likely there by chance. */
     NO_DIGIT = 0xff
 };
 
@@ -223,37 +224,103 @@ static void read_run(struct bytes text, size_t *at, struct buffer *out)
     }
 }
 
-/* Search the decoded run, and keep it for the next layer if it is text. */
-static bool matches_run(struct scan *scan)
+static void keep_for_next_layer(struct scan *scan, struct bytes text)
 {
-    struct bytes run = buffer_bytes(&scan->run);
+    scan->is_partial |= buffer_append(&scan->next, text.base, text.size) != ERR_OK ||
+                        buffer_append(&scan->next, "\"", 1) != ERR_OK;
+}
 
-    if (matches(scan->search, run)) {
-        return true;
-    }
-    if (run.size > 2 && run.base[0] == 0x1f && run.base[1] == 0x8b) {
-        struct buffer *inflated = &scan->inflated;
+/* Search the gzip streams that start anywhere in `run`. */
+static bool matches_inflated(struct scan *scan, struct bytes run)
+{
+    static const uint8_t magic[] = {0x1f, 0x8b, 0x08};
+    struct buffer *inflated = &scan->inflated;
+    const uint8_t *at = run.base, *end = run.base + run.size;
+
+    for (; (at = memmem(at, (size_t)(end - at), magic, sizeof magic)) != NULL; at++) {
         /* The buffer is never cleared, so its size limit applies to all gzip streams together. */
         size_t before = inflated->size;
-        enum err err = scan->search->gunzip(run, inflated);
+        enum err err = scan->search->gunzip(bytes_of(at, (size_t)(end - at)), inflated);
+        struct bytes text = buffer_rest(inflated, before, SIZE_MAX);
 
         scan->is_partial |= err != ERR_OK && err != ERR_MALFORMED;
-        run = buffer_rest(inflated, before, SIZE_MAX);
-        if (matches(scan->search, run)) {
+        if (matches(scan->search, text)) {
             return true;
         }
-    }
-    if (run.size >= 4 && utf8_is_valid(run)) {
-        scan->is_partial |= buffer_append(&scan->next, run.base, run.size) != ERR_OK ||
-                            buffer_append(&scan->next, "\"", 1) != ERR_OK;
+        if (text.size >= 4 && utf8_is_valid(text)) {
+            keep_for_next_layer(scan, text);
+        }
     }
     return false;
 }
 
+/* Keep the printable parts of binary data. The digits around encoded text decode to noise. */
+static void keep_printable(struct scan *scan, struct bytes run)
+{
+    for (size_t at = 0, start = 0; at <= run.size; at++) {
+        uint8_t byte = at < run.size ? run.base[at] : 0;
+
+        if ((byte >= ' ' && byte <= '~') || byte == '\n') {
+            continue;
+        }
+        if (at - start >= TEXT_MIN) {
+            keep_for_next_layer(scan, bytes_of(run.base + start, at - start));
+        }
+        start = at + 1;
+    }
+}
+
+/*
+ * Decode and search the base64 run at `*at`, and advance `*at` past it. Its text is kept for the
+ * next layer. A run that `is_shifted` starts with noise, in which short values occur by chance.
+ */
+static bool matches_run(struct scan *scan, struct bytes text, size_t *at, bool is_shifted)
+{
+    struct value_search search = *scan->search;
+    struct bytes run;
+
+    search.mode = is_shifted ? VALUE_SET_NEVER : search.mode;
+    read_run(text, at, &scan->run);
+    run = buffer_bytes(&scan->run);
+    if (run.size < VALUE_SET_LONG && (is_shifted || search.values->short_sizes == 0)) {
+        return false;
+    }
+    if (matches(&search, run) || matches_inflated(scan, run)) {
+        return true;
+    }
+    if (!is_shifted && run.size >= 4 && utf8_is_valid(run)) {
+        keep_for_next_layer(scan, run);
+    } else {
+        keep_printable(scan, run);
+    }
+    return false;
+}
+
+/* A short value is found only in a run of its own, so decode each segment of a path separately. */
+static bool matches_segments(struct scan *scan, struct bytes digits)
+{
+    struct bytes segment;
+
+    if (scan->search->values->short_sizes == 0 || memchr(digits.base, '/', digits.size) == NULL) {
+        return false;
+    }
+    while (digits.size > 0 && text_next(&digits, '/', &segment)) {
+        size_t at = 0;
+
+        read_run(segment, &at, &scan->run);
+        /* The noise in a long binary run has many segments; only text counts. */
+        if (scan->run.size >= VALUE_SET_WORD_MIN && utf8_is_valid(buffer_bytes(&scan->run)) &&
+            matches(scan->search, buffer_bytes(&scan->run))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Encoded text may follow other digits, such as a URL path, so try all four alignments. */
 static bool matches_decoded(struct scan *scan)
 {
     struct bytes layer = buffer_bytes(&scan->layer);
-    size_t size_min = scan->search->values->short_sizes != 0 ? 1 : VALUE_SET_LONG;
 
     buffer_clear(&scan->run);
     if (buffer_reserve(&scan->run, layer.size) == NULL) {
@@ -261,12 +328,21 @@ static bool matches_decoded(struct scan *scan)
         return false;
     }
     for (size_t at = 0; at < layer.size; at++) {
+        const size_t start = at;
+
         if (digit_of(layer.base[at]) == NO_DIGIT) {
             continue;
         }
-        read_run(layer, &at, &scan->run);
-        if (scan->run.size >= size_min && matches_run(scan)) {
+        if (matches_run(scan, layer, &at, false) ||
+            matches_segments(scan, bytes_of(layer.base + start, at - start))) {
             return true;
+        }
+        for (size_t shift = 1; shift < 4 && at - start > VALUE_SET_LONG; shift++) {
+            size_t shifted = start + shift;
+
+            if (matches_run(scan, layer, &shifted, true)) {
+                return true;
+            }
         }
     }
     return false;

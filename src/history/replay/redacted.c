@@ -10,12 +10,14 @@
 #include "state/command.h"
 #include "state/delta.h"
 
-enum { REMAINS_MAX = 1 << 20 };
+enum { COPIED_SIZE_MAX = 4 << 20 };
 
 struct remains {
     uint8_t index[8]; /* The map's key. */
     uint64_t holder;  /* The redaction entry that recorded this; the newest one wins. */
-    size_t size;
+    uint32_t offset;  /* In the holder's body. */
+    uint32_t size;
+    bool is_copied;       /* Otherwise `operations` is empty. */
     uint8_t operations[]; /* For command_body_open_stripped(). */
 };
 
@@ -42,6 +44,9 @@ void redacted_deinit(struct redacted *redacted)
         free(value);
     }
     map_deinit(&redacted->remains);
+    for (unsigned i = 0; i < REDACTED_CACHED; i++) {
+        buffer_deinit(&redacted->cached[i].body);
+    }
     *redacted = (struct redacted){0};
 }
 
@@ -78,10 +83,14 @@ struct object *redacted_copy(const struct object *object, struct bytes body)
 
 /* -- Collecting -------------------------------------------------------------------------------- */
 
-static enum err store_remains(
-    struct redacted *redacted, uint64_t holder, uint64_t index, struct bytes operations)
+/* An opened replacement is a decompressed copy, so only replacements can be read on demand. */
+static enum err store_remains(struct redacted *redacted, const struct archive_entry *entry,
+    uint64_t index, struct bytes operations)
 {
-    struct remains *remains = malloc(sizeof *remains + operations.size);
+    const uint64_t holder = entry->index;
+    bool is_copied = redacted->size < COPIED_SIZE_MAX || !command_body_is_replacement(operations);
+    size_t copied = is_copied ? operations.size : 0;
+    struct remains *remains = malloc(sizeof *remains + copied);
     struct remains *before;
     enum err err;
 
@@ -95,8 +104,11 @@ static enum err store_remains(
         return ERR_OK;
     }
     remains->holder = holder;
-    remains->size = operations.size;
-    memcpy(remains->operations, operations.base, operations.size);
+    remains->offset = (uint32_t)(operations.base - entry->entry.body.base);
+    remains->size = (uint32_t)operations.size;
+    remains->is_copied = is_copied;
+    memcpy(remains->operations, operations.base, copied);
+    redacted->size += copied;
     free(map_remove(&redacted->remains, bytes_of(remains->index, sizeof remains->index)));
     err = map_set(&redacted->remains, bytes_of(remains->index, sizeof remains->index), remains);
     if (err != ERR_OK) {
@@ -124,7 +136,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
         return ERR_OK; /* The servers rejected this entry. */
     }
     for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
-        err = store_remains(redacted, entry->index, purge.indices[i], purge.taken[i]);
+        err = store_remains(redacted, entry, purge.indices[i], purge.taken[i]);
     }
     return err;
 }
@@ -144,11 +156,11 @@ static enum err collect(struct redacted *redacted, const struct past_log *log, u
     enum err err = past_log_last(log, &last);
 
     if (redacted->first == 0) {
-        map_init(&redacted->remains, seed, REMAINS_MAX);
+        map_init(&redacted->remains, seed, MAP_COUNT_MAX);
         redacted->first = index + 1;
         redacted->last = index;
     }
-    if (err != ERR_OK) {
+    if (err != ERR_OK || (index + 1 >= redacted->first && last == redacted->last)) {
         return err;
     }
     err = scan_range(redacted, log, index + 1, redacted->first - 1);
@@ -164,23 +176,83 @@ static enum err collect(struct redacted *redacted, const struct past_log *log, u
     return ERR_OK;
 }
 
+static const struct remains *find_remains(const struct redacted *redacted, uint64_t index)
+{
+    uint8_t key[8];
+
+    bytes_put_u64(key, index);
+    return map_get(&redacted->remains, bytes_of(key, sizeof key));
+}
+
+static enum err copy_body(void *data, const struct archive_entry *entry)
+{
+    return buffer_append(data, entry->entry.body.base, entry->entry.body.size);
+}
+
+/* The result is valid until the next call. ERR_GONE: the holder was purged meanwhile. */
+static enum err read_remains(struct redacted *redacted, const struct past_log *log,
+    const struct remains *remains, struct bytes *out_operations)
+{
+    struct redacted_holder *holder = NULL;
+
+    for (unsigned i = 0; i < REDACTED_CACHED; i++) {
+        holder = redacted->cached[i].index == remains->holder ? &redacted->cached[i] : holder;
+    }
+    if (holder == NULL) {
+        enum err err;
+
+        holder = &redacted->cached[redacted->loads++ % REDACTED_CACHED];
+        holder->index = 0;
+        holder->body.size_max = ENTRY_BODY_MAX;
+        buffer_clear(&holder->body);
+        err = past_log_read_to(log, remains->holder, remains->holder, copy_body, &holder->body);
+        if (err != ERR_OK) {
+            return err;
+        }
+        holder->index = remains->holder;
+    }
+    if (holder->body.size < (size_t)remains->offset + remains->size) {
+        return ERR_GONE;
+    }
+    *out_operations = bytes_of(holder->body.base + remains->offset, remains->size);
+    return ERR_OK;
+}
+
 enum err redacted_open(struct redacted *redacted, const struct past_log *log,
     const struct archive_entry *entry, uint32_t kind, struct command_body *out_body)
 {
     const struct remains *remains = NULL;
-    uint8_t key[8];
+    struct bytes operations = {0};
     enum err err = entry->is_purged ? collect(redacted, log, entry->index) : ERR_OK;
 
     if (err == ERR_OK && entry->is_purged) {
-        bytes_put_u64(key, entry->index);
-        remains = map_get(&redacted->remains, bytes_of(key, sizeof key));
+        remains = find_remains(redacted, entry->index);
     }
-    if (remains != NULL) {
-        command_body_open_stripped(out_body, bytes_of(remains->operations, remains->size));
+    if (remains != NULL && remains->is_copied) {
+        operations = bytes_of(remains->operations, remains->size);
+    } else if (remains != NULL) {
+        err = read_remains(redacted, log, remains, &operations);
+    }
+    if (remains != NULL && err == ERR_OK) {
+        command_body_open_stripped(out_body, operations);
     } else {
         command_body_open_entry(out_body, kind, entry);
     }
     return err;
+}
+
+enum err redacted_is_superseded(struct redacted *redacted, const struct past_log *log,
+    uint64_t index, uint64_t holder, bool *out_is_superseded)
+{
+    const struct remains *remains;
+    enum err err = collect(redacted, log, holder);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    remains = find_remains(redacted, index);
+    *out_is_superseded = remains != NULL && remains->holder > holder;
+    return ERR_OK;
 }
 
 /* -- Operations -------------------------------------------------------------------------------- */

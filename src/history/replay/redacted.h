@@ -21,9 +21,20 @@
 #define REDACTED_ANNOTATION "reckon.dev/redacted"
 #define REDACTED_VALUE "RedactedByReckon" /* Also valid as base64, which some fields must be. */
 
+#define REDACTED_CACHED 4
+
+/* The body of a redaction entry. */
+struct redacted_holder {
+    uint64_t index; /* 0: none. */
+    struct buffer body;
+};
+
 struct redacted {
     uint64_t first, last; /* The range of entries that was searched; 0: none. */
     struct map remains;   /* Maps a purged entry's index to what remains of its body. */
+    size_t size;          /* Bytes of the bodies in `remains`; further ones are read on demand. */
+    struct redacted_holder cached[REDACTED_CACHED];
+    unsigned loads; /* Selects the next slot of `cached`. */
 };
 
 void redacted_deinit(struct redacted *redacted);
@@ -46,6 +57,13 @@ struct object *redacted_copy(const struct object *object, struct bytes body);
  */
 MUST_USE enum err redacted_open(struct redacted *redacted, const struct past_log *log,
     const struct archive_entry *entry, uint32_t kind, struct command_body *out_body);
+
+/*
+ * Whether an entry after `holder` also records the remains of entry `index`, and so overrides it.
+ * Errors as redacted_open().
+ */
+MUST_USE enum err redacted_is_superseded(struct redacted *redacted, const struct past_log *log,
+    uint64_t index, uint64_t holder, bool *out_is_superseded);
 
 /*
  * Rewrite a purged operation so that it applies as much of its original effect as is still known.

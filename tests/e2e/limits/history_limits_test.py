@@ -42,20 +42,15 @@ def redaction_layers(server):
 
 @long_case
 def redaction_entries(server):
-    """Exceeds the limit by one entry: each entry is a request."""
-    def leak(count):
-        server.must("POST", CORE + "configmaps", config_maps("m", 1, data={"a": VALUE})[0])
-        for i in range(count - 1):
-            server.must("PATCH", CORE + "configmaps/m0", {"data": {"a": VALUE + str(i)}})
-        server.must("DELETE", CORE + "configmaps/m0")
-        return command(server, "redact", "--value-stdin", "--yes", text=VALUE)
-
+    """More entries than the purge queue of a server before 0.6.0 holds."""
     server.launch()
-    expect(leak(8000)[0] == 0, "the redaction succeeds")
+    server.must("POST", CORE + "configmaps", config_maps("m", 1, data={"a": VALUE})[0])
+    for i in range(10000):
+        server.must("PATCH", CORE + "configmaps/m0", {"data": {"a": VALUE + str(i)}})
+    server.must("DELETE", CORE + "configmaps/m0")
+    expect(command(server, "redact", "--value-stdin", "--yes", text=VALUE)[0] == 0, "it succeeds")
     wait_for("the value is erased", lambda: "has no copy" in command(
         server, "redact", "--value-stdin", text=VALUE)[1])
-    code, output = leak(8001)
-    expect(code == 1 and "more than 8000 entries" in output, "the error names the limit")
 
 
 @long_case

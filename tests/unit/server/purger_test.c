@@ -28,16 +28,19 @@ static void end(struct purger **purger)
     store_rig_deinit(&rig);
 }
 
+static bool has_file(uint64_t size)
+{
+    AUTO(buffer_deinit) struct buffer file = {.size_max = 1 << 20};
+
+    posix_world_run_for(&rig.world, 5);
+    return data_dir_read(rig.env, rig.dir, DATA_FILE_PURGES, &file, NULL) == ERR_OK &&
+           file.size == size;
+}
+
 static void await_file(uint64_t size)
 {
-    AUTO(buffer_deinit) struct buffer file = {0};
-
-    do {
-        posix_world_run_for(&rig.world, 5);
-        buffer_deinit(&file);
-        buffer_init(&file, DATA_FILE_SIZE_MAX);
-    } while (data_dir_read(rig.env, rig.dir, DATA_FILE_PURGES, &file, NULL) != ERR_OK ||
-             file.size != size);
+    while (!has_file(size)) {
+    }
 }
 
 static void what_is_pending_survives_a_restart(void **cmocka_state)
@@ -79,24 +82,31 @@ static void a_file_that_is_damaged_is_named(void **cmocka_state)
     end(&purger);
 }
 
-static void there_is_a_bound_to_what_is_pending(void **cmocka_state)
+static void a_long_queue_loses_nothing_and_survives_a_restart(void **cmocka_state)
 {
+    enum { PURGES = 20 };
     struct purge purge = {.count = PURGE_MAX};
     struct purger *purger = NULL;
 
     (void)cmocka_state;
     begin();
     assert_int_equal(purger_create(rig.env, rig.dir, rig.store, &purger, NULL), ERR_OK);
-    for (uint64_t i = 0; i < PURGER_PENDING_MAX / PURGE_MAX + 1; i++) {
+    for (uint64_t i = 0; i < PURGES; i++) {
         for (uint64_t k = 0; k < PURGE_MAX; k++) {
             purge.indices[k] = 1 + i * PURGE_MAX + k;
         }
-        if (i == PURGER_PENDING_MAX / PURGE_MAX) {
-            purge.count = 2;
-        }
         purger_add(purger, &purge);
     }
-    assert_int_equal(purger_pending(purger), PURGER_PENDING_MAX);
+    assert_int_equal(purger_pending(purger), PURGES * PURGE_MAX);
+    purge.count = 0;
+    while (!has_file(8 * PURGES * PURGE_MAX)) {
+        purger_add(purger, &purge); /* Without a replica, nothing else saves the file. */
+    }
+    store_rig_close(&rig);
+    purger_destroy(&purger);
+    store_rig_open(&rig);
+    assert_int_equal(purger_create(rig.env, rig.dir, rig.store, &purger, NULL), ERR_OK);
+    assert_int_equal(purger_pending(purger), PURGES * PURGE_MAX);
     end(&purger);
 }
 
@@ -129,7 +139,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_pending_survives_a_restart),
         cmocka_unit_test(a_file_that_is_damaged_is_named),
-        cmocka_unit_test(there_is_a_bound_to_what_is_pending),
+        cmocka_unit_test(a_long_queue_loses_nothing_and_survives_a_restart),
         cmocka_unit_test(nothing_is_removed_before_an_image_holds_it),
     };
 

@@ -100,32 +100,63 @@ static void rewrite_snapshots(void)
     }
 }
 
-/* Plan a redaction and carry it out, as `reckon redact` and the servers would. */
-static void redact(struct redaction_options options)
+static void commit_mask(const struct tombstone_mask *mask)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+
+    assert_int_equal(buffer_append(&body, "0123456789abcdef", ENTRY_SALT_SIZE), ERR_OK);
+    assert_int_equal(tombstone_encode(mask, 1, &body), ERR_OK);
+    assert_int_equal(history_rig_write_body(&rig, COMMAND_ORIGIN, buffer_bytes(&body)), ERR_OK);
+}
+
+/*
+ * Carry out the plan, as `reckon redact` and the servers would, but stop after `count_max` entries.
+ * Returns whether the redaction is complete.
+ */
+static bool commit(size_t count_max)
 {
     static struct purge purge = {.has_taken = true};
-    const struct redaction_entry *entries;
-    const struct tombstone_mask *masks;
+    const struct redaction_entry *entries = (const void *)redaction.entries.base;
+    const struct tombstone_mask *masks = (const void *)redaction.masks.base;
+    size_t count = redaction.entries.size / sizeof *entries, done = 0;
 
-    assert_int_equal(plan(options), ERR_OK);
     assert_string_equal(copies(REDACTION_LIVE), "");
-    masks = (const void *)redaction.masks.base;
     for (size_t i = 0; i < redaction.masks.size / sizeof *masks; i++) {
-        AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+        commit_mask(&masks[i]);
+    }
+    while (done < count && done < count_max) {
+        const bool is_last = entries[done].is_last;
 
-        assert_int_equal(buffer_append(&body, "0123456789abcdef", ENTRY_SALT_SIZE), ERR_OK);
-        assert_int_equal(tombstone_encode(&masks[i], 1, &body), ERR_OK);
-        assert_int_equal(history_rig_write_body(&rig, COMMAND_ORIGIN, buffer_bytes(&body)), ERR_OK);
-    }
-    entries = (const void *)redaction.entries.base;
-    for (purge.count = 0; purge.count < redaction.entries.size / sizeof *entries; purge.count++) {
-        purge.indices[purge.count] = entries[purge.count].index;
-        purge.taken[purge.count] = entries[purge.count].remains;
-    }
-    if (purge.count > 0) {
+        for (purge.count = 0; done < count && done < count_max && entries[done].is_last == is_last;
+             done++) {
+            purge.indices[purge.count] = entries[done].index;
+            purge.taken[purge.count++] = entries[done].remains;
+        }
         history_rig_purge(&rig, &purge);
     }
+    if (done == count && redaction.source_mask.key.size > 0) {
+        commit_mask(&redaction.source_mask);
+    }
     rewrite_snapshots();
+    return done == count && redaction.unlisted == 0;
+}
+
+static void redact(struct redaction_options options)
+{
+    assert_int_equal(plan(options), ERR_OK);
+    assert_true(commit(SIZE_MAX));
+}
+
+/* Repeat the command, which is interrupted after each entry. Returns the number of runs. */
+static unsigned redact_with_interruptions(struct redaction_options options)
+{
+    unsigned runs = 0;
+
+    do {
+        assert_in_range(++runs, 1, 50);
+        assert_int_equal(plan(options), ERR_OK);
+    } while (!commit(1));
+    return runs;
 }
 
 static void assert_was(uint64_t revision, const char *name, const char *body)
@@ -360,4 +391,135 @@ TEST_WITH(names_are_reported_and_older_servers_get_the_older_form, set_up, tear_
     assert_int_equal(
         ((const struct tombstone_mask *)(void *)redaction.masks.base)->strings.size, 0);
     assert_was(1, "a", "{'metadata': {'annotations': {'reckon.dev/redacted': 'true'}}}");
+}
+
+/* The object "a" has leaked its value into eight others, which were deleted. */
+static void copy_and_remove_the_value(void)
+{
+    for (char name[] = "b"; name[0] < 'j'; name[0]++) {
+        (void)history_rig_put(&rig, name, "{'url': 'app:swordfish@db'}");
+        (void)history_rig_delete(&rig, name);
+    }
+    (void)history_rig_edit(&rig, "a", "{'p': [1, 'new']}");
+}
+
+TEST_WITH(a_plan_that_is_too_large_is_done_in_rounds, set_up, tear_down)
+{
+    struct redaction_options options = BY_FIELD("p");
+    unsigned rounds = 1;
+
+    options.round_size = 2000;
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    copy_and_remove_the_value();
+    (void)history_rig_put(&rig, "live", "{'q': 'swordfish'}");
+    assert_int_equal(plan(options), ERR_OK);
+    assert_string_equal(copies(REDACTION_LIVE), "live:q ");
+    (void)history_rig_delete(&rig, "live");
+    assert_int_equal(plan(options), ERR_OK);
+    assert_int_equal(redaction.entries_total, 10);
+    assert_int_equal(redaction.unlisted, 6);
+    for (; !commit(SIZE_MAX); rounds++) {
+        assert_int_equal(redaction_plan_again(&redaction, &error), ERR_OK);
+    }
+    assert_int_equal(rounds, 3);
+    assert_was(1, "a", "{'p': 'RedactedByReckon'}");
+    assert_was(16, "i", "{'url': 'app:RedactedByReckon@db'}");
+    assert_log_lacks(1, "swordfish");
+}
+
+TEST_WITH(an_interrupted_redaction_of_a_field_is_resumed, set_up, tear_down)
+{
+    struct redaction_options options = BY_FIELD("p");
+
+    options.round_size = 2000;
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    copy_and_remove_the_value();
+    assert_int_equal(redact_with_interruptions(options), 9);
+    assert_log_lacks(1, "swordfish");
+}
+
+TEST_WITH(a_field_older_than_the_log_is_erased_last, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    history_rig_fill(&rig, 100);
+    history_rig_snapshot(&rig);
+    copy_and_remove_the_value();
+    history_rig_trim(&rig, 101);
+    assert_int_equal(redact_with_interruptions(BY_FIELD("p")), 8);
+    assert_was(100, "a", "{'p': 'RedactedByReckon'}");
+    assert_log_lacks(101, "swordfish");
+}
+
+TEST_WITH(an_interrupted_second_redaction_still_erases_the_first, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish', 'q': 'barracuda'}");
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish', 'r': 'kept'}");
+    (void)history_rig_put(&rig, "a", "{}");
+    redact(BY_VALUE("swordfish"));
+    assert_int_equal(redact_with_interruptions(BY_VALUE("barracuda")), 3);
+    assert_was(1, "a", "{'p': 'RedactedByReckon', 'q': 'RedactedByReckon'}");
+    assert_was(2, "a", "{'p': 'RedactedByReckon', 'r': 'kept'}");
+    assert_log_lacks(1, "barracuda");
+}
+
+static void write_access(const char *record)
+{
+    AUTO(buffer_deinit) struct buffer map = {.size_max = 1000}, body = {.size_max = 1000};
+    const struct bytes bytes = packed(&map, record);
+
+    assert_int_equal(buffer_append(&body, "0123456789abcdef\x90", ENTRY_SALT_SIZE + 1), ERR_OK);
+    assert_int_equal(buffer_append(&body, bytes.base, bytes.size), ERR_OK);
+    (void)history_rig_write_body(&rig, COMMAND_ACCESS, buffer_bytes(&body));
+}
+
+TEST_WITH(a_refused_request_is_not_a_fork, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    write_access("{'path': '/record/fork', 'refused': 403}");
+    write_access("{'path': '/record/fork', 'code': 410}");
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_string_equal(copies(REDACTION_FORK), "");
+    write_access("{'path': '/record/fork?at=1'}");
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_string_not_equal(copies(REDACTION_FORK), "");
+}
+
+/* Put an object with the value and with `size` digits that do not compress well. */
+static void put_large(char *text, size_t size, uint32_t seed)
+{
+    size_t at = (size_t)snprintf(text, size, "{'p': 'swordfish', 'n': '");
+
+    for (; at < size - 3; at++) {
+        seed = seed * 1664525 + 1013904223;
+        text[at] = (char)('a' + (seed >> 24) % 26);
+    }
+    memcpy(text + at, "'}", 3);
+    (void)history_rig_put(&rig, "a", text);
+}
+
+static enum err count_replaced(void *data, const struct past_change *change)
+{
+    *(unsigned *)data += redacted_is(change->after) && !redacted_is_stub(change->after);
+    return ERR_OK;
+}
+
+TEST_WITH(replacements_beyond_the_cache_are_read_on_demand, set_up, tear_down)
+{
+    static char text[900000];
+    struct redaction_options options = BY_VALUE("swordfish");
+    unsigned count = 0;
+
+    options.round_size = 2 << 20;
+    for (uint32_t i = 0; i < 10; i++) {
+        put_large(text, sizeof text, i);
+    }
+    (void)history_rig_put(&rig, "a", "{}");
+    assert_int_equal(plan(options), ERR_OK);
+    while (!commit(SIZE_MAX)) {
+        assert_int_equal(redaction_plan_again(&redaction, &error), ERR_OK);
+    }
+    assert_int_equal(
+        past_changes(&rig.log, &(struct past_walk){.on_change = count_replaced, .data = &count}),
+        ERR_OK);
+    assert_int_equal(count, 10);
 }

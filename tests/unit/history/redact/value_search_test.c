@@ -57,6 +57,37 @@ TEST(base64_is_decoded_inside_other_text)
     assert_int_equal(search("swordfish", bytes_of_string("c3dvcmRmaXNp")), ERR_NOT_FOUND);
 }
 
+static void assert_found_after_any_prefix(const char *value, const struct buffer *encoded)
+{
+    static const char *const prefixes[] = {
+        "https://example.com/hook/", "/", "/a/", "/ab/", "/abc/", "token", "tokens", "apitoken"};
+
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+        AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+
+        assert_int_equal(buffer_append(&text, prefixes[i], strlen(prefixes[i])), ERR_OK);
+        assert_int_equal(buffer_append(&text, encoded->base, encoded->size), ERR_OK);
+        assert_int_equal(buffer_append(&text, "/status", strlen("/status")), ERR_OK);
+        assert_int_equal(search(value, buffer_bytes(&text)), ERR_OK);
+        assert_int_equal(search("barracuda", buffer_bytes(&text)), ERR_NOT_FOUND);
+    }
+}
+
+TEST(base64_is_decoded_after_a_slash_or_a_word)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+
+    assert_int_equal(buffer_append(&text, "swordfish", strlen("swordfish")), ERR_OK);
+    for (int layers = 1; layers <= 2; layers++) {
+        encode(&text);
+        assert_found_after_any_prefix("swordfish", &text);
+    }
+    assert_int_equal(gzip_compress(&text), ERR_OK);
+    encode(&text);
+    assert_found_after_any_prefix("swordfish", &text);
+    assert_found("s3cret", "https://example.com/hook/czNjcmV0/status");
+}
+
 TEST(a_helm_release_is_decoded)
 {
     static const char *const releases[] = {
