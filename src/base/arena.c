@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/memory_budget.h"
 #include "base/poison.h"
 
 enum { BLOCK_FIRST = 4096, BLOCK_LARGEST = 1 << 18 };
@@ -26,6 +27,7 @@ static void free_blocks(struct arena *arena, struct arena_block *block)
         struct arena_block *next = block->next;
 
         arena->size -= sizeof *block + block->capacity;
+        memory_account_add(-(ptrdiff_t)(sizeof *block + block->capacity));
         unpoison(block->bytes, block->capacity);
         free(block);
         block = next;
@@ -100,6 +102,7 @@ static struct arena_block *add_block(struct arena *arena, size_t size)
     block->used = 0;
     poison(block->bytes, capacity);
     arena->size += sizeof *block + capacity;
+    memory_account_add((ptrdiff_t)(sizeof *block + capacity));
     if (arena->current == NULL) {
         arena->first = block;
     } else {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory_budget.h"
 
 enum { CAPACITY_FIRST = 256 };
 
@@ -14,6 +15,7 @@ void buffer_init(struct buffer *buffer, size_t size_max)
 
 void buffer_deinit(struct buffer *buffer)
 {
+    memory_account_add(-(ptrdiff_t)buffer->capacity);
     free(buffer->base);
     *buffer = (struct buffer){0};
 }
@@ -42,6 +44,7 @@ uint8_t *buffer_reserve(struct buffer *buffer, size_t size)
     if (base == NULL) {
         return NULL;
     }
+    memory_account_add((ptrdiff_t)capacity - (ptrdiff_t)buffer->capacity);
     buffer->base = base;
     buffer->capacity = capacity;
     return base + buffer->size;
@@ -128,6 +131,7 @@ uint8_t *buffer_take(struct buffer *buffer, size_t *out_size)
 {
     uint8_t *base = buffer->base;
 
+    memory_account_add(-(ptrdiff_t)buffer->capacity);
     *out_size = buffer->size;
     *buffer = (struct buffer){.size_max = buffer->size_max};
     return base;

@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/memory_budget.h"
 
 enum {
     BLOCK_MAX = 32 << 20, /* Larger blocks are mapped and given back each: glibc's own bound. */
     STEP = 1 << 20,       /* The heap grows by this at least. */
     HUGE_PAGE = 2 << 20,
+    BUDGET_SHARE = 16,
 };
 
 /* Ask for huge pages in a part of the heap; a sanitizer's has no end that we know of. */
@@ -30,6 +32,8 @@ void hoard_memory(size_t size)
     void *first;
 
     CHECK(size <= HOARD_SIZE_MAX);
+    /* Each thread's heap keeps this much, which must not add up to a small memory limit. */
+    size = size < memory_budget_size() / BUDGET_SHARE ? size : memory_budget_size() / BUDGET_SHARE;
     (void)mallopt(M_MMAP_THRESHOLD, BLOCK_MAX);
     (void)mallopt(M_TRIM_THRESHOLD, (int)(2 * size));
     (void)mallopt(M_TOP_PAD, (int)size);

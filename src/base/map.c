@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory_budget.h"
 
 enum { CAPACITY_FIRST = 8 };
 
@@ -20,8 +21,14 @@ void map_init(struct map *map, const uint8_t seed[SIPHASH_KEY_SIZE], uint32_t co
     memcpy(map->seed, seed, SIPHASH_KEY_SIZE);
 }
 
+static ptrdiff_t size_of(const struct map *map)
+{
+    return (ptrdiff_t)(map->capacity * (sizeof *map->entries + 2 * sizeof *map->slots));
+}
+
 void map_deinit(struct map *map)
 {
+    memory_account_add(-size_of(map));
     free(map->entries);
     free(map->slots);
     *map = (struct map){0};
@@ -92,6 +99,7 @@ static enum err rebuild(struct map *map, uint32_t capacity)
     }
     free(map->entries);
     free(map->slots);
+    memory_account_add(size_of(&next) - size_of(map));
     *map = next;
     return ERR_OK;
 }

@@ -10,8 +10,10 @@
 #include "agent/dns/dns_holder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "cli/arguments.h"
+#include "cli/daemon/memory_limit_linux.h"
 #include "cli/envtest/envtest.h"
 #include "cli/help_command.h"
 #include "cli/syntax/default_data.h"
@@ -74,6 +76,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
         dns_holder_linux_run(argv[1]);
     }
+    memory_budget_set((size_t)(memory_limit_read("") / MEMORY_BUDGET_SHARE));
     if (envtest_is_called(argc, argv)) {
         return (int)envtest_run(argv);
     }

@@ -5,6 +5,7 @@
 
 #include "base/beacon.h"
 #include "base/check.h"
+#include "base/memory_budget.h"
 #include "base/once.h"
 #include "base/ref.h"
 #include "state/object_key.h"
@@ -36,6 +37,11 @@ struct object {
 
 _Static_assert(offsetof(struct object, bytes) < 104, "an object costs little beside its bytes");
 
+static ptrdiff_t size_of(const struct object *object)
+{
+    return (ptrdiff_t)(offsetof(struct object, bytes) + object->key_size + object->body_size);
+}
+
 struct object *object_create(const struct object_parts *parts)
 {
     struct object *object;
@@ -58,6 +64,7 @@ struct object *object_create(const struct object_parts *parts)
     object->is_indexed = false;
     memcpy(object->uid, parts->uid, OBJECT_UID_SIZE);
     object->key_size = (uint16_t)parts->key.size;
+    memory_account_add(size_of(object));
     memcpy(object->bytes, parts->key.base, parts->key.size);
     if (parts->body.size > 0) {
         memcpy(object->bytes + parts->key.size, parts->body.base, parts->body.size);
@@ -81,6 +88,7 @@ void object_unref(struct object *object)
         for (int i = 0; i < OBJECT_FORMS; i++) {
             free(once_get(&object->texts[i]));
         }
+        memory_account_add(-size_of(object));
         free(object);
     }
 }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/ref.h"
+#include "state/view_sharing.h"
 
 enum { AHEAD = 2 }; /* Objects: while their texts are copied, memory has the time to answer. */
 
@@ -40,6 +41,11 @@ struct view *view_ref(struct view *view)
 {
     ref_inc(&view->ref);
     return view;
+}
+
+bool view_is_shared(struct view *view)
+{
+    return !ref_is_single(&view->ref);
 }
 
 void view_unref(struct view *view)

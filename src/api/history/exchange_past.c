@@ -163,8 +163,8 @@ static void fail_past(struct exchange *exchange)
     } else if (past_read->result == ERR_NOT_FOUND) {
         exchange_reject(exchange, 404, "NotFound", "revision %llu does not exist yet",
             (unsigned long long)past_read->when.revision);
-    } else if (past_read->result == ERR_TOO_MANY) {
-        exchange_fail(exchange, limit_failure_history(&exchange->arena));
+    } else if (past_read->result == ERR_TOO_MANY || past_read->result == ERR_TOO_BIG) {
+        exchange_fail(exchange, limit_failure_history(&exchange->arena, past_read->result));
     } else {
         exchange_fail_err(exchange, past_read->result);
     }

@@ -175,9 +175,8 @@ static void answer_as(struct exchange *exchange, const char *type)
     const struct core_inquiry *core = exchange->past.inquiry;
 
     if (core->result != ERR_OK) {
-        struct failure failure = core->result == ERR_TOO_MANY
-                                     ? limit_failure_history(&exchange->arena)
-                                     : failure_of(&exchange->arena, core->result);
+        struct failure failure = limit_failure_history(&exchange->arena, core->result);
+
         if (core->error.code != ERR_OK) {
             failure.message = text_format(&exchange->arena, "%s", core->error.text);
         }

@@ -29,6 +29,7 @@ static void end_simulation(struct exchange *exchange)
 
     rollback_simulation_destroy(&rollback->simulation);
     rollback->simulated_ns = 0;
+    memory_account_release(&rollback->simulated);
 }
 
 void exchange_rollback_deinit(struct exchange *exchange)
@@ -43,6 +44,7 @@ void exchange_rollback_deinit(struct exchange *exchange)
     view_release(&back->then);
     view_release(&back->after);
     end_simulation(exchange);
+    memory_budget_hold(&back->rollback->held, 0);
     view_release(&back->rollback->now);
     object_map_deinit(&back->rollback->scan.finished);
     object_map_deinit(&back->rollback->scan.volumes.reused);
@@ -156,10 +158,17 @@ static void simulate(struct exchange *exchange)
     bool has_more;
     enum err err;
 
+    memory_account_enter(&rollback->simulated);
     do {
         has_more = rollback_simulation_step(rollback->simulation);
+        err = memory_account_check();
         spent_ns = env_now_ns(exchange->shared->env) - start_ns;
-    } while (has_more && spent_ns < SLICE_MS * NS_PER_MS);
+    } while (err == ERR_OK && has_more && spent_ns < SLICE_MS * NS_PER_MS);
+    memory_account_leave();
+    if (err != ERR_OK) {
+        exchange_rollback_fail_memory(exchange);
+        return;
+    }
     rollback->simulated_ns += spent_ns;
     if (has_more && rollback->simulated_ns < PREDICTION_MS_MAX * NS_PER_MS) {
         if (exchange_rollback_check_client(exchange)) {
@@ -186,12 +195,18 @@ void exchange_rollback_predict(struct exchange *exchange)
     const struct writing *writing = &rollback->writing;
     enum err err;
 
+    if (!exchange_rollback_hold_memory(exchange)) {
+        return;
+    }
     if (writing->count == 0 || rollback->plan.refused > 0) {
         decide(exchange);
         return;
     }
+    rollback->simulated.is_exempt = !exchange_rollback_has_budget(exchange);
+    memory_account_enter(&rollback->simulated);
     err = rollback_simulation_create(rollback->now, writing->operations, writing->count,
         writing->source.now_ms, &rollback->simulation);
+    memory_account_leave();
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
         return;
@@ -263,6 +278,7 @@ bool exchange_rollback_begin_attempt(struct exchange *exchange)
     view_release(&rollback->now);
     rollback->now = view_ref(exchange->view);
     exchange_expect_many(exchange);
+    exchange_rollback_limit_memory(exchange);
     exchange->route.kind = builtin_kind(KIND_SECRET); /* Selects the encryption key. */
     return exchange_begin_writing(exchange, &rollback->writing);
 }

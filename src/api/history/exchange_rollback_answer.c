@@ -11,7 +11,6 @@
 #include "history/rollback/rollback_manifests.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/level.h"
 #include "state/mirror.h"
 
 /* Additional memory for the response, which must not fail after the entry is committed. */
@@ -301,8 +300,6 @@ void exchange_rollback_fail_data_loss(struct exchange *exchange)
 
 void exchange_rollback_fail(struct exchange *exchange, enum err err)
 {
-    bool is_packed = view_level(exchange->shared->window.view) >= LEVEL_PACKED;
-
     if (!exchange_has_too_many(exchange, err)) {
         exchange_fail_err(exchange, err);
         return;
@@ -315,8 +312,5 @@ void exchange_rollback_fail(struct exchange *exchange, enum err err)
             "compression; apply a part at a time");
         return;
     }
-    exchange_reject(exchange, 413, "RequestEntityTooLarge",
-        "nothing was changed: one log entry holds about %s objects%s; roll back a part at a "
-        "time, such as a namespace",
-        is_packed ? "60,000" : "5,000", is_packed ? "" : " until all servers are upgraded");
+    exchange_rollback_fail_memory(exchange);
 }

@@ -13,6 +13,7 @@
 #include "api/exchange_write_impl.h"
 #include "api/history/exchange_rollback.h"
 #include "api/history/rollback_slots.h"
+#include "base/memory_budget.h"
 #include "history/rollback/rollback_consequences.h"
 
 enum { ROLLBACK_ATTEMPTS_MAX = 5 };
@@ -58,6 +59,8 @@ struct exchange_rollback {
     struct writing writing;
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
+    struct memory_account simulated;
+    size_t held; /* Bytes of the memory budget for the plan, its command and its response. */
 };
 
 /* -- exchange_rollback.c ----------------------------------------------------------------------- */
@@ -99,6 +102,20 @@ bool exchange_rollback_authorize_steps(struct exchange *exchange);
 /* Whether the user may get an object today. Sends no response. */
 bool exchange_rollback_may_get(
     struct exchange *exchange, const struct schema_kind *kind, const struct object_key *key);
+
+/* -- exchange_rollback_memory.c ---------------------------------------------------------------- */
+
+/* Limit the request's arena to what is left of the memory budget. */
+void exchange_rollback_limit_memory(struct exchange *exchange);
+
+/* Count the plan against the budget, once its operations exist. */
+bool exchange_rollback_hold_memory(struct exchange *exchange);
+
+/* Whether the budget applies. An apply is limited by its size, and a deadline must not wait. */
+bool exchange_rollback_has_budget(const struct exchange *exchange);
+
+/* Respond with 429 if other requests have the memory, and otherwise with 413. */
+void exchange_rollback_fail_memory(struct exchange *exchange);
 
 /* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
 

@@ -160,7 +160,7 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
             }
         }
     }
-    if (is_pending) {
+    if (is_pending && exchange_rollback_hold_memory(exchange)) {
         exchange->route = route;
         exchange_call_webhooks(exchange);
     }

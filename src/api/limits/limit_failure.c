@@ -2,6 +2,7 @@
 #include "api/limits/limit_failure.h"
 
 #include "base/doc.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "state/object.h"
 
@@ -38,11 +39,22 @@ struct failure limit_failure_of(struct arena *arena, enum err err, const struct 
     return failure_of(arena, err);
 }
 
-struct failure limit_failure_history(struct arena *arena)
+struct failure limit_failure_history(struct arena *arena, enum err err)
 {
-    struct failure failure = failure_of(arena, ERR_TOO_MANY);
+    const size_t budget_mib = memory_budget_size() >> MIB_SHIFT;
+    struct failure failure = failure_of(arena, err);
 
-    failure.message = bytes_of_string("too many history queries are running or waiting: the limit "
-                                      "is 32 for one user and 512 for all");
+    if (err == ERR_TOO_MANY) {
+        failure.message = text_format(arena,
+            "too many history queries are running or waiting: the limit is 32 for one user and 512 "
+            "for all, and they share %zu MiB of memory",
+            budget_mib);
+    } else if (err == ERR_TOO_BIG) {
+        failure.message = text_format(arena,
+            "the query is too large (limits: %zu MiB of memory, which is a third of the server's "
+            "memory limit, and 64 MiB for the result): ask for fewer objects or a shorter range, "
+            "or give the server more memory",
+            budget_mib);
+    }
     return failure;
 }

@@ -16,7 +16,7 @@
  * make room for the response. `detail` is the decoder's error, or NULL. */
 struct failure limit_failure_of(struct arena *arena, enum err err, const struct error *detail);
 
-/* The 429 Status for too many history queries or point-in-time reads. */
-struct failure limit_failure_history(struct arena *arena);
+/* The Status for a history query or point-in-time read that failed with `err`. */
+struct failure limit_failure_history(struct arena *arena, enum err err);
 
 #endif

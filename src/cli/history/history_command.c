@@ -177,14 +177,78 @@ static enum err write_path(struct query_question *question, struct buffer *out)
     return buffer_append(out, "", 1);
 }
 
-static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
+static enum err query_into(struct query_run *query_run, struct arena *arena, struct doc *out_answer)
 {
     AUTO(buffer_deinit) struct buffer path = {.size_max = PATH_MAX_SIZE};
     enum err err = write_path(&query_run->question, &path);
 
     return err == ERR_OK ? kubectl_call_raw(&query_run->call, (const char *)path.base,
-                               bytes_of(NULL, 0), &query_run->arena, out_answer, &query_run->error)
+                               bytes_of(NULL, 0), arena, out_answer, &query_run->error)
                          : error_set(&query_run->error, err, "%s", err_text(err));
+}
+
+static struct bytes describe_change(struct history_printer *writing, const struct doc *item);
+
+/* Move a page's items to `items`. A table needs only a summary of their fields, which may be
+ * large. */
+static enum err keep_page(
+    struct query_run *query_run, struct arena *scratch, const struct doc *page, struct doc *items)
+{
+    struct history_printer writing = {.arguments = query_run->arguments, .tree.arena = scratch};
+    struct tree tree = {.arena = &query_run->arena};
+
+    FOR_EACH (item, tree_at(page, "items")) {
+        struct doc kept = tree_shallow(&writing.tree, item);
+
+        if (query_run->arguments->output == NULL) {
+            tree_set(&writing.tree, &kept, "summary", doc_string(describe_change(&writing, item)));
+            (void)doc_object_remove(&kept, bytes_of_string("fields"));
+        }
+        tree.err = tree.err == ERR_OK ? doc_copy(&kept, tree.arena, &kept) : tree.err;
+        tree_append(&tree, items, kept);
+    }
+    return tree.err != ERR_OK ? tree.err : writing.tree.err;
+}
+
+/* Read the history in pages, so that the server holds little of it at a time. */
+static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
+{
+    struct query_question *question = &query_run->question;
+    struct tree tree = {.arena = &query_run->arena};
+    struct doc items = doc_array();
+    uint64_t limit = 0;
+
+    (void)text_read_uint(question->limit, &limit);
+    for (question->page = bytes_of_string("start"); question->page.size > 0;) {
+        AUTO(arena_deinit) struct arena scratch = {.size_max = ARENA_MAX};
+        struct doc page = doc_null();
+        enum err err = query_into(query_run, &scratch, &page);
+
+        if (err == ERR_OK) {
+            err = keep_page(query_run, &scratch, &page, &items);
+        }
+        if (err == ERR_OK) {
+            err = doc_object_set(&page, &scratch, bytes_of_string("items"), doc_null());
+        }
+        if (err == ERR_OK) {
+            err = doc_copy(&page, tree.arena, out_answer);
+        }
+        if (err != ERR_OK) {
+            return err;
+        }
+        question->page =
+            items.count < limit ? tree_text(out_answer, "continue") : (struct bytes){0};
+        question->limit = text_format(tree.arena, "%llu", (unsigned long long)limit - items.count);
+    }
+    tree_set(&tree, out_answer, "items", items);
+    return tree.err;
+}
+
+static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
+{
+    return query_run->question.verb == QUERY_HISTORY
+               ? query_pages(query_run, out_answer)
+               : query_into(query_run, &query_run->arena, out_answer);
 }
 
 /* Extract the JSON patch from a diff. A patch does not name its target, so the diff must contain
@@ -488,7 +552,8 @@ static void write_history(struct history_printer *writing, const struct doc *ans
             text_table_add(
                 table, history_command_name(writing, doc_get(item, bytes_of_string("object"))));
         }
-        text_table_add(table, describe_change(writing, item));
+        text_table_add(table, tree_at(item, "summary") != NULL ? tree_text(item, "summary")
+                                                               : describe_change(writing, item));
         text_table_end_line(table);
     }
     if (tree_is_true(answer, "more")) {

@@ -10,10 +10,10 @@
 
 #include "api/http/gzip.h"
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "cli/apply/apply_input.h"
 #include "cli/console_query.h"
-#include "cli/daemon/memory_limit_linux.h"
 #include "cli/history/console_entries.h"
 #include "cli/history/console_log.h"
 #include "cli/number_text.h"
@@ -25,7 +25,7 @@
 enum {
     VALUE_MAX = 1 << 20,
     ROUND_SIZE_MAX = 64 << 20,
-    MEMORY_PER_ROUND = 16, /* A round takes at most this part of the memory limit. */
+    ROUND_SHARE = 4,       /* A round takes at most this part of the memory budget. */
     OLD_ENTRIES_MAX = 8000 /* Servers before 0.6.0 drop purges that overflow their queue. */
 };
 
@@ -233,9 +233,9 @@ static enum err await_earlier(struct redacting *redacting, enum err err)
 
 static size_t round_size(void)
 {
-    uint64_t size = memory_limit_read("") / MEMORY_PER_ROUND;
+    size_t size = memory_budget_size() / ROUND_SHARE;
 
-    return size < ROUND_SIZE_MAX ? (size_t)size : ROUND_SIZE_MAX;
+    return size < ROUND_SIZE_MAX ? size : ROUND_SIZE_MAX;
 }
 
 static enum err plan(struct redacting *redacting, const struct arguments *arguments, uint64_t to)

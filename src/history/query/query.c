@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/doc_msgpack.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/diff/diff_patch.h"
@@ -259,6 +260,9 @@ static enum err open_pair(const struct history_query *history_query, const struc
     enum err err = object_key_decode(object_key_encoded(after == NULL ? before : after), &key);
 
     *out_pair = (struct pair){.old = doc_null(), .new = doc_null()};
+    if (err == ERR_OK) {
+        err = memory_account_check();
+    }
     if (err != ERR_OK) {
         return err;
     }

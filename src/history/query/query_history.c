@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_history.h"
 
+#include <stdio.h>
+
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
 
@@ -13,6 +15,7 @@ struct listing {
     struct arena scratch; /* Reset for each change. */
     struct doc items;
     bool has_more;
+    uint64_t next_revision; /* Where the next page starts; 0: there is none. */
 };
 
 /* Authors from audit records imported later are not in the log index, so the walk cannot filter by
@@ -40,6 +43,9 @@ static bool is_by_user(struct listing *listing, const struct past_change *change
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct listing *listing = data;
+    const size_t page_size = listing->history->page_size;
+    bool is_full =
+        page_size > 0 && listing->items.count > 0 && listing->tree->arena->size >= page_size;
     struct doc item;
     enum err err;
 
@@ -52,6 +58,10 @@ static enum err on_change(void *data, const struct past_change *change)
         return err;
     }
     listing->has_more = listing->items.count >= listing->history->count_max;
+    if (is_full && !listing->has_more) {
+        listing->has_more = true;
+        listing->next_revision = change->revision;
+    }
     if (listing->has_more) {
         return ERR_CANCELED;
     }
@@ -92,6 +102,12 @@ enum err query_history_run(const struct history_query *history_query,
     tree_set(&tree, &answer, "items", listing.items);
     if (listing.has_more) {
         tree_set(&tree, &answer, "more", doc_bool(true));
+    }
+    if (listing.next_revision != 0) {
+        char text[sizeof "18446744073709551615"];
+
+        snprintf(text, sizeof text, "%llu", (unsigned long long)listing.next_revision);
+        tree_set(&tree, &answer, "continue", tree_copy_text(&tree, bytes_of_string(text)));
     }
     *out_result = answer;
     return tree.err;

@@ -5,7 +5,8 @@
  *   {"items": [{"object": {...}, "change": "changed", "fields": [...], "who": {...}}],
  *     "more": true}
  *
- * query.h and diff_doc() describe the parts. "more" means that older changes exist.
+ * query.h and diff_doc() describe the parts. "more" means that older changes exist. If a page
+ * ended because of its size, "continue" is the revision at which the next one starts, as a string.
  */
 #ifndef HISTORY_QUERY_QUERY_HISTORY_H
 #define HISTORY_QUERY_QUERY_HISTORY_H
@@ -13,6 +14,7 @@
 #include "history/query/query.h"
 
 #define QUERY_HISTORY_MAX 10000
+#define QUERY_HISTORY_PAGE_SIZE (8u << 20)
 
 struct query_history {
     struct past_scope scope;
@@ -20,6 +22,7 @@ struct query_history {
     struct bytes user;    /* Only changes by this user; empty: by all. */
     struct bytes session; /* Only changes by one kubectl command. */
     uint32_t count_max;   /* From 1 to QUERY_HISTORY_MAX. */
+    size_t page_size;     /* The result ends once the arena has this many bytes; 0: no limit. */
 };
 
 /* Errors as past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */

@@ -29,7 +29,7 @@ const struct query_question_field query_question_fields[] = {PARAMETER(type), PA
     PARAMETER(namespace), PARAMETER(from), PARAMETER(to), PARAMETER(user), PARAMETER(session),
     PARAMETER(limit), PARAMETER(all), PARAMETER(secrets), PARAMETER(patch), PARAMETER(workloads),
     {"verb", offsetof(struct query_question, permission)}, PARAMETER(subresource), PARAMETER(image),
-    PARAMETER(except), {NULL, 0}};
+    PARAMETER(except), {"continue", offsetof(struct query_question, page)}, {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -279,6 +279,16 @@ static enum err run_history(const struct query_question *question,
 
     history->user = question->user;
     history->session = question->session;
+    history->page_size = question->page.size > 0 ? QUERY_HISTORY_PAGE_SIZE : 0;
+    if (err == ERR_OK && question->page.size > 0 && !text_is(question->page, "start")) {
+        uint64_t to = 0;
+
+        if (!text_read_uint(question->page, &to) || to == 0) {
+            return error_set(error, ERR_INVALID,
+                "continue: expected \"start\", or the value from the previous page");
+        }
+        history->to = history->to == 0 || to < history->to ? to : history->to;
+    }
     return err == ERR_OK ? query_history_run(history_query, history, arena, out_result) : err;
 }
 

@@ -49,6 +49,7 @@ struct query_question {
     struct bytes subresource;  /* For who-can. */
     struct bytes image;        /* For images: a name, a name and tag, or a digest. */
     struct bytes except;       /* For changes: the value of --not-by. */
+    struct bytes page;         /* For history: "start", or "continue" of the previous page. */
     const struct doc *objects; /* For a backtest or audit matches: the request's items. */
 };
 

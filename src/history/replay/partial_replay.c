@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/memory_budget.h"
 #include "history/replay/snapshot_store.h"
 #include "state/image.h"
 #include "state/level.h"
@@ -192,7 +193,7 @@ static enum err apply(struct partial_replay *partial_replay, const struct log_fi
         CHECK(changes->count > 0);
         commit(partial_replay, &changes->items[changes->count - 1]);
     }
-    return ERR_OK;
+    return memory_account_check();
 }
 
 struct pass {

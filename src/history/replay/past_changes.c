@@ -5,21 +5,25 @@
  * Objects can only be replayed forwards. A backward walk therefore first collects the objects
  * affected by the newest requested changes, replays only those from the preceding snapshot, and
  * reports their changes in reverse order. It then repeats this with a batch four times as large.
+ * If the versions of a batch exceed BUFFERED_SIZE_MAX, its older part is replayed again afterwards.
  */
 #include <stdlib.h>
 
 #include "base/arena.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/list.h"
 #include "history/replay/partial_replay.h"
 #include "history/replay/past.h"
 #include "history/replay/snapshot_store.h"
 
 enum { ROUND_MIN = 256, ROUND_MAX = 16384 /* Changes per batch. */, ROUND_SIZE_MAX = 1 << 30 };
+enum { BUFFERED_SIZE_MAX = 16 << 20 };
 
 /* An entry whose changes are buffered, to be reported in reverse order. */
 struct buffered_entry {
-    struct buffered_entry *before;
+    struct list link;
+    size_t size; /* Of the versions that it keeps alive. */
     struct change_list changes;
     uint64_t index;
     bool is_redacted;
@@ -32,23 +36,30 @@ struct walker {
     const struct past_log *log;
     const struct past_walk *walk;
     struct entry_outcome entry_outcome;
-    uint64_t first;                  /* Entries before this one are replayed but not reported. */
-    struct buffered_entry *buffered; /* Stack of buffered entries, newest on top. */
+    uint64_t first;       /* Entries before this one are replayed but not reported. */
+    struct list buffered; /* Newest first. */
+    size_t buffered_size;
+    uint64_t dropped; /* The newest entry that did not fit into `buffered`; 0: none. */
 };
 
-static void pop_buffered(struct walker *walker)
+static struct buffered_entry *buffered_of(struct list *link)
 {
-    struct buffered_entry *buffered = walker->buffered;
+    return LIST_ITEM(link, struct buffered_entry, link);
+}
 
-    walker->buffered = buffered->before;
+static void free_buffered(struct walker *walker, struct buffered_entry *buffered)
+{
+    list_remove(&buffered->link);
+    walker->buffered_size -= buffered->size;
     change_list_deinit(&buffered->changes);
     free(buffered);
 }
 
 static void walker_deinit(struct walker *walker)
 {
-    while (walker->buffered != NULL) {
-        pop_buffered(walker);
+    for (struct list *link = walker->buffered.next, *next; link != &walker->buffered; link = next) {
+        next = link->next;
+        free_buffered(walker, buffered_of(link));
     }
     entry_outcome_deinit(&walker->entry_outcome);
 }
@@ -94,7 +105,7 @@ static enum err buffer_entry(
     if (buffered == NULL) {
         return ERR_NO_MEMORY;
     }
-    *buffered = (struct buffered_entry){.before = walker->buffered,
+    *buffered = (struct buffered_entry){.size = sizeof *buffered + header.size + origin.size,
         .index = match->entry->index,
         .is_redacted = match->entry->is_purged,
         .header_size = (uint32_t)header.size,
@@ -102,6 +113,8 @@ static enum err buffer_entry(
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
 
+        /* An older version is usually the result of another buffered change, so count only one. */
+        buffered->size += object_body(change->after != NULL ? change->after : change->before).size;
         change_list_append(&buffered->changes,
             (struct change){.revision = change->revision,
                 .before = change->before == NULL ? NULL : object_ref(change->before),
@@ -111,7 +124,14 @@ static enum err buffer_entry(
     if (origin.size > 0) {
         memcpy(buffered->bytes + header.size, origin.base, origin.size);
     }
-    walker->buffered = buffered;
+    list_push_front(&walker->buffered, &buffered->link);
+    walker->buffered_size += buffered->size;
+    for (struct list *link = walker->buffered.prev, *newer;
+         walker->buffered_size > BUFFERED_SIZE_MAX && link != &buffered->link; link = newer) {
+        newer = link->prev;
+        walker->dropped = buffered_of(link)->index;
+        free_buffered(walker, buffered_of(link));
+    }
     return ERR_OK;
 }
 
@@ -120,8 +140,9 @@ static enum err report_buffered(struct walker *walker)
 {
     enum err err = ERR_OK;
 
-    for (; err == ERR_OK && walker->buffered != NULL; pop_buffered(walker)) {
-        const struct buffered_entry *buffered = walker->buffered;
+    for (struct list *link = walker->buffered.next, *next;
+         err == ERR_OK && link != &walker->buffered; link = next) {
+        struct buffered_entry *buffered = buffered_of(link);
         struct entry_header header;
 
         err = entry_header_decode(bytes_of(buffered->bytes, buffered->header_size), &header);
@@ -132,6 +153,8 @@ static enum err report_buffered(struct walker *walker)
                     .is_redacted = buffered->is_redacted},
                 bytes_of(buffered->bytes + buffered->header_size, buffered->origin_size));
         }
+        next = link->next;
+        free_buffered(walker, buffered);
     }
     return err;
 }
@@ -161,9 +184,10 @@ static enum err walk_part(
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
     enum err err = partial_replay_init(&partial_replay, walker->log, scope, first - 1);
 
-    CHECK(walker->buffered == NULL);
+    CHECK(list_is_empty(&walker->buffered));
     CHECK(first <= last);
     walker->first = first;
+    walker->dropped = 0;
     if (err != ERR_OK) {
         return err;
     }
@@ -302,7 +326,10 @@ static enum err walk_back(struct walker *walker, uint64_t first, uint64_t last)
 
             batch_size *= count_of(&round) >= batch_size && batch_size < ROUND_MAX ? 4 : 1;
             scope = scope_of(walk, &round);
-            err = walk_part(walker, &scope, round.oldest, round.newest);
+            for (uint64_t newest = round.newest; err == ERR_OK && newest > 0;
+                 newest = walker->dropped) {
+                err = walk_part(walker, &scope, round.oldest, newest);
+            }
         }
     }
     return err;
@@ -336,6 +363,7 @@ enum err past_changes(const struct past_log *log, const struct past_walk *walk)
     uint64_t before = 0, last = 0;
     enum err err = find_span(&cached, walk, &before, &last);
 
+    list_init(&walker.buffered);
     if (err != ERR_OK || before >= last) {
         return err;
     }

@@ -2,6 +2,7 @@
 #include "history/replay/past_log.h"
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "log/entry.h"
 
 struct reader {
@@ -18,8 +19,11 @@ struct reader {
 static enum err forward_entry(void *data, const struct archive_entry *entry)
 {
     struct reader *reader = data;
-    enum err err = reader->on_entry(reader->data, entry);
+    enum err err = memory_account_check();
 
+    if (err == ERR_OK) {
+        err = reader->on_entry(reader->data, entry);
+    }
     reader->has_callback_failed = err != ERR_OK;
     reader->next = entry->index + 1;
     reader->revision = entry->revision + entry->operations;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "history/replay/command_body.h"
 #include "history/replay/redacted.h"
 #include "history/replay/snapshot_store.h"
@@ -119,7 +120,10 @@ static enum err feed_image(struct replay *replay, const struct past_log *log,
 
     for (uint64_t at = 0; err == ERR_OK && at < image->size; at += chunk.size) {
         buffer_clear(&chunk);
-        err = log->ops->image_read(log->archive, image->index, at, &chunk);
+        err = memory_account_check();
+        if (err == ERR_OK) {
+            err = log->ops->image_read(log->archive, image->index, at, &chunk);
+        }
         if (err != ERR_OK) {
             return err;
         }

@@ -2,6 +2,7 @@
 #include "history/replay/snapshot_store.h"
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 
 static enum err get_head(
     const struct past_log *log, uint64_t index, struct snapshot_header *out_head)
@@ -111,6 +112,9 @@ enum err snapshot_store_piece(const struct past_log *log, const struct snapshot_
 
     if (err == ERR_OK) {
         err = snapshot_decompress(buffer_bytes(&packed), out);
+    }
+    if (err == ERR_OK) {
+        err = memory_account_check();
     }
     return err == ERR_NOT_FOUND ? ERR_GONE : err;
 }

@@ -4,6 +4,20 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/hoard.h"
+#include "state/view_sharing.h"
+
+enum {
+    TRIM_SHARE = 8, /* A job that took this part of the budget returns it to the kernel. */
+    CACHE_SHARE = 4 /* States are cached only while less than this part is in use. */
+};
+
+/* A past state that a request or the cache uses. */
+struct charge {
+    struct list link;
+    struct view *view;
+    size_t held;
+};
 
 struct past_host {
     struct store *store;
@@ -11,6 +25,7 @@ struct past_host {
     struct list running;
     struct list waiting; /* Oldest first; empty unless a job runs. */
     struct past_views views;
+    struct list charges;
     uint64_t purges;
     const struct state_machine *machine; /* NULL until past_host_follow(). */
     struct state_machine_listener listener;
@@ -27,6 +42,7 @@ enum err past_host_create(struct store *store, struct past_host **out_host)
     host->store = store;
     list_init(&host->running);
     list_init(&host->waiting);
+    list_init(&host->charges);
     *out_host = host;
     return ERR_OK;
 }
@@ -105,11 +121,44 @@ static enum err run_job(
     struct store_job *store_job, const struct archive_ops *ops, struct archive *archive)
 {
     struct past_job *job = LIST_ITEM(store_job, struct past_job, job);
+    enum err err;
 
     job->log.ops = ops;
     job->log.archive = archive;
     job->log.tail = job->tail;
-    return job->run(job, &job->log);
+    memory_account_enter(&job->account);
+    err = job->run(job, &job->log);
+    memory_account_leave();
+    if (job->account.peak > memory_budget_size() / TRIM_SHARE) {
+        hoard_release();
+    }
+    /* Some readers skip what they cannot read, but the result must not lack anything. */
+    return job->account.failure != ERR_OK ? job->account.failure : err;
+}
+
+static void release_charges(struct past_host *host, bool is_all)
+{
+    for (struct list *link = host->charges.next, *next; link != &host->charges; link = next) {
+        struct charge *charge = LIST_ITEM(link, struct charge, link);
+
+        next = link->next;
+        if (is_all || !view_is_shared(charge->view)) {
+            list_remove(link);
+            view_unref(charge->view);
+            memory_budget_hold(&charge->held, 0);
+            free(charge);
+        }
+    }
+}
+
+/* Free the past states that nobody uses. The cache is dropped too if memory is short. */
+static void reclaim(struct past_host *host)
+{
+    release_charges(host, false);
+    if (memory_budget_used() > memory_budget_size() / CACHE_SHARE) {
+        past_views_deinit(&host->views);
+        release_charges(host, false);
+    }
 }
 
 struct job_counts {
@@ -160,6 +209,7 @@ static enum err start(struct past_host *host, struct past_job *job)
     if (beacon_see(&host->stop) != 0) {
         return ERR_SHUTDOWN;
     }
+    reclaim(host);
     job->tail = NULL;
     job->log = (struct past_log){.last_index = store_committed(host->store), .stop = &host->stop};
     job->log.effects = host->machine == NULL ? NULL : &job->effects;
@@ -185,6 +235,10 @@ static void on_job_done(struct store_job *store_job, enum err result)
 
     list_remove(&job->link);
     drop_log(job);
+    memory_account_release(&job->account);
+    if (job->account.failure != ERR_OK) {
+        past_views_deinit(&host->views); /* Make room for the client's retry. */
+    }
     while ((next = find_next(host)) != NULL) {
         enum err err;
         list_remove(&next->link);
@@ -202,6 +256,7 @@ enum err past_host_submit(struct past_host *host, struct past_job *job)
     struct job_counts waiting = count_jobs(&host->waiting, job->queue);
 
     job->host = host;
+    job->account = (struct memory_account){.is_exempt = job->queue.size == 0};
     if (job->queue.size == 0 || may_start(running) || beacon_see(&host->stop) != 0) {
         return start(host, job);
     }
@@ -220,10 +275,30 @@ struct past_views *past_host_views(struct past_host *host)
     return &host->views;
 }
 
+enum err past_host_charge(struct past_host *host, struct view *view, size_t size)
+{
+    struct charge *charge = calloc(1, sizeof *charge);
+
+    if (charge == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    charge->view = view_ref(view);
+    memory_budget_hold(&charge->held, size);
+    list_push_back(&host->charges, &charge->link);
+    return ERR_OK;
+}
+
+void past_host_tick(struct past_host *host)
+{
+    past_views_tick(&host->views);
+    reclaim(host);
+}
+
 void past_host_forget(struct past_host *host)
 {
     host->purges++;
     past_views_deinit(&host->views);
+    release_charges(host, false);
 }
 
 uint64_t past_host_purges(const struct past_host *host)
@@ -246,6 +321,7 @@ void past_host_destroy(struct past_host **pointer)
         state_machine_unlisten(&host->listener);
         effects_deinit(&host->effects);
         past_views_deinit(&host->views);
+        release_charges(host, true);
         free(host);
     }
 }

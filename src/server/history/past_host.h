@@ -8,6 +8,8 @@
  * PAST_QUEUE_JOBS_MAX in all; all queues together have PAST_RUNNING_MAX and PAST_JOBS_MAX. Further
  * jobs get ERR_TOO_MANY. A waiting job holds no memory of the log. A free worker takes the oldest
  *          job of the queues with the fewest running jobs, so one user cannot delay the others.
+ *          Jobs share the memory budget (base/memory_budget.h): one that has a queue ends with
+ *          ERR_TOO_BIG or ERR_TOO_MANY if that runs out.
  * Promise  each accepted job is answered exactly once, and never before the call that accepted it
  *          has returned. It sees every entry that this server had applied by then.
  */
@@ -15,6 +17,7 @@
 #define SERVER_HISTORY_PAST_HOST_H
 
 #include "base/list.h"
+#include "base/memory_budget.h"
 #include "history/replay/past.h"
 #include "log/store.h"
 #include "server/history/past_views.h"
@@ -33,12 +36,13 @@ struct past_job {
     void (*on_done)(struct past_job *job, enum err result);            /* With run()'s result. */
     struct bytes queue; /* The user's queue, valid until on_done. Empty for the server's own jobs,
                            which never wait. */
-    struct list link;   /* Private. */
-    struct past_host *host; /* Private. */
-    struct past_log log;    /* Private. */
-    struct effects effects; /* Private. */
-    struct run **tail;      /* Private. */
-    struct store_job job;   /* Private. */
+    struct memory_account account; /* What the job allocated; valid in on_done. */
+    struct list link;              /* Private. */
+    struct past_host *host;        /* Private. */
+    struct past_log log;           /* Private. */
+    struct effects effects;        /* Private. */
+    struct run **tail;             /* Private. */
+    struct store_job job;          /* Private. */
 };
 
 /* Fails with ERR_NO_MEMORY. */
@@ -61,6 +65,14 @@ MUST_USE enum err past_host_submit(struct past_host *host, struct past_job *job)
  * changed since it started.
  */
 struct past_views *past_host_views(struct past_host *host);
+
+/*
+ * Count `size` bytes against the memory budget until everybody has released `view`. ERR_NO_MEMORY.
+ */
+MUST_USE enum err past_host_charge(struct past_host *host, struct view *view, size_t size);
+
+/* Call once per second: expires cached states, and returns the memory of released ones. */
+void past_host_tick(struct past_host *host);
 
 /*
  * Call when a purge was applied: past states read earlier may contain the purged data.

@@ -18,6 +18,7 @@ struct reading {
     uint64_t purges;
     struct past_point point;
     struct view *fork_state; /* The initial state of a fork. */
+    bool is_cached;          /* The state came from the cache. */
 };
 
 static void encode_namespace(struct bytes name, struct object_key_bytes *out_key)
@@ -43,6 +44,14 @@ static enum err make_fork(struct reading *reading)
         view_release(&request->view);
     }
     return err;
+}
+
+/* Small jobs are never stopped, but their results outlive them and could add up without bound. */
+static enum err read_state(const struct past_log *log, const struct past_point *point,
+    const struct past_scope *scope, struct view **out_view)
+{
+    return memory_budget_used() > memory_budget_size() ? ERR_TOO_MANY
+                                                       : past_state(log, point, scope, out_view);
 }
 
 static enum err read_past(struct past_job *job, const struct past_log *plain)
@@ -75,9 +84,10 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     err = past_find(log, &request->when, &point);
     if (err == ERR_OK) {
         request->view = past_views_get(&reading->views, point.index, &request->range);
+        reading->is_cached = request->view != NULL;
     }
     if (err == ERR_OK && request->view == NULL) {
-        err = past_state(log, &point, &scope, &request->view);
+        err = read_state(log, &point, &scope, &request->view);
     }
     if (err == ERR_GONE && past_oldest(log, &point) != ERR_OK) {
         point = (struct past_point){0};
@@ -90,11 +100,40 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     return err == ERR_OK && request->fork != NULL ? make_fork(reading) : err;
 }
 
+static size_t size_of_state(const struct view *view)
+{
+    const struct object_map *map = view_map(view);
+
+    return (size_t)(map->size + map->count * object_overhead());
+}
+
+/* A list stores the encoded form with each object, which doubles the size of the state. */
+static enum err charge(struct reading *reading)
+{
+    const struct core_read_past *request = reading->request;
+    size_t copies = request->range.begin.size > 0 && request->key.size == 0 ? 2 : 1;
+    enum err err = reading->is_cached ? ERR_OK
+                                      : past_host_charge(reading->host, request->view,
+                                            copies * size_of_state(request->view));
+
+    /* A fork's state shares most objects with the cached state, but may outlive it. */
+    return err == ERR_OK && reading->fork_state != NULL
+               ? past_host_charge(reading->host, reading->fork_state, size_of_state(request->view))
+               : err;
+}
+
 static void on_read(struct past_job *job, enum err result)
 {
     struct reading *reading = LIST_ITEM(job, struct reading, job);
     struct past_host *host = reading->host;
 
+    if (result == ERR_OK) {
+        result = charge(reading);
+    }
+    if (result != ERR_OK) {
+        view_release(&reading->request->view);
+        view_release(&reading->fork_state);
+    }
     if (result == ERR_OK && past_host_purges(host) == reading->purges &&
         reading->request->key.size == 0) {
         past_views_keep(past_host_views(host), reading->request->view, &reading->point,

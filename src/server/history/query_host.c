@@ -35,7 +35,9 @@ static bool is_allowed(void *data, const struct past_change *change)
 static enum err run_query(struct past_job *job, const struct past_log *log)
 {
     struct core_inquiry *request = LIST_ITEM(job, struct query_job, job)->request;
-    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    /* The result exists as a document and as JSON, and then as JSON and as the response. */
+    const size_t half = memory_budget_size() / 2;
+    AUTO(arena_deinit) struct arena arena = {.size_max = half < ARENA_MAX ? half : ARENA_MAX};
     struct context context = {.request = request};
     const struct history_query history_query = {.log = log,
         .types = request->types,
@@ -51,13 +53,30 @@ static enum err run_query(struct past_job *job, const struct past_log *log)
     err = query_question_run(
         &request->question, &history_query, request->now_ms, &arena, &answer, &request->error);
     secret_reader_deinit(&context.reader);
-    return err == ERR_OK ? doc_json_encode(&answer, DOC_JSON_COMPACT, &request->answer) : err;
+    if (err == ERR_OK) {
+        request->answer.size_max =
+            half < request->answer.size_max ? half : request->answer.size_max;
+        memory_account_add((ptrdiff_t)arena.size); /* Check before the JSON is written. */
+        err = memory_account_check();
+    }
+    if (err == ERR_OK) {
+        err = doc_json_encode(&answer, DOC_JSON_COMPACT, &request->answer);
+    }
+    return err == ERR_NO_MEMORY && arena_refusal(&arena, OBJECT_BODY_MAX) == ERR_TOO_BIG
+               ? ERR_TOO_BIG
+               : err;
 }
 
 static void on_query_done(struct past_job *job, enum err result)
 {
     struct query_job *query_job = LIST_ITEM(job, struct query_job, job);
+    struct error *error = &query_job->request->error;
 
+    /* The API has better words for these than the bare text of an error code. */
+    if (job->account.failure != ERR_OK ||
+        (result == ERR_TOO_BIG && strcmp(error->text, err_text(error->code)) == 0)) {
+        *error = (struct error){0};
+    }
     core_inquired(query_job->request, result);
     free(query_job);
 }

@@ -177,7 +177,7 @@ static void on_timer(void *data)
     bool is_due;
     enum err err;
 
-    past_views_tick(past_host_views(host->options.past_read));
+    past_host_tick(host->options.past_read);
     write_load_tick(&host->write_load, host->options.store);
     bundle_some(host);
     store_stat(host->options.store, &stat);

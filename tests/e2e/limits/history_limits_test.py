@@ -5,10 +5,14 @@ incidents, at the limit and past it. limit_cases.py has the usage.
 """
 
 import base64
+import concurrent.futures
+import contextlib
+import pathlib
+import shlex
 import subprocess
 
 from limit_cases import CORE, PATIENCE_S, case, expect, long_case, main, resource, wait_for
-from memory_cap import MIB, capped
+from memory_cap import MIB, capped, memory_cgroup
 
 RBAC = "rbac.authorization.k8s.io/v1"
 VALUE = "leaked-value-0123456789"
@@ -25,6 +29,42 @@ def command(server, *words, text=""):
                           timeout=PATIENCE_S, check=False)
     print(done.stdout[-400:], flush=True)
     return done.returncode, done.stdout
+
+
+@contextlib.contextmanager
+def launched_in_cgroup(server, size):
+    """The kernel kills the server if it needs more than `size` bytes."""
+    with memory_cgroup(size) as cgroup:
+        reckon, wrapper = server.reckon, pathlib.Path(server.folder, "in-cgroup")
+        wrapper.write_text('#!/bin/sh\n[ "$1" != server ] || echo $$ >%s || exit\nexec %s "$@"\n' % (
+            shlex.quote(str(cgroup / "cgroup.procs")), shlex.quote(reckon)), encoding="utf-8")
+        wrapper.chmod(0o755)
+        server.reckon = str(wrapper)
+        try:
+            server.launch()
+            yield
+            expect(server.create(1, "after")[0] == 201, "the server still takes writes")
+        finally:
+            server.kill(*server.processes)
+
+
+@case
+def memory_of_queries(server):
+    """The server has the memory that docs/operations/sizing.md gives it, and a third for this."""
+    def read(path):
+        return server.ask(1, "GET", path)[0]
+
+    with launched_in_cgroup(server, 264 * MIB):
+        server.must("POST", CORE + "configmaps", config_maps("m", 1)[0])
+        for i in range(110):
+            server.must("PATCH", CORE + "configmaps/m0", {"data": {"a": "%09d " % i * 100000}})
+        code, output = command(server, "history", "cm/m0", "--last", "111")
+        expect(code == 0 and len(output.splitlines()) == 112, "all versions are listed")
+        whole = "/record/history?type=cm&name=m0&namespace=default"
+        server.refused(413, "88 MiB of memory", "GET", whole)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            codes = set(pool.map(read, [whole, whole + "&continue=start"] * 4))
+        expect(codes <= {200, 413, 429}, "queries are answered or refused: %s" % codes)
 
 
 @case
@@ -62,7 +102,7 @@ def rollback_objects(server):
     server.apply(config_maps("a", 60000))
     expect(len(server.must("POST", "/record/rollback", request)["changes"]) == 60000, "all")
     server.apply(config_maps("b", 120000))
-    server.refused(413, "60,000", "POST", "/record/rollback", request)
+    server.refused(413, "65536 objects", "POST", "/record/rollback", request)
 
 
 @case

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "schema/tree.h"
 #include "state/level.h"
@@ -29,6 +30,7 @@ static int end(void **cmocka_state)
 {
     (void)cmocka_state;
     api_rig_deinit(&rig);
+    memory_budget_set(SIZE_MAX);
     return 0;
 }
 
@@ -421,7 +423,7 @@ TEST_WITH(many_objects_are_deleted_by_one_request, begin, end)
 
 TEST_WITH(a_rollback_larger_than_an_entry_is_refused, begin, end)
 {
-    static const char words[] = "until all servers are upgraded; roll back a part";
+    static const char words[] = "the plan is too large";
     struct api_answer answer;
     unsigned writes;
 
@@ -432,4 +434,19 @@ TEST_WITH(a_rollback_larger_than_an_entry_is_refused, begin, end)
     assert_non_null(memmem(answer.text.base, answer.text.size, words, strlen(words)));
     assert_int_equal(rig.writes, writes);
     api_answer_deinit(&answer);
+}
+
+TEST_WITH(a_rollback_stays_within_the_memory_budget, begin, end)
+{
+    size_t other = 0;
+
+    make_large_maps(8);
+    memory_budget_set(2 << 20);
+    assert_int_equal(roll_shop_back(""), 413);
+    memory_budget_set(64 << 20);
+    memory_budget_hold(&other, 63 << 20);
+    assert_int_equal(roll_shop_back(""), 429);
+    memory_budget_hold(&other, 0);
+    assert_int_equal(roll_shop_back(""), 200);
+    assert_int_equal(memory_budget_used(), 0);
 }

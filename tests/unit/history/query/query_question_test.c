@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_question.h"
 #include "support/history_rig.h"
@@ -102,4 +103,47 @@ TEST_WITH(times_bound_a_history, set_up, tear_down)
         query_question_run(&asked, &history_query, 1000, &arena, &answer, &error), ERR_OK);
     assert_int_equal(tree_count(doc_get(&answer, bytes_of_string("items"))), 1);
     assert_int_equal(doc_lookup(&answer, "items.0.who.revision")->integer, 2);
+}
+
+/* Ask for a page of the history of all ConfigMaps. Returns its number of items. */
+static uint32_t read_page(struct query_question *asked, int64_t *next_revision)
+{
+    const struct history_query history_query = {.log = &past.log};
+    AUTO(arena_deinit) struct arena page = {.size_max = 64 << 20};
+    struct error error = {0};
+    struct doc answer;
+    struct bytes token;
+
+    assert_int_equal(
+        query_question_run(asked, &history_query, 1000, &page, &answer, &error), ERR_OK);
+    FOR_EACH (item, tree_at(&answer, "items")) {
+        assert_int_equal(tree_int(tree_at(item, "who"), "revision"), (*next_revision)--);
+    }
+    token = tree_text(&answer, "continue");
+    assert_int_equal(tree_is_true(&answer, "more"), token.size > 0);
+    asked->page = bytes_of(arena_copy(&arena, token), token.size);
+    return tree_count(tree_at(&answer, "items"));
+}
+
+TEST_WITH(a_large_history_is_paged_on_request, set_up, tear_down)
+{
+    enum { VERSIONS = 12 };
+    static char text[1 << 19];
+    struct query_question asked = question(QUERY_HISTORY, "cm", "", "");
+    int64_t revision = VERSIONS;
+
+    for (int i = 0; i < VERSIONS; i++) {
+        memset(text, 'a' + i, sizeof text);
+        memcpy(text, "{'data': {'a': '", sizeof "{'data': {'a': '" - 1);
+        memcpy(text + sizeof text - sizeof "'}}", "'}}", sizeof "'}}");
+        (void)history_rig_put(&past, "a", text);
+    }
+    assert_int_equal(read_page(&asked, &revision), VERSIONS);
+    revision = VERSIONS;
+    for (asked.page = bytes_of_string("start"); asked.page.size > 0;) {
+        assert_in_range(read_page(&asked, &revision), 1, VERSIONS - 1);
+    }
+    assert_int_equal(revision, 0);
+    asked.page = bytes_of_string("next");
+    assert_refused(asked, "continue: expected \"start\", or the value from the previous page");
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "history/replay/log_index.h"
 #include "history/replay/snapshot_writer.h"
 #include "support/dice.h"
@@ -298,4 +299,44 @@ TEST_WITH(a_duplicate_command_after_a_snapshot_changes_nothing, begin, end)
         past_view(&rig.log, &(struct when){.revision = 2}, &(struct past_scope){0}, &view, &point),
         ERR_OK);
     assert_int_equal(object_revision(view_get(view, &key)), 1);
+}
+
+static enum err expect_revision(void *data, const struct past_change *change)
+{
+    assert_int_equal(change->revision, (*(uint64_t *)data)--);
+    return ERR_OK;
+}
+
+/* Walk back over all changes with this memory budget, and check their order. */
+static enum err walk_back_within(size_t budget, uint64_t newest)
+{
+    const struct past_walk walk = {
+        .is_newest_first = true, .on_change = expect_revision, .data = &newest};
+    struct memory_account account = {0};
+    enum err err;
+
+    memory_budget_set(budget);
+    memory_account_enter(&account);
+    err = past_changes(&rig.log, &walk);
+    memory_account_leave();
+    memory_account_release(&account);
+    memory_budget_set(SIZE_MAX);
+    assert_true(err != ERR_OK || newest == 0);
+    return err;
+}
+
+TEST_WITH(a_backward_walk_keeps_few_large_versions_at_a_time, begin, end)
+{
+    static char text[1 << 20];
+    uint64_t newest;
+
+    memset(text, 'x', sizeof text);
+    memcpy(text, "{'a': '", sizeof "{'a': '" - 1);
+    memcpy(text + sizeof text - sizeof "'}", "'}", sizeof "'}");
+    newest = history_rig_put(&rig, "a", text);
+    for (int i = 0; i < 60; i++) {
+        newest = history_rig_edit(&rig, "a", i % 2 == 0 ? "{'n': [1, 1]}" : "{'n': [1, 2]}");
+    }
+    assert_int_equal(walk_back_within(32 << 20, newest), ERR_OK);
+    assert_int_equal(walk_back_within(8 << 20, newest), ERR_TOO_BIG);
 }

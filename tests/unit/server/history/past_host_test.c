@@ -29,6 +29,7 @@ static int end(void **cmocka_state)
     past_host_stop(host);
     store_rig_close(&rig);
     past_host_destroy(&host);
+    memory_budget_set(SIZE_MAX);
     store_rig_deinit(&rig);
     return 0;
 }
@@ -137,4 +138,50 @@ TEST_WITH(waiting_jobs_are_answered_when_the_host_stops, begin, end)
     past_host_stop(host);
     posix_world_run_until(&rig.world, &finished, PAST_QUEUE_JOBS_MAX);
     assert_int_equal(jobs[PAST_QUEUE_JOBS_MAX - 1].result, ERR_SHUTDOWN);
+}
+
+/* Like some readers of the log, this ignores that a read fails. */
+static enum err count_with_memory(struct past_job *job, const struct past_log *log)
+{
+    struct buffer buffer = {.size_max = 2 << 20};
+
+    (void)buffer_reserve(&buffer, buffer.size_max);
+    (void)!count(job, log);
+    buffer_deinit(&buffer);
+    return ERR_OK;
+}
+
+static enum err run_with_memory(const char *queue)
+{
+    struct counting counting = {
+        .job = {.run = count_with_memory, .on_done = on_counted, .queue = bytes_of_string(queue)}};
+
+    assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
+    posix_world_run_until(&rig.world, &counting.done, 1);
+    return counting.result;
+}
+
+TEST_WITH(only_the_jobs_of_users_fail_beyond_the_memory_budget, begin, end)
+{
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    memory_budget_set(1 << 20);
+    assert_int_equal(run_with_memory("alice"), ERR_TOO_BIG);
+    assert_int_equal(run_with_memory(""), ERR_OK);
+    assert_int_equal(memory_budget_used(), 0);
+}
+
+TEST_WITH(a_past_state_counts_until_its_last_user_releases_it, begin, end)
+{
+    struct view *view = view_create(&(struct object_map){0}, NULL, NULL, &(struct view_stat){0});
+
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    memory_budget_set(8 << 20);
+    assert_int_equal(past_host_charge(host, view, 7 << 20), ERR_OK);
+    past_host_tick(host);
+    assert_int_equal(run_with_memory("alice"), ERR_TOO_MANY);
+    view_release(&view);
+    assert_int_equal(run_with_memory("alice"), ERR_OK);
+    assert_int_equal(memory_budget_used(), 0);
 }
