@@ -285,8 +285,9 @@ static enum err on_level_read(void *data, const struct state_record *record, str
 
 static enum err check_servers(struct redacting *redacting)
 {
-    const struct state_query query = {
-        .kind = STATE_QUERY_LIST, .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", "")};
+    const struct state_query query = {.kind = STATE_QUERY_LIST,
+        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", ""),
+        .limit = STATE_QUERY_LIST_MAX};
     const struct redaction *redaction = &redacting->redaction;
     bool has_old = !redaction->options.has_replacements;
     enum err err;
