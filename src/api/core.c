@@ -46,6 +46,7 @@ struct core {
     bool is_destroyed;       /* The last receipt frees the struct. */
     struct beacon disk_full; /* 1 while it is. */
     bool has_joined;
+    uint64_t state_quota;
     bool is_alone;        /* As of the last turn. */
     struct beacon newest; /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
     struct beacon leader; /* 1 while this server is. */
@@ -262,6 +263,16 @@ void core_set_joined(struct core *core)
 bool core_has_joined(const struct core *core)
 {
     return core->has_joined;
+}
+
+void core_set_state_quota(struct core *core, uint64_t size)
+{
+    core->state_quota = size;
+}
+
+uint64_t core_state_quota(const struct core *core)
+{
+    return core->state_quota;
 }
 
 bool core_is_leader(const struct core *core)

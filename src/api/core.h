@@ -250,6 +250,11 @@ bool core_is_disk_full(const struct core *core);
 void core_set_joined(struct core *core);
 bool core_has_joined(const struct core *core);
 
+/* This server's quota on the size of the state, for dry runs; 0: none. Set before the first
+ * request; read by any thread. */
+void core_set_state_quota(struct core *core, uint64_t size);
+uint64_t core_state_quota(const struct core *core);
+
 /* Any thread: whether the server was the leader at the end of the last turn. */
 bool core_is_leader(const struct core *core);
 

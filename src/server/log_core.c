@@ -243,6 +243,8 @@ enum err log_core_init(struct log_core *log_core, struct env *env, struct replic
         log_core_deinit(log_core);
         return err;
     }
+    core_set_state_quota(
+        log_core->core, state_machine_of(machine)->ops->usage(state_machine_of(machine)).quota);
     log_core->listener =
         (struct state_machine_listener){.on_changed = on_changed, .data = log_core};
     state_machine_listen(machine, &log_core->listener);

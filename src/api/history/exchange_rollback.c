@@ -5,8 +5,13 @@
  *   authorize ──▶ read the target state ──▶ plan ──▶ admit ──▶ simulate ──▶ recheck ──▶ commit
  *                                            ▲                                 │          │
  *                                            └────── a concurrent change ──────┴──────────┘
+ *
+ * If the plan is too large for one log entry, it is planned again from the same state, and reduced
+ * to its first part.
  */
 #include "api/history/exchange_rollback_impl.h"
+
+#include <stdlib.h>
 
 #include "api/errors/exchange_errors.h"
 #include "api/history/exchange_past.h"
@@ -32,6 +37,12 @@ static void end_simulation(struct exchange *exchange)
     memory_account_release(&rollback->simulated);
 }
 
+static void forget_part(struct exchange_rollback *rollback)
+{
+    free(rollback->part.has_step);
+    rollback->part = (struct exchange_rollback_part){0};
+}
+
 void exchange_rollback_deinit(struct exchange *exchange)
 {
     struct exchange_back *back = &exchange->past.back;
@@ -44,6 +55,7 @@ void exchange_rollback_deinit(struct exchange *exchange)
     view_release(&back->then);
     view_release(&back->after);
     end_simulation(exchange);
+    forget_part(back->rollback);
     memory_budget_hold(&back->rollback->held, 0);
     view_release(&back->rollback->now);
     object_map_deinit(&back->rollback->scan.finished);
@@ -61,14 +73,21 @@ bool exchange_rollback_check_client(struct exchange *exchange)
 
 /* -- Commit ------------------------------------------------------------------------------------ */
 
-static void retry(struct exchange *exchange)
+static void plan_again(struct exchange *exchange)
 {
     end_simulation(exchange);
-    if (++exchange->past.back.rollback->conflicts >= ROLLBACK_ATTEMPTS_MAX ||
+    if (exchange->past.back.rollback->conflicts >= ROLLBACK_ATTEMPTS_MAX ||
         !exchange_try_again(exchange)) {
         exchange_reject(exchange, 409, "Conflict",
             "nothing was changed: the objects were modified concurrently on every attempt");
     }
+}
+
+static void retry(struct exchange *exchange)
+{
+    exchange->past.back.rollback->conflicts++;
+    forget_part(exchange->past.back.rollback);
+    plan_again(exchange);
 }
 
 static void on_written(struct exchange *exchange)
@@ -83,7 +102,7 @@ static void on_written(struct exchange *exchange)
     } else if (is_conflict) {
         retry(exchange);
     } else if (write->result == ERR_TOO_BIG) {
-        exchange_rollback_fail(exchange, write->result);
+        exchange_rollback_fail_entry(exchange);
     } else {
         exchange_fail_err(exchange, write->result);
     }
@@ -101,7 +120,7 @@ static void on_latest(struct exchange *exchange)
     if (!rollback_consequences_hold(
             rollback_simulation_outcome(rollback->simulation), exchange->view)) {
         retry(exchange);
-    } else if (exchange_rollback_encode(exchange)) {
+    } else {
         end_simulation(exchange);
         exchange_write(exchange, on_written);
     }
@@ -114,7 +133,7 @@ static bool check_plan_id(struct exchange *exchange)
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct bytes expected = rollback->plan_id, found = rollback->found_id, revision;
 
-    if (expected.size == 0 ||
+    if (expected.size == 0 || rollback->part.has_step != NULL ||
         (text_next(&expected, '-', &revision) && text_next(&found, '-', &revision) &&
             bytes_are_equal(expected, found))) {
         return true;
@@ -124,28 +143,43 @@ static bool check_plan_id(struct exchange *exchange)
         TEXT_OF(rollback->plan_id));
 }
 
+/* A part may not lose more data than the whole plan, which is what the user has approved. */
+static bool has_unapproved_loss(const struct exchange_rollback *rollback)
+{
+    uint32_t losses = rollback->plan.data_losses;
+
+    return (losses > 0 && !rollback->deletes_data) ||
+           (rollback->part.has_step != NULL && losses > rollback->part.data_losses);
+}
+
 /* Answer a dry run, refuse the plan, or go on to commit it. */
 static void decide(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct rollback *plan = &rollback->plan;
+    /* A mirror's plan is for its source, and never becomes a log entry. */
+    const bool has_writes = rollback->writing.count > 0 && plan->refused == 0 &&
+                            !(exchange->is_dry_run && view_is_mirror(rollback->now));
     enum err err = rollback_plan_id(plan, view_stat(rollback->now)->revision, &rollback->found_id);
 
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
         return;
     }
-    if (!check_plan_id(exchange)) {
+    if (!check_plan_id(exchange) || (has_writes && !exchange_rollback_check_size(exchange))) {
         return;
     }
-    if (exchange->is_dry_run || (rollback->writing.count == 0 && plan->refused == 0)) {
-        exchange_rollback_respond(exchange, 0);
-    } else if (plan->refused > 0) {
+    if (!exchange->is_dry_run && plan->refused > 0) {
         exchange_rollback_fail_refused(exchange);
-    } else if (plan->data_losses > 0 && !rollback->deletes_data) {
+    } else if (!exchange->is_dry_run && has_writes && has_unapproved_loss(rollback)) {
         exchange_rollback_fail_data_loss(exchange);
-    } else {
+    } else if (exchange->is_dry_run || !has_writes ||
+               (rollback->parts_count > 0 && rollback->overflow == OVERFLOW_PREVIEW)) {
+        exchange_rollback_respond(exchange, 0);
+    } else if (rollback->parts_count == 0) {
         exchange_read(exchange, false, on_latest);
+    } else if (exchange_rollback_select_part(exchange)) {
+        plan_again(exchange);
     }
 }
 
@@ -277,6 +311,7 @@ bool exchange_rollback_begin_attempt(struct exchange *exchange)
 
     view_release(&rollback->now);
     rollback->now = view_ref(exchange->view);
+    rollback->parts_count = 0;
     exchange_expect_many(exchange);
     exchange_rollback_limit_memory(exchange);
     exchange->route.kind = builtin_kind(KIND_SECRET); /* Selects the encryption key. */
@@ -285,13 +320,24 @@ bool exchange_rollback_begin_attempt(struct exchange *exchange)
 
 static void on_present(struct exchange *exchange)
 {
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct route route = exchange->route;
+    bool is_part = rollback->part.has_step != NULL;
 
+    if (is_part) { /* The same state gives the same plan. Conflicts show at the commit. */
+        view_release(&exchange->view);
+        exchange->view = view_ref(rollback->now);
+    }
     if (!exchange_rollback_begin_attempt(exchange) || !make_plan(exchange)) {
         return;
     }
     exchange->route = route;
-    if (exchange_rollback_scan(exchange) || !exchange_rollback_write_steps(exchange)) {
+    if (is_part && !exchange_rollback_keep_part(exchange)) {
+        retry(exchange);
+        return;
+    }
+    if ((!is_part && exchange_rollback_scan(exchange)) ||
+        !exchange_rollback_write_steps(exchange)) {
         return;
     }
     exchange->route = route;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * POST /record/rollback: restores objects to an earlier state in one log entry
+ * POST /record/rollback: restores objects to an earlier state in one log entry, or a part at a time
  * (docs/reference/history-api.md).
  *
  * Owner    exchange_rollback.c; only the files exchange*.c include this.

@@ -202,6 +202,23 @@ static void show_source(
     }
 }
 
+static void show_parts(const struct exchange *exchange, struct tree *tree, struct doc *response)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    if (rollback->part.has_step != NULL) {
+        tree_set(tree, response, "remaining",
+            doc_uint(rollback->part.steps_count - rollback->plan.count));
+    } else if (rollback->parts_count > 0) {
+        tree_set(tree, response, "entries", doc_uint(rollback->parts_count));
+    } else {
+        return;
+    }
+    if (rollback->has_until) {
+        tree_set(tree, response, "until", doc_uint(view_stat(exchange->past.back.after)->revision));
+    }
+}
+
 void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -223,6 +240,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
         tree_set(&tree, &result, "plan", doc_string(rollback->found_id));
         tree_set(&tree, &result, "refused", doc_int(plan->refused));
     }
+    show_parts(exchange, &tree, &result);
     if (revision > 0) {
         tree_set(&tree, &result, "revision", doc_uint(revision));
     }

@@ -31,11 +31,32 @@ struct exchange_rollback_scan {
     struct rollback_volume_history volumes;
 };
 
+/* What to do with a plan that is too large for one log entry. */
+enum rollback_overflow {
+    OVERFLOW_REFUSE,
+    OVERFLOW_PREVIEW, /* Respond as to a dry run. */
+    OVERFLOW_SPLIT    /* Commit its first part. */
+};
+
+/* The operations that one step added. */
+struct rollback_span {
+    uint32_t begin, end;
+};
+
+/* The first part of a plan, which the next attempt selects from the same plan and commits. */
+struct exchange_rollback_part {
+    bool *has_step;       /* Owned; for each step of the whole plan. NULL: no part is selected. */
+    uint32_t steps_count; /* Of the whole plan. */
+    uint32_t data_losses; /* Of the whole plan. */
+};
+
 struct exchange_rollback {
     /* The request. */
     struct when to, until;
     bool has_until;
     bool deletes_data;
+    enum rollback_overflow overflow;
+    struct exchange_rollback_part part;
     struct rollback_scope *scopes;
     struct rollback_options options;
     struct doc changes;   /* A fork's plan (exchange_plan.h); null for a rollback. */
@@ -57,6 +78,9 @@ struct exchange_rollback {
     struct rollback plan;
     struct bytes found_id;
     struct writing writing;
+    struct rollback_span *spans; /* For each step; NULL for an apply. */
+    uint32_t *parts;             /* For each step, if `parts_count` is set. */
+    uint32_t parts_count;        /* 0: the plan fits into one log entry. */
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
     struct memory_account simulated;
@@ -128,8 +152,24 @@ bool exchange_rollback_scan(struct exchange *exchange);
 /* Turn the steps into operations, with admission and validation. */
 bool exchange_rollback_write_steps(struct exchange *exchange);
 
-/* Add the operations that guard the prediction, and encode everything into exchange->command. */
-bool exchange_rollback_encode(struct exchange *exchange);
+/* Add the operations that guard the prediction, and encode everything into exchange->command.
+ * Sends no response. ERR_TOO_BIG, and the errors of writing_encode(). */
+MUST_USE enum err exchange_rollback_encode(struct exchange *exchange);
+
+/* -- exchange_rollback_parts.c ----------------------------------------------------------------- */
+
+/* Encode the command, and check that the log would accept it, or else divide the plan. */
+bool exchange_rollback_check_size(struct exchange *exchange);
+
+/* Record the first part of the divided plan for the next attempt. */
+bool exchange_rollback_select_part(struct exchange *exchange);
+
+/* Reduce the plan to the selected part. Returns false, without a response, if it is another plan.
+ */
+bool exchange_rollback_keep_part(struct exchange *exchange);
+
+/* Respond with 413: the command does not fit into one log entry. */
+void exchange_rollback_fail_entry(struct exchange *exchange);
 
 /* -- exchange_rollback_answer.c ---------------------------------------------------------------- */
 
@@ -141,7 +181,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision);
 void exchange_rollback_fail_refused(struct exchange *exchange);
 void exchange_rollback_fail_data_loss(struct exchange *exchange);
 
-/* The response for `err`: 413 if it means that the plan does not fit in one log entry. */
+/* The response for `err`: 413 if it means that the plan has too many objects or bytes. */
 void exchange_rollback_fail(struct exchange *exchange, enum err err);
 
 #endif

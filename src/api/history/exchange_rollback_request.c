@@ -117,7 +117,7 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
     static const char *const others[] = {
-        "to", "until", "objects", "keepNew", "onlyGone", "replace"};
+        "to", "until", "objects", "keepNew", "onlyGone", "replace", "ifTooLarge"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
     struct tree tree = {.arena = &exchange->arena};
@@ -136,6 +136,21 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
             exchange, "changes: a plan is expected, as written by reckon diff -o plan");
     }
     return read_objects(exchange, &objects) && read_when(exchange, changes, "from", &rollback->to);
+}
+
+static bool read_overflow(struct exchange *exchange, const struct doc *request)
+{
+    static const char *const names[] = {
+        [OVERFLOW_REFUSE] = "refuse", [OVERFLOW_PREVIEW] = "preview", [OVERFLOW_SPLIT] = "split"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (text_is(tree_text(request, "ifTooLarge"), names[i])) {
+            exchange->past.back.rollback->overflow = (enum rollback_overflow)i;
+            return true;
+        }
+    }
+    return tree_at(request, "ifTooLarge") == NULL ||
+           exchange_bad_request(exchange, "ifTooLarge: expected refuse, preview or split");
 }
 
 bool exchange_rollback_read_request(struct exchange *exchange)
@@ -160,7 +175,8 @@ bool exchange_rollback_read_request(struct exchange *exchange)
         return read_changes(exchange, &request);
     }
     rollback->has_until = tree_at(&request, "until") != NULL;
-    return read_objects(exchange, tree_at(&request, "objects")) &&
+    return read_overflow(exchange, &request) &&
+           read_objects(exchange, tree_at(&request, "objects")) &&
            (wants_last_version(exchange, &request) ||
                read_when(exchange, &request, "to", &rollback->to)) &&
            (!rollback->has_until || read_when(exchange, &request, "until", &rollback->until));

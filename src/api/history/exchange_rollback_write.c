@@ -148,16 +148,26 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
     const struct route route = exchange->route;
     bool is_pending = false;
 
+    rollback->spans =
+        arena_alloc_array(&exchange->arena, rollback->plan.count, sizeof *rollback->spans);
+    if (rollback->spans == NULL) {
+        exchange_rollback_fail(exchange, ERR_NO_MEMORY);
+        return false;
+    }
     /* Steps that allocate addresses or ports run last, so that they cannot take one that another
      * step restores. */
     for (int pass = 0; pass < 2; pass++) {
         for (uint32_t i = 0; i < rollback->plan.count; i++) {
             const struct rollback_step *step = &rollback->plan.steps[i];
 
-            if (step->verb != ROLLBACK_REFUSE && step->allocates == (pass == 1) &&
-                !take_step(exchange, &rollback->writing, step, &is_pending)) {
+            if (step->verb == ROLLBACK_REFUSE || step->allocates != (pass == 1)) {
+                continue;
+            }
+            rollback->spans[i].begin = rollback->writing.count;
+            if (!take_step(exchange, &rollback->writing, step, &is_pending)) {
                 return false;
             }
+            rollback->spans[i].end = rollback->writing.count;
         }
     }
     if (is_pending && exchange_rollback_hold_memory(exchange)) {
@@ -167,7 +177,7 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
     return !is_pending;
 }
 
-bool exchange_rollback_encode(struct exchange *exchange)
+enum err exchange_rollback_encode(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct view *planned = rollback_simulation_outcome(rollback->simulation)->planned;
@@ -183,11 +193,5 @@ bool exchange_rollback_encode(struct exchange *exchange)
         }
     }
     buffer_clear(&exchange->command);
-    if (err == ERR_OK) {
-        err = writing_encode(&rollback->writing, &exchange->command);
-    }
-    if (err != ERR_OK) {
-        exchange_rollback_fail(exchange, err);
-    }
-    return err == ERR_OK;
+    return err == ERR_OK ? writing_encode(&rollback->writing, &exchange->command) : err;
 }

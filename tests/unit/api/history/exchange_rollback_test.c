@@ -423,7 +423,7 @@ TEST_WITH(many_objects_are_deleted_by_one_request, begin, end)
 
 TEST_WITH(a_rollback_larger_than_an_entry_is_refused, begin, end)
 {
-    static const char words[] = "the plan is too large";
+    static const char words[] = "holds 4 MiB until all servers are upgraded";
     struct api_answer answer;
     unsigned writes;
 
@@ -434,6 +434,64 @@ TEST_WITH(a_rollback_larger_than_an_entry_is_refused, begin, end)
     assert_non_null(memmem(answer.text.base, answer.text.size, words, strlen(words)));
     assert_int_equal(rig.writes, writes);
     api_answer_deinit(&answer);
+    roll_back("", SHOP ",\"dryRun\":true", &answer);
+    assert_int_equal(answer.code, 413);
+    api_answer_deinit(&answer);
+}
+
+/* Roll back the namespace with more `options`, and return a number in the response. */
+static int64_t roll_back_for(const char *options, const char *member)
+{
+    struct api_answer answer;
+    char all[256];
+    int64_t number;
+
+    (void)snprintf(all, sizeof all, SHOP ",%s", options);
+    roll_back("", all, &answer);
+    assert_int_equal(answer.code, 200);
+    number = tree_int(&answer.doc, member);
+    api_answer_deinit(&answer);
+    return number;
+}
+
+TEST_WITH(a_rollback_larger_than_an_entry_is_split_on_request, begin, end)
+{
+    unsigned writes;
+
+    make_large_maps(30);
+    put_map("new", "red", true);
+    writes = rig.writes;
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"preview\"", "entries"), 3);
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\",\"dryRun\":true", "entries"), 3);
+    assert_int_equal(rig.writes, writes);
+    rig.rivals = 1;
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 19);
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 7);
+    assert_colour("new", "red");
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 0);
+    assert_int_equal(rig.writes, writes + 3);
+    assert_colour("new", NULL);
+    assert_int_equal(roll_back_for("\"ifTooLarge\":\"preview\"", "revision"), 0);
+}
+
+TEST_WITH(the_state_quota_is_checked_before_anything_is_written, begin, end)
+{
+    struct api_answer answer;
+    unsigned writes;
+
+    make_large_maps(20);
+    writes = rig.writes;
+    core_set_state_quota(rig.core, 2 << 20);
+    roll_back("", SHOP ",\"ifTooLarge\":\"split\"", &answer);
+    assert_int_equal(answer.code, 507);
+    api_answer_deinit(&answer);
+    core_set_state_quota(rig.core, 1);
+    roll_back("",
+        "\"dryRun\":true,\"objects\":[{\"type\":\"cm\",\"namespace\":\"shop\",\"name\":\"0\"}]",
+        &answer);
+    assert_int_equal(answer.code, 507);
+    api_answer_deinit(&answer);
+    assert_int_equal(rig.writes, writes);
 }
 
 TEST_WITH(a_rollback_stays_within_the_memory_budget, begin, end)

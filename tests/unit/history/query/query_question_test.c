@@ -2,6 +2,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_question.h"
+#include "schema/field/field.h"
 #include "support/history_rig.h"
 #include "unit/unit.h"
 

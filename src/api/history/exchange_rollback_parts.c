@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks a rollback against the limits of the log before it is proposed, so that a dry run fails
+ * when the real run would. A plan that is too large is divided (history/rollback/rollback_parts.h).
+ */
+#include "api/history/exchange_rollback_impl.h"
+
+#include <stdlib.h>
+
+#include "api/audit/exchange_audit.h"
+#include "api/errors/exchange_errors.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/rollback/rollback_parts.h"
+#include "state/command_pack.h"
+#include "state/level.h"
+
+enum {
+    /* A part of this size fits without compression, with its origin and guards. */
+    PART_SIZE = 3 << 20,
+    PART_ROOM = 64 << 10, /* For the origin and guards of a larger part. */
+    OPERATION_OVERHEAD = 48,
+    SALT_SIZE = 16
+};
+
+static struct bytes command_of(const struct exchange *exchange)
+{
+    return buffer_rest(&exchange->command, SALT_SIZE, SIZE_MAX);
+}
+
+static bool may_pack(const struct exchange *exchange)
+{
+    return view_level(exchange->shared->window.view) >= LEVEL_PACKED;
+}
+
+static bool fits(const struct exchange *exchange, struct bytes body, size_t size_max)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = (size_t)2 * COMMAND_WHOLE_MAX};
+
+    return body.size <= size_max ||
+           (may_pack(exchange) && command_pack_make(body, &packed) == ERR_OK &&
+               packed.size <= size_max);
+}
+
+/* Try what exchange_write() will do. It compresses only a command that has an origin. */
+static bool command_fits(struct exchange *exchange)
+{
+    const size_t size = exchange->command.size;
+    bool does_fit = exchange_audit_origin(exchange)
+                        ? fits(exchange, command_of(exchange), COMMAND_SIZE_MAX)
+                        : command_of(exchange).size <= COMMAND_SIZE_MAX;
+
+    exchange->command.size = size;
+    return does_fit;
+}
+
+static const char *entry_limit(const struct exchange *exchange)
+{
+    return may_pack(exchange) ? "64 MiB of objects, or 4 MiB after compression"
+                              : "4 MiB until all servers are upgraded";
+}
+
+void exchange_rollback_fail_entry(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    bool may_split = exchange_rollback_has_budget(exchange) && rollback->changes.type == DOC_NULL &&
+                     rollback->overflow == OVERFLOW_REFUSE;
+
+    if (rollback->batch != NULL) {
+        exchange_rollback_fail(exchange, ERR_TOO_BIG);
+        return;
+    }
+    exchange_reject(exchange, 413, "RequestEntityTooLarge",
+        "nothing was changed: one log entry holds %s; %s", entry_limit(exchange),
+        may_split ? "reckon rollback and reckon undelete of version 0.6.0 or newer use several "
+                    "entries (ifTooLarge in the API)"
+                  : "change fewer objects at a time");
+}
+
+/* -- Dividing the plan ------------------------------------------------------------------------- */
+
+static size_t size_of_step(const struct exchange_rollback *rollback, uint32_t step)
+{
+    size_t size = 0;
+
+    for (uint32_t i = rollback->spans[step].begin; i < rollback->spans[step].end; i++) {
+        const struct operation *operation = &rollback->writing.operations[i];
+        const struct object_key *key = &operation->key;
+
+        size += OPERATION_OVERHEAD + operation->payload.size + key->group.size +
+                key->resource.size + key->namespace.size + key->name.size;
+    }
+    return size;
+}
+
+static bool part_fits(const struct exchange *exchange, uint32_t part)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    AUTO(buffer_deinit)
+    struct buffer operations = {.size_max = COMMAND_OPERATIONS_MAX * sizeof(struct operation)};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_WHOLE_MAX - PART_ROOM};
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
+        const struct rollback_span span = rollback->spans[i];
+
+        if (rollback->parts[i] == part) {
+            err = buffer_append(&operations, &rollback->writing.operations[span.begin],
+                (span.end - span.begin) * sizeof(struct operation));
+        }
+    }
+    if (err == ERR_OK) {
+        err = command_encode((const struct operation *)(void *)operations.base,
+            (uint32_t)(operations.size / sizeof(struct operation)), &body);
+    }
+    return err == ERR_OK && fits(exchange, buffer_bytes(&body), COMMAND_SIZE_MAX - PART_ROOM);
+}
+
+static bool check_parts(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    for (uint32_t part = 0; part < rollback->parts_count; part++) {
+        const struct rollback_step *step = rollback->plan.steps;
+
+        if (rollback->parts_count > 1 && part_fits(exchange, part)) {
+            continue;
+        }
+        while (rollback->parts[step - rollback->plan.steps] != part) {
+            step++;
+        }
+        return exchange_reject(exchange, 413, "RequestEntityTooLarge",
+            "nothing was changed: %s/%.*s and the objects that must change together with it are "
+            "too large for one log entry, which holds %s",
+            step->kind->singular, TEXT_OF(step->key.name), entry_limit(exchange));
+    }
+    return true;
+}
+
+static bool check_quota(struct exchange *exchange, uint64_t pending)
+{
+    return exchange_check(
+        exchange, rollback_parts_check_quota(exchange->past.back.rollback->now,
+                      core_state_quota(exchange->shared->core), pending, command_of(exchange)));
+}
+
+static bool divide(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback *plan = &rollback->plan;
+    size_t *sizes = arena_alloc_array(&exchange->arena, plan->count, sizeof *sizes);
+    const struct rollback_parts_options options = {.sizes = sizes,
+        .size_max = PART_SIZE,
+        .restarts = rollback->options.restarts,
+        .has_after = rollback->has_until};
+    uint64_t pending = 0;
+    enum err err = ERR_NO_MEMORY;
+
+    rollback->parts = arena_alloc_array(&exchange->arena, plan->count, sizeof *rollback->parts);
+    if (sizes != NULL && rollback->parts != NULL) {
+        for (uint32_t i = 0; i < plan->count; i++) {
+            sizes[i] = size_of_step(rollback, i);
+        }
+        err = rollback_parts_assign(plan, &options, rollback->parts, &rollback->parts_count);
+    }
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+        return false;
+    }
+    /* The state must stay below its quota until the last part. */
+    for (uint32_t i = 0; i < plan->count; i++) {
+        bool is_added =
+            plan->steps[i].now == NULL && rollback->parts[i] + 1 < rollback->parts_count;
+
+        pending += is_added ? sizes[i] : 0;
+    }
+    return check_parts(exchange) && check_quota(exchange, pending);
+}
+
+bool exchange_rollback_check_size(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    enum err err = exchange_rollback_encode(exchange);
+
+    if (err != ERR_OK && err != ERR_TOO_BIG) {
+        exchange_rollback_fail(exchange, err);
+        return false;
+    }
+    if (err == ERR_OK && command_fits(exchange)) {
+        /* The leader checks the quota of a real run. */
+        return !exchange->is_dry_run || check_quota(exchange, 0);
+    }
+    if (rollback->overflow == OVERFLOW_REFUSE || rollback->part.has_step != NULL) {
+        exchange_rollback_fail_entry(exchange);
+        return false;
+    }
+    return divide(exchange);
+}
+
+/* -- The first part ---------------------------------------------------------------------------- */
+
+bool exchange_rollback_select_part(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback *plan = &rollback->plan;
+    bool *has_step = calloc(plan->count, sizeof *has_step);
+
+    if (has_step == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return false;
+    }
+    for (uint32_t i = 0; i < plan->count; i++) {
+        has_step[i] = rollback->parts[i] == 0;
+    }
+    rollback->part = (struct exchange_rollback_part){
+        .has_step = has_step, .steps_count = plan->count, .data_losses = plan->data_losses};
+    return true;
+}
+
+bool exchange_rollback_keep_part(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct rollback *plan = &rollback->plan;
+
+    if (plan->count != rollback->part.steps_count) {
+        return false;
+    }
+    plan->count = 0;
+    for (uint32_t i = 0; i < rollback->part.steps_count; i++) {
+        if (rollback->part.has_step[i]) {
+            plan->steps[plan->count++] = plan->steps[i];
+        }
+    }
+    return true;
+}
