@@ -7,6 +7,7 @@
  */
 #include "history/incidents/incidents_impl.h"
 
+#include "base/memory_budget.h"
 #include "history/incidents/change_cache.h"
 #include "history/replay/log_index.h"
 
@@ -15,8 +16,16 @@ enum {
     PERIOD_READS_MIN = 64,  /* The minimum number of reads before the whole period is cached. */
     ENTRIES_PER_READ = 512, /* Replaying this many entries costs about as much as one read. */
     PERIOD_ENTRIES_MAX = 1 << 20,
-    CACHED_SIZE_MAX = 128 << 20
+    CACHED_SIZE_MAX = 128 << 20,
+    CACHED_SHARE = 4 /* The caches take at most this part of the memory budget. */
 };
+
+static size_t cached_size_max(void)
+{
+    size_t share = memory_budget_size() / CACHED_SHARE;
+
+    return share < CACHED_SIZE_MAX ? share : CACHED_SIZE_MAX;
+}
 
 /* The caches of a namespace or resource; either may be NULL. */
 struct bucket {
@@ -237,7 +246,7 @@ static void fill(struct incident_search *search, struct bucket *bucket,
         .start = is_period ? tail->period_start : tail->start,
         .to = search->request->to.revision,
         .has_states = is_period,
-        .size_max = CACHED_SIZE_MAX - tail->size,
+        .size_max = tail->size < cached_size_max() ? cached_size_max() - tail->size : 0,
         .on_version = is_period ? on_version : NULL,
         .data = &filling};
     struct object_key_range range;
