@@ -18,6 +18,7 @@ struct scan {
     struct buffer layer; /* The text, in which escapes are decoded in place. */
     struct buffer next;  /* The decoded base64 runs of `layer`. */
     struct buffer run, inflated;
+    bool is_stream; /* `run` is exactly one gzip stream, so its digits encode nothing else. */
     bool is_partial;
 };
 
@@ -183,18 +184,15 @@ static bool matches_unescaped(struct scan *scan)
 
 /* -- Base64 and gzip --------------------------------------------------------------------------- */
 
+/* Without branches, which compressed data would mispredict. */
 static uint8_t digit_of(uint8_t byte)
 {
-    if (byte >= 'A' && byte <= 'Z') {
-        return byte - 'A';
-    }
-    if (byte >= 'a' && byte <= 'z') {
-        return byte - 'a' + 26;
-    }
-    if (byte >= '0' && byte <= '9') {
-        return byte - '0' + 52;
-    }
-    return byte == '+' ? 62 : byte == '/' ? 63 : NO_DIGIT;
+    const uint8_t upper = (uint8_t)(byte - 'A'), lower = (uint8_t)(byte - 'a');
+    const uint8_t number = (uint8_t)(byte - '0');
+    int plus_one = (upper < 26) * (upper + 1) + (lower < 26) * (lower + 27) +
+                   (number < 10) * (number + 53) + (byte == '+') * 63 + (byte == '/') * 64;
+
+    return (uint8_t)(plus_one - 1); /* NO_DIGIT for 0. */
 }
 
 /* Decode the base64 run at `*at` into `out`, which must have room, and advance `*at` past it. */
@@ -244,6 +242,7 @@ static bool matches_inflated(struct scan *scan, struct bytes run)
         struct bytes text = buffer_rest(inflated, before, SIZE_MAX);
 
         scan->is_partial |= err != ERR_OK && err != ERR_MALFORMED;
+        scan->is_stream |= err == ERR_OK && at == run.base;
         if (matches(scan->search, text)) {
             return true;
         }
@@ -257,16 +256,14 @@ static bool matches_inflated(struct scan *scan, struct bytes run)
 /* Keep the printable parts of binary data. The digits around encoded text decode to noise. */
 static void keep_printable(struct scan *scan, struct bytes run)
 {
-    for (size_t at = 0, start = 0; at <= run.size; at++) {
+    for (size_t at = 0, length = 0; at <= run.size; at++) {
         uint8_t byte = at < run.size ? run.base[at] : 0;
+        size_t is_text = (size_t)((uint8_t)(byte - ' ') <= '~' - ' ') | (size_t)(byte == '\n');
 
-        if ((byte >= ' ' && byte <= '~') || byte == '\n') {
-            continue;
+        if (length >= TEXT_MIN && !is_text) {
+            keep_for_next_layer(scan, bytes_of(run.base + at - length, length));
         }
-        if (at - start >= TEXT_MIN) {
-            keep_for_next_layer(scan, bytes_of(run.base + start, at - start));
-        }
-        start = at + 1;
+        length = (length + 1) * is_text;
     }
 }
 
@@ -280,6 +277,7 @@ static bool matches_run(struct scan *scan, struct bytes text, size_t *at, bool i
     struct bytes run;
 
     search.mode = is_shifted ? VALUE_SET_NEVER : search.mode;
+    scan->is_stream = false;
     read_run(text, at, &scan->run);
     run = buffer_bytes(&scan->run);
     if (run.size < VALUE_SET_LONG && (is_shifted || search.values->short_sizes == 0)) {
@@ -290,7 +288,7 @@ static bool matches_run(struct scan *scan, struct bytes text, size_t *at, bool i
     }
     if (!is_shifted && run.size >= 4 && utf8_is_valid(run)) {
         keep_for_next_layer(scan, run);
-    } else {
+    } else if (!scan->is_stream) {
         keep_printable(scan, run);
     }
     return false;
@@ -333,8 +331,13 @@ static bool matches_decoded(struct scan *scan)
         if (digit_of(layer.base[at]) == NO_DIGIT) {
             continue;
         }
-        if (matches_run(scan, layer, &at, false) ||
-            matches_segments(scan, bytes_of(layer.base + start, at - start))) {
+        if (matches_run(scan, layer, &at, false)) {
+            return true;
+        }
+        if (scan->is_stream) {
+            continue;
+        }
+        if (matches_segments(scan, bytes_of(layer.base + start, at - start))) {
             return true;
         }
         for (size_t shift = 1; shift < 4 && at - start > VALUE_SET_LONG; shift++) {
