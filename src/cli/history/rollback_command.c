@@ -237,6 +237,9 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     if (objects.count > 0) {
         tree_set(tree, &request, "objects", objects);
     }
+    if (!has_changes(rollback)) {
+        tree_set(tree, &request, "ifTooLarge", doc_text("preview"));
+    }
     *out_request = request;
     return ERR_OK;
 }
@@ -268,14 +271,15 @@ static void warn_of_replacements(const struct doc *changes)
     }
 }
 
-/* Print the command that applies exactly this plan. */
-static void print_command(const struct rollback *rollback, const struct doc *answer)
+/* Write the command for the same objects and target revision as `answer`. */
+static void write_command(FILE *file, const struct rollback *rollback, const struct doc *answer)
 {
     const struct arguments *arguments = rollback->arguments;
+    const long long until = (long long)tree_int(answer, "until");
     const struct {
         const char *name, *value;
     } texts[] = {
-        {" --until ", arguments->until},
+        {" --until ", until == 0 ? arguments->until : NULL},
         {" -n ", arguments->namespace},
         {" --data ", arguments->data},
         {" --kubeconfig ", arguments->login},
@@ -293,26 +297,35 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
         {" --delete-data", tree_int(answer, "dataLoss") > 0},
     };
 
-    printf("reckon %s ", rollback->name);
+    fprintf(file, "reckon %s ", rollback->name);
     if (has_changes(rollback)) {
-        printf("--plan %s", arguments->plan);
+        fprintf(file, "--plan %s", arguments->plan);
     } else if (arguments->session != NULL) {
-        printf("--session %s", arguments->session);
+        fprintf(file, "--session %s", arguments->session);
     } else {
         for (int i = 0; i < arguments->operands_count; i++) {
-            printf("%s ", arguments->operands[i]);
+            fprintf(file, "%s ", arguments->operands[i]);
         }
-        printf("%s--to %lld", arguments->operands_count > 0 ? "" : "--all ",
+        fprintf(file, "%s--to %lld", arguments->operands_count > 0 ? "" : "--all ",
             (long long)tree_int(answer, "to"));
+    }
+    if (until != 0 && arguments->until != NULL) {
+        fprintf(file, " --until %lld", until);
     }
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (texts[i].value != NULL) {
-            printf("%s%s", texts[i].name, texts[i].value);
+            fprintf(file, "%s%s", texts[i].name, texts[i].value);
         }
     }
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
-        printf("%s", switches[i].is_given ? switches[i].name : "");
+        fprintf(file, "%s", switches[i].is_given ? switches[i].name : "");
     }
+}
+
+/* Print the command that applies exactly this plan. */
+static void print_command(const struct rollback *rollback, const struct doc *answer)
+{
+    write_command(stdout, rollback, answer);
     printf(" %s %.*s\n", has_changes(rollback) ? "--plan-id" : "--plan",
         TEXT_OF(tree_text(answer, "plan")));
 }
@@ -321,9 +334,13 @@ static void print_outcome(const struct rollback *rollback, const struct doc *ans
 {
     long long refused = (long long)tree_int(answer, "refused");
     long long losses = (long long)tree_int(answer, "dataLoss");
+    long long entries = (long long)tree_int(answer, "entries");
 
     if (refused > 0) {
         printf("Dry run: the plan cannot be applied, %lld of its changes are refused.\n", refused);
+    } else if (!rollback->arguments->dry_run && entries > 1) {
+        printf("Done, in %lld entries: revision %lld.\n", entries,
+            (long long)tree_int(answer, "revision"));
     } else if (!rollback->arguments->dry_run) {
         printf("Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
     } else if (losses > 0) {
@@ -495,6 +512,42 @@ static enum err preview(struct rollback *rollback, struct doc *request)
     return confirm(rollback, deletions);
 }
 
+/* -- Several entries --------------------------------------------------------------------------- */
+
+static void warn_of_parts(const struct rollback *rollback, const struct doc *plan)
+{
+    (void)fflush(stdout);
+    fprintf(stderr,
+        "Warning: the %s will not be atomic. It is too large for one log entry, and takes up to "
+        "%lld.\n",
+        rollback->name, (long long)tree_int(plan, "entries"));
+}
+
+/* The server has only returned `plan`. Show it, and commit it a part at a time. */
+static enum err commit_parts(struct rollback *rollback, const struct doc *request, struct doc *plan)
+{
+    enum err err;
+
+    if (!rollback->arguments->json && !rollback->is_plan_shown) {
+        print_plan(rollback, plan);
+        rollback->is_plan_shown = true;
+    }
+    warn_of_parts(rollback, plan);
+    if (!rollback->arguments->yes && terminal_prompt_is_possible() &&
+        !terminal_prompt_confirm("Continue?")) {
+        return error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
+    }
+    fprintf(stderr, "If it is interrupted, resume it with: ");
+    write_command(stderr, rollback, plan);
+    fprintf(stderr, "\n");
+    err = rollback_command_commit_parts(
+        &rollback->call, &rollback->tree, request, plan, &rollback->error);
+    if (err != ERR_OK) {
+        fprintf(stderr, "The %s is incomplete; any entries listed above stay.\n", rollback->name);
+    }
+    return err;
+}
+
 /* -- --apply-to -------------------------------------------------------------------------------- */
 
 static enum err apply_to_source(struct rollback *rollback, const struct doc *answer)
@@ -663,6 +716,11 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     }
     if (err == ERR_OK) {
         err = post(rollback, &request, &answer);
+    }
+    if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->dry_run) {
+        warn_of_parts(rollback, &answer);
+    } else if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->apply_to == NULL) {
+        err = commit_parts(rollback, &request, &answer);
     }
     if (err != ERR_OK) {
         return err;

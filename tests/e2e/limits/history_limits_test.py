@@ -7,6 +7,7 @@ incidents, at the limit and past it. limit_cases.py has the usage.
 import base64
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import shlex
 import subprocess
@@ -32,14 +33,21 @@ def command(server, *words, text=""):
 
 
 @contextlib.contextmanager
-def launched_in_cgroup(server, size):
-    """The kernel kills the server if it needs more than `size` bytes."""
+def in_cgroup(server, subcommand, size):
+    """Run `subcommand` in a cgroup, where the kernel kills it beyond `size` bytes."""
     with memory_cgroup(size) as cgroup:
         reckon, wrapper = server.reckon, pathlib.Path(server.folder, "in-cgroup")
-        wrapper.write_text('#!/bin/sh\n[ "$1" != server ] || echo $$ >%s || exit\nexec %s "$@"\n' % (
-            shlex.quote(str(cgroup / "cgroup.procs")), shlex.quote(reckon)), encoding="utf-8")
+        wrapper.write_text('#!/bin/sh\n[ "$1" != %s ] || echo $$ >%s || exit\nexec %s "$@"\n' % (
+            subcommand, shlex.quote(str(cgroup / "cgroup.procs")), shlex.quote(reckon)), "utf-8")
         wrapper.chmod(0o755)
         server.reckon = str(wrapper)
+        yield
+        server.reckon = reckon
+
+
+@contextlib.contextmanager
+def launched_in_cgroup(server, size):
+    with in_cgroup(server, "server", size):
         try:
             server.launch()
             yield
@@ -91,6 +99,60 @@ def redaction_entries(server):
     expect(command(server, "redact", "--value-stdin", "--yes", text=VALUE)[0] == 0, "it succeeds")
     wait_for("the value is erased", lambda: "has no copy" in command(
         server, "redact", "--value-stdin", text=VALUE)[1])
+
+
+def random_text(size):
+    return base64.b64encode(os.urandom(size * 3 // 4)).decode()
+
+
+@long_case
+def redaction_rounds(server):
+    """The replacements exceed what the command plans at a time with 144 MiB of memory."""
+    server.launch()
+    server.must("POST", CORE + "configmaps", config_maps("m", 1, data={"p": VALUE})[0])
+    for _ in range(20):
+        server.must("PATCH", CORE + "configmaps/m0",
+                    {"data": {"a": VALUE + " " + random_text(1000000)}})
+    server.must("PATCH", CORE + "configmaps/m0", {"data": {"a": None, "p": "new"}})
+    with in_cgroup(server, "redact", 144 * MIB):
+        code, output = command(
+            server, "redact", "cm/m0", "--field", "p", "--yes", "--timeout", "60")
+    expect(code == 0 and "more entries" in output and "entries remain" in output, "two rounds")
+    wait_for("the value is erased", lambda: "has no copy" in command(
+        server, "redact", "--value-stdin", text=VALUE)[1])
+
+
+@case
+def undelete_in_parts(server):
+    """The namespace has 7 MB of Secrets that do not compress, and the server little memory."""
+    secrets = "/api/v1/namespaces/shop/secrets"
+
+    def contents():
+        return [(one["metadata"]["uid"], one["data"]) for one in server.get(secrets)["items"]]
+
+    def delete():
+        server.must("DELETE", "/api/v1/namespaces/shop")
+        wait_for("it is gone", lambda: server.send("GET", "/api/v1/namespaces/shop")[0] == 404)
+
+    with launched_in_cgroup(server, 320 * MIB):
+        server.must("POST", "/api/v1/namespaces", resource("v1", "Namespace", "shop"))
+        for i in range(14):
+            server.must("POST", secrets,
+                        resource("v1", "Secret", "s%d" % i, data={"a": random_text(680000)}))
+        before, revision = contents(), server.revision()
+        delete()
+        code, output = command(server, "undelete", "ns/shop", "--dry-run")
+        expect(code == 0 and "not be atomic" in output, "the dry run warns")
+        code, output = command(server, "undelete", "ns/shop")
+        expect(code == 0 and output.index("not be atomic") < output.index("Entry 1"), "it warns")
+        expect(contents() == before, "all Secrets are back")
+        delete()
+        request = {"to": revision, "onlyGone": True, "objects": [{"type": "ns", "name": "shop"}]}
+        server.refused(413, "4 MiB after compression", "POST", "/record/rollback", request)
+        part = server.must("POST", "/record/rollback", {**request, "ifTooLarge": "split"})
+        expect(part["remaining"] > 0 and contents() != before, "only a part is back")
+        expect(command(server, "undelete", "ns/shop", "--to", revision)[0] == 0, "it is resumed")
+        expect(contents() == before, "all Secrets are back again")
 
 
 @long_case

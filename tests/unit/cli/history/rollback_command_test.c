@@ -42,7 +42,7 @@ TEST_WITH(arguments_become_the_request, setup, teardown)
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"to\":\"-15m\",\"plan\":\"p\",\"dryRun\":true,\"keepNew\":true,\"replace\":true,"
         "\"restart\":true,\"objects\":[{\"resource\":\"configmaps\",\"namespace\":\"shop\","
-        "\"name\":\"settings\"}]}");
+        "\"name\":\"settings\"}],\"ifTooLarge\":\"preview\"}");
     assert_non_null(strstr(rig.out,
         "restore   configmap/settings  data.colour: red → blue\n"
         "          old values stay in use until restart: pod/a, pod/b\n"
@@ -103,7 +103,8 @@ TEST_WITH(everything_is_named_with_its_namespace, setup, teardown)
 {
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", NULL), 0);
-    assert_string_equal(kubectl_paper_request(&paper), "{\"to\":\"4703\"}");
+    assert_string_equal(
+        kubectl_paper_request(&paper), "{\"to\":\"4703\",\"ifTooLarge\":\"preview\"}");
     assert_non_null(strstr(rig.out, "restore   configmap/settings -n shop  data.colour"));
     assert_non_null(strstr(rig.out, "Done, in one entry: revision 4714.\n"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", "--json", NULL), 0);
@@ -203,7 +204,7 @@ TEST_WITH(a_terminal_is_asked_before_a_deletion, setup, teardown)
     assert_non_null(strstr(screen, "[y/N] Done, in one entry"));
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"to\":15,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
-        "\"plan\":\"70-ab\"}");
+        "\"ifTooLarge\":\"preview\",\"plan\":\"70-ab\"}");
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, screen), 0);
     assert_null(strstr(screen, "Continue?"));
     kubectl_paper_answer(&paper, answer, 0);
@@ -222,4 +223,34 @@ TEST_WITH(a_script_is_stopped_only_for_a_likely_slip, setup, teardown)
         reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "15", NULL), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "use --to -15m"));
     assert_non_null(strstr(kubectl_paper_request(&paper), "\"dryRun\":true"));
+}
+
+/* As a preview, it has two changes. As the response to a part, one of them always remains. */
+static const char in_parts[] =
+    "{\"to\":700,\"until\":800,\"plan\":\"900-ab\",\"entries\":2,\"remaining\":1,\"revision\":901,"
+    "\"changes\":[{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"a\"},"
+    "{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"b\"}]}";
+
+TEST_WITH(parts_keep_their_revisions_and_stop_without_progress, setup, teardown)
+{
+    kubectl_paper_answer(&paper, in_parts, 0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "-9m", "--until", "-5m",
+                         "--delete-data", NULL),
+        EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err,
+        "will not be atomic. It is too large for one log entry, and takes up to 2.\n"
+        "If it is interrupted, resume it with: reckon rollback --all --to 700 --until 800\n"
+        "Entry 1 is committed as revision 901; changes left: 1.\n"));
+    assert_non_null(strstr(rig.err, "changed as fast as they are restored"));
+    assert_string_equal(kubectl_paper_request(&paper),
+        "{\"to\":700,\"until\":800,\"deleteData\":false,\"ifTooLarge\":\"split\"}");
+}
+
+TEST_WITH(a_terminal_is_asked_before_the_first_part, setup, teardown)
+{
+    kubectl_paper_answer(&paper, in_parts, 0);
+    assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(screen, "will not be atomic"));
+    assert_non_null(strstr(screen, "nothing was changed"));
+    assert_null(strstr(kubectl_paper_request(&paper), "split"));
 }
