@@ -187,8 +187,8 @@ def check_refused_bindings(source, mirror):
     allow_reader([one["name"] for one in admin.get("/apis")["groups"]
                   if not one["name"].startswith("rbac.")] + [""])
     mirror.start()
-    since = mirror.wait("the refusal", "/record/mirror",
-                        lambda status: "rbacStaleSince" in status)["rbacStaleSince"]
+    since = mirror.wait("the refusals", "/record/mirror", lambda status: sum(
+        ".rbac." in name for name in status.get("refused", [])) == len(KINDS))["rbacStaleSince"]
     mirror.stop()
     mirror.start()
     user.connection.close()
