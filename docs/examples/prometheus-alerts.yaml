@@ -41,6 +41,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The disk of the data directory of {{ $labels.instance }} is full."
+  - alert: ReckonDiskDamaged
+    expr: max by (cluster, instance) (reckon_store_damaged) == 1
+    for: 15m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} has not repaired the damage to its storage."
   - alert: ReckonDiskSlow
     expr: >-
       max by (cluster, instance)

@@ -50,6 +50,7 @@ struct core {
     bool is_alone;        /* As of the last turn. */
     struct beacon newest; /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
     struct beacon leader; /* 1 while this server is. */
+    struct beacon isolated;
     struct beacon strangers;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
@@ -131,6 +132,8 @@ static void look_around(struct core *core)
     }
     beacon_show(&core->leader,
         !core->is_closed && core->ops->is_leader != NULL && core->ops->is_leader(core->data));
+    beacon_show(&core->isolated,
+        !core->is_closed && core->ops->is_isolated != NULL && core->ops->is_isolated(core->data));
     if (is_alone == core->is_alone) {
         return;
     }
@@ -273,6 +276,11 @@ void core_set_state_quota(struct core *core, uint64_t size)
 uint64_t core_state_quota(const struct core *core)
 {
     return core->state_quota;
+}
+
+bool core_is_isolated(const struct core *core)
+{
+    return beacon_see(&core->isolated) != 0;
 }
 
 bool core_is_leader(const struct core *core)

@@ -192,6 +192,8 @@ struct core_ops {
     bool (*is_disk_full)(void *data);
     /* Whether the server is the leader; NULL: never. */
     bool (*is_leader)(void *data);
+    /* Whether the server has had no leader for some seconds; NULL: never. */
+    bool (*is_isolated)(void *data);
     /* NULL: there is no past. */
     enum err (*past_read)(void *data, struct core_read_past *past_read);
     enum err (*catchup)(void *data, struct core_catchup *catchup);
@@ -257,6 +259,9 @@ uint64_t core_state_quota(const struct core *core);
 
 /* Any thread: whether the server was the leader at the end of the last turn. */
 bool core_is_leader(const struct core *core);
+
+/* Any thread: the same for core_ops.is_isolated. */
+bool core_is_isolated(const struct core *core);
 
 /* Any thread: somebody came with a certificate or token that is not good; how many did. */
 void core_count_stranger(struct core *core);

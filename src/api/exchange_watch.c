@@ -621,6 +621,12 @@ static uint64_t next_bookmark(const struct exchange_watch *watch, uint64_t now_m
     return last_ms <= now_ms ? 0 : last_ms < now_ms + BOOKMARK_MS ? last_ms : now_ms + BOOKMARK_MS;
 }
 
+/* Without a leader a watch would stay silent, while other servers may have changes. */
+static bool is_cut_off(const struct exchange *exchange)
+{
+    return !exchange->past.is_asked && core_is_isolated(exchange->shared->core);
+}
+
 void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
 {
     AUTO(buffer_deinit) struct buffer event = {0};
@@ -639,7 +645,7 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
             send_event(exchange, &event);
         }
     }
-    if (now_ms >= watch->deadline_ms) {
+    if (now_ms >= watch->deadline_ms || is_cut_off(exchange)) {
         end_stream(exchange);
     } else if (watch->catchup.phase == CATCHUP_PUT_OFF) {
         watch->catchup.phase = CATCHUP_WANTED;
@@ -756,6 +762,10 @@ void exchange_watch(struct exchange *exchange)
     struct exchange_list *list = &exchange->list;
     uint64_t local = view_stat(exchange->shared->window.view)->revision;
 
+    if (is_cut_off(exchange)) {
+        exchange_fail_err(exchange, ERR_UNAVAILABLE);
+        return;
+    }
     if (!exchange_choose_media(
             exchange, MEDIA_CAN_TABLE | MEDIA_CAN_METADATA | MEDIA_CAN_PROTOBUF) ||
         !exchange_read_list_options(exchange) ||

@@ -166,8 +166,11 @@ static enum err make_tls(struct console *console, struct error *error)
 
 static void on_signal(void *data, int number)
 {
+    struct console *console = data;
+
     (void)number;
-    env_posix_stop(data);
+    console->is_interrupted = true;
+    env_posix_stop(console->env);
 }
 
 enum err console_open(
@@ -185,10 +188,10 @@ enum err console_open(
     buffer_init(&console->addresses, DATA_FILE_SIZE_MAX);
     err = env_posix_create(&console->env);
     if (err == ERR_OK) {
-        err = env_posix_on_signal(console->env, SIGINT, on_signal, console->env);
+        err = env_posix_on_signal(console->env, SIGINT, on_signal, console);
     }
     if (err == ERR_OK) {
-        err = env_posix_on_signal(console->env, SIGTERM, on_signal, console->env);
+        err = env_posix_on_signal(console->env, SIGTERM, on_signal, console);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "cannot start: %s", err_text(err));

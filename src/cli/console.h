@@ -29,7 +29,8 @@ struct console {
     struct buffer addresses; /* Texts, each ended by zero. */
     size_t addresses_count;
     uint64_t timeout_ms;
-    bool is_reached; /* A server has answered. */
+    bool is_reached;     /* A server has answered. */
+    bool is_interrupted; /* SIGINT or SIGTERM has arrived. */
 };
 
 /* Where the entry stands, and what became of it. */

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/trace.h"
 #include "log/archive_lmdb.h"
 #include "log/journal.h"
+#include "log/repair/watermark.h"
 
 /* -- Opening ----------------------------------------------------------------------------------- */
 
@@ -92,6 +94,31 @@ static enum err keep_run(void *data, const struct journal_position *position, st
     return ERR_OK;
 }
 
+/* `sequence` is that of the journal's last valid record. */
+static void check_watermark(struct data_log *data_log, uint64_t sequence)
+{
+    struct watermark watermark;
+
+    if (watermark_read(data_log->env, data_log->dir, &watermark) != ERR_OK) {
+        return;
+    }
+    data_log->has_watermark = true;
+    data_log->lacks_history = watermark.repair.lacks_history;
+    if (watermark.sequence > sequence) {
+        (void)error_set(&data_log->loss, ERR_CORRUPT,
+            "%s/journal-*: flushed records are damaged or missing: the log ends at entry %" PRIu64
+            " instead of %" PRIu64,
+            data_log->dir, data_log_last(data_log), watermark.last.index);
+    } else if (log_loss_exists(&watermark.repair.loss) || watermark.rebuild != REBUILD_NOTHING) {
+        (void)error_set(&data_log->loss, ERR_CORRUPT,
+            "the server has not completed a repair, and may lack acknowledged entries (%s)",
+            watermark.repair.cause);
+    }
+    if (data_log->loss.code != ERR_OK) {
+        trace(TRACE_WARNING, "store", "%s", data_log->loss.text);
+    }
+}
+
 static enum err read_journal(struct data_log *data_log, struct error *error)
 {
     struct journal_options options = {.dir = data_log->dir, .is_read_only = true};
@@ -102,6 +129,7 @@ static enum err read_journal(struct data_log *data_log, struct error *error)
     if (err == ERR_OK) {
         data_log->term = journal_term(journal);
         data_log->voted_for = journal_voted_for(journal);
+        check_watermark(data_log, journal_last(journal).sequence);
     }
     journal_close(&journal);
     return err;

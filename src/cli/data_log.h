@@ -29,6 +29,10 @@ struct data_log {
     size_t tail_count;
     uint64_t term;
     uint64_t voted_for;
+    /* ERR_CORRUPT if the log lacks entries that its server has acknowledged. */
+    struct error loss;
+    bool has_watermark; /* False if a version before 0.6.0 was the last to write the directory. */
+    bool lacks_history; /* Another server may have older entries. */
 };
 
 /* ERR_BUSY: a server has the directory open; ERR_NOT_FOUND: there is no log; ERR_CORRUPT. */

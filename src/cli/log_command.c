@@ -121,6 +121,10 @@ static enum exit_code walk_offline(struct walk *walk)
     walk->progress.total = (walk->to != 0 && walk->to < last ? walk->to : last) + 1 - walk->from;
     err = data_log_read(&data_log, walk->from - walk->ahead, walk->to != 0 ? walk->to : UINT64_MAX,
         on_data_entry, walk, &walk->error);
+    if (err == ERR_OK && walk->is_verifying && data_log.loss.code != ERR_OK) {
+        walk->error = data_log.loss;
+        err = data_log.loss.code;
+    }
     return end_offline(walk, err);
 }
 

@@ -15,35 +15,12 @@
 #include "cli/number_text.h"
 #include "cli/output/shown_print.h"
 #include "cli/recovery/backup_status.h"
+#include "cli/recovery/member_survey.h"
 #include "server/join_record.h"
 
 enum { BODY_MAX = 64 << 10, WARNED_MS = 7 * 24 * 3600 * 1000 };
 
 /* -- Status ------------------------------------------------------------------------------------ */
-
-static void print_members(const struct replica_status *status, bool is_json)
-{
-    if (!is_json) {
-        printf("%-6s %-28s %-8s %-8s %s\n", "ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX");
-    }
-    for (uint32_t i = 0; i < status->members_count; i++) {
-        const struct replica_member *member = &status->members[i];
-        const char *role = member->is_voter ? "voter" : "learner";
-        const char *state = member->id == status->leader_id ? "leader"
-                            : member->is_connected          ? "follower"
-                            : is_json                       ? "unreached"
-                                                            : "offline";
-        if (is_json) {
-            printf("{\"id\":%" PRIu64 ",\"address\":\"%s\",\"role\":\"%s\",\"state\":\"%s\"}\n",
-                member->id, member->address, role, state);
-        } else if (status->role == REPLICA_LEADER) {
-            printf("%-6" PRIu64 " %-28s %-8s %-8s %" PRIu64 "\n", member->id, member->address, role,
-                state, status->match_index[i]);
-        } else {
-            printf("%-6" PRIu64 " %-28s %-8s %-8s -\n", member->id, member->address, role, state);
-        }
-    }
-}
 
 static void print_hash(const uint8_t *hash, size_t size)
 {
@@ -150,6 +127,10 @@ static void warn_of_space(const struct status_record *record)
     if (record->is_full) {
         fprintf(stderr, "reckon status: the disk of this server is full\n");
     }
+    if (record->replica.repair.is_damaged) {
+        fprintf(stderr, "reckon status: this server's storage is damaged and not yet repaired: "
+                        "see its log output\n");
+    }
     if (machine_is_over_quota(&record->replica.state)) {
         fprintf(stderr, "reckon status: %s\n", err_text(ERR_QUOTA));
     }
@@ -192,7 +173,7 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
         return console_fail(&console, words, &error);
     }
     if (is_list) {
-        print_members(&record.replica, arguments->json);
+        member_survey_print(&console, &record, arguments->json);
     } else {
         backup_status_ask_leader(&console, &record);
         print_status(&record, fork, arguments->json);
@@ -359,6 +340,9 @@ static enum err remove_member(struct console *console, uint64_t id, struct error
         return error_set(error, ERR_FORBIDDEN, "the last member cannot be removed");
     }
     err = check_majority(status, id, error);
+    if (err == ERR_OK && !console->arguments->allow_data_loss) {
+        err = member_survey_await_copy(console, &record, id, error);
+    }
     if (err == ERR_OK) {
         err = mark_removed(console, id, member->address, error);
     }

@@ -16,6 +16,7 @@
 #include "cli/access/access_flags.h"
 #include "cli/arguments.h"
 #include "cli/audit/audit_flags.h"
+#include "cli/daemon/archive_fault_linux.h"
 #include "cli/daemon/daemon_log.h"
 #include "cli/daemon/memory_limit_linux.h"
 #include "cli/daemon/service_manager_linux.h"
@@ -33,12 +34,14 @@
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define RETENTION_DAYS_DEFAULT 30
 #define MEMORY_PER_STATE 8
+#define RESTARTS_MAX 16 /* For repairs, in the life of one process. */
 #define HOARD_SIZE ((size_t)256 << 20)
 
 struct running {
     struct env *env;
     struct server *server;
     struct error error; /* Why it stopped. */
+    bool is_signalled;
 };
 
 static void on_stopped(void *data, const struct error *error)
@@ -70,6 +73,7 @@ static void on_signal(void *data, int number)
     struct running *running = data;
 
     trace(TRACE_INFO, "server", "stopping on signal %d", number);
+    running->is_signalled = true;
     if (running->server != NULL) {
         server_stop(running->server);
     }
@@ -99,14 +103,24 @@ static enum err run_in(struct running *running, const struct server_options *opt
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot catch signals");
     }
-    err = server_create(running->env, options, &running->server, &error);
-    if (err != ERR_OK) {
-        running->error = error;
-        return err;
+    archive_fault_catch();
+    for (unsigned restarts = 0;; restarts++) {
+        bool must_restart;
+
+        err = server_create(running->env, options, &running->server, &error);
+        if (err != ERR_OK) {
+            running->error = error;
+            return err;
+        }
+        env_posix_run(running->env);
+        must_restart = server_must_restart(running->server);
+        server_destroy(&running->server);
+        if (!must_restart || running->is_signalled || restarts == RESTARTS_MAX) {
+            return ERR_OK;
+        }
+        trace(TRACE_WARNING, "server", "restarting to repair the store");
+        running->error = (struct error){0};
     }
-    env_posix_run(running->env);
-    server_destroy(&running->server);
-    return ERR_OK;
 }
 
 /* The token from --join or the file of --token-file. */

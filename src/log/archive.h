@@ -112,6 +112,16 @@ struct archive_stat {
     uint64_t used_bytes; /* Of these in use. */
 };
 
+/* The position of a scrub of the tables. Zeroes start one. */
+struct archive_scrub {
+    uint32_t table;
+    uint8_t key[16]; /* The next record. */
+    uint32_t key_size;
+    uint64_t index_next; /* The entry after the last group that was seen. */
+    bool is_done;
+    char repaired[128]; /* What the last step found damaged and replaced or dropped, or "". */
+};
+
 typedef enum err (*archive_entry_fn)(void *data, const struct archive_entry *entry);
 
 struct archive;
@@ -164,6 +174,23 @@ struct archive_ops {
      * header names. ERR_INVALID: another place, or the floor's chain is not known. */
     enum err (*prepend)(struct archive *archive, const struct archive_piece *piece,
         const struct chain *before, struct archive_floor *out_floor);
+
+    /* W. Store verified entries in place of damaged ones, in one durable step. `start` describes
+     * the first of them. ERR_INVALID: they are not retained, or would split an intact group. */
+    enum err (*replace)(struct archive *archive, const struct archive_piece *piece,
+        const struct archive_floor *start);
+
+    /* W. Verify about `size` bytes of the records other than entries and Raft snapshots. Damaged
+     * ones are rebuilt, or dropped so that their owners rebuild them. ERR_CORRUPT: only a new
+     * archive repairs the damage. NULL: there are no such records. */
+    enum err (*scrub)(struct archive *archive, size_t size, struct archive_scrub *scrub);
+
+    /* Any thread. The slot and segment of the last record that failed its check outside the
+     * archive's own file, and forget it. Zeroes if there was none. NULL: it has no other files. */
+    struct journal_place (*take_damaged_place)(struct archive *archive);
+
+    /* R. Release the memory that earlier reads have mapped. NULL: there is none. */
+    enum err (*unmap)(struct archive *archive);
 
     /* R. The entry that took `revision`. ERR_NOT_FOUND, ERR_GONE. */
     enum err (*find_revision)(struct archive *archive, uint64_t revision, uint64_t *out_index);

@@ -16,6 +16,8 @@
 #include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_shelf.h"
 #include "log/archive_lmdb_tree.h"
+#include "log/repair/archive_repair.h"
+#include "log/repair/lmdb_check.h"
 
 #define PATH_SIZE 4096
 #define TABLES 8
@@ -26,8 +28,6 @@
 #define COPY_SIZE (8u << 20) /* Bytes in a transaction of a copy. */
 /* It takes some seconds, in which the journal must have room for what is written. */
 #define REWRITE_MAX (2ull << 30)
-#define TRIM_GROUPS 64     /* Groups deleted per call. */
-#define SHORTER_PAGES 1024 /* Pages at the end that LMDB may have allocated and not written. */
 
 /* -- Opening --------------------------------------------------------------------------------- */
 
@@ -136,30 +136,6 @@ static enum err open_tables(struct archive *archive, MDB_txn *txn, void *data)
     return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
 }
 
-/* A file that was cut short would end the process with a signal on the first touch. */
-static enum err check_length(struct archive *archive)
-{
-    AUTO(env_file_close) struct env_file *file = NULL;
-    MDB_envinfo info;
-    MDB_stat stat;
-    uint64_t size = 0;
-    enum err err = env_file_open(archive->env, archive->path, ENV_FILE_READ_ONLY, &file, NULL);
-
-    if (err == ERR_OK) {
-        err = env_file_size(file, &size);
-    }
-    if (err == ERR_OK) {
-        err = archive_lmdb_err(mdb_env_info(archive->mdb, &info));
-    }
-    if (err == ERR_OK) {
-        err = archive_lmdb_err(mdb_env_stat(archive->mdb, &stat));
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return size / stat.ms_psize + SHORTER_PAGES > info.me_last_pgno ? ERR_OK : ERR_CORRUPT;
-}
-
 /* The last group must be there and agree with the mark. */
 static enum err check_end(struct archive *archive, MDB_txn *txn, void *data)
 {
@@ -204,11 +180,31 @@ static enum err make_lock_file(struct archive *archive)
     return err == ERR_OK && size < LOCK_FILE_SIZE ? env_file_allocate(file, LOCK_FILE_SIZE) : err;
 }
 
+static archive_lmdb_fault_fn on_fault;
+
+void archive_lmdb_on_fault(archive_lmdb_fault_fn callback)
+{
+    on_fault = callback;
+}
+
+static void on_assertion_failed(MDB_env *mdb, const char *message)
+{
+    const char *path = NULL;
+
+    (void)message;
+    if (on_fault != NULL && mdb_env_get_path(mdb, &path) == 0) {
+        on_fault(path);
+    }
+}
+
 static enum err open_environment(struct archive *archive, unsigned flags, uint64_t map_size)
 {
     int dead = 0;
     int code = mdb_env_set_mapsize(archive->mdb, choose_map_size(archive, map_size));
 
+    if (code == 0) {
+        code = mdb_env_set_assert(archive->mdb, on_assertion_failed);
+    }
     if (code == 0) {
         code = mdb_env_set_maxdbs(archive->mdb, TABLES);
     }
@@ -243,14 +239,17 @@ static enum err open_archive(struct env *env, const char *dir, const struct open
     enum err err =
         size < 0 || (size_t)size >= sizeof path ? ERR_INVALID : create(env, dir, path, &archive);
 
+    if (err == ERR_OK) {
+        err = lmdb_check_file(env, path, error);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
     if (err == ERR_OK && !is_read_only) {
         err = make_lock_file(archive);
     }
     if (err == ERR_OK) {
         err = open_environment(archive, is_read_only ? MDB_RDONLY : 0, opening->map_size);
-    }
-    if (err == ERR_OK) {
-        err = check_length(archive);
     }
     if (err == ERR_OK) {
         err = is_read_only ? archive_lmdb_read(archive, open_tables, &is_read_only)
@@ -267,9 +266,7 @@ static enum err open_archive(struct env *env, const char *dir, const struct open
     }
     if (err == ERR_CORRUPT) {
         return error_set(error, err,
-            "%s/archive: integrity check failed; remove the whole data directory and rejoin the "
-            "cluster as a new server, or restore a backup",
-            dir);
+            "%s/archive: integrity check failed: its state or its newest entries are damaged", dir);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "%s/archive: %s", dir, err_text(err));
@@ -397,92 +394,6 @@ static enum err archive_lmdb_get_marks(struct archive *archive, struct archive_m
     *out_journal = marks.state.journal;
     *out_configuration_index = marks.configuration_index;
     return ERR_OK;
-}
-
-/* -- Trimming -------------------------------------------------------------------------------- */
-
-struct trim {
-    uint64_t index;
-    bool is_done;
-};
-
-/* Delete the oldest group if all of it lies before `trim->index`. */
-static enum err trim_group(
-    struct archive *archive, MDB_txn *txn, struct archive_state *state, struct trim *trim)
-{
-    struct archive_view view;
-    struct archive_key key;
-    uint64_t revision;
-    enum err err = archive_lmdb_group(archive, txn, state->floor_index, NULL, &view);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (view.first_index + view.count > trim->index) {
-        trim->is_done = true;
-        return ERR_OK;
-    }
-    err = archive_lmdb_tree_keep(
-        archive, txn, state, state->floor_index, view.first_index + view.count);
-    if (err != ERR_OK) {
-        return err;
-    }
-    key = archive_key_of(view.first_index);
-    revision = archive_view_revision(&view);
-    state->floor_index = view.first_index + view.count;
-    state->floor_revision = archive_view_revision_end(&view);
-    err = archive_lmdb_delete(archive, txn, archive->headers, archive_key_val(&key));
-    if (err == ERR_OK) {
-        err = view.is_in_tome
-                  ? archive_lmdb_tome_release(archive, txn, state, &view.reference.place)
-                  : archive_lmdb_delete(archive, txn, archive->bodies, archive_key_val(&key));
-    }
-    if (err == ERR_OK && state->floor_revision > revision) {
-        key = archive_key_of(revision);
-        err = archive_lmdb_delete(archive, txn, archive->revisions, archive_key_val(&key));
-    }
-    return err;
-}
-
-static enum err trim_groups(struct archive *archive, MDB_txn *txn, void *data)
-{
-    struct trim *trim = data;
-    struct archive_state state = {0};
-    enum err err = archive_state_get(archive, txn, &state);
-    uint64_t first = state.floor_index;
-
-    trim->is_done = false;
-    for (int i = 0; err == ERR_OK && !trim->is_done && i < TRIM_GROUPS &&
-                    state.floor_index - first < TRIM_GROUPS * ARCHIVE_GROUP_MAX;
-         i++) {
-        if (state.floor_index >= trim->index || state.floor_index > state.mark.index) {
-            trim->is_done = true;
-        } else {
-            err = trim_group(archive, txn, &state, trim);
-        }
-    }
-    /* What stands right before the first entry is where it can be played from. */
-    if (err == ERR_OK) {
-        err = archive_lmdb_shelf_trim(archive, txn, state.floor_index - 1);
-    }
-    if (err == ERR_OK) {
-        err = archive_lmdb_catalog_trim(archive, txn, state.floor_index);
-    }
-    return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
-}
-
-static enum err archive_lmdb_trim(struct archive *archive, uint64_t index, bool *out_done)
-{
-    struct trim trim = {.index = index};
-    enum err err = archive_lmdb_write(archive, trim_groups, &trim);
-
-    if (err == ERR_OK) {
-        *out_done = trim.is_done;
-        if (archive->has_dropped) {
-            archive_lmdb_tome_sweep(archive);
-        }
-    }
-    return err;
 }
 
 /* All tables, in the order in which they are opened. */
@@ -767,6 +678,10 @@ const struct archive_ops archive_lmdb_ops = {
     .take_slot = archive_lmdb_take_slot,
     .get_floor = archive_lmdb_get_floor,
     .prepend = archive_lmdb_prepend,
+    .replace = archive_repair_replace,
+    .scrub = archive_repair_scrub,
+    .take_damaged_place = archive_lmdb_tome_take_damaged,
+    .unmap = archive_repair_unmap,
     .read = archive_lmdb_read_entries,
     .read_group = archive_lmdb_read_group,
     .find_revision = archive_lmdb_find_revision,

@@ -25,6 +25,11 @@ MUST_USE enum err archive_lmdb_open(struct env *env, const char *dir, bool is_re
 MUST_USE enum err archive_lmdb_open_damaged(
     struct env *env, const char *dir, struct archive **out_archive, struct error *error);
 
+/* Called with the archive's path when an assertion in LMDB fails, which damage since the start can
+ * cause. The process aborts if it returns. Set it before any archive is opened. */
+typedef void (*archive_lmdb_fault_fn)(const char *path);
+void archive_lmdb_on_fault(archive_lmdb_fault_fn callback);
+
 /* R. Whether version 0.1.0 was the last to write it. */
 bool archive_lmdb_is_first_release(struct archive *archive);
 

@@ -289,6 +289,16 @@ enum err archive_lmdb_get_floor(struct archive *archive, struct archive_floor *o
     return err;
 }
 
+enum err archive_lmdb_put_old(struct archive *archive, MDB_txn *txn,
+    const struct archive_piece *piece, const struct archive_floor *start)
+{
+    struct append append = {.pieces = piece, .count = 1};
+
+    append.state.mark = (struct archive_mark){
+        .index = start->index - 1, .chain = start->chain, .revision_next = start->revision};
+    return append_pieces(archive, txn, &append);
+}
+
 struct prepend {
     const struct archive_piece *piece;
     const struct chain *before;
@@ -300,7 +310,6 @@ static enum err prepend_piece(struct archive *archive, MDB_txn *txn, void *data)
     struct prepend *prepend = data;
     struct archive_floor floor;
     struct archive_state state;
-    struct append append = {.pieces = prepend->piece, .count = 1};
     enum err err = archive_state_get(archive, txn, &state);
 
     if (err == ERR_OK) {
@@ -312,10 +321,7 @@ static enum err prepend_piece(struct archive *archive, MDB_txn *txn, void *data)
     if (err != ERR_OK) {
         return err;
     }
-    append.state.mark = (struct archive_mark){.index = prepend->floor.index - 1,
-        .chain = *prepend->before,
-        .revision_next = prepend->floor.revision};
-    err = append_pieces(archive, txn, &append);
+    err = archive_lmdb_put_old(archive, txn, prepend->piece, &prepend->floor);
     if (err == ERR_OK) {
         state.floor_index = prepend->floor.index;
         state.floor_revision = prepend->floor.revision;

@@ -26,6 +26,10 @@ MUST_USE enum err archive_lmdb_put_revision(
 MUST_USE enum err archive_lmdb_floor_put(
     struct archive *archive, MDB_txn *txn, uint64_t index, const struct chain *chain);
 
+/* Write the groups of entries that lie before the mark. `start` describes the first of them. */
+MUST_USE enum err archive_lmdb_put_old(struct archive *archive, MDB_txn *txn,
+    const struct archive_piece *piece, const struct archive_floor *start);
+
 MUST_USE enum err archive_lmdb_get_floor(struct archive *archive, struct archive_floor *out_floor);
 MUST_USE enum err archive_lmdb_prepend(struct archive *archive, const struct archive_piece *piece,
     const struct chain *before, struct archive_floor *out_floor);

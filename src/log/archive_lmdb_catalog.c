@@ -99,6 +99,20 @@ enum err archive_lmdb_catalog_get(
                                  : ERR_NOT_FOUND;
 }
 
+bool archive_lmdb_catalog_is_intact(struct bytes key, struct bytes record)
+{
+    bool is_intact = key.size == sizeof(uint64_t) && record.size > 0;
+
+    for (size_t at = 0; is_intact && at < record.size; at += STORED_PIECE) {
+        struct bytes content;
+
+        is_intact = archive_unseal(seed_of(bytes_get_key_u64(key.base), at / STORED_PIECE),
+                        bytes_of(record.base + at, min_size(STORED_PIECE, record.size - at)),
+                        &content) == ERR_OK;
+    }
+    return is_intact;
+}
+
 enum err archive_lmdb_catalog_trim(struct archive *archive, MDB_txn *txn, uint64_t index)
 {
     struct archive_key first = archive_key_of(0);

@@ -20,4 +20,7 @@ MUST_USE enum err archive_lmdb_catalog_get(
  * drops old entries. */
 MUST_USE enum err archive_lmdb_catalog_trim(struct archive *archive, MDB_txn *txn, uint64_t index);
 
+/* Whether a record of the table passes its check. */
+bool archive_lmdb_catalog_is_intact(struct bytes key, struct bytes record);
+
 #endif

@@ -13,6 +13,7 @@
 
 #include <lmdb.h>
 
+#include "base/beacon.h"
 #include "base/gate.h"
 #include "log/archive_record.h"
 
@@ -51,6 +52,7 @@ struct archive {
     struct buffer scratch;
     bool has_dropped;     /* Archive worker: files of tomes may be left that nothing refers to. */
     struct gate *backups; /* Who is inside may read tomes that are gone from the tables. */
+    struct beacon damaged_tome, damaged_slot; /* See take_damaged_place(). */
     uint64_t uncached; /* Archive worker: bytes of the file that archive_lmdb_uncache() has seen. */
 };
 
@@ -125,6 +127,9 @@ MUST_USE enum err archive_state_put(
 /* ERR_VERSION beside the above. */
 MUST_USE enum err archive_state_get(
     struct archive *archive, MDB_txn *txn, struct archive_state *out_state);
+
+/* As archive_ops.trim (archive_lmdb_trim.c). */
+MUST_USE enum err archive_lmdb_trim(struct archive *archive, uint64_t index, bool *out_done);
 
 /* The configuration and the entry that holds it. */
 MUST_USE enum err archive_configuration_put(

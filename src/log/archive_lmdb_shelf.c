@@ -198,6 +198,18 @@ enum err archive_lmdb_shelf_next(struct archive *archive, uint64_t index, uint64
     return search(archive, index, true, out_index);
 }
 
+bool archive_lmdb_shelf_is_intact(struct bytes key, struct bytes record)
+{
+    struct bytes content;
+    uint32_t part = 0;
+
+    for (size_t i = 8; i < key.size; i++) {
+        part = part << 8 | key.base[i];
+    }
+    return key.size == KEY_SIZE &&
+           archive_unseal(seed_of(bytes_get_key_u64(key.base), part), record, &content) == ERR_OK;
+}
+
 /* -- Deletion ---------------------------------------------------------------------------------- */
 
 static enum err drop_some(

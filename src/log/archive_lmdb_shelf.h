@@ -29,4 +29,7 @@ MUST_USE enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t ind
 /* Delete all snapshots that can be rebuilt from a log whose oldest entry is `floor`. */
 MUST_USE enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor);
 
+/* Whether a record of the table passes its check. */
+bool archive_lmdb_shelf_is_intact(struct bytes key, struct bytes record);
+
 #endif

@@ -89,7 +89,7 @@ void archive_reader_deinit(struct archive_reader *reader)
     buffer_deinit(&reader->payload);
 }
 
-enum err archive_lmdb_tome_read(struct archive *archive, const struct journal_place *place,
+static enum err read_record(struct archive *archive, const struct journal_place *place,
     struct archive_reader *reader, struct bytes *out_payload)
 {
     struct journal_record_head head = {0};
@@ -131,6 +131,27 @@ enum err archive_lmdb_tome_read(struct archive *archive, const struct journal_pl
     buffer_commit(&reader->payload, got);
     *out_payload = buffer_bytes(&reader->payload);
     return ERR_OK;
+}
+
+enum err archive_lmdb_tome_read(struct archive *archive, const struct journal_place *place,
+    struct archive_reader *reader, struct bytes *out_payload)
+{
+    enum err err = read_record(archive, place, reader, out_payload);
+
+    if (err == ERR_CORRUPT || err == ERR_IO) {
+        beacon_show(&archive->damaged_slot, place->slot);
+        beacon_show(&archive->damaged_tome, place->tome);
+    }
+    return err;
+}
+
+struct journal_place archive_lmdb_tome_take_damaged(struct archive *archive)
+{
+    struct journal_place place = {.tome = beacon_see(&archive->damaged_tome),
+        .slot = (uint32_t)beacon_see(&archive->damaged_slot)};
+
+    beacon_show(&archive->damaged_tome, 0);
+    return place;
 }
 
 enum err archive_lmdb_tome_wipe(
@@ -255,14 +276,21 @@ enum err archive_lmdb_tome_drop(struct archive *archive, MDB_txn *txn, struct ar
 struct look {
     uint64_t tome;
     bool is_known;
+    bool is_newer; /* Than the archive, which must then be an old copy. */
 };
 
 static enum err look_up(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct look *look = data;
+    struct archive_state state;
     struct tome tome;
-    enum err err = get_tome(archive, txn, look->tome, &tome);
+    enum err err = archive_state_get(archive, txn, &state);
 
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = get_tome(archive, txn, look->tome, &tome);
+    look->is_newer = look->tome > state.journal.sequence;
     look->is_known = err == ERR_OK;
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -328,7 +356,7 @@ static void sweep_name(void *data, const char *name)
         strcmp(path + strlen(archive->dir) + 1, name) != 0) {
         return; /* Not ours. */
     }
-    if (archive_lmdb_read(archive, look_up, &look) == ERR_OK && !look.is_known) {
+    if (archive_lmdb_read(archive, look_up, &look) == ERR_OK && !look.is_known && !look.is_newer) {
         (void)!env_path_remove(archive->env, path);
     }
 }

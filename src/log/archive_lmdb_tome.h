@@ -48,4 +48,7 @@ void archive_lmdb_tome_sweep(struct archive *archive);
 MUST_USE enum err archive_lmdb_tome_wipe(
     struct archive *archive, const struct journal_place *place, uint64_t offset, uint64_t size);
 
+/* As archive_ops.take_damaged_place. */
+struct journal_place archive_lmdb_tome_take_damaged(struct archive *archive);
+
 #endif

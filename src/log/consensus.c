@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/consensus_impl.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -262,7 +263,42 @@ static void publish_update(
     }
     consensus->messages_taken = 0;
     consensus->is_quiet = input->is_quiet;
+    consensus->is_conditional = input->is_conditional;
     consensus->callbacks.on_updated(consensus->data, &out);
+}
+
+bool consensus_needs_peers(const struct consensus *consensus)
+{
+    const struct repair_state *repair = store_repair_state(consensus->store);
+
+    return repair->has_peers && log_loss_exists(&repair->loss);
+}
+
+/* A server that has lost its log is not in the membership that it knows, but the others count it as
+ * a voter. */
+static int step_as_voter(struct consensus *consensus, struct input *input)
+{
+    struct raft *raft = &consensus->raft;
+    struct raft_configuration known = raft->configuration;
+    struct raft_server self = {.id = raft->id, .role = RAFT_VOTER};
+    int code;
+
+    raft->configuration = (struct raft_configuration){.servers = &self, .n = 1};
+    code = raft_step(raft, &input->event, &consensus->update);
+    raft->configuration = known;
+    return code;
+}
+
+/* libraft starts no election on a server that is not in the membership. */
+static int step_as_stranger(struct consensus *consensus, struct input *input)
+{
+    struct raft *raft = &consensus->raft;
+    int code;
+
+    raft->id = UINT64_MAX;
+    code = raft_step(raft, &input->event, &consensus->update);
+    raft->id = consensus->options.id;
+    return code;
 }
 
 /* libraft lets only voters vote. But a learner may have missed the entry that promotes it, and a
@@ -283,7 +319,8 @@ static int step_vote_request(struct consensus *consensus, struct input *input)
             return code;
         }
     }
-    return raft_step(raft, &input->event, &consensus->update);
+    return consensus_needs_peers(consensus) ? step_as_voter(consensus, input)
+                                            : raft_step(raft, &input->event, &consensus->update);
 }
 
 static enum err process_input(struct consensus *consensus, struct input *input)
@@ -298,9 +335,9 @@ static enum err process_input(struct consensus *consensus, struct input *input)
     }
     input->event.time = consensus_now(consensus);
     consensus->update = (struct raft_update){0};
-    code = input->message.type == RAFT_REQUEST_VOTE
-               ? step_vote_request(consensus, input)
-               : raft_step(&consensus->raft, &input->event, &consensus->update);
+    code = input->message.type == RAFT_REQUEST_VOTE ? step_vote_request(consensus, input)
+           : input->is_passive                      ? step_as_stranger(consensus, input)
+                               : raft_step(&consensus->raft, &input->event, &consensus->update);
     if (code == 0) {
         publish_update(consensus, input, uncommitted);
         return ERR_OK;
@@ -442,7 +479,10 @@ enum err consensus_note_image(
     metadata->index = image->index;
     metadata->term = image->term;
     metadata->configuration_index = image->configuration_index;
-    input.event.snapshot.trailing = consensus->options.trail_entries;
+    /* A follower that installs a snapshot drops its older entries, which may be the only copy. */
+    input.event.snapshot.trailing = store_repair_state(consensus->store)->lacks_history
+                                        ? UINT_MAX
+                                        : consensus->options.trail_entries;
     (void)consensus_step(consensus, &input);
     return ERR_OK;
 }
@@ -559,6 +599,11 @@ uint64_t consensus_ready_index(const struct consensus *consensus)
 
     /* A follower can learn of a commit before its own disk has the entry. */
     return commit < consensus->raft.last_stored ? commit : consensus->raft.last_stored;
+}
+
+bool consensus_has_matched(const struct consensus *consensus)
+{
+    return consensus->raft.state == RAFT_FOLLOWER && consensus->raft.follower_state.match > 0;
 }
 
 uint64_t consensus_match_index(const struct consensus *consensus, uint64_t id)

@@ -58,6 +58,9 @@ struct consensus_callbacks {
     void (*on_updated)(void *data, const struct consensus_update *update);
     /* The input queue is empty. An input submitted from this callback is processed immediately. */
     void (*on_settled)(void *data);
+    /* Follower `id` no longer has entries up to `index` that it had acknowledged, and will get them
+     * again. May be NULL. */
+    void (*on_follower_regressed)(void *data, uint64_t id, uint64_t index);
     /* Reports a fatal error. */
     void (*on_failed)(void *data, enum err err, const char *text);
 };
@@ -170,6 +173,8 @@ uint64_t consensus_stored_index(const struct consensus *consensus);
 uint64_t consensus_commit_index(const struct consensus *consensus);
 /* The last index that may be applied: it is both committed and on the local disk (I-04). */
 uint64_t consensus_ready_index(const struct consensus *consensus);
+/* Whether this server is a follower, and has accepted a message of the current term's leader. */
+bool consensus_has_matched(const struct consensus *consensus);
 /* A follower's Raft match index, or 0 if this server is not the leader. */
 uint64_t consensus_match_index(const struct consensus *consensus, uint64_t id);
 

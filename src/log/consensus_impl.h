@@ -17,6 +17,7 @@
 #include <raft.h>
 
 #include "log/consensus.h"
+#include "log/repair/vote_guard.h"
 
 /* A libraft event, together with the data that it points to. */
 struct input {
@@ -25,6 +26,8 @@ struct input {
     struct raft_message message; /* Only for RAFT_RECEIVE. */
     struct run *run;             /* The entries in it, if any. */
     bool is_quiet;               /* Do not send a reply. */
+    bool is_conditional;         /* A vote that is granted in reply is conditional. */
+    bool is_passive;             /* This server must not make itself leader. */
 };
 
 /* A snapshot that libraft has asked us to send to a follower. */
@@ -52,6 +55,7 @@ struct consensus {
     struct raft_update update;
     unsigned messages_taken;
     bool is_quiet;
+    bool is_conditional;
     struct raft_entry *entries;
     size_t entries_capacity;
     size_t loaded; /* The number of entries that consensus_load() has added. */
@@ -65,6 +69,10 @@ struct consensus {
 
     struct raft_snapshot_metadata image; /* Returned to libraft once the snapshot is installed. */
     struct snapshot_request snapshot_requests[PEERS_MAX];
+
+    struct vote_guard guard;
+    /* Per member: rejections of entries that it had acknowledged, since its last success. */
+    uint8_t regressions[PEERS_MAX];
 
     uint64_t turn_time;   /* When consensus_listen() last ran, on libraft's clock. */
     uint64_t listened_ms; /* Time since the election timer started, excluding stalls. */
@@ -81,6 +89,10 @@ enum err consensus_step(struct consensus *consensus, struct input *input);
 /* Decode a membership into libraft's form. ERR_CORRUPT if it is malformed. */
 MUST_USE enum err consensus_decode_members(struct bytes encoded, struct raft_configuration *out);
 MUST_USE enum err consensus_reserve_entries(struct consensus *consensus, size_t count);
+
+/* Whether this server has lost entries that other voters may have. Its log may then end at an old
+ * membership in which it was the only voter. */
+bool consensus_needs_peers(const struct consensus *consensus);
 
 /* -- consensus_start.c -- */
 

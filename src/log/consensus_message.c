@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/trace.h"
 
 /* -- Incoming messages ------------------------------------------------------------------------- */
 
@@ -37,6 +38,9 @@ void consensus_receive_append(struct consensus *consensus, uint64_t id,
         .prev_log_index = append->prev_index,
         .prev_log_term = append->prev_term,
         .leader_commit = append->commit};
+    if (append->commit > consensus->guard.commit) {
+        consensus->guard.commit = append->commit;
+    }
     receive(consensus, id, &input);
 }
 
@@ -75,6 +79,55 @@ static void adjust_snapshot_rejection(
     }
 }
 
+/* The layout of libraft 0.22.1's private record of a follower. */
+struct progress {
+    unsigned short state, catch_up, features, capacity;
+    raft_index next_index, match_index;
+    raft_time last_send, last_recv;
+    raft_index snapshot_index;
+    raft_time snapshot_last_send;
+};
+
+enum { PROGRESS_PROBE = 0, REGRESSIONS_MAX = 3 };
+
+/* libraft trusts a follower's acknowledgements until the next election. One that keeps rejecting
+ * entries that it had acknowledged has lost them, so forget its progress, as a new leader would.
+ * Returns whether that happened. */
+static bool detect_regression(
+    struct consensus *consensus, uint64_t id, const struct message_append_result *result)
+{
+    struct raft *raft = &consensus->raft;
+    uint64_t match = consensus_match_index(consensus, id);
+    struct progress *progress;
+    unsigned at = 0;
+
+    while (at < raft->configuration.n && raft->configuration.servers[at].id != id) {
+        at++;
+    }
+    if (raft->state != RAFT_LEADER || at == raft->configuration.n ||
+        result->term != consensus_term(consensus)) {
+        return false;
+    }
+    if (result->rejected == 0) {
+        consensus->regressions[at] = 0;
+        return false;
+    }
+    if (result->rejected > match || ++consensus->regressions[at] < REGRESSIONS_MAX) {
+        return false;
+    }
+    consensus->regressions[at] = 0;
+    progress = (struct progress *)(void *)raft->leader_state.progress + at;
+    CHECK(progress->match_index == match);
+    progress->state = PROGRESS_PROBE;
+    progress->match_index = 0;
+    progress->next_index = result->rejected + 1;
+    progress->snapshot_index = 0;
+    if (consensus->callbacks.on_follower_regressed != NULL) {
+        consensus->callbacks.on_follower_regressed(consensus->data, id, match);
+    }
+    return true;
+}
+
 static void receive_append_result(struct consensus *consensus, uint64_t id, struct bytes payload)
 {
     struct message_append_result result;
@@ -84,6 +137,9 @@ static void receive_append_result(struct consensus *consensus, uint64_t id, stru
     if (message_append_result_get(payload, &result) != ERR_OK ||
         (result.rejected != 0 && result.last_index >= result.rejected)) {
         return;
+    }
+    if (detect_regression(consensus, id, &result)) {
+        match = 0;
     }
     /* A rejection from a later term must reach libraft, whatever the match index is. */
     if (result.rejected != 0 && result.term == consensus_term(consensus)) {
@@ -123,11 +179,18 @@ static bool is_competing_pre_vote(
            vote->last_index == consensus_last_index(consensus);
 }
 
+static struct vote_guard *current_guard(struct consensus *consensus)
+{
+    consensus->guard.loss = store_repair_state(consensus->store)->loss;
+    return &consensus->guard;
+}
+
 static void receive_vote(struct consensus *consensus, uint64_t id, struct bytes payload)
 {
     struct message_vote vote;
     struct input input = {.message = {.type = RAFT_REQUEST_VOTE}};
     struct raft *raft = &consensus->raft;
+    enum vote_weight weight;
 
     if (message_vote_get(payload, &vote) != ERR_OK || vote.candidate_id != id || vote.term == 0) {
         return;
@@ -138,9 +201,19 @@ static void receive_vote(struct consensus *consensus, uint64_t id, struct bytes 
         consensus_now(consensus) - raft->election_timer_start >= consensus->options.election_ms) {
         raft->follower_state.current_leader.id = 0;
     }
+    weight = vote_guard_weigh(current_guard(consensus),
+        (struct log_position){.term = vote.last_term, .index = vote.last_index});
     if (is_competing_pre_vote(consensus, &vote)) {
         return; /* Treat the message as lost. */
     }
+    if (weight == VOTE_REFUSED) {
+        /* libraft refuses an empty log, unless its own is empty too. */
+        if (consensus_last_index(consensus) == 0) {
+            return;
+        }
+        vote.last_term = vote.last_index = 0;
+    }
+    input.is_conditional = weight == VOTE_CONDITIONAL;
     input.message.request_vote = (struct raft_request_vote){.version = 2,
         .term = vote.term,
         .candidate_id = vote.candidate_id,
@@ -151,26 +224,65 @@ static void receive_vote(struct consensus *consensus, uint64_t id, struct bytes 
     receive(consensus, id, &input);
 }
 
+static void pass_vote_result(
+    struct consensus *consensus, uint64_t id, const struct message_vote_result *result)
+{
+    struct input input = {.message = {.type = RAFT_REQUEST_VOTE_RESULT}};
+
+    input.message.request_vote_result = (struct raft_request_vote_result){.version = 3,
+        .term = result->term,
+        .vote_granted = result->is_granted,
+        .pre_vote = result->is_pre_vote,
+        .features = (uint16_t)(result->features & ~MESSAGE_CONDITIONAL_VOTE),
+        .capacity = result->capacity};
+    receive(consensus, id, &input);
+}
+
+/* libraft knows only full votes, so it gets none until the election is won. */
+static void count_vote(struct consensus *consensus, uint64_t id, struct message_vote_result result)
+{
+    struct vote_guard *guard = current_guard(consensus);
+    const struct raft *raft = &consensus->raft;
+    enum vote_weight outcome;
+
+    vote_guard_add(guard, result.term, result.is_pre_vote,
+        (struct vote_grant){.id = id, .weight = result.is_granted ? VOTE_FULL : VOTE_CONDITIONAL});
+    outcome = vote_guard_tally(
+        guard, &consensus->members, consensus->options.id, store_position(consensus->store));
+    if (outcome == VOTE_REFUSED) {
+        return;
+    }
+    if (outcome == VOTE_CONDITIONAL && !result.is_pre_vote) {
+        trace(TRACE_WARNING, "log",
+            "no server has an intact entry after %llu: later writes were unfinished, or are "
+            "damaged on every server that had them",
+            (unsigned long long)consensus_last_index(consensus));
+    }
+    result.is_granted = true;
+    for (uint32_t i = 0; i < guard->count && raft->state == RAFT_CANDIDATE &&
+                         raft->candidate_state.in_pre_vote == result.is_pre_vote;
+         i++) {
+        pass_vote_result(consensus, guard->grants[i].id, &result);
+    }
+    guard->count = 0;
+}
+
 static void receive_vote_result(struct consensus *consensus, uint64_t id, struct bytes payload)
 {
     struct message_vote_result result;
-    struct input input = {.message = {.type = RAFT_REQUEST_VOTE_RESULT}};
     const struct raft *raft = &consensus->raft;
 
     /* Drop stale results: libraft reads candidate state without checking its role, and mistakes a
      * late pre-vote reply for a new term. */
     if (message_vote_result_get(payload, &result) != ERR_OK || raft->state != RAFT_CANDIDATE ||
-        result.is_pre_vote != raft->candidate_state.in_pre_vote ||
-        (result.is_granted && result.term > raft_current_term(raft) + result.is_pre_vote)) {
+        result.is_pre_vote != raft->candidate_state.in_pre_vote) {
         return;
     }
-    input.message.request_vote_result = (struct raft_request_vote_result){.version = 3,
-        .term = result.term,
-        .vote_granted = result.is_granted,
-        .pre_vote = result.is_pre_vote,
-        .features = result.features,
-        .capacity = result.capacity};
-    receive(consensus, id, &input);
+    if (!result.is_granted && (result.features & MESSAGE_CONDITIONAL_VOTE) == 0) {
+        pass_vote_result(consensus, id, &result);
+    } else if (result.term == raft_current_term(raft) + result.is_pre_vote) {
+        count_vote(consensus, id, result);
+    }
 }
 
 static void receive_timeout_now(struct consensus *consensus, uint64_t id, struct bytes payload)
@@ -296,6 +408,7 @@ static size_t put_vote_result(
     const struct consensus *consensus, const struct raft_request_vote_result *result, uint8_t *head)
 {
     uint64_t term = result->term;
+    bool is_conditional = result->vote_granted && consensus->is_conditional;
 
     /* libraft rejects a pre-vote with the requested term; send ours instead. Otherwise a candidate
      * with a stale term and the only electable log would never catch up, and no leader could be
@@ -303,11 +416,13 @@ static size_t put_vote_result(
     if (result->pre_vote && !result->vote_granted && term < consensus_term(consensus)) {
         term = consensus_term(consensus);
     }
-    return message_vote_result_put(head, &(struct message_vote_result){.term = term,
-                                             .is_granted = result->vote_granted,
-                                             .is_pre_vote = result->pre_vote,
-                                             .features = result->features,
-                                             .capacity = result->capacity});
+    return message_vote_result_put(head,
+        &(struct message_vote_result){.term = term,
+            .is_granted = result->vote_granted && !is_conditional,
+            .is_pre_vote = result->pre_vote,
+            .features =
+                (uint16_t)(result->features | (is_conditional ? MESSAGE_CONDITIONAL_VOTE : 0)),
+            .capacity = result->capacity});
 }
 
 /* Remember which snapshot libraft requested for server `id`. Elements of removed servers are

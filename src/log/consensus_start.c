@@ -178,7 +178,8 @@ enum err consensus_start(struct consensus *consensus, uint64_t term, uint64_t vo
         return error_set(error, ERR_CORRUPT,
             "the log does not begin with a membership entry: restore this server from a backup");
     }
-    if (starts_alone(consensus, members)) {
+    input.is_passive = consensus_needs_peers(consensus);
+    if (!input.is_passive && starts_alone(consensus, members)) {
         term++;
         voted_for = consensus->options.id;
         consensus->is_term_opened = true;

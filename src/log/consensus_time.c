@@ -76,7 +76,15 @@ static void expire(struct consensus *consensus)
 
     if (raft->state == RAFT_FOLLOWER && !has_pending_writes(consensus) &&
         members_is_sole_voter(&consensus->members, consensus->options.id)) {
-        open_term(consensus);
+        input.is_passive = consensus_needs_peers(consensus);
+        if (input.is_passive) {
+            raft->follower_state.current_leader.id = 0; /* So that it votes. */
+        } else {
+            open_term(consensus);
+        }
+    }
+    if (raft->state != RAFT_LEADER) {
+        consensus->guard.count = 0; /* A new election counts only its own votes. */
     }
     if (raft->state == RAFT_CANDIDATE) {
         /* Go back to pre-voting after a lost election (Raft thesis 9.6). libraft would keep raising

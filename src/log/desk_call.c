@@ -13,18 +13,32 @@ struct status_call {
     struct desk_call call;
     struct store_job job;
     struct archive_stat archive;
+    uint64_t snapshot_first;
 };
 
 static enum err read_archive_stat(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    return ops->stat(archive, &LIST_ITEM(job, struct status_call, job)->archive);
+    struct status_call *status = LIST_ITEM(job, struct status_call, job);
+    struct archive_floor floor = {0};
+    enum err err = ops->stat(archive, &status->archive);
+
+    if (err == ERR_OK) {
+        err = ops->get_floor(archive, &floor);
+    }
+    /* Without the chain value before the oldest entry, no other server can get that entry, or use
+     * a snapshot before it. */
+    if (err == ERR_OK) {
+        err = ops->shelf_next(archive, floor.index - floor.has_chain, &status->snapshot_first);
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 static enum err encode_status(const struct status_call *status, struct buffer *out)
 {
     const struct desk_options *options = &status->call.desk->options;
     struct status_record record = {.index_first = status->archive.index_first,
+        .snapshot_first = status->snapshot_first,
         .archive_size = status->archive.size_bytes,
         .archive_used = status->archive.used_bytes};
     struct store_stat store;

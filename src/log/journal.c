@@ -133,8 +133,8 @@ static enum err secure(struct journal *journal, uint64_t last_size)
     return err;
 }
 
-static enum err replay_slots(struct journal *journal, const struct journal_position *from,
-    journal_run_fn on_run, void *data, struct error *error)
+static enum err replay_slots(struct journal *journal, const struct journal_options *options,
+    const struct journal_position *from, journal_run_fn on_run, void *data, struct error *error)
 {
     struct journal_replay replay = {
         .dir = journal->dir,
@@ -143,6 +143,8 @@ static enum err replay_slots(struct journal *journal, const struct journal_posit
         .slot_size = journal->slot_size,
         .journal_id = journal->id,
         .is_read_only = journal->is_read_only,
+        .first_sequence = options->first_sequence,
+        .on_end = options->on_end,
         .next = *from,
     };
     enum err err = journal_replay_run(&replay, on_run, data, error);
@@ -187,9 +189,7 @@ static enum err open_or_make(struct journal *journal, const struct journal_optio
     }
     if (from->sequence != 0) {
         return error_set(error, ERR_CORRUPT,
-            "%s: the journal is missing, including acknowledged entries, term and vote: restore "
-            "it, or remove the whole data directory and rejoin the cluster as a new server",
-            journal->dir);
+            "%s/journal-*: the journal is missing, including acknowledged entries", journal->dir);
     }
     if (options->is_read_only) {
         return error_set(error, ERR_NOT_FOUND, "%s/journal-00: not found", journal->dir);
@@ -216,7 +216,7 @@ enum err journal_open(struct env *env, const struct journal_options *options,
     }
     err = open_or_make(journal, options, from, error);
     if (err == ERR_OK) {
-        err = replay_slots(journal, from, on_run, data, error);
+        err = replay_slots(journal, options, from, on_run, data, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -347,6 +347,7 @@ static void batch_clear(struct journal *journal)
     journal->batch.parts_count = 0;
     journal->batch.count = 0;
     journal->batch.payload_size = 0;
+    journal->batch.last_index = 0;
     journal->batch.room = 0;
     journal->batch.is_next_slot = false;
     journal->batch.must_make = false;
@@ -370,6 +371,14 @@ static void batch_begin(struct journal *journal, uint64_t payload_size)
     }
     batch->parts[0] = bytes_of(batch->head, JOURNAL_RECORD_HEAD);
     batch->parts_count = 1;
+}
+
+static uint64_t last_term_of(const struct run *run)
+{
+    struct entry entry;
+
+    run_entry(run, run_count(run) - 1, &entry);
+    return entry.term;
 }
 
 bool journal_batch_add(struct journal *journal, const struct run *run)
@@ -408,6 +417,8 @@ bool journal_batch_add(struct journal *journal, const struct run *run)
     }
     batch->parts[batch->parts_count++] = packed;
     batch->payload_size += size;
+    batch->last_index = run_last_index(run);
+    batch->last_term = last_term_of(run);
     batch->count++;
     return true;
 }
@@ -485,6 +496,10 @@ static void batch_seal(struct journal *journal)
         .voted_for = batch->voted_for,
         .items = batch->count,
         .payload_size = (uint32_t)batch->payload_size,
+        .last_index = batch->last_index,
+        .term_lag = batch->count > 0 && batch->term > batch->last_term
+                        ? (uint32_t)(batch->term - batch->last_term)
+                        : 0,
     };
     uint64_t size = JOURNAL_RECORD_HEAD + batch->payload_size;
 

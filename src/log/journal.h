@@ -26,6 +26,8 @@ struct journal_options {
     const char *dir;
     uint64_t size; /* Bytes of all slots; used only when the journal is made. */
     bool is_read_only;
+    uint64_t first_sequence; /* Of the first record of an empty journal; 0 means 1. */
+    journal_end_fn on_end;   /* May be NULL. */
 };
 
 /* Opens or makes the journal and replays it from `from` (all zero: from its beginning). Blocking.

@@ -22,6 +22,8 @@ struct batch {
     uint8_t items[BATCH_RUNS_MAX][JOURNAL_ITEM_HEAD]; /* Headers of the other items. */
     uint32_t count; /* The number of items, each a batch of entries. */
     uint64_t payload_size;
+    uint64_t last_index; /* Of the last item's last entry. */
+    uint64_t last_term;
     uint64_t room; /* Bytes available in the target file; 0 before the first item. */
     bool is_next_slot;
     uint64_t term;

@@ -30,9 +30,9 @@ enum {
     RECORD_TERM_AT = 32,
     RECORD_VOTED_AT = 40,
     RECORD_SIZE_AT = 48,
-    RECORD_ZERO_AT = 52,
+    RECORD_TERM_LAG_AT = 52,
     RECORD_PAYLOAD_CHECKSUM_AT = 56,
-    RECORD_ZERO_TOO_AT = 64,
+    RECORD_LAST_INDEX_AT = 64,
     RECORD_CHECKSUM_AT = 72,
     RECORD_END = 80
 };
@@ -86,6 +86,8 @@ uint64_t journal_record_head_encode(
     bytes_put_u64(out + RECORD_VOTED_AT, head->voted_for);
     bytes_put_u32(out + RECORD_SIZE_AT, head->payload_size);
     bytes_put_u64(out + RECORD_PAYLOAD_CHECKSUM_AT, head->payload_checksum);
+    bytes_put_u32(out + RECORD_TERM_LAG_AT, head->term_lag);
+    bytes_put_u64(out + RECORD_LAST_INDEX_AT, head->last_index);
     checksum = XXH3_64bits(out, RECORD_CHECKSUM_AT);
     bytes_put_u64(out + RECORD_CHECKSUM_AT, checksum);
     return checksum;
@@ -110,9 +112,29 @@ bool journal_record_head_decode(const uint8_t bytes[JOURNAL_RECORD_HEAD], uint64
         .items = bytes_get_u32(bytes + RECORD_ITEMS_AT),
         .payload_size = bytes_get_u32(bytes + RECORD_SIZE_AT),
         .payload_checksum = bytes_get_u64(bytes + RECORD_PAYLOAD_CHECKSUM_AT),
+        .term_lag = bytes_get_u32(bytes + RECORD_TERM_LAG_AT),
+        .last_index = bytes_get_u64(bytes + RECORD_LAST_INDEX_AT),
     };
     *out_checksum = checksum;
     return true;
+}
+
+bool journal_record_head_resembles(const uint8_t bytes[JOURNAL_RECORD_HEAD], uint64_t journal_id,
+    uint64_t sequence, uint64_t previous)
+{
+    return (previous != 0 && bytes_get_u64(bytes + RECORD_PREVIOUS_AT) == previous) ||
+           (bytes_get_u64(bytes + RECORD_ID_AT) == journal_id &&
+               bytes_get_u64(bytes + RECORD_SEQUENCE_AT) == sequence);
+}
+
+uint64_t journal_record_head_sequence(const uint8_t bytes[JOURNAL_RECORD_HEAD])
+{
+    struct journal_record_head head;
+    uint64_t checksum;
+
+    return journal_record_head_decode(bytes, bytes_get_u64(bytes + RECORD_ID_AT), &head, &checksum)
+               ? head.sequence
+               : 0;
 }
 
 void journal_item_head_encode(const struct journal_item_head *head, uint8_t out[JOURNAL_ITEM_HEAD])

@@ -44,6 +44,8 @@ struct journal_record_head {
     uint32_t items;        /* Runs in the payload. */
     uint32_t payload_size; /* Bytes of items with their heads, without padding. */
     uint64_t payload_checksum;
+    uint64_t last_index; /* Of its last entry; 0 without entries, and before version 0.6.0. */
+    uint32_t term_lag;   /* That entry's term is at least this much below `term`. */
 };
 
 /* Returns the record's checksum. */
@@ -53,6 +55,14 @@ uint64_t journal_record_head_encode(
 /* False where the bytes are no record of this journal. */
 bool journal_record_head_decode(const uint8_t bytes[JOURNAL_RECORD_HEAD], uint64_t journal_id,
     struct journal_record_head *out_head, uint64_t *out_checksum);
+
+/* Whether bytes that do not decode were the header of record `sequence` before they were damaged.
+ * `previous` is the checksum of the record before it. */
+bool journal_record_head_resembles(const uint8_t bytes[JOURNAL_RECORD_HEAD], uint64_t journal_id,
+    uint64_t sequence, uint64_t previous);
+
+/* The sequence number of a valid record header of any journal; 0 for other bytes. */
+uint64_t journal_record_head_sequence(const uint8_t bytes[JOURNAL_RECORD_HEAD]);
 
 /* What stands before a run in a record. */
 struct journal_item_head {

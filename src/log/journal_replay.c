@@ -31,11 +31,8 @@ static void release(uint8_t **base)
 static enum err fail(
     const struct journal_replay *replay, uint64_t offset, const char *what, struct error *error)
 {
-    return error_set(error, ERR_CORRUPT,
-        "%s/journal-%02u: at byte %" PRIu64
-        ": %s; acknowledged entries may be missing: check the disk, then remove the whole data "
-        "directory and rejoin the cluster as a new server",
-        replay->dir, (unsigned)(offset / replay->slot_size), offset % replay->slot_size, what);
+    return error_set(error, ERR_CORRUPT, "%s/journal-%02u: at byte %" PRIu64 ": %s", replay->dir,
+        (unsigned)(offset / replay->slot_size), offset % replay->slot_size, what);
 }
 
 /* Read the head at `offset`; false in `out_found` where none of this journal lies there. */
@@ -245,34 +242,65 @@ static enum err burn(const struct journal_replay *replay, uint64_t offset)
     return err == ERR_OK ? env_file_sync(file) : err;
 }
 
-static enum err check_place(struct journal_replay *replay, uint64_t offset, struct error *error)
+/* Whether the bytes at `offset` are the next record's header, with damage. */
+static enum err has_damaged_head(
+    const struct journal_replay *replay, uint64_t offset, bool *out_found)
+{
+    struct env_file *file = replay->slots[offset / replay->slot_size].file;
+    uint8_t bytes[JOURNAL_RECORD_HEAD] = {0};
+    size_t got = 0;
+    enum err err = file == NULL
+                       ? ERR_OK
+                       : env_file_read(file, offset % replay->slot_size, bytes, sizeof bytes, &got);
+
+    *out_found = journal_record_head_resembles(
+        bytes, replay->journal_id, replay->next.sequence, replay->next.checksum);
+    return err;
+}
+
+/* Note a failed record at `offset` in `end`; without `end`, overwrite it. */
+static enum err check_place(
+    struct journal_replay *replay, uint64_t offset, struct journal_end *end, struct error *error)
 {
     struct record record = {0};
-    bool found = false;
-    enum err err = read_head(replay, offset, &record, &found);
+    bool has_header = false, is_damaged = false;
+    enum err err = read_head(replay, offset, &record, &has_header);
 
-    if (err != ERR_OK || !found || record.head.sequence < replay->next.sequence) {
+    if (err == ERR_OK && !has_header) {
+        err = has_damaged_head(replay, offset, &is_damaged);
+    }
+    if (err != ERR_OK || (!is_damaged && record.head.sequence < replay->next.sequence)) {
         return err;
     }
     if (record.head.sequence > replay->next.sequence) {
         return fail(
             replay, replay->next.offset, "a record is corrupt although later records exist", error);
     }
-    return replay->is_read_only ? ERR_OK : burn(replay, offset);
+    if (end == NULL) {
+        return burn(replay, offset);
+    }
+    end->slot = (uint32_t)(offset / replay->slot_size);
+    end->offset = offset % replay->slot_size;
+    end->has_failed_record = true;
+    end->has_header = has_header;
+    end->header = record.head;
+    return ERR_OK;
 }
 
 /* Look for later records in the rest of the last slot. */
-static enum err check_rest(struct journal_replay *replay, struct error *error)
+static enum err check_rest(
+    struct journal_replay *replay, struct journal_end *end, struct error *error)
 {
     uint64_t slot_end = (replay->next.offset / replay->slot_size + 1) * replay->slot_size;
     struct env_file *file = replay->slots[replay->next.offset / replay->slot_size].file;
     AUTO(release) uint8_t *buffer = malloc(SCAN_SIZE);
     uint64_t at = replay->next.offset;
-    enum err err = ERR_OK;
+    enum err err;
 
-    if (buffer == NULL) {
-        return ERR_NO_MEMORY;
+    if (buffer == NULL || file == NULL) {
+        return buffer == NULL ? ERR_NO_MEMORY : ERR_OK;
     }
+    err = check_place(replay, at, end, error);
     while (at < slot_end && err == ERR_OK) {
         size_t size = slot_end - at < SCAN_SIZE ? (size_t)(slot_end - at) : SCAN_SIZE;
         size_t got = 0;
@@ -284,7 +312,7 @@ static enum err check_rest(struct journal_replay *replay, struct error *error)
 
             if (journal_record_head_decode(buffer + i, replay->journal_id, &head, &checksum) &&
                 head.sequence >= replay->next.sequence) {
-                err = check_place(replay, at + i, error);
+                err = check_place(replay, at + i, end, error);
             }
         }
         at += size;
@@ -292,17 +320,38 @@ static enum err check_rest(struct journal_replay *replay, struct error *error)
     return err;
 }
 
-static enum err check_end(struct journal_replay *replay, struct error *error)
+static enum err check_end(
+    struct journal_replay *replay, struct journal_end *end, struct error *error)
 {
     enum err err = ERR_OK;
 
     if (replay->next.offset % replay->slot_size != 0) {
-        err = check_rest(replay, error);
+        err = check_rest(replay, end, error);
     }
     for (uint32_t i = 0; i < replay->slots_max && err == ERR_OK; i++) {
-        err = check_place(replay, slot_begin(replay, i), error);
+        err = check_place(replay, slot_begin(replay, i), end, error);
     }
     return err;
+}
+
+/* A failed record is the only evidence of a possible loss, so the caller hears of it first. */
+static enum err end_replay(struct journal_replay *replay, void *data, struct error *error)
+{
+    uint64_t last_byte = replay->next.offset - 1;
+    struct journal_end end = {.sequence = replay->last.sequence,
+        .slot = (uint32_t)(last_byte / replay->slot_size),
+        .offset = last_byte % replay->slot_size + 1};
+    enum err err = check_end(replay, &end, error);
+
+    if (err == ERR_OK && replay->slots[last_byte / replay->slot_size].file == NULL) {
+        err = fail(replay, last_byte + 1, "the file is missing", error);
+    }
+    if (err == ERR_OK && replay->on_end != NULL) {
+        err = replay->on_end(data, &end, error);
+    }
+    return err == ERR_OK && end.has_failed_record && !replay->is_read_only
+               ? check_end(replay, NULL, error)
+               : err;
 }
 
 /* A slot is known for good by its first record, which replay need not have seen. */
@@ -330,7 +379,9 @@ enum err journal_replay_run(
     enum err err = ERR_OK;
 
     if (is_fresh) {
-        replay->next = (struct journal_position){.sequence = 1, .offset = JOURNAL_BLOCK};
+        replay->next = (struct journal_position){
+            .sequence = replay->first_sequence != 0 ? replay->first_sequence : 1,
+            .offset = JOURNAL_BLOCK};
     }
     if (replay->next.offset >= replay->slots_max * replay->slot_size ||
         replay->next.offset % JOURNAL_BLOCK != 0) {
@@ -354,6 +405,6 @@ enum err journal_replay_run(
         return fail(replay, replay->next.offset,
             "the record at the archive's resume position is missing", error);
     }
-    err = check_end(replay, error);
+    err = end_replay(replay, data, error);
     return err == ERR_OK ? note_tomes(replay) : err;
 }

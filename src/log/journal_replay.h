@@ -23,6 +23,20 @@
 typedef enum err (*journal_run_fn)(
     void *data, const struct journal_position *position, struct run *run);
 
+/* Where the journal ends. */
+struct journal_end {
+    uint64_t sequence; /* Of the last valid record; 0 if there is none. */
+    uint32_t slot;     /* The file and offset of the failed record, or of the next write. */
+    uint64_t offset;
+    /* A record follows that fails its check. It is either unfinished or damaged. */
+    bool has_failed_record;
+    bool has_header; /* Its header is valid. */
+    struct journal_record_head header;
+};
+
+/* Called after the last run, before a failed record is overwritten. An error ends the replay. */
+typedef enum err (*journal_end_fn)(void *data, const struct journal_end *end, struct error *error);
+
 struct journal_replay {
     const char *dir; /* For messages. */
     struct journal_slot *slots;
@@ -30,6 +44,8 @@ struct journal_replay {
     uint64_t slot_size;
     uint64_t journal_id;
     bool is_read_only;
+    uint64_t first_sequence; /* As in struct journal_options. */
+    journal_end_fn on_end;   /* May be NULL. */
 
     /* In: where to begin, all zero in a fresh journal. Out: the place for the next record. */
     struct journal_position next;

@@ -98,10 +98,7 @@ enum err journal_slot_open(struct env *env, const char *dir, uint32_t number, bo
         err = ERR_CORRUPT;
     }
     if (err == ERR_CORRUPT || err == ERR_VERSION) {
-        return error_set(error, err,
-            "%s: invalid journal file header; restore the file, or remove the whole data directory "
-            "and rejoin the cluster as a new server",
-            path);
+        return error_set(error, err, "%s: invalid journal file header, or a wrong file size", path);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", path, err_text(err));

@@ -33,6 +33,10 @@ struct message_append {
 /* In the features of an APPEND_RESULT, beside libraft's: the sender's disk is full. */
 #define MESSAGE_DISK_FULL 0x8000u
 
+/* In the features of a VOTE_RESULT that is not granted: the vote counts if all voters give theirs
+ * (repair/vote_guard.h). */
+#define MESSAGE_CONDITIONAL_VOTE 0x4000u
+
 struct message_append_result {
     uint64_t term;
     uint64_t rejected; /* Index that did not match; 0: accepted. */
@@ -134,7 +138,7 @@ struct message_history_wanted {
 
 struct message_history {
     uint64_t request;
-    enum err result;     /* ERR_GONE: older than what this server keeps; ERR_BUSY: later. */
+    enum err result;     /* ERR_GONE: expired; ERR_NOT_FOUND: never had; ERR_BUSY: later. */
     uint64_t first;      /* Of the first entry. */
     struct chain before; /* Chain value before it. */
     uint32_t count;

@@ -166,6 +166,9 @@ static void on_turn_ended(void *data)
         free(list_pop_front(&replica->garbage));
     }
     replica->is_tick_due = false;
+    if (replica->leader_id != 0 || !replica->is_start_told) {
+        replica->led_ms = now_ms;
+    }
     if (is_tick_due && !replica->is_stopped) {
         replica_propose_tick(replica, now_ms);
         replica_read_tick(replica, now_ms);
@@ -181,6 +184,7 @@ static void on_turn_ended(void *data)
             replica_change_tick(replica, now_ms);
             replica_image_tick(replica, now_ms);
             replica_history_tick(replica, now_ms);
+            replica_repair_tick(replica, now_ms);
             set_tick(replica);
         }
         replica_propose_flush(replica);
@@ -296,6 +300,9 @@ static void set_defaults(struct replica_options *options, const struct store *st
     if (options->image_pace_ms == 0) {
         options->image_pace_ms = 1000;
     }
+    if (options->scrub_pause_ms == 0) {
+        options->scrub_pause_ms = 10000;
+    }
     if (options->long_size == 0) {
         options->long_size = 16 << 10; /* No machine takes long for less. */
     }
@@ -372,7 +379,7 @@ enum err replica_create(struct env *env, const struct replica_options *options, 
     }
     peers_set_callbacks(peers, &peers_callbacks, replica);
     peers_set_open(peers, true);
-    replica_history_look(replica);
+    replica_history_look(replica, store_repair_state(store)->lacks_history);
     env_timer_start(replica->timer, CONSENSUS_TICK_MS, CONSENSUS_TICK_MS);
     replica_restore(replica);
     *out_replica = replica;
@@ -436,6 +443,13 @@ bool replica_is_leader(const struct replica *replica)
     return replica->role == REPLICA_LEADER;
 }
 
+uint64_t replica_leaderless_ms(const struct replica *replica)
+{
+    return replica->leader_id == 0 && replica->is_start_told
+               ? env_now_ms(replica->env) - replica->led_ms
+               : 0;
+}
+
 bool replica_is_disk_full(const struct replica *replica)
 {
     return store_is_full(replica->store);
@@ -458,6 +472,7 @@ void replica_status(const struct replica *replica, struct replica_status *out_st
         .proposals_waiting = replica->proposals_count,
         .elections = replica->elections,
         .is_disk_full = replica_is_disk_full(replica),
+        .repair = replica_repair_status(replica),
     };
     if (replica->machine->ops->usage != NULL) {
         out_status->state = replica->machine->ops->usage(replica->machine);

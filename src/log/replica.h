@@ -45,6 +45,7 @@ struct replica_options {
     uint64_t uncommitted_max; /* Bytes of uncommitted entries; 0: a quarter of the journal. */
     uint32_t long_size; /* The machine is asked whether it can take bodies of so many bytes, and
                            packed ones; 0: 16 KiB. */
+    uint32_t scrub_pause_ms; /* Least time between two passes of the scrub; 0: 10 s. */
 };
 
 struct replica_member {
@@ -53,6 +54,23 @@ struct replica_member {
     bool is_voter;     /* False: a learner, which receives the log and does not vote. */
     bool is_connected; /* In a status: we reach it now, or are it. */
     bool is_disk_full; /* In the status of a leader. */
+};
+
+struct replica_repair_status {
+    bool is_recovering; /* Entries may be lost, and the server has not caught up since. */
+    bool is_damaged;    /* That, or some history is damaged or set aside. */
+    bool lacks_history; /* Another server may have older entries. */
+    uint64_t damages;   /* Found since the start. */
+    uint64_t repairs;   /* Completed since the start. */
+    uint64_t scrub_passes;
+    uint64_t scrub_bytes;
+};
+
+enum replica_repair_event {
+    REPLICA_DAMAGE_FOUND,
+    REPLICA_REPAIRED,
+    REPLICA_REPAIR_FAILED,     /* Nobody has an intact copy at present. */
+    REPLICA_FOLLOWER_REGRESSED /* On the leader: a follower has lost acknowledged entries. */
 };
 
 struct replica_status {
@@ -78,6 +96,7 @@ struct replica_status {
     uint64_t elections; /* Started here. */
     bool is_disk_full;
     struct machine_usage state;
+    struct replica_repair_status repair;
 };
 
 struct replica_callbacks {
@@ -97,6 +116,11 @@ struct replica_callbacks {
     bool (*may_give_history)(void *data, uint64_t first, uint64_t last);
     /* Older entries have come from another server; they are not applied. May be NULL. */
     void (*on_history_fetched)(void *data, const struct run *run);
+    /* Reports damage and its repair. May be NULL. */
+    void (*on_repair)(void *data, enum replica_repair_event event, const char *text);
+    /* A repair needs entries from `first` to `last` that no server has given. Return false if there
+     * is no other source, or else call replica_supply_history() later. May be NULL. */
+    bool (*request_history)(void *data, uint64_t first, uint64_t last);
 };
 
 /* Make the first server of a new cluster: the log's first entry says that it is the only member,
@@ -218,9 +242,16 @@ MUST_USE enum err replica_change(struct replica *replica, struct replica_change 
  * for as many entries as usual. */
 void replica_want_image(struct replica *replica, uint64_t index);
 
+/* Answer request_history() with entries that end with the last one requested, and the chain value
+ * before them. `run` is NULL if the source has none. The replica verifies them. */
+void replica_supply_history(struct replica *replica, struct run *run, const struct chain *before);
+
 /* -- Figures --------------------------------------------------------------------------------- */
 
 bool replica_is_leader(const struct replica *replica);
+
+/* For how long this server has known no leader; 0 if it knows one. */
+uint64_t replica_leaderless_ms(const struct replica *replica);
 
 /* As store_is_full(). */
 bool replica_is_disk_full(const struct replica *replica);

@@ -7,6 +7,8 @@
  *   resting ──▶ looking ──▶ resting ──▶ asking ──▶ storing ──▶ resting
  *                  where the log begins    another server
  *
+ * Damaged entries inside the log are fetched in the same way, and replaced.
+ *
  * A body that was purged must not come back. Who gives entries has applied all that the asker has,
  * and has carried out every purge of theirs in it; what is purged later, the asker purges itself.
  */
@@ -17,6 +19,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "log/proof.h"
 #include "log/replica_impl.h"
 
 enum {
@@ -25,7 +28,8 @@ enum {
     NOBODY_MS = 200,      /* Nobody could be asked. */
     REFUSED_MIN_MS = 500, /* Nobody has more: at first; doubles up to ... */
     REFUSED_MAX_MS = 5000,
-    FULL_MS = 10000, /* No space to store it. */
+    FULL_MS = 10000,  /* No space to store it. */
+    REPAIR_ROUNDS = 2 /* Of asking everybody for damaged entries, in one pass of the scrub. */
 };
 
 #define PIECE_COUNT 1024
@@ -90,13 +94,14 @@ static enum err give_run(
     }
     first = floor.has_chain ? floor.index : floor.index + 1;
     if (last < first || count == 0) {
-        return ERR_GONE;
+        return last < first && floor.has_chain ? ERR_NOT_FOUND : ERR_GONE;
     }
     do {
         give->first = last - first < count ? first : last - count + 1;
         err = read_piece(give, ops, archive, &floor);
         count = (last - give->first + 1) / 2;
-    } while (err == ERR_FULL && count > 0);
+    } while (
+        (err == ERR_FULL || err == ERR_CORRUPT) && count > 0); /* Damage may be further back. */
     return err;
 }
 
@@ -173,6 +178,7 @@ static void settle(struct replica *replica)
 
     fetch->has_floor = true;
     fetch->is_missing = fetch->floor.index > 1 && fetch->floor.has_chain;
+    fetch->is_expected = fetch->is_expected && fetch->is_missing;
 }
 
 static enum err look_run(
@@ -230,14 +236,28 @@ static struct remote *choose_remote(struct replica *replica)
     return first;
 }
 
+/* The entries before this one are wanted. */
+static const struct archive_floor *wanted_end(const struct history_fetch *fetch)
+{
+    return fetch->is_repairing ? &fetch->damage.anchor : &fetch->floor;
+}
+
+static uint64_t wanted_first(const struct history_fetch *fetch)
+{
+    uint64_t first = fetch->is_repairing ? fetch->damage.first : 1;
+
+    return wanted_end(fetch)->index - first > PIECE_COUNT ? wanted_end(fetch)->index - PIECE_COUNT
+                                                          : first;
+}
+
 static void ask(struct replica *replica, struct remote *remote)
 {
     struct history_fetch *fetch = &replica->history;
     uint8_t head[MESSAGE_HEAD_MAX];
     struct message_history_wanted wanted = {.request = ++fetch->request,
-        .last = fetch->floor.index - 1,
+        .last = wanted_end(fetch)->index - 1,
         .applied = replica->applied,
-        .count = PIECE_COUNT};
+        .count = (uint32_t)(wanted_end(fetch)->index - wanted_first(fetch))};
     struct bytes part = bytes_of(head, message_history_wanted_put(head, &wanted));
 
     fetch->from = remote->id;
@@ -246,25 +266,100 @@ static void ask(struct replica *replica, struct remote *remote)
     (void)peers_send(replica->peers, remote->id, FRAME_HISTORY_WANTED, &part, 1);
 }
 
+static void end_repair(struct replica *replica, enum err result)
+{
+    replica->history.is_repairing = false;
+    replica->history.refusals = replica->history.rounds = 0;
+    rest(replica, PACE_MS);
+    replica_repair_note_fetched(replica, result);
+}
+
+/* No source has anything for us at present. */
+static void end_round(struct replica *replica)
+{
+    struct history_fetch *fetch = &replica->history;
+    uint64_t pause_ms = REFUSED_MIN_MS;
+
+    fetch->rounds++;
+    if (fetch->is_repairing && fetch->rounds >= REPAIR_ROUNDS) {
+        end_repair(replica, ERR_GONE);
+        return;
+    }
+    for (uint32_t i = 1; i < fetch->rounds && pause_ms < REFUSED_MAX_MS; i++) {
+        pause_ms *= 2;
+    }
+    rest(replica, pause_ms);
+}
+
+/* A repair may also use the server's other source. A server that merely lacks history does not: it
+ * may have been restored without it on purpose. */
+static bool ask_other_source(struct replica *replica)
+{
+    struct history_fetch *fetch = &replica->history;
+
+    if (replica->callbacks.request_history == NULL ||
+        !(fetch->is_repairing || replica_repair_needs_history(replica)) ||
+        !replica->callbacks.request_history(
+            replica->data, wanted_first(fetch), wanted_end(fetch)->index - 1)) {
+        return false;
+    }
+    fetch->phase = HISTORY_SUPPLYING;
+    fetch->from = 0;
+    return true;
+}
+
 /* This one has nothing for us: the next one, or after a round of them all a pause. */
 static void give_up(struct replica *replica)
 {
     struct history_fetch *fetch = &replica->history;
     uint32_t remotes = 0;
-    uint64_t pause_ms = REFUSED_MIN_MS;
 
     for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
         remotes++;
     }
-    fetch->refusals++;
-    if (remotes == 0 || fetch->refusals % remotes != 0) {
+    if (fetch->from != 0 && ++fetch->refusals < remotes) {
         rest(replica, PACE_MS);
         return;
     }
-    for (uint32_t i = 1; i < fetch->refusals / remotes && pause_ms < REFUSED_MAX_MS; i++) {
-        pause_ms *= 2;
+    fetch->refusals = 0;
+    if (fetch->from == 0 || !ask_other_source(replica)) {
+        end_round(replica);
     }
-    rest(replica, pause_ms);
+}
+
+/* Server `id` has nothing older. Once that is true of all, nothing more is to be expected. */
+static void note_gone(struct replica *replica, uint64_t id, bool is_expired)
+{
+    struct history_fetch *fetch = &replica->history;
+    bool is_expected = false;
+
+    for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
+        struct remote *remote = LIST_ITEM(at, struct remote, link);
+
+        if (remote->id == id) {
+            remote->history.lacked = fetch->floor.index;
+        }
+        is_expected |= !remote->is_removed && remote->history.lacked != fetch->floor.index;
+    }
+    fetch->is_expected = fetch->is_expected && is_expected;
+    fetch->expired = is_expired ? fetch->floor.index : fetch->expired;
+    fetch->is_complete = !is_expected && fetch->expired == fetch->floor.index;
+}
+
+static void on_replaced(struct replica *replica, enum err result)
+{
+    struct history_fetch *fetch = &replica->history;
+
+    if (result != ERR_OK) {
+        end_repair(replica, result);
+        return;
+    }
+    fetch->damage.anchor = fetch->found;
+    fetch->refusals = fetch->rounds = 0;
+    rest(replica, PACE_MS);
+    if (fetch->found.index == fetch->damage.first) {
+        end_repair(replica, ERR_OK);
+    }
 }
 
 static void on_stored(struct store_job *job, enum err result)
@@ -276,10 +371,15 @@ static void on_stored(struct store_job *job, enum err result)
     if (!replica_returned(replica)) {
         return;
     }
+    if (fetch->is_repairing && result != ERR_MALFORMED) {
+        on_replaced(replica, result);
+        return;
+    }
     switch (result) {
     case ERR_OK:
         fetch->floor = fetch->found;
-        fetch->refusals = 0;
+        fetch->refusals = fetch->rounds = 0;
+        fetch->is_expected = true;
         settle(replica);
         rest(replica, PACE_MS);
         if (!fetch->is_missing) {
@@ -289,10 +389,17 @@ static void on_stored(struct store_job *job, enum err result)
         }
         break;
     case ERR_CORRUPT:
-        trace(TRACE_WARNING, "log",
-            "server %" PRIu64
-            " sent entries that do not match this server's hash chain at entry %" PRIu64,
-            fetch->from, fetch->floor.index);
+    case ERR_MALFORMED:
+        if (fetch->from == 0) {
+            trace(TRACE_WARNING, "log",
+                "the backup's entries do not match this server's hash chain at entry %" PRIu64,
+                wanted_end(fetch)->index);
+        } else {
+            trace(TRACE_WARNING, "log",
+                "server %" PRIu64
+                " sent entries that do not match this server's hash chain at entry %" PRIu64,
+                fetch->from, wanted_end(fetch)->index);
+        }
         give_up(replica);
         break;
     case ERR_INVALID: /* Retention or an image has moved the floor meanwhile. */
@@ -312,7 +419,52 @@ static enum err store_piece(
     struct history_fetch *fetch = LIST_ITEM(job, struct history_fetch, job);
     struct archive_piece piece = {.run = fetch->answer.run, .count = run_count(fetch->answer.run)};
 
-    return ops->prepend(archive, &piece, &fetch->answer.before, &fetch->found);
+    if (!fetch->is_repairing) {
+        return ops->prepend(archive, &piece, &fetch->answer.before, &fetch->found);
+    }
+    /* ERR_CORRUPT would mean that our own archive cannot be written. */
+    if (proof_check(&piece, &fetch->answer.before, &fetch->damage.anchor, &fetch->found) !=
+        ERR_OK) {
+        return ERR_MALFORMED;
+    }
+    /* The entry after the damage serves only to verify the others. */
+    piece.count -= run_last_index(piece.run) > fetch->damage.last;
+    return piece.count > 0 ? ops->replace(archive, &piece, &fetch->found) : ERR_OK;
+}
+
+/* Takes the answer's run. */
+static void take_answer(struct replica *replica, struct message_history *answer)
+{
+    struct history_fetch *fetch = &replica->history;
+
+    if (answer->run == NULL || answer->first + answer->count != wanted_end(fetch)->index ||
+        (fetch->is_repairing && answer->first < fetch->damage.first)) {
+        run_unref(&answer->run);
+        give_up(replica);
+        return;
+    }
+    if (replica->callbacks.on_history_fetched != NULL && !fetch->is_repairing) {
+        replica->callbacks.on_history_fetched(replica->data, answer->run);
+    }
+    fetch->answer = *answer;
+    submit(replica, HISTORY_STORING, store_piece, on_stored, true);
+}
+
+void replica_supply_history(struct replica *replica, struct run *run, const struct chain *before)
+{
+    struct message_history answer = {0};
+
+    CHECK(replica->history.phase == HISTORY_SUPPLYING);
+    if (replica->is_stopped) {
+        return;
+    }
+    if (run != NULL) {
+        answer = (struct message_history){.first = run_first_index(run),
+            .before = *before,
+            .count = run_count(run),
+            .run = run_ref(run)};
+    }
+    take_answer(replica, &answer);
 }
 
 static void receive_history(struct replica *replica, uint64_t id, struct frame *frame)
@@ -327,28 +479,34 @@ static void receive_history(struct replica *replica, uint64_t id, struct frame *
         run_unref(&answer.run); /* Too late. */
         return;
     }
-    if (answer.result != ERR_OK) {
-        give_up(replica);
-        return;
+    if ((answer.result == ERR_GONE || answer.result == ERR_NOT_FOUND) && !fetch->is_repairing) {
+        note_gone(replica, id, answer.result == ERR_GONE);
     }
-    if (answer.first + answer.count != fetch->floor.index) {
-        run_unref(&answer.run);
-        give_up(replica);
-        return;
-    }
-    if (replica->callbacks.on_history_fetched != NULL && answer.run != NULL) {
-        replica->callbacks.on_history_fetched(replica->data, answer.run);
-    }
-    fetch->answer = answer;
-    submit(replica, HISTORY_STORING, store_piece, on_stored, true);
+    take_answer(replica, &answer);
 }
 
-void replica_history_look(struct replica *replica)
+bool replica_history_repair(struct replica *replica, const struct damaged_range *damage)
 {
+    struct history_fetch *fetch = &replica->history;
+
+    if (fetch->phase != HISTORY_RESTING) {
+        return false;
+    }
+    fetch->is_repairing = true;
+    fetch->damage = *damage;
+    fetch->refusals = fetch->rounds = 0;
+    fetch->due_ms = 0;
+    return true;
+}
+
+void replica_history_look(struct replica *replica, bool is_expected)
+{
+    replica->history.is_expected = is_expected;
     replica->history.has_floor = false;
     replica->history.is_outdated = true;
     replica->history.is_missing = true;
-    replica->history.refusals = 0;
+    replica->history.is_complete = false;
+    replica->history.refusals = replica->history.rounds = 0;
     replica->history.due_ms = 0;
 }
 
@@ -369,8 +527,8 @@ void replica_history_tick(struct replica *replica, uint64_t now_ms)
     if (fetch->phase == HISTORY_ASKING && now_ms - fetch->asked_ms >= ANSWER_MS) {
         give_up(replica);
     }
-    if (!fetch->is_missing || fetch->phase != HISTORY_RESTING || now_ms < fetch->due_ms ||
-        replica->receive.is_active) {
+    if (!(fetch->is_missing || fetch->is_repairing) || fetch->phase != HISTORY_RESTING ||
+        now_ms < fetch->due_ms || replica->receive.is_active) {
         return;
     }
     if (!fetch->has_floor) {
@@ -379,9 +537,11 @@ void replica_history_tick(struct replica *replica, uint64_t now_ms)
         return;
     }
     remote = choose_remote(replica);
-    if (remote == NULL) {
-        rest(replica, NOBODY_MS);
-    } else {
+    if (remote != NULL) {
         ask(replica, remote);
+    } else if (!fetch->is_repairing) {
+        rest(replica, NOBODY_MS);
+    } else if (!ask_other_source(replica)) {
+        end_round(replica);
     }
 }

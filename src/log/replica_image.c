@@ -79,6 +79,7 @@ static void on_taken(struct store_image *image, enum err result)
     replica->image_ms = env_now_ms(replica->env);
     if (result == ERR_OK) {
         note_image(replica, &image->meta);
+        replica_repair_note_image(replica);
     } else {
         trace(TRACE_WARNING, "log",
             "cannot store the snapshot at entry %llu, will take another: %s",
@@ -147,7 +148,8 @@ void replica_image_take(struct replica *replica)
 {
     struct image_take *take = &replica->take;
 
-    bool is_wanted = replica->image_index < replica->image_wanted || is_due(replica);
+    bool is_wanted = replica->image_index < replica->image_wanted || replica->is_image_damaged ||
+                     is_due(replica);
 
     if (take->is_active || replica->receive.is_active || replica->is_stopped || !is_wanted ||
         env_now_ms(replica->env) - replica->image_ms < replica->options.image_pace_ms ||
@@ -203,6 +205,9 @@ static void on_read(struct store_job *job, enum err result)
     send->is_reading = false;
     if (!replica_returned(remote->replica) || remote->is_removed || !send->is_active) {
         return;
+    }
+    if (result == ERR_CORRUPT) {
+        replica_repair_replace_image(remote->replica);
     }
     if (result != ERR_OK || (send->is_begun && send->chunk.size == 0)) {
         send->is_active = false; /* Replaced by a newer one: consensus asks again. */
@@ -540,7 +545,8 @@ static void on_installed(struct store_install *install, enum err result)
     trace(TRACE_INFO, "log", "server %llu installed the snapshot at entry %llu",
         (unsigned long long)replica->options.id, (unsigned long long)receive->image.index);
     end_receive(replica);
-    replica_history_look(replica);
+    replica_repair_note_image(replica);
+    replica_history_look(replica, true);
     consensus_image_installed(replica->consensus);
     replica->callbacks.on_applied(replica->data, replica->applied, replica->revision_next - 1);
     replica_read_applied(replica);
@@ -614,7 +620,7 @@ void replica_image_tick(struct replica *replica, uint64_t now_ms)
     if (receive->is_active && now_ms - receive->active_ms > IDLE_MS_MAX) {
         abort_receive(replica);
     }
-    if (replica->image_index < replica->image_wanted) {
+    if (replica->image_index < replica->image_wanted || replica->is_image_damaged) {
         replica_image_take(replica);
     }
 }

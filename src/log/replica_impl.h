@@ -23,6 +23,7 @@
 #include "log/recent.h"
 #include "log/replica.h"
 #include "log/replica_history.h"
+#include "log/replica_repair.h"
 #include "log/replica_restore.h"
 
 #define REPLICA_TIMEOUT_MS 10000      /* Of a proposal or read that names none. */
@@ -144,6 +145,7 @@ struct replica {
     struct error error;
     bool is_start_told;
     bool is_tick_due;
+    uint64_t led_ms;    /* When a leader was last known, or the state was restored. */
     uint64_t told_term; /* Last given to on_role_changed, with told_leader. */
     uint64_t told_leader;
     enum replica_role told_role;
@@ -194,6 +196,7 @@ struct replica {
     uint64_t image_bytes;  /* applied_bytes when it was begun. */
     uint64_t image_ms;     /* When it was stored. */
     uint64_t image_wanted; /* One that holds this entry is to be made soon. */
+    bool is_image_damaged; /* One is to be made soon, even of the same entry. */
     struct image_receive receive;
     struct image_take take;
 
@@ -232,6 +235,9 @@ struct replica {
 
     /* replica_history.c */
     struct history_fetch history;
+
+    /* replica_repair.c */
+    struct repair repair;
 };
 
 /* -- replica.c -- */

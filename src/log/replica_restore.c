@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/replica_impl.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -29,12 +30,15 @@ enum err replica_adopt_image(
 static void read_chunk(struct replica *replica);
 static void read_entries(struct replica *replica);
 
-/* What a person can do where the store's own checks fail. */
-static const char *remedy_of(enum err err)
+/* Stop because the archive cannot be read. The store says what happens next. */
+static void stop_damaged(struct replica *replica, const char *what, uint64_t index)
 {
-    return err == ERR_CORRUPT ? "; remove the whole data directory and rejoin the cluster as a new "
-                                "server, or restore a backup"
-                              : "";
+    struct error error = {0};
+    char text[64];
+
+    snprintf(text, sizeof text, "%s %llu", what, (unsigned long long)index);
+    store_report_damage(replica->store, text, &error);
+    replica_stop(replica, error.code, "%s", error.text);
 }
 
 static enum err keep_run(struct replica *replica, struct run *run)
@@ -133,6 +137,10 @@ static void on_entries_read(struct store_read *read, enum err result)
         run_unref(&run);
         return;
     }
+    if (err == ERR_CORRUPT) {
+        stop_damaged(replica, "reading from entry", replica->applied + 1);
+        return;
+    }
     if (err == ERR_OK) {
         err = collect(replica, run);
     }
@@ -141,8 +149,8 @@ static void on_entries_read(struct store_read *read, enum err result)
     }
     run_unref(&run);
     if (err != ERR_OK) {
-        replica_stop(replica, err, "cannot read archived entry %llu: %s%s",
-            (unsigned long long)replica->applied + 1, err_text(err), remedy_of(err));
+        replica_stop(replica, err, "cannot read archived entry %llu: %s",
+            (unsigned long long)replica->applied + 1, err_text(err));
         return;
     }
     read_entries(replica);
@@ -187,6 +195,10 @@ static void on_image_got(struct store_job *job, enum err result)
     if (!replica_returned(replica)) {
         return;
     }
+    if (result == ERR_CORRUPT) {
+        stop_damaged(replica, "loading the snapshot at entry", replica->restore.start.image.index);
+        return;
+    }
     if (result == ERR_OK) {
         result =
             image_sink_finish(&replica->restore.sink, replica->machine, replica->recent, &error);
@@ -198,8 +210,8 @@ static void on_image_got(struct store_job *job, enum err result)
             replica, &replica->restore.start.image, buffer_bytes(&replica->restore.chunk));
     }
     if (result != ERR_OK) {
-        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s%s",
-            (unsigned long long)replica->restore.start.image.index, error.text, remedy_of(result));
+        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s",
+            (unsigned long long)replica->restore.start.image.index, error.text);
         return;
     }
     read_entries(replica);
@@ -225,6 +237,10 @@ static void on_chunk_got(struct store_job *job, enum err result)
     if (result == ERR_OK && replica->restore.chunk.size == 0) {
         result = ERR_CORRUPT;
     }
+    if (result == ERR_CORRUPT) {
+        stop_damaged(replica, "loading the snapshot at entry", replica->restore.start.image.index);
+        return;
+    }
     if (result == ERR_OK) {
         result = image_sink_feed(&replica->restore.sink, replica->machine,
             buffer_bytes(&replica->restore.chunk), &error);
@@ -232,8 +248,8 @@ static void on_chunk_got(struct store_job *job, enum err result)
         error_set(&error, result, "%s", err_text(result));
     }
     if (result != ERR_OK) {
-        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s%s",
-            (unsigned long long)replica->restore.start.image.index, error.text, remedy_of(result));
+        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s",
+            (unsigned long long)replica->restore.start.image.index, error.text);
         return;
     }
     replica->restore.offset += replica->restore.chunk.size;

@@ -195,6 +195,11 @@ static void on_read(struct store_read *read, enum err result)
     }
     if (result != ERR_OK || !is_leading(replica)) {
         drop_sends(remote);
+        /* If no server can repair a damaged entry, only a later snapshot gets past it. */
+        if (result == ERR_CORRUPT && is_leading(replica) && replica->repair.unrepaired_last != 0) {
+            replica_want_image(replica, read->index);
+            result = replica->image_index >= read->index ? ERR_GONE : result;
+        }
         if (result == ERR_GONE && is_leading(replica)) {
             /* Retention was faster than the follower; consensus does not know that it needs the
              * image, and need not: the follower's answer moves it on. */

@@ -77,6 +77,10 @@ static void on_written(struct store_write *write, enum err result)
         return;
     }
     replica->is_full_told = false;
+    if (result != ERR_OK && store_damage(replica->store)->code != ERR_OK) {
+        replica_stop(replica, ERR_CORRUPT, "%s", store_damage(replica->store)->text);
+        return;
+    }
     if (result != ERR_OK) {
         replica_stop(replica, result, "cannot write the journal: %s", err_text(result));
         return;
@@ -100,6 +104,10 @@ void replica_write_tick(struct replica *replica)
     /* A store that fails while nothing is asked of it must not leave a leader that can do nothing.
      */
     store_stat(replica->store, &stat);
+    if (stat.is_damaged) {
+        replica_stop(replica, ERR_CORRUPT, "%s", store_damage(replica->store)->text);
+        return;
+    }
     if (stat.is_failed && replica->writes_under_way == 0) {
         replica_stop(
             replica, ERR_IO, "the store has failed: fix the disk, then restart the server");
@@ -301,8 +309,10 @@ static void on_failed(void *data, enum err err, const char *text)
     replica_stop(data, err, "%s", text);
 }
 
-const struct consensus_callbacks replica_consensus_callbacks = {
-    .on_updated = on_updated, .on_settled = on_settled, .on_failed = on_failed};
+const struct consensus_callbacks replica_consensus_callbacks = {.on_updated = on_updated,
+    .on_settled = on_settled,
+    .on_follower_regressed = replica_repair_note_regression,
+    .on_failed = on_failed};
 
 /* -- Connections ------------------------------------------------------------------------------- */
 

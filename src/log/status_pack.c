@@ -3,9 +3,12 @@
 
 #include "base/pack.h"
 
-/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA. */
+/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
+ * FIELDS_AUDIT. */
 enum {
-    FIELDS = 29,
+    FIELDS = 30,
+    FIELDS_AUDIT = 29,
+    REPAIR_FIELDS = 5,
     FIELDS_QUOTA = 27,
     AUDIT_FIELDS = 5,
     FIELDS_WITNESS = 25,
@@ -75,6 +78,16 @@ static void write_audit(struct pack_writer *writer, const struct status_audit *a
     pack_write_str(writer, bytes_of_string(audit->failure));
 }
 
+static void write_repair(struct pack_writer *writer, const struct status_record *record)
+{
+    pack_write_array(writer, REPAIR_FIELDS);
+    pack_write_bool(writer, record->replica.repair.is_recovering);
+    pack_write_bool(writer, record->replica.repair.is_damaged);
+    pack_write_bool(writer, record->replica.repair.lacks_history);
+    pack_write_bool(writer, record->replica.is_fetching_history);
+    pack_write_uint(writer, record->snapshot_first);
+}
+
 enum err status_pack_encode(const struct status_record *record, struct buffer *out)
 {
     const struct replica_status *status = &record->replica;
@@ -111,6 +124,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, status->state.quota);
     write_backup(&writer, &record->backup);
     write_audit(&writer, &record->audit);
+    write_repair(&writer, record);
     return pack_writer_result(&writer);
 }
 
@@ -178,6 +192,24 @@ static void read_audit(struct pack_reader *reader, struct status_audit *audit)
     }
 }
 
+static void read_repair(struct pack_reader *reader, struct status_record *record)
+{
+    uint32_t count = pack_read_array(reader, FIELDS_MAX);
+
+    if (count < REPAIR_FIELDS) {
+        pack_reader_fail(reader, ERR_MALFORMED);
+    }
+    record->has_repair = true;
+    record->replica.repair.is_recovering = pack_read_bool(reader);
+    record->replica.repair.is_damaged = pack_read_bool(reader);
+    record->replica.repair.lacks_history = pack_read_bool(reader);
+    record->replica.is_fetching_history = pack_read_bool(reader);
+    record->snapshot_first = read_number(reader);
+    for (uint32_t i = REPAIR_FIELDS; i < count; i++) {
+        pack_read_skip(reader);
+    }
+}
+
 enum err status_pack_decode(struct bytes packed, struct status_record *out_record)
 {
     struct pack_reader reader;
@@ -225,9 +257,13 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
         known++;
         read_backup(&reader, &record.backup);
     }
+    if (count >= FIELDS_AUDIT) {
+        known = FIELDS_AUDIT;
+        read_audit(&reader, &record.audit);
+    }
     if (count >= FIELDS) {
         known = FIELDS;
-        read_audit(&reader, &record.audit);
+        read_repair(&reader, &record);
     }
     for (uint32_t i = known; i < count; i++) {
         pack_read_skip(&reader);

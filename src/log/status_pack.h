@@ -54,7 +54,9 @@ struct status_audit {
 struct status_record {
     struct replica_status replica;
     uint64_t archived_index;
-    uint64_t index_first; /* Oldest entry that can be read. */
+    uint64_t index_first;    /* Oldest entry that can be read. */
+    uint64_t snapshot_first; /* The oldest historical snapshot from there on, or 0. */
+    bool has_repair;         /* That and `replica.repair` are known: since version 0.6.0. */
     uint64_t archive_size;
     uint64_t archive_used;
     uint64_t journal_size;

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
 #include "log/store_impl.h"
-
-#define PATH_SIZE 4096
 
 void store_start_deinit(struct store_start *start)
 {
@@ -49,144 +46,13 @@ void store_fail(struct store *store, const char *what, enum err err)
             "%s: %s failed: %s; all writes are stopped: fix the disk, then restart the server",
             store->dir, what, err_text(err));
     }
+    if (!store->is_failed && err == ERR_CORRUPT) {
+        store_report_damage(store, what, &store->damage);
+    }
     store->is_failed = true;
 }
 
-/* -- Opening --------------------------------------------------------------------------------- */
-
-/* Takes what the journal holds into the tail. Replay begins with the oldest record that holds a
- * live entry; runs in it may follow others, since replaced, that are not there any more. Such a run
- * must itself be replaced later on. */
-static enum err take_run(void *data, const struct journal_position *position, struct run *run)
-{
-    struct store *store = data;
-    uint64_t first = run_first_index(run);
-    enum err err;
-
-    if (first <= store->mark.index + 1) {
-        store_tail_clear(&store->tail);
-    } else if (store->tail.count == 0 || first > store_tail_last(&store->tail) + 1) {
-        store->has_gap = true;
-        return ERR_OK;
-    }
-    store->has_gap = false;
-    if (run_last_index(run) <= store->mark.index) {
-        return ERR_OK;
-    }
-    err = store_tail_reserve(&store->tail, 1);
-    if (err != ERR_OK) {
-        return err;
-    }
-    return store_tail_put(&store->tail, run, position) ? ERR_OK : ERR_CORRUPT;
-}
-
-static enum err lock_dir(struct store *store, struct error *error)
-{
-    char path[PATH_SIZE];
-    int size = snprintf(path, sizeof path, "%s/lock", store->dir);
-    enum err err = env_dir_make(store->env, store->dir);
-
-    if (size < 0 || (size_t)size >= sizeof path) {
-        return error_set(error, ERR_INVALID, "%s: the name is too long", store->dir);
-    }
-    if (err != ERR_OK && err != ERR_EXISTS) {
-        return error_set(error, err, "%s: %s", store->dir, err_text(err));
-    }
-    err = env_file_open(store->env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &store->lock, error);
-    if (err == ERR_BUSY) {
-        return error_set(
-            error, err, "%s: the data directory is in use by another process", store->dir);
-    }
-    return err;
-}
-
-static enum err open_archive(struct store *store, struct store_start *start,
-    struct journal_position *out_journal, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer image_configuration = {.size_max = STORE_CONFIGURATION_MAX};
-    enum err err = store->ops->open(store->env, store->dir, false, &store->archive, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    buffer_init(&start->configuration, STORE_CONFIGURATION_MAX);
-    err = store->ops->get_marks(store->archive, &start->mark, out_journal,
-        &start->configuration_index, &start->configuration);
-    if (err == ERR_OK) {
-        err = store->ops->image_get(store->archive, &start->image, &image_configuration);
-    }
-    if (err == ERR_OK) {
-        err = store->ops->get_identity(store->archive, &start->identity);
-        start->has_identity = err == ERR_OK;
-        err = err == ERR_NOT_FOUND ? ERR_OK : err;
-    }
-    if (err != ERR_OK) {
-        return error_set(error, err, "%s/archive: %s", store->dir, err_text(err));
-    }
-    store->mark = start->mark;
-    store->committed = start->mark.index;
-    store->image_index = start->image.index;
-    return ERR_OK;
-}
-
-static enum err open_journal(struct store *store, struct store_start *start,
-    const struct journal_position *from, struct error *error)
-{
-    struct journal_options options = {.dir = store->dir, .size = store->options.journal_size};
-    enum err err =
-        journal_open(store->env, &options, from, take_run, store, &store->journal, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (store->has_gap) {
-        return error_set(error, ERR_CORRUPT,
-            "%s: the journal does not continue the archive: they are from different points in "
-            "time; remove the whole data directory and rejoin the cluster as a new server",
-            store->dir);
-    }
-    start->term = journal_term(store->journal);
-    start->voted_for = journal_voted_for(store->journal);
-    store->planned_last =
-        store->tail.count == 0 ? store->mark.index : store_tail_last(&store->tail);
-    return ERR_OK;
-}
-
-/* Give the caller the entries behind the mark: the runs themselves where they are whole. */
-static enum err fill_tail(struct store *store, struct store_start *start)
-{
-    size_t count = store->tail.count;
-
-    if (count == 0) {
-        return ERR_OK;
-    }
-    start->tail = calloc(count, sizeof *start->tail);
-    if (start->tail == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    for (size_t i = 0; i < count; i++) {
-        const struct store_tail_item *item = store_tail_at(&store->tail, i);
-        uint32_t skip = 0;
-        struct run *run;
-
-        if (item->first + item->count - 1 <= store->mark.index) {
-            continue;
-        }
-        if (item->first <= store->mark.index) {
-            skip = (uint32_t)(store->mark.index + 1 - item->first);
-        }
-        if (skip == 0 && item->count == run_count(item->run)) {
-            run = run_ref(item->run);
-        } else {
-            run = store_slice(item->run, skip, item->count - skip);
-        }
-        if (run == NULL) {
-            return ERR_NO_MEMORY;
-        }
-        start->tail[start->tail_count++] = run;
-    }
-    return ERR_OK;
-}
+/* -- Workers --------------------------------------------------------------------------------- */
 
 static void on_gathered(void *data)
 {
@@ -196,7 +62,7 @@ static void on_gathered(void *data)
     store_pump(store);
 }
 
-static enum err start_workers(struct store *store)
+enum err store_start_workers(struct store *store)
 {
     enum err err = env_worker_create(store->env, "journal", &store->journal_worker);
 
@@ -231,7 +97,7 @@ static void end_workers(struct store *store)
     }
 }
 
-static void store_destroy(struct store **store)
+void store_destroy(struct store **store)
 {
     if (*store == NULL) {
         return;
@@ -245,72 +111,11 @@ static void store_destroy(struct store **store)
         (*store)->ops->close(&(*store)->archive);
     }
     store_tail_deinit(&(*store)->tail);
+    env_file_close(&(*store)->watermark_file);
     env_file_close(&(*store)->lock);
     free((*store)->dir);
     free(*store);
     *store = NULL;
-}
-
-enum err store_open(struct env *env, const struct store_options *options, struct store **out_store,
-    struct store_start *out_start, struct error *error)
-{
-    AUTO(store_destroy) struct store *store = calloc(1, sizeof *store);
-    AUTO(store_start_deinit) struct store_start start = {0};
-    struct journal_position from = {0};
-    enum err err;
-
-    if (store == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "%s: out of memory", options->dir);
-    }
-    store->env = env;
-    store->options = *options;
-    if (options->archive_delay_ms == 0) {
-        store->options.archive_delay_ms = STORE_ARCHIVE_DELAY_MS;
-    }
-    if (options->stay_bytes == 0) {
-        store->options.stay_bytes = STORE_STAY_BYTES;
-    }
-    store->ops = options->archive_ops;
-    store->slot.number = -1;
-    list_init(&store->requests);
-    list_init(&store->queue);
-    list_init(&store->flush.writes);
-    store->dir = strdup(options->dir);
-    err = store->dir == NULL ? ERR_NO_MEMORY : lock_dir(store, error);
-    if (err == ERR_OK) {
-        err = open_archive(store, &start, &from, error);
-    }
-    if (err == ERR_OK) {
-        err = open_journal(store, &start, &from, error);
-    }
-    if (err == ERR_OK) {
-        err = store_archive_slots(store, &from);
-        if (err != ERR_OK) {
-            error_set(error, err, "%s/archive: %s", store->dir, err_text(err));
-        }
-    }
-    if (err == ERR_OK) {
-        err = fill_tail(store, &start);
-    }
-    if (err == ERR_OK) {
-        err = start_workers(store);
-    }
-    if (err != ERR_OK) {
-        if (error != NULL && error->code == ERR_OK) {
-            (void)error_set(error, err, "%s: %s", options->dir, err_text(err));
-        }
-        return err;
-    }
-    *out_start = start;
-    start = (struct store_start){0};
-    *out_store = store;
-    store = NULL;
-    return ERR_OK;
-}
-
-enum err store_set_identity(struct store *store, const struct archive_identity *identity)
-{
-    return store->ops->set_identity(store->archive, identity);
 }
 
 /* -- Writing --------------------------------------------------------------------------------- */
@@ -417,6 +222,9 @@ static void flush_run(struct env_job *job)
     if (store->flush.has_record) {
         store->flush.result = journal_batch_write(store->journal, &store->flush.sync_ns);
     }
+    if (store->flush.result == ERR_OK) {
+        store->flush.result = store_watermark_write(store);
+    }
 }
 
 static void count_flush(struct store *store)
@@ -510,6 +318,7 @@ static void flush_conclude(struct store *store)
         struct journal_position position = journal_last(store->journal);
 
         settle(store, &position);
+        store_watermark_written(store);
         if (flush->has_record) {
             uint64_t now_ns = env_now_ns(store->env);
             bool is_urgent;
@@ -575,7 +384,8 @@ static bool prepare(struct store *store)
 {
     enum err err;
 
-    if (store->flush.is_under_way || store->is_installing || list_is_empty(&store->queue)) {
+    if (store->flush.is_under_way || store->is_installing ||
+        (list_is_empty(&store->queue) && !store->is_watermark_due)) {
         return false;
     }
     collect(store);
@@ -591,6 +401,7 @@ static bool prepare(struct store *store)
             store->flush.result = err;
         }
     }
+    store_watermark_prepare(store);
     store->flush.is_under_way = true;
     store->flush.begun_ns = env_now_ns(store->env);
     return true;
@@ -671,6 +482,13 @@ enum err store_write_now(struct store *store, struct run *run, uint64_t term, ui
     flush_now(store);
     CHECK(list_is_empty(&store->queue));
     return now.result;
+}
+
+void store_set_repair_state(struct store *store, const struct repair_state *state)
+{
+    store->watermark.repair = *state;
+    store->is_watermark_due = !store->is_failed;
+    store_pump(store);
 }
 
 uint64_t store_room(const struct store *store)
@@ -770,6 +588,7 @@ void store_close(struct store **store)
     store_image_resume(*store);
     store_install_resume(*store);
     store_archive_rest(*store);
+    store_watermark_close(*store);
     store_destroy(store);
 }
 
@@ -781,5 +600,6 @@ void store_stat(const struct store *store, struct store_stat *out_stat)
     out_stat->journal_used = journal_used(store->journal);
     out_stat->memory_bytes = store->tail.bytes;
     out_stat->is_failed = store->is_failed;
+    out_stat->is_damaged = store->damage.code != ERR_OK;
     out_stat->is_full = store_is_full(store);
 }

@@ -18,7 +18,7 @@
 #define LOG_STORE_H
 
 #include "base/env.h"
-#include "log/archive.h"
+#include "log/repair/watermark.h"
 
 #define STORE_JOURNAL_SIZE_DEFAULT (128u << 20)
 /* The archive's flushes stand in the way of the journal's: one after the other, without a delay,
@@ -44,6 +44,8 @@ struct store_options {
                                   archive takes over, instead of being copied; 0:
                                   STORE_STAY_BYTES. 1 stands for all, however few and
                                   scattered. */
+    bool rebuilds;             /* Set damaged files aside if peers can replace them. */
+    bool allows_loss;          /* Open although acknowledged entries are missing, and forget it. */
 };
 
 /* What was found on opening. */
@@ -222,6 +224,38 @@ void store_install_chunk(struct store *store, struct store_install *install);
 void store_install_commit(struct store *store, struct store_install *install);
 void store_install_abort(struct store *store, struct store_install *install);
 
+/* -- Damage ---------------------------------------------------------------------------------- */
+
+#define STORE_FILE_NAME_SIZE 32
+
+/* The file in which a read of archived entries has just found damage. */
+void store_name_damaged_file(struct store *store, char out_name[STORE_FILE_NAME_SIZE]);
+
+/* What the store has lost, and what the replica has noted about its peers. */
+const struct repair_state *store_repair_state(const struct store *store);
+
+/* Replace that state. It is written in the background. */
+void store_set_repair_state(struct store *store, const struct repair_state *state);
+
+/* The term and index of the last flushed entry. */
+struct log_position store_position(const struct store *store);
+
+/* Report that the archive is too damaged for `what`, and describe it in `out_error` with the file
+ * and the remedy. If peers can replace the archive, the next store_open() sets it aside. */
+void store_report_damage(struct store *store, const char *what, struct error *out_error);
+
+/* Whether the next store_open() will set the archive aside. */
+bool store_is_rebuild_due(const struct store *store);
+
+/* Why the store has failed. */
+const struct error *store_damage(const struct store *store);
+
+/* An entry that a read has found damaged since the last call, or 0. */
+uint64_t store_take_damaged_index(struct store *store);
+
+/* The data directory. */
+const char *store_dir(const struct store *store);
+
 /* -- Figures --------------------------------------------------------------------------------- */
 
 #define STORE_HISTOGRAM_BUCKETS                                                                    \
@@ -239,6 +273,7 @@ struct store_stat {
     uint64_t journal_used;
     uint64_t memory_bytes; /* Of runs held. */
     bool is_failed;        /* Fail-stop after an I/O error of the journal. */
+    bool is_damaged;       /* It has failed because of damage: see store_damage(). */
     bool is_full;          /* As store_is_full(). */
 };
 

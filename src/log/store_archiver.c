@@ -341,6 +341,10 @@ static enum err is_old(const struct archive_ops *ops, struct archive *archive, u
     uint64_t time_ms = UINT64_MAX;
     enum err err = ops->read(archive, end - 1, TRIM_FINE, find_time, &time_ms);
 
+    /* Damage must not stop retention. If a later entry is too old, so is the damaged one. */
+    for (uint64_t step = 1; err == ERR_CORRUPT && step <= UINT32_MAX; step *= 2) {
+        err = ops->read(archive, end - 1 + step, TRIM_FINE, find_time, &time_ms);
+    }
     *out_old = time_ms < before_ms;
     return err == ERR_CANCELED ? ERR_OK : err;
 }
@@ -462,7 +466,7 @@ static void retain_done(struct env_job *job)
     struct store_retention *retention = &store->retention;
 
     retention->is_under_way = false;
-    if (retention->result == ERR_IO || retention->result == ERR_CORRUPT) {
+    if (retention->result == ERR_IO) {
         store_fail(store, "dropping old entries", retention->result);
     } else if (retention->result != ERR_OK) {
         trace(TRACE_WARNING, "store", "%s/archive: cannot drop old entries: %s", store->dir,

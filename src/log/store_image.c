@@ -324,7 +324,7 @@ void store_install_resume(struct store *store)
 
 void store_install_commit(struct store *store, struct store_install *install)
 {
-    if (store->flush.is_under_way || !list_is_empty(&store->queue)) {
+    if (!list_is_empty(&store->flush.writes) || !list_is_empty(&store->queue)) {
         install_refuse(store, install, ERR_BUSY);
         return;
     }

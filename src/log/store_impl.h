@@ -36,6 +36,8 @@ struct store_flush {
     uint64_t sync_ns;
     uint64_t entries;
     uint64_t bytes;
+    struct watermark watermark; /* Written after the record, */
+    bool syncs_watermark;       /* and flushed if it must survive a power cut. */
 };
 
 /* Committed entries on their way into the archive. */
@@ -118,6 +120,14 @@ struct store {
     bool is_installing;            /* Commit is under way: nothing else writes. */
     bool has_install;              /* From begin to commit or abort: no image of our own. */
 
+    struct watermark watermark;
+    struct env_file *watermark_file; /* NULL if the disk had no space for it. */
+    uint32_t watermark_slot;         /* The journal file at its last flush. */
+    bool is_watermark_due;           /* Its repair state has changed. */
+    bool has_watermark;              /* A valid one of this server was found at the start. */
+    struct error damage;             /* Why the store has failed, if it is damaged. */
+    uint64_t damaged_index;
+
     struct store_stat stat;
     bool has_gap; /* While opening: the last run found does not follow what is known. */
     bool is_failed;
@@ -127,6 +137,33 @@ struct store {
 
 /* No more: an error that leaves nothing to hope for. Traces once. */
 void store_fail(struct store *store, const char *what, enum err err);
+
+/* For store_open.c. */
+MUST_USE enum err store_start_workers(struct store *store);
+void store_destroy(struct store **store);
+
+/* -- store_watermark.c -- */
+
+/* Before a group commit, on its worker after the journal's flush, and after it has succeeded. */
+void store_watermark_prepare(struct store *store);
+MUST_USE enum err store_watermark_write(struct store *store);
+void store_watermark_written(struct store *store);
+
+/* Write and flush the watermark. Blocking, at start only. */
+MUST_USE enum err store_watermark_save(struct store *store, struct error *error);
+void store_watermark_close(struct store *store);
+
+/* -- store_rebuild.c -- */
+
+/* Record a loss at the end of the journal, or refuse it: a journal_end_fn. */
+MUST_USE enum err store_check_end(void *data, const struct journal_end *end, struct error *error);
+
+/* Plan to replace the files of `scope` because of `error`. Without peers, this adds the remedy to
+ * `error` and returns false. */
+bool store_plan_rebuild(struct store *store, enum rebuild_scope scope, struct error *error);
+
+/* Carry out the planned rebuild. Journal and archive must be closed, and are closed afterwards. */
+MUST_USE enum err store_rebuild(struct store *store, struct error *error);
 
 /* Start the next group commit if there is something to write and none is under way. */
 void store_pump(struct store *store);

@@ -159,7 +159,9 @@ static void read_done(struct env_job *job)
     struct store_read *read = LIST_ITEM(job, struct store_read, request.job);
 
     list_remove(&read->request.link);
-    if (read->request.result == ERR_CORRUPT || read->request.result == ERR_IO) {
+    if (read->request.result == ERR_CORRUPT) {
+        read->request.store->damaged_index = read->index;
+    } else if (read->request.result == ERR_IO) {
         store_fail(read->request.store, "reading the archive", read->request.result);
     }
     read->on_read(read, read->request.result);

@@ -622,7 +622,7 @@ static enum err begin(struct api_host *host, struct error *error)
     host->core.prover = host->options.prover;
     host->core.on_figures_asked = host->options.on_figures_asked;
     host->core.figures_data = host->options.data;
-    if (err == ERR_OK && host->options.server_id > 1) {
+    if (err == ERR_OK && (host->options.server_id > 1 || host->options.is_recovering)) {
         core_set_joined(host->core.core);
     }
     for (unsigned i = 0; err == ERR_OK && i < FRONTS; i++) {

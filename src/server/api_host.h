@@ -42,7 +42,8 @@ struct api_host_options {
     struct past_host *past_read;
     struct prover_host *prover;
     const struct authority *authority;
-    const char *dir; /* Data directory: for the root keys of sealed values. */
+    const char *dir;    /* Data directory: for the root keys of sealed values. */
+    bool is_recovering; /* The server has lost entries, and perhaps its whole state. */
     uint64_t server_id;
     const char *listen;          /* "host:port" of the API. */
     const char *token_auth_file; /* With tokens of users (user_tokens.h); NULL: there is none. */

@@ -13,6 +13,11 @@ static const char *const names[DATA_FILE_COUNT] = {
 #undef DATA_FILE
 };
 
+const char *data_dir_name(enum data_file file)
+{
+    return names[file];
+}
+
 static enum err make_path(
     char out[PATH_MAX], const char *dir, const char *name, struct error *error)
 {

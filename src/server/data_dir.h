@@ -33,6 +33,9 @@ MUST_USE enum err data_dir_read(
 MUST_USE enum err data_dir_read_node(struct env *env, const char *dir,
     struct buffer *out_certificate, struct buffer *out_key, struct error *error);
 
+/* The file's path inside the directory. */
+const char *data_dir_name(enum data_file file);
+
 MUST_USE enum err data_dir_write(struct env *env, const char *dir, enum data_file file,
     struct bytes content, struct error *error);
 

@@ -167,6 +167,13 @@ static bool is_leader(void *data)
     return replica_is_leader(((struct log_core *)data)->replica);
 }
 
+static bool is_isolated(void *data)
+{
+    enum { ISOLATED_MS = 5000 };
+
+    return replica_leaderless_ms(((struct log_core *)data)->replica) >= ISOLATED_MS;
+}
+
 static enum err past_read(void *data, struct core_read_past *request)
 {
     const struct log_core *log_core = data;
@@ -212,6 +219,7 @@ static const struct core_ops core_ops = {.propose = propose,
     .is_alone = is_alone,
     .is_disk_full = is_disk_full,
     .is_leader = is_leader,
+    .is_isolated = is_isolated,
     .past_read = past_read,
     .catchup = catchup,
     .inquire = run_query,

@@ -5,15 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/auto.h"
-#include "base/timestamp.h"
 #include "base/trace.h"
-#include "schema/field/field.h"
 #include "server/record_writer.h"
-#include "state/object_doc.h"
 #include "state/size_quota.h"
 
-enum { CHECK_MS = 1000, REPEAT_MS = 600000, MESSAGE_MAX = 256, SCRATCH_MAX = 64 << 10 };
+enum { CHECK_MS = 1000, REPEAT_MS = 600000, MESSAGE_MAX = 256 };
 
 struct quota_alert {
     struct env_timer *timer;
@@ -32,39 +28,8 @@ static void describe(const struct machine_usage *usage, char out[MESSAGE_MAX])
         usage->size >> 20, usage->quota >> 20);
 }
 
-static enum err encode_event(
-    const struct quota_alert *alert, const char *message, struct buffer *out_body)
-{
-    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
-    struct doc event = doc_object(), metadata = doc_object();
-    struct doc involved = doc_object(), source = doc_object();
-    char first[TIMESTAMP_SIZE + 1], last[TIMESTAMP_SIZE + 1];
-    struct tree tree = {.arena = &arena};
-
-    timestamp_write(alert->raised_ms, first);
-    timestamp_write(env_wall_ms(alert->writer.env), last);
-    SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(first));
-    SET_FIELD(&tree, &involved, ObjectReference.kind, doc_text("Service"));
-    SET_FIELD(&tree, &involved, ObjectReference.namespace, doc_text("default"));
-    SET_FIELD(&tree, &involved, ObjectReference.name, doc_text("kubernetes"));
-    SET_FIELD(&tree, &involved, ObjectReference.apiVersion, doc_text("v1"));
-    SET_FIELD(&tree, &source, EventSource.component, doc_text("reckon-server"));
-    SET_FIELD(&tree, &event, Event.metadata, metadata);
-    SET_FIELD(&tree, &event, Event.involvedObject, involved);
-    SET_FIELD(&tree, &event, Event.reason, doc_text("StateQuotaExceeded"));
-    SET_FIELD(&tree, &event, Event.message, doc_text(message));
-    SET_FIELD(&tree, &event, Event.source, source);
-    SET_FIELD(&tree, &event, Event.firstTimestamp, doc_text(first));
-    SET_FIELD(&tree, &event, Event.lastTimestamp, doc_text(last));
-    SET_FIELD(&tree, &event, Event.count, doc_int(alert->count));
-    SET_FIELD(&tree, &event, Event.type, doc_text("Warning"));
-    SET_FIELD(&tree, &event, Event.reportingComponent, doc_text("reckon-server"));
-    return tree.err == ERR_OK ? object_doc_pack(&event, &arena, out_body) : tree.err;
-}
-
 static void write_event(struct quota_alert *alert, const char *message)
 {
-    AUTO(buffer_deinit) struct buffer body = {.size_max = SCRATCH_MAX};
     struct object_key key = object_key_of("", "events", "default", SIZE_QUOTA_EVENT);
     uint64_t now_ms = env_now_ms(alert->writer.env);
     bool exists = state_get(state_machine_state(alert->writer.machine), &key) != NULL;
@@ -74,9 +39,12 @@ static void write_event(struct quota_alert *alert, const char *message)
     }
     alert->repeat_ms = now_ms + REPEAT_MS;
     alert->count++;
-    if (encode_event(alert, message, &body) == ERR_OK) {
-        record_writer_put_key(&alert->writer, &key, buffer_bytes(&body));
-    }
+    record_writer_event(&alert->writer, &key,
+        &(struct server_event){.reason = "StateQuotaExceeded",
+            .message = message,
+            .is_warning = true,
+            .first_ms = alert->raised_ms,
+            .count = alert->count});
 }
 
 static void on_timer_expired(void *data)

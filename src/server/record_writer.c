@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/record_writer.h"
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/timestamp.h"
 #include "history/replay/marker.h"
 #include "log/client.h"
+#include "schema/field/field.h"
 #include "server/join_record.h"
+#include "state/object_doc.h"
 
 enum { BODY_MAX = 4096 };
+
+enum { EVENT_MAX = 64 << 10 };
 
 enum err record_writer_init(struct record_writer *writer, struct env *env, struct replica *replica,
     const struct state_machine *machine)
@@ -91,6 +97,39 @@ void record_writer_put(
     struct object_key key = object_key_of(JOIN_RECORD_GROUP, resource, "", name);
 
     record_writer_put_key(writer, &key, payload);
+}
+
+void record_writer_event(
+    struct record_writer *writer, const struct object_key *key, const struct server_event *event)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = EVENT_MAX};
+    struct doc doc = doc_object(), metadata = doc_object();
+    struct doc involved = doc_object(), source = doc_object();
+    char first[TIMESTAMP_SIZE + 1], last[TIMESTAMP_SIZE + 1];
+    struct tree tree = {.arena = &arena};
+
+    timestamp_write(event->first_ms, first);
+    timestamp_write(env_wall_ms(writer->env), last);
+    SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(first));
+    SET_FIELD(&tree, &involved, ObjectReference.kind, doc_text("Service"));
+    SET_FIELD(&tree, &involved, ObjectReference.namespace, doc_text("default"));
+    SET_FIELD(&tree, &involved, ObjectReference.name, doc_text("kubernetes"));
+    SET_FIELD(&tree, &involved, ObjectReference.apiVersion, doc_text("v1"));
+    SET_FIELD(&tree, &source, EventSource.component, doc_text("reckon-server"));
+    SET_FIELD(&tree, &doc, Event.metadata, metadata);
+    SET_FIELD(&tree, &doc, Event.involvedObject, involved);
+    SET_FIELD(&tree, &doc, Event.reason, doc_text(event->reason));
+    SET_FIELD(&tree, &doc, Event.message, doc_text(event->message));
+    SET_FIELD(&tree, &doc, Event.source, source);
+    SET_FIELD(&tree, &doc, Event.firstTimestamp, doc_text(first));
+    SET_FIELD(&tree, &doc, Event.lastTimestamp, doc_text(last));
+    SET_FIELD(&tree, &doc, Event.count, doc_int(event->count));
+    SET_FIELD(&tree, &doc, Event.type, doc_text(event->is_warning ? "Warning" : "Normal"));
+    SET_FIELD(&tree, &doc, Event.reportingComponent, doc_text("reckon-server"));
+    if (tree.err == ERR_OK && object_doc_pack(&doc, &arena, &body) == ERR_OK) {
+        record_writer_put_key(writer, key, buffer_bytes(&body));
+    }
 }
 
 void record_writer_delete(struct record_writer *writer, const struct object *object)

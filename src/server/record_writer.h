@@ -47,6 +47,18 @@ void record_writer_put(
 void record_writer_put_key(
     struct record_writer *writer, const struct object_key *key, struct bytes payload);
 
+struct server_event {
+    const char *reason;
+    const char *message;
+    bool is_warning;
+    uint64_t first_ms; /* Wall time. */
+    int64_t count;
+};
+
+/* As record_writer_put_key(), for an Event about the Service `default/kubernetes`. */
+void record_writer_event(
+    struct record_writer *writer, const struct object_key *key, const struct server_event *event);
+
 /* Propose to delete this version of `object`. The writer must not be busy. */
 void record_writer_delete(struct record_writer *writer, const struct object *object);
 

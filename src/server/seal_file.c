@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/trace.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
@@ -96,8 +97,12 @@ static enum err load(struct env *env, const char *dir, struct seal_keys *keys,
         return err == ERR_NOT_FOUND ? ERR_OK : error_set(error, err, "%s", missing.text);
     }
     err = seal_file_decode(buffer_bytes(out_text), keys, error);
-    error_prefix(error, "%s/pki", dir);
-    return err;
+    return err == ERR_OK || err == ERR_NO_MEMORY
+               ? err
+               : error_set(error, ERR_CORRUPT,
+                     "%s/pki/seal.keys is damaged; copy the file from another server of this "
+                     "cluster, or from a backup",
+                     dir);
 }
 
 enum err seal_file_load(
@@ -108,21 +113,41 @@ enum err seal_file_load(
     return load(env, dir, keys, &text, error);
 }
 
+/* `text` has the file's `size` bytes, and then the line of the current root key. That line replaces
+ * an earlier one with its ID. Returns whether the file changes. */
+static bool merge_last_line(struct buffer *text, size_t size, const char *dir)
+{
+    const uint8_t *line = text->base + size;
+    uint8_t *stored = memmem(text->base, size, line, 2 * SEAL_ID_SIZE + 1);
+
+    if (stored == NULL) {
+        return true;
+    }
+    if (memcmp(stored, line, SEAL_FILE_LINE_SIZE - 1) == 0) {
+        return false;
+    }
+    trace(TRACE_WARNING, "server", "%s/pki/seal.keys is damaged: restoring the current key", dir);
+    memmove(stored, line, SEAL_FILE_LINE_SIZE - 1);
+    explicit_bzero(text->base + size, SEAL_FILE_LINE_SIZE);
+    text->size = size;
+    return true;
+}
+
 enum err seal_file_load_and_update(
     struct env *env, const char *dir, struct seal_keys *keys, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     enum err err = load(env, dir, keys, &text, error);
+    size_t size;
 
     if (err != ERR_OK) {
         return err;
     }
-    for (unsigned i = 1; i < keys->count; i++) {
-        if (memcmp(seal_key_id(keys->keys[i]), seal_key_id(keys->keys[0]), SEAL_ID_SIZE) == 0) {
-            return ERR_OK;
-        }
-    }
+    size = text.size;
     err = seal_file_encode(keys->keys[0], &text);
+    if (err == ERR_OK && !merge_last_line(&text, size, dir)) {
+        return ERR_OK;
+    }
     return err == ERR_OK ? data_dir_write(env, dir, DATA_FILE_SEAL_KEYS, buffer_bytes(&text), error)
                          : error_set(error, err, "%s/pki: %s", dir, err_text(err));
 }

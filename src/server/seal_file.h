@@ -27,7 +27,7 @@ MUST_USE enum err seal_file_decode(struct bytes text, struct seal_keys *keys, st
 MUST_USE enum err seal_file_load(
     struct env *env, const char *dir, struct seal_keys *keys, struct error *error);
 
-/* Like seal_file_load(), but also add the current root key to the key file. */
+/* Like seal_file_load(), but also add the current root key to the key file, or repair it there. */
 MUST_USE enum err seal_file_load_and_update(
     struct env *env, const char *dir, struct seal_keys *keys, struct error *error);
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/env_address.h"
 #include "base/trace.h"
+#include "log/repair/quarantine.h"
 #include "server/api_address.h"
 #include "server/data_dir.h"
 #include "server/recovery/removal_marker.h"
@@ -57,6 +58,8 @@ static void leave(struct server *server)
     level_keeper_close(server->levels);
     config_keeper_close(server->config);
     quota_alert_close(server->quota);
+    repair_events_close(server->repair_events);
+    backup_fetcher_close(server->backup_fetcher);
     backup_shipper_close(server->backup);
     if (server->api != NULL) {
         api_host_stop(server->api, on_api_stopped, server);
@@ -259,6 +262,12 @@ static enum err make_certificates(struct server *server, struct error *error)
         .data = server};
     enum err err = authority_load(server->env, server->options.dir, &server->authority, error);
 
+    if (err == ERR_NOT_FOUND || err == ERR_TOO_BIG) {
+        const struct error cause = *error;
+
+        return error_set(error, ERR_CORRUPT,
+            "%s; copy the file from another server of this cluster", cause.text);
+    }
     return err == ERR_OK ? certificates_create(&options, &server->certificates, error) : err;
 }
 
@@ -273,6 +282,11 @@ static void on_purge(void *data, const struct purge *purge, uint64_t index)
 
     purger_clean(server->purger, index);
     purger_add(server->purger, purge);
+    if (store_repair_state(server->store)->quarantines > 0) {
+        trace(TRACE_WARNING, "purger",
+            "%s/" QUARANTINE_PREFIX "* may keep erased data until the repair is complete",
+            server->options.dir);
+    }
     if (server->api != NULL) {
         api_host_forget(server->api);
     }
@@ -289,6 +303,23 @@ static bool may_give_history(void *data, uint64_t first, uint64_t last)
     return !purger_has_pending(((struct server *)data)->purger, first, last);
 }
 
+static void on_repair(void *data, enum replica_repair_event event, const char *text)
+{
+    struct server *server = data;
+
+    if (server->repair_events != NULL) {
+        repair_events_add(server->repair_events, event, text);
+    }
+    if (event == REPLICA_REPAIRED) {
+        history_hosts_note_repair(&server->record);
+    }
+}
+
+static bool request_history(void *data, uint64_t first, uint64_t last)
+{
+    return backup_fetcher_request(((struct server *)data)->backup_fetcher, first, last);
+}
+
 static enum err make_replica(struct server *server, struct error *error)
 {
     static const struct replica_callbacks callbacks = {.on_restored = on_restored,
@@ -296,7 +327,9 @@ static enum err make_replica(struct server *server, struct error *error)
         .on_applied = on_applied,
         .on_stopped = on_part_failed,
         .on_history_fetched = on_history_fetched,
-        .may_give_history = may_give_history};
+        .may_give_history = may_give_history,
+        .on_repair = on_repair,
+        .request_history = request_history};
     struct peers_options peers = {.id = server->identity.server_id,
         .address = server->address,
         .tls = certificates_tls(server->certificates)};
@@ -368,6 +401,10 @@ static enum err make_service(struct server *server, struct error *error)
     doorkeeper.levels = server->levels;
     if (err == ERR_OK) {
         err = quota_alert_create(server->env, server->replica, server->machine, &server->quota);
+    }
+    if (err == ERR_OK && server->options.mirror == NULL) {
+        err = repair_events_create(
+            server->env, server->replica, server->machine, &server->repair_events);
     }
     if (err == ERR_OK) {
         err = doorkeeper_create(&doorkeeper, &server->doorkeeper);
@@ -453,8 +490,9 @@ static enum err make_backup(struct server *server, struct error *error)
         .machine = server->machine,
         .authority = &server->authority,
         .settings = *server->options.backup};
+    enum err err = backup_shipper_create(&options, &server->backup, error);
 
-    return backup_shipper_create(&options, &server->backup, error);
+    return err == ERR_OK ? backup_fetcher_create(&options, &server->backup_fetcher, error) : err;
 }
 
 static enum err make_api(struct server *server, struct error *error)
@@ -466,6 +504,7 @@ static enum err make_api(struct server *server, struct error *error)
         .prover = server->record.prover,
         .authority = &server->authority,
         .dir = server->options.dir,
+        .is_recovering = log_loss_exists(&store_repair_state(server->store)->loss),
         .server_id = server->identity.server_id,
         .listen = server->options.api,
         .token_auth_file = server->options.token_auth_file,
@@ -609,6 +648,11 @@ enum err server_create(struct env *env, const struct server_options *options,
     return ERR_OK;
 }
 
+bool server_must_restart(const struct server *server)
+{
+    return server->error.code == ERR_CORRUPT && store_is_rebuild_due(server->store);
+}
+
 void server_destroy(struct server **pointer)
 {
     struct server *server = *pointer;
@@ -629,11 +673,13 @@ void server_destroy(struct server **pointer)
     }
     config_keeper_close(server->config);
     backup_shipper_close(server->backup);
+    backup_fetcher_close(server->backup_fetcher);
     replica_destroy(&server->replica);
     config_keeper_destroy(&server->config);
     api_registrar_destroy(&server->registrar);
     level_keeper_destroy(&server->levels);
     quota_alert_destroy(&server->quota);
+    repair_events_destroy(&server->repair_events);
     reactor_host_destroy(&server->reactors);
     api_host_destroy(&server->api);
     store_start_deinit(&server->start);
@@ -643,6 +689,7 @@ void server_destroy(struct server **pointer)
     }
     history_hosts_deinit(&server->record);
     backup_shipper_destroy(&server->backup);
+    backup_fetcher_destroy(&server->backup_fetcher);
     purger_destroy(&server->purger);
     desk_destroy(&server->desk);
     doorkeeper_destroy(&server->doorkeeper);

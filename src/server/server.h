@@ -73,6 +73,9 @@ MUST_USE enum err server_create(struct env *env, const struct server_options *op
 /* Hand leadership over where that is possible, answer what is under way, and stop. */
 void server_stop(struct server *server);
 
+/* After on_stopped: whether it stopped because of damage that a new start repairs. */
+bool server_must_restart(const struct server *server);
+
 /* Leaves NULL; accepts NULL inside. */
 void server_destroy(struct server **server);
 

@@ -35,6 +35,8 @@
 #include "server/purger.h"
 #include "server/quota_alert.h"
 #include "server/reactor_host.h"
+#include "server/repair/backup_fetcher.h"
+#include "server/repair/repair_events.h"
 #include "server/server.h"
 
 enum phase { OPENING, JOINING, RESTORING, SERVING, LEAVING, STOPPED };
@@ -61,6 +63,8 @@ struct server {
     struct doorkeeper *doorkeeper;
     struct history_hosts record;
     struct backup_shipper *backup;
+    struct backup_fetcher *backup_fetcher;
+    struct repair_events *repair_events;
     struct desk *desk;
     struct entering *entering;
     struct metrics_http *http;

@@ -10,8 +10,10 @@
 #include "base/env_address.h"
 #include "base/trace.h"
 #include "log/archive_lmdb.h"
+#include "log/members.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/data_dir.h"
+#include "server/repair/cluster_traces.h"
 
 enum { FIRST_SERVER_ID = 1 };
 
@@ -41,7 +43,10 @@ static enum err create_cluster(struct server *server, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    err = authority_save(server->env, server->options.dir, &authority, error);
+    err = cluster_traces_begin(server->env, server->options.dir, error);
+    if (err == ERR_OK) {
+        err = authority_save(server->env, server->options.dir, &authority, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -69,11 +74,18 @@ static bool is_log_empty(const struct server *server)
 static enum err start_member(struct server *server, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = ERR_OK;
+    enum err err = cluster_traces_end(server->env, server->options.dir, error);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     authority_init(&server->authority, server->identity.cluster_id);
     server->authority.life_ms = server->options.certificate_ms;
     if (server->identity.server_id == FIRST_SERVER_ID && is_log_empty(server)) {
+        err = cluster_traces_check_unused(server->env, server->options.dir, error);
+        if (err != ERR_OK) {
+            return err;
+        }
         err = config_keeper_encode_initial(
             &server->options.cluster, server->options.service_cidr, &config, error);
         if (err != ERR_OK) {
@@ -92,8 +104,11 @@ static enum err start_member(struct server *server, struct error *error)
 static enum err complete_join(
     struct server *server, const struct join_reply *reply, struct bytes key, struct error *error)
 {
-    enum err err = joining_save(server->env, server->options.dir, reply, key, error);
+    enum err err = cluster_traces_begin(server->env, server->options.dir, error);
 
+    if (err == ERR_OK) {
+        err = joining_save(server->env, server->options.dir, reply, key, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -139,6 +154,30 @@ static bool is_alone(const struct server *server)
            server->options.access.test_keys != NULL;
 }
 
+/* Whether the log's latest membership has this server, and at which address. */
+static bool find_member_address(const struct server *server, char out_address[ENV_ADDRESS_MAX])
+{
+    struct bytes encoded = buffer_bytes(&server->start.configuration);
+    const struct member *self = NULL;
+    struct members members;
+
+    for (size_t i = 0; i < server->start.tail_count; i++) {
+        for (uint32_t k = 0; k < run_count(server->start.tail[i]); k++) {
+            struct entry entry;
+
+            run_entry(server->start.tail[i], k, &entry);
+            encoded = entry.type == ENTRY_CONFIGURATION ? entry.body : encoded;
+        }
+    }
+    if (members_decode(encoded, &members) == ERR_OK) {
+        self = members_find(&members, server->start.identity.server_id);
+    }
+    if (self != NULL) {
+        memcpy(out_address, self->address, ENV_ADDRESS_MAX);
+    }
+    return self != NULL;
+}
+
 static enum err bind_address(struct server *server, struct error *error)
 {
     const char *address_to_bind = server->options.listen;
@@ -155,7 +194,13 @@ static enum err bind_address(struct server *server, struct error *error)
     if (err != ERR_OK && server->saved.count > 0 &&
         strcmp(address_to_bind, server->saved.list[0]) == 0) {
         struct error cause = *error;
+        char known[ENV_ADDRESS_MAX];
 
+        if (find_member_address(server, known) && strcmp(known, address_to_bind) != 0) {
+            return error_set(error, ERR_CORRUPT,
+                "%s/addresses is damaged: start the server with --listen %s to rewrite it",
+                server->options.dir, known);
+        }
         return error_set(error, err,
             "%s (if this machine's address has changed, see reckon recover --help)", cause.text);
     }
@@ -182,7 +227,8 @@ static enum err open_store(struct server *server, struct error *error)
                                                           : STORE_JOURNAL_SIZE_DEFAULT,
         .retention_ms = server->options.retention_ms,
         .retention_bytes = server->options.retention_bytes,
-        .is_replayable = true};
+        .is_replayable = true,
+        .rebuilds = true};
     enum err err = data_dir_make(server->env, server->options.dir, error);
 
     if (err == ERR_OK) {
@@ -202,8 +248,14 @@ static enum err open_store(struct server *server, struct error *error)
  * join token, if given, is for the cluster in its data directory. */
 static enum err check_restart(const struct server *server, struct error *error)
 {
-    if (server->saved.count > 0 && !is_alone(server) &&
-        strcmp(server->saved.list[0], server->address) != 0) {
+    char known[ENV_ADDRESS_MAX];
+    bool has_moved = server->saved.count > 0 && !is_alone(server) &&
+                     strcmp(server->saved.list[0], server->address) != 0;
+
+    if (has_moved && find_member_address(server, known) && strcmp(known, server->address) == 0) {
+        trace(TRACE_WARNING, "server", "%s/addresses is damaged, and will be rewritten",
+            server->options.dir);
+    } else if (has_moved) {
         return error_set(error, ERR_INVALID,
             "the cluster knows this server as %s, not %s; to move a cluster's only server, run "
             "reckon recover --data %s --advertise %s; otherwise remove the member and join again",
@@ -231,9 +283,13 @@ enum err server_begin(struct server *server, struct error *error)
     }
     if (!is_log_empty(server)) {
         return error_set(error, ERR_CORRUPT,
-            "%s has a journal with entries but no archive that identifies their server; remove the "
-            "whole data directory and rejoin the cluster as a new server, or restore a backup",
+            "%s has a journal with entries but no archive that identifies their server; move the "
+            "data directory away and rejoin the cluster as a new server, or restore a backup",
             server->options.dir);
+    }
+    err = cluster_traces_check(server->env, server->options.dir, error);
+    if (err != ERR_OK) {
+        return err;
     }
     if (server->options.token != NULL) {
         server->phase = JOINING;

@@ -175,6 +175,9 @@ def check_damaged_server(network):
     second.run("systemctl start reckon-server")
 
     set_aside, remove = commands(AVAILABILITY, "Replace a damaged server")
+    third.run("systemctl stop reckon-server; rm %s/archive; systemctl start reckon-server" % DATA)
+    first.wait("kubectl get events | grep StorageRepaired")
+    third.run("systemctl stop reckon-server; rm %s/watermark" % DATA)
     damage(third, "/journal-00", 10)
     third.run(set_aside)
     first.run(remove)

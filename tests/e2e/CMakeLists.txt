@@ -52,6 +52,11 @@ e2e_test(outage_view ui/outage_view)
 foreach(name full_disk state_quota recover backup_history)
     e2e_test(${name} ${name})
 endforeach()
+# Disk damage: every kind on every kind of file, and the cases that once lost data.
+foreach(form single member)
+    e2e_test(damage_${form} damage/matrix ${form})
+endforeach()
+e2e_test(damage_losses damage/losses)
 # These run under a memory limit, so they cannot use a sanitizer build.
 if(RECKON_CHECK)
     foreach(name limits pod_limits connection_limits network_limits source_limits)

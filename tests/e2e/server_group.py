@@ -73,6 +73,10 @@ class Group:
         return json.loads(self.run(number, "status", "--json").stdout)
 
     def start(self, number, *flags):
+        expect(self.try_start(number, *flags), "server %d starts" % number)
+
+    def try_start(self, number, *flags):
+        """Whether the server serves. If not, it is exiting."""
         os.makedirs(os.path.dirname(self.data(number)), exist_ok=True)
         with open("%s/%d.log" % (self.folder, number), "a", encoding="utf-8") as log:
             process = subprocess.Popen(
@@ -80,7 +84,7 @@ class Group:
                  self.address(number), *self.flags, *flags],
                 stdout=subprocess.PIPE, stderr=log, text=True)
         self.processes[number] = process
-        expect(any("API at" in line for line in process.stdout), "server %d starts" % number)
+        return any("API at" in line for line in process.stdout)
 
     def begin(self, count):
         """Start a cluster of `count` voters."""

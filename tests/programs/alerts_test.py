@@ -24,6 +24,7 @@ CAUSES = {
     "ReckonServerDown": {"reckon_log_members": "3x120"},
     "ReckonServerBehind": {"reckon_log_member_lag_entries": "0+100x120"},
     "ReckonFrequentElections": {"reckon_log_term": "1+1x120"},
+    "ReckonDiskDamaged": {"reckon_store_damaged": "1x120"},
     "ReckonDiskFull": {"reckon_store_is_full": "1x120"},
     "ReckonDiskSlow": {"reckon_store_sync_seconds_sum": "0+30x120",
                        "reckon_store_sync_seconds_count": "0+100x120"},

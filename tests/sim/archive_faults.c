@@ -5,10 +5,10 @@
 
 static struct {
     struct env *env;
-    const struct archive_faults *faults;
+    struct archive_faults *faults;
 } registry[ARCHIVE_FAULTS_MAX];
 
-void archive_faults_set(struct env *env, const struct archive_faults *faults)
+void archive_faults_set(struct env *env, struct archive_faults *faults)
 {
     size_t place = ARCHIVE_FAULTS_MAX;
 
@@ -36,4 +36,16 @@ const struct archive_faults *archive_faults_of(const struct env *env)
         }
     }
     return &none;
+}
+
+void archive_faults_repair(const struct env *env, uint64_t first, uint64_t last)
+{
+    for (size_t i = 0; i < ARCHIVE_FAULTS_MAX; i++) {
+        struct archive_faults *faults = registry[i].faults;
+
+        if (registry[i].env == env && faults != NULL && faults->corrupt_index >= first &&
+            faults->corrupt_index <= last) {
+            faults->corrupt_index = 0;
+        }
+    }
 }

@@ -19,9 +19,12 @@ struct archive_faults {
 #define ARCHIVE_FAULTS_MAX 16
 
 /* Where archives opened with `env` look for their faults from now on; NULL ends that. */
-void archive_faults_set(struct env *env, const struct archive_faults *faults);
+void archive_faults_set(struct env *env, struct archive_faults *faults);
 
 /* Those set for `env`, or none. */
 const struct archive_faults *archive_faults_of(const struct env *env);
+
+/* The entries from `first` to `last` have been replaced or dropped. */
+void archive_faults_repair(const struct env *env, uint64_t first, uint64_t last);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "log/proof.h"
 #include "sim/archive_bare.h"
+#include "sim/archive_codec.h"
 #include "sim/archive_faults.h"
 #include "support/piece_walk.h"
 
@@ -93,62 +94,6 @@ static enum err record_write(struct archive *archive, enum record_kind kind, str
         memcpy(archive->hash, head + 5, SHA256_SIZE);
     }
     return err;
-}
-
-static void put(struct buffer *out, const void *base, size_t size)
-{
-    CHECK(buffer_append(out, base, size) == ERR_OK);
-}
-
-static void put_u64(struct buffer *out, uint64_t value)
-{
-    uint8_t bytes[8];
-
-    bytes_put_u64(bytes, value);
-    put(out, bytes, sizeof bytes);
-}
-
-static uint64_t take_u64(struct bytes *content)
-{
-    uint64_t value;
-
-    CHECK(content->size >= 8);
-    value = bytes_get_u64(content->base);
-    *content = bytes_of(content->base + 8, content->size - 8);
-    return value;
-}
-
-static struct bytes take(struct bytes *content, size_t size)
-{
-    struct bytes taken = bytes_of(content->base, size);
-
-    CHECK(content->size >= size);
-    *content = bytes_of(content->base + size, content->size - size);
-    return taken;
-}
-
-static void put_journal(struct buffer *out, const struct journal_position *journal)
-{
-    put_u64(out, journal->sequence);
-    put_u64(out, journal->offset);
-    put_u64(out, journal->checksum);
-}
-
-static struct journal_position take_journal(struct bytes *content)
-{
-    struct journal_position journal;
-
-    memset(&journal, 0, sizeof journal);
-    journal.sequence = take_u64(content);
-    journal.offset = take_u64(content);
-    journal.checksum = (typeof(journal.checksum))take_u64(content);
-    return journal;
-}
-
-static void buffer_replace(struct buffer *buffer, struct bytes bytes)
-{
-    buffer_clear(buffer);
-    put(buffer, bytes.base, bytes.size);
 }
 
 /* -- State ------------------------------------------------------------------------------------- */
@@ -554,6 +499,29 @@ static enum err archive_prepend(struct archive *archive, const struct archive_pi
     return err;
 }
 
+/* The damage is only a flag, so the replacement can be compared with the original. */
+static enum err archive_replace(
+    struct archive *archive, const struct archive_piece *piece, const struct archive_floor *start)
+{
+    struct chain chain = start->chain;
+
+    if (start->index < index_first(archive) ||
+        start->index + piece->count > archive->mark.index + 1) {
+        return ERR_INVALID;
+    }
+    for (uint32_t i = 0; i < piece->count; i++) {
+        const struct item *item = &archive->items[start->index + i - index_first(archive)];
+        struct entry entry;
+
+        run_entry(piece->run, piece->position + i, &entry);
+        chain_step(&chain, &entry);
+        CHECK(memcmp(&chain, &item->chain, sizeof chain) == 0);
+        CHECK(i > 0 || item->revision == start->revision);
+    }
+    archive_faults_repair(archive->env, start->index, start->index + piece->count - 1);
+    return ERR_OK;
+}
+
 /* Everything is copied: nothing is left in slots. */
 static enum err archive_take_slot(
     struct archive *archive, uint32_t slot, uint64_t volume, bool *out_taken)
@@ -677,6 +645,7 @@ static enum err archive_read(struct archive *archive, uint64_t index, uint64_t e
 {
     enum err err = index < index_first(archive) ? ERR_GONE : ERR_OK;
 
+    archive_faults_repair(archive->env, 0, index_first(archive) - 1); /* They were dropped. */
     for (; err == ERR_OK && entries_max > 0 && index <= archive->mark.index; entries_max--) {
         const struct item *item = &archive->items[index - index_first(archive)];
         struct archive_entry entry = {.index = index,
@@ -783,6 +752,7 @@ const struct archive_ops archive_memory_ops = {
     .append = archive_append,
     .get_floor = archive_get_floor,
     .prepend = archive_prepend,
+    .replace = archive_replace,
     .read = archive_read,
     .find_revision = archive_find_revision,
     .take_slot = archive_take_slot,

@@ -226,7 +226,8 @@ static enum err open_whole(struct rig_server *server, struct env *env, size_t vo
         .journal_size = server->journal_size,
         .retention_ms = UINT64_MAX,
         .retention_bytes = server->retention_bytes,
-        .archive_delay_ms = 5};
+        .archive_delay_ms = 5,
+        .rebuilds = true};
     enum err err = store_open(env, &options, &server->store, &start, &error);
 
     if (err != ERR_OK) {

@@ -287,6 +287,50 @@ static void wait_for_history(struct sim_cluster *cluster)
         run_for(cluster, SLICE_MS);
     }
     cluster->has_history = first == 1;
+    if (cluster->server_options.retention_ms > CHAOS_DEFAULT_MS && first != 1) {
+        oracle_report(cluster->oracle, "no server has the entries before %" PRIu64, first);
+    }
+}
+
+static bool is_repaired(struct sim_cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->servers_count; i++) {
+        if (cluster->servers[i]->is_damaged) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A warning about lost entries needs a cause. */
+static void check_warnings(struct sim_cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->all_count && cluster->damages == 0; i++) {
+        if (cluster->all[i]->regressions > 0) {
+            oracle_report(cluster->oracle, "server %" PRIu64 " reported a loss without damage",
+                cluster->all[i]->id);
+        }
+    }
+}
+
+/* A majority may have lost entries, and the only other copy of some is in files that were set
+ * aside. No leader may be elected then. */
+static bool needs_operator(struct sim_cluster *cluster)
+{
+    struct log_position longest = {0}, set_aside = {0};
+    uint32_t recovering = 0;
+
+    for (uint32_t i = 0; i < cluster->servers_count; i++) {
+        const struct store *store = cluster->servers[i]->store;
+
+        if (store == NULL) {
+            return false;
+        }
+        recovering += log_loss_exists(&store_repair_state(store)->loss);
+        longest = log_position_max(longest, store_position(store));
+        set_aside = log_position_max(set_aside, store_repair_state(store)->loss.least);
+    }
+    return recovering > cluster->options.servers / 2 && log_position_is_before(longest, set_aside);
 }
 
 static void recover(struct sim_cluster *cluster)
@@ -296,9 +340,17 @@ static void recover(struct sim_cluster *cluster)
     sim_cluster_say(cluster, "everything is mended");
     cluster->crowd.is_ending = true;
     sim_nemesis_heal(cluster->nemesis);
+    for (int ms = 0; ms < RECOVER_MS && needs_operator(cluster); ms += SLICE_MS) {
+        run_for(cluster, SLICE_MS);
+    }
+    cluster->is_blocked = needs_operator(cluster) && !has_leader(cluster);
+    if (cluster->is_blocked) {
+        return;
+    }
     run_until(cluster, has_leader, RECOVER_MS, "nobody leads although everything was mended");
     run_until(cluster, are_idle, RECOVER_MS, "the clients were not answered");
     run_until(cluster, is_settled, RECOVER_MS, "a membership change did not end");
+    run_until(cluster, is_repaired, HISTORY_MS, "a damaged server was not repaired");
     idle(cluster);
     for (uint32_t i = 0; i < cluster->servers_count; i++) {
         probe(cluster, cluster->servers[i], REGISTER_APPEND, keys);
@@ -337,6 +389,7 @@ static void judge(struct sim_cluster *cluster, struct sim_result *result)
     char text[HISTORY_TEXT_MAX];
 
     compare_states(cluster);
+    check_warnings(cluster);
     for (uint32_t i = 0; i < cluster->servers_count && !is_wrong(cluster); i++) {
         enum err err = sim_server_walk(cluster->servers[i]);
 
@@ -378,6 +431,15 @@ static void say_states(const struct sim_cluster *cluster)
             status.applied_index, status.image_index,
             server->store == NULL ? 0 : store_archived(server->store), status.members_count,
             status.is_installing ? ", installing" : "", status.proposals_waiting);
+        if (status.repair.is_recovering) {
+            const struct log_loss *loss = &store_repair_state(server->store)->loss;
+
+            sim_cluster_say(cluster,
+                "its log ends in term %" PRIu64 ", and ended between %" PRIu64 "/%" PRIu64
+                " and %" PRIu64 "/%" PRIu64,
+                store_position(server->store).term, loss->least.term, loss->least.index,
+                loss->most.term, loss->most.index);
+        }
     }
 }
 
@@ -391,6 +453,8 @@ static void fill_result(struct sim_cluster *cluster, struct sim_result *result)
     result->unknown = cluster->crowd.unknown;
     result->acknowledged = oracle_acknowledgements(cluster->oracle);
     result->crashes = cluster->crashes;
+    result->damages = cluster->damages;
+    result->blocked = cluster->is_blocked;
     result->whole = cluster->has_history;
     result->changes = cluster->changes;
     for (uint32_t i = 0; i < cluster->servers_count; i++) {
@@ -482,7 +546,7 @@ void sim_cluster_run(const struct sim_options *options, struct sim_result *out_r
     if (!is_wrong(cluster)) {
         recover(cluster);
     }
-    if (!is_wrong(cluster)) {
+    if (!is_wrong(cluster) && !cluster->is_blocked) {
         judge(cluster, out_result);
     }
     if (is_wrong(cluster)) {

@@ -26,7 +26,8 @@ enum sim_fault {
     SIM_FAULT_CLOCK = 1 << 3,
     SIM_FAULT_PAUSE = 1 << 4,
     SIM_FAULT_MEMBERS = 1 << 5,
-    SIM_FAULT_ALL = (1 << 6) - 1
+    SIM_FAULT_STORAGE = 1 << 6, /* Damage to files: sim_damage.h. */
+    SIM_FAULT_ALL = (1 << 7) - 1
 };
 
 struct sim_options {
@@ -47,8 +48,10 @@ struct sim_result {
     uint32_t acknowledged; /* Commands. */
     uint64_t log_index;    /* At the end. */
     uint32_t crashes;
+    uint32_t damages;
     uint32_t changes;   /* Of the members. */
     uint32_t whole;     /* 1: in the end all have the log from its first entry on. */
+    uint32_t blocked;   /* 1: too much was damaged for a safe election. */
     uint32_t undecided; /* Registers whose history took too long to judge. */
     uint64_t elections_term;
 };
@@ -76,8 +79,10 @@ struct sim_cluster {
     struct sim_client *probe; /* Asks what the harness wants to know. */
     struct sim_nemesis *nemesis;
     bool has_history; /* In the end, all of it. */
+    bool is_blocked;
     uint32_t crashes;
     uint32_t changes;
+    uint32_t damages;
 };
 
 /* A new server of the cluster, not started. */

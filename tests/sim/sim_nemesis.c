@@ -5,17 +5,18 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "sim/sim_damage.h"
 
 #define CLOCK_MS 3600000 /* How far a clock goes wrong. */
 #define TICK_MS 20
 #define MENDS_MAX 256
 #define SCARE_MIN_MS 150 /* As long as a follower waits at least before it stands for election. */
-#define ACTION_MS 350    /* Mean time between two actions. */
+#define ACTION_MS 280    /* Mean time between two actions. */
 #define CHANGE_AGAIN_MS 200
 #define CHANGE_MS 2500 /* Given to one try of a membership change. */
 
 /* What is to be mended, and when. */
-enum mend_kind { MEND_START, MEND_CUT, MEND_LINK, MEND_DISK, MEND_DRIFT, MEND_ARCHIVE };
+enum mend_kind { MEND_START, MEND_CUT, MEND_LINK, MEND_DISK, MEND_DRIFT };
 
 struct mend {
     enum mend_kind kind;
@@ -40,6 +41,7 @@ struct sim_nemesis {
     uint64_t change_ns; /* When to try again. */
     struct replica_change transfer;
     bool is_transfer_out;
+    struct sim_damage *damage;
 };
 
 static uint64_t now_ns(const struct sim_nemesis *nemesis)
@@ -113,9 +115,6 @@ static void carry_out(struct sim_nemesis *nemesis, const struct mend *mend)
     case MEND_DRIFT:
         env_sim_host_set_drift(server->host, 0);
         break;
-    case MEND_ARCHIVE:
-        server->faults.corrupt_index = 0;
-        break;
     }
 }
 
@@ -159,6 +158,11 @@ static void restart_stopped(struct sim_nemesis *nemesis)
         if (server->is_up && server->is_stopped) {
             sim_cluster_say(nemesis->cluster, "server %" PRIu64 " has stopped: %s", server->id,
                 server->error.text);
+            if (server->error.code == ERR_CORRUPT && !server->is_failing) {
+                sim_server_stop(server); /* The server restarts itself to repair its store. */
+                mend_later(nemesis, MEND_START, server, NULL, 0);
+                continue;
+            }
             /* What a failed flush left in the page cache is not to be trusted: the machine goes
              * down with the server. */
             crash(nemesis, server, ENV_SIM_POWER_LOST, 100 + chance(nemesis, 500));
@@ -307,7 +311,11 @@ static void act_members(struct sim_nemesis *nemesis)
     if (chance(nemesis, 2) == 0) {
         act_transfer(nemesis);
     } else if (cluster->servers_count > cluster->options.servers) {
-        sim_nemesis_leave(nemesis, any_server(nemesis));
+        struct sim_server *server = any_server(nemesis);
+
+        if (sim_damage_can_spare(cluster, server)) { /* As `member remove` checks. */
+            sim_nemesis_leave(nemesis, server);
+        }
     } else if (cluster->all_count < SIM_IDS_MAX) {
         sim_nemesis_join(nemesis);
     }
@@ -482,6 +490,23 @@ static void act_pause(struct sim_nemesis *nemesis)
     env_sim_host_pause(server->host, now_ns(nemesis) + for_ms * ENV_SIM_MS);
 }
 
+static void act_storage(struct sim_nemesis *nemesis)
+{
+    struct sim_server *server = any_server(nemesis);
+
+    if (server == nemesis->changing || nemesis->change_phase == CHANGE_LEAVING ||
+        !sim_damage_inflict(nemesis->damage, server)) {
+        return;
+    }
+    if (!server->is_up) {
+        mend_later(nemesis, MEND_START, server, NULL, chance(nemesis, 800));
+    }
+    /* The other copies may be out of reach when it returns. */
+    if (chance(nemesis, 2) == 0 && (nemesis->cluster->options.faults & SIM_FAULT_CRASH) != 0) {
+        act_crash(nemesis);
+    }
+}
+
 static void act(struct sim_nemesis *nemesis)
 {
     static const struct {
@@ -496,6 +521,8 @@ static void act(struct sim_nemesis *nemesis)
         {SIM_FAULT_CLOCK, act_clock},
         {SIM_FAULT_PAUSE, act_pause},
         {SIM_FAULT_MEMBERS, act_members},
+        {SIM_FAULT_STORAGE, act_storage},
+        {SIM_FAULT_STORAGE, act_storage},
     };
     uint64_t choice = chance(nemesis, sizeof actions / sizeof actions[0]);
 
@@ -512,6 +539,7 @@ static void on_tick(void *data)
     mend_due(nemesis, now_ns(nemesis));
     restart_stopped(nemesis);
     change_advance(nemesis);
+    sim_damage_tick(nemesis->damage);
     if (nemesis->is_loose && now_ns(nemesis) >= nemesis->act_ns) {
         act(nemesis);
     }
@@ -525,6 +553,7 @@ struct sim_nemesis *sim_nemesis_create(struct sim_cluster *cluster)
 
     CHECK(nemesis != NULL);
     nemesis->cluster = cluster;
+    nemesis->damage = sim_damage_create(cluster);
     CHECK(env_timer_create(cluster->env, on_tick, nemesis, &nemesis->timer) == ERR_OK);
     env_timer_start(nemesis->timer, TICK_MS, TICK_MS);
     return nemesis;
@@ -534,6 +563,7 @@ void sim_nemesis_destroy(struct sim_nemesis **nemesis)
 {
     if (*nemesis != NULL) {
         env_timer_destroy(&(*nemesis)->timer);
+        sim_damage_destroy(&(*nemesis)->damage);
         free(*nemesis);
         *nemesis = NULL;
     }

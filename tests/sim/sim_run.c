@@ -23,7 +23,8 @@ static const struct {
     unsigned faults;
 } fault_names[] = {{"all", SIM_FAULT_ALL}, {"crash", SIM_FAULT_CRASH},
     {"network", SIM_FAULT_NETWORK}, {"disk", SIM_FAULT_DISK}, {"clock", SIM_FAULT_CLOCK},
-    {"pause", SIM_FAULT_PAUSE}, {"members", SIM_FAULT_MEMBERS}, {"none", 0}};
+    {"pause", SIM_FAULT_PAUSE}, {"members", SIM_FAULT_MEMBERS}, {"storage", SIM_FAULT_STORAGE},
+    {"none", 0}};
 
 #define FAULT_NAMES (sizeof fault_names / sizeof fault_names[0])
 
@@ -35,7 +36,8 @@ static const char usage[] =
     "  --servers S     servers of the cluster (default 3)\n"
     "  --clients C     clients (default 6)\n"
     "  --chaos MS      how long things fail, on virtual time (default 12000)\n"
-    "  --faults LIST   which, of all,crash,network,disk,clock,pause,members,none (default all)\n"
+    "  --faults LIST   which, of all,crash,network,disk,clock,pause,members,storage,none\n"
+    "                  (default all)\n"
     "  --twice         run each seed twice and compare the hashes\n"
     "  --verbose       tell what happens\n"
     "  --help          this\n";
@@ -210,7 +212,9 @@ static bool run_seed(
     total->acknowledged += result.acknowledged;
     total->log_index += result.log_index;
     total->crashes += result.crashes;
+    total->damages += result.damages;
     total->changes += result.changes;
+    total->blocked += result.blocked;
     total->whole += result.whole;
     total->undecided += result.undecided;
     total->elections_term += result.elections_term;
@@ -247,11 +251,12 @@ int main(int argc, char **argv)
     printf("%" PRIu64 " seeds, %" PRIu64 " failed; %" PRIu64
            " s of virtual time in %.1f s, %" PRIu32 " commands acknowledged, %" PRIu64
            " requests answered, %" PRIu64 " of unknown outcome, "
-           "%" PRIu32 " crashes, %" PRIu32 " members changed, %" PRIu32 " logs whole, %" PRIu64
-           " terms, %" PRIu32 " histories undecided\n",
+           "%" PRIu32 " crashes, %" PRIu32 " disks damaged, %" PRIu32 " members changed, %" PRIu32
+           " logs whole, %" PRIu64 " terms, %" PRIu32 " histories undecided, %" PRIu32
+           " blocked by damage\n",
         arguments.count, failed, total.virtual_ms / 1000,
         (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9,
-        total.acknowledged, total.answered, total.unknown, total.crashes, total.changes,
-        total.whole, total.elections_term, total.undecided);
+        total.acknowledged, total.answered, total.unknown, total.crashes, total.damages,
+        total.changes, total.whole, total.elections_term, total.undecided, total.blocked);
     return failed == 0 ? 0 : 1;
 }

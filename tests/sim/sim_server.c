@@ -157,10 +157,18 @@ static void on_stopped(void *data, const struct error *error)
     server->is_stopped = true;
     server->error = *error;
     env_sim_note(server->sim, server->id << 48 ^ (uint64_t)error->code);
-    if (!server->is_failing) {
+    if (!server->is_failing && !(server->is_damaged && error->code == ERR_CORRUPT)) {
         oracle_report(server->oracle, "server %" PRIu64 " has stopped without a reason: %s",
             server->id, error->text);
     }
+}
+
+static void on_repair(void *data, enum replica_repair_event event, const char *text)
+{
+    struct sim_server *server = data;
+
+    (void)text;
+    server->regressions += event == REPLICA_FOLLOWER_REGRESSED;
 }
 
 /* -- Connections ------------------------------------------------------------------------------- */
@@ -259,20 +267,24 @@ struct sim_server *sim_server_create(struct env_sim *sim, uint64_t id, struct or
 
 static enum err open_replica(struct sim_server *server, struct env *env)
 {
-    static const struct replica_callbacks callbacks = {
-        .on_role_changed = on_role_changed, .on_applied = on_applied, .on_stopped = on_stopped};
+    static const struct replica_callbacks callbacks = {.on_role_changed = on_role_changed,
+        .on_applied = on_applied,
+        .on_stopped = on_stopped,
+        .on_repair = on_repair};
     struct store_start start = {0};
     struct store_options store_options = {.dir = SIM_DIR,
         .archive_ops = &archive_memory_ops,
         .journal_size = server->options.journal_size,
         .retention_ms = server->options.retention_ms,
-        .archive_delay_ms = 20};
+        .archive_delay_ms = 20,
+        .rebuilds = true};
     struct replica_options replica_options = {.id = server->id,
         .long_size = 1,
         .address = server->address,
         .image_entries = server->options.image_entries,
         .trail_entries = server->options.trail_entries,
-        .image_pace_ms = 100};
+        .image_pace_ms = 100,
+        .scrub_pause_ms = 1000};
     struct peers_options peers_options = {.id = server->id, .address = server->address};
     struct archive_identity identity = {.server_id = server->id};
     enum err err;
@@ -280,6 +292,9 @@ static enum err open_replica(struct sim_server *server, struct env *env)
     memcpy(peers_options.cluster_id, cluster_id, sizeof cluster_id);
     memcpy(identity.cluster_id, cluster_id, sizeof cluster_id);
     err = store_open(env, &store_options, &server->store, &start, &server->error);
+    if (err == ERR_OK && start.mark.index < server->faults.corrupt_index) {
+        server->faults.corrupt_index = 0; /* The damaged archive was set aside. */
+    }
     if (err == ERR_OK && !start.has_identity) {
         err = store_set_identity(server->store, &identity);
     }

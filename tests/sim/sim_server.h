@@ -52,8 +52,10 @@ struct sim_server {
     bool is_stopped;       /* The replica has stopped for good. */
     bool is_failing;       /* A fault was put in that may stop it or keep it from starting. */
     bool is_full;          /* Its disk is. */
+    bool is_damaged;       /* Its files were damaged, and the repair is not complete. */
     int64_t wall_jumps_ms; /* What its wall clock has jumped by, summed up. */
     bool is_gone;          /* Removed from the cluster for ever. */
+    uint32_t regressions;  /* Followers that it has found to have lost entries. */
     struct error error;    /* Why it has stopped or does not start. */
     struct store *store;   /* These while it is up. */
     struct peers *peers;

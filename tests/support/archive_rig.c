@@ -85,7 +85,7 @@ enum err archive_rig_image(
     struct archive_rig *rig, uint64_t index, uint64_t size, bool is_installed)
 {
     struct archive_image image = {.index = index, .term = 1, .revision_next = index + 1};
-    struct journal_position journal = {.sequence = 2};
+    struct journal_position journal = {.sequence = UINT32_MAX}; /* After every segment. */
     enum err err = archive_lmdb_ops.image_begin(rig->archive);
     uint8_t bytes[10000];
 

@@ -76,7 +76,8 @@ static enum err write_recovery(struct recovery *recovery, struct error *error)
     AUTO(store_close) struct store *store = NULL;
     const struct store_options options = {.dir = recovery->dir,
         .archive_ops = &archive_lmdb_ops,
-        .journal_size = STORE_JOURNAL_SIZE_DEFAULT};
+        .journal_size = STORE_JOURNAL_SIZE_DEFAULT,
+        .allows_loss = true /* check_loss() has decided that. */};
     const struct lockout_options lockout = {.env = recovery->env,
         .view = recovery->server.view,
         .members = &recovery->server.members,
@@ -145,6 +146,31 @@ static enum err check_others_are_down(const struct stopped_server *server, struc
                      "with --dry-run)");
 }
 
+/* The other servers are locked out for good, with whatever only they have. */
+static enum err check_loss(const struct stopped_server *server, struct error *error)
+{
+    const struct data_log *log = &server->log;
+    struct archive_floor floor = {0};
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s/archive: %s", log->dir, err_text(err));
+    }
+    if (log->loss.code != ERR_OK) {
+        return error_set(error, ERR_FORBIDDEN,
+            "this server lacks entries that it has acknowledged: recover another server, or accept "
+            "the loss with --allow-data-loss");
+    }
+    if (log->has_watermark ? log->lacks_history
+                           : floor.index > 1 && floor.has_chain && server->members.count > 1) {
+        return error_set(error, ERR_FORBIDDEN,
+            "this server has not fetched the history before entry %" PRIu64
+            " from the others: recover another server, or accept the loss with --allow-data-loss",
+            floor.index);
+    }
+    return ERR_OK;
+}
+
 static enum err prepare(
     struct recovery *recovery, const struct arguments *arguments, struct error *error)
 {
@@ -173,7 +199,9 @@ static enum err prepare(
         return error_set(
             error, ERR_INVALID, "%s is a fork, which needs no recovery", recovery->dir);
     }
-    return arguments->dry_run ? ERR_OK : check_others_are_down(&recovery->server, error);
+    err = arguments->dry_run ? ERR_OK : check_others_are_down(&recovery->server, error);
+    return err == ERR_OK && !arguments->allow_data_loss ? check_loss(&recovery->server, error)
+                                                        : err;
 }
 
 /* -- The command ------------------------------------------------------------------------------- */
@@ -186,6 +214,7 @@ static void report(const struct recovery *recovery, bool is_dry_run)
     printf("server %" PRIu64 ": the log ends at term %" PRIu64 ", index %" PRIu64
            " (revision %" PRIu64 ")\n",
         own_id, server->last_term, server->last_index, view_stat(server->view)->revision);
+    printf("its history starts at entry %" PRIu64 "\n", server->log.stat.index_first);
     for (uint32_t i = 0; i < server->members.count; i++) {
         const struct member *member = &server->members.items[i];
 

@@ -55,6 +55,11 @@ static enum err read_stopped(struct migration *migration, struct view **out_view
     enum err err =
         data_log_open(migration->env, migration_get(migration, "dataDir"), &log, &migration->error);
 
+    if (err == ERR_OK && log.loss.code != ERR_OK) {
+        return error_set(&migration->error, log.loss.code,
+            "%s: the handback would lose acknowledged changes; start the server first",
+            log.loss.text);
+    }
     if (err == ERR_OK) {
         err = replay_create(false, &replay);
     }

@@ -89,7 +89,7 @@ static void share_lag(struct backup_shipper *shipper)
 static void on_timer_expired(void *data)
 {
     struct backup_shipper *shipper = data;
-    const struct backup_name timeline = backup_shipper_timeline(shipper);
+    const struct backup_name timeline = backup_shipper_timeline(shipper->options.machine);
     struct replica_status status;
     uint64_t term;
 

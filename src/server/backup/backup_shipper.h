@@ -16,6 +16,7 @@
 
 #include "log/status_pack.h"
 #include "server/authority.h"
+#include "server/backup/backup_object.h"
 #include "server/backup/backup_store.h"
 #include "server/state_machine.h"
 
@@ -40,6 +41,9 @@ struct backup_shipper;
 /* The error names a wrong setting. An unreachable destination is no error here. */
 MUST_USE enum err backup_shipper_create(const struct backup_shipper_options *options,
     struct backup_shipper **out_shipper, struct error *error);
+
+/* The current timeline according to the replicated state. */
+struct backup_name backup_shipper_timeline(const struct state_machine *machine);
 
 /* A NULL shipper reports that there is no backup. */
 struct status_backup backup_shipper_status(const struct backup_shipper *shipper);

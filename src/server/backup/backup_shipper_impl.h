@@ -107,9 +107,6 @@ void backup_task_submit(
  * whether it succeeded and the shipper is still open. */
 bool backup_task_finish(struct backup_shipper *shipper, struct backup_task *task, enum err result);
 
-/* The current timeline according to the replicated state. */
-struct backup_name backup_shipper_timeline(const struct backup_shipper *shipper);
-
 /* Start any work that is due. The task must be idle. */
 void backup_log_step(struct backup_shipper *shipper, const struct replica_status *status);
 void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_status *status);

@@ -300,7 +300,7 @@ static void on_confirmed(struct replica_read *read, enum err result)
     struct backup_log *log = &shipper->log;
 
     if (result != ERR_OK || backup_shipper_is_closed(shipper) ||
-        backup_shipper_timeline(shipper).timeline != shipper->timeline.timeline) {
+        backup_shipper_timeline(shipper->options.machine).timeline != shipper->timeline.timeline) {
         log->task.is_busy = false;
     } else if (log->tip.index == 0) {
         resume(shipper);

@@ -44,10 +44,10 @@ bool backup_task_finish(struct backup_shipper *shipper, struct backup_task *task
     return false;
 }
 
-struct backup_name backup_shipper_timeline(const struct backup_shipper *shipper)
+struct backup_name backup_shipper_timeline(const struct state_machine *machine)
 {
     const struct object_key key = timeline_key();
-    const struct object *object = state_get(state_machine_state(shipper->options.machine), &key);
+    const struct object *object = state_get(state_machine_state(machine), &key);
     struct backup_name timeline = {.kind = BACKUP_TIMELINE, .timeline = BACKUP_TIMELINE_FIRST};
 
     if (object != NULL && backup_timeline_decode(object_body(object), &timeline) == ERR_OK) {

@@ -27,10 +27,12 @@ static void on_snapshot_stored(void *data, const struct snapshot_writer_draft *d
 
 static bool find_other(void *data, uint32_t turn, char out_address[ENV_ADDRESS_MAX])
 {
+    const struct history_hosts *hosts = data;
     struct replica_status status;
 
-    replica_status(((struct history_hosts *)data)->writer.replica, &status);
-    for (uint32_t i = 0; status.is_fetching_history && i < status.members_count; i++) {
+    replica_status(hosts->writer.replica, &status);
+    for (uint32_t i = 0;
+         (status.is_fetching_history || hosts->was_repaired) && i < status.members_count; i++) {
         uint32_t at = (turn + i) % status.members_count;
 
         if (status.members[at].id != status.id) {
@@ -138,6 +140,12 @@ void history_hosts_forget(struct history_hosts *hosts)
     if (hosts->log_indexer != NULL) {
         log_indexer_host_invalidate(hosts->log_indexer);
     }
+}
+
+void history_hosts_note_repair(struct history_hosts *hosts)
+{
+    hosts->was_repaired = true;
+    history_hosts_forget(hosts);
 }
 
 void history_hosts_close(struct history_hosts *hosts)

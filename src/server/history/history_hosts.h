@@ -33,6 +33,7 @@ struct history_hosts {
     struct record_writer writer;    /* Writes state-hash records. */
     struct purger *purger;
     struct incident_monitor *incidents; /* NULL: it is disabled. */
+    bool was_repaired; /* The snapshot at which the log begins may have been dropped. */
 };
 
 struct history_hosts_options {
@@ -59,6 +60,9 @@ MUST_USE enum err history_hosts_open(
  * Call when data was purged from the log: anything derived from the log meanwhile may contain it.
  */
 void history_hosts_forget(struct history_hosts *hosts);
+
+/* Damaged records were replaced or dropped: rebuild what is missing. */
+void history_hosts_note_repair(struct history_hosts *hosts);
 
 /* Start no more work. Accepts a zeroed struct, and may be called repeatedly. */
 void history_hosts_close(struct history_hosts *hosts);

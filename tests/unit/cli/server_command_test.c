@@ -120,7 +120,7 @@ static void a_journal_whose_archive_is_lost_is_damage(void **cmocka_state)
     assert_int_equal(unlink(path), 0);
     assert_int_equal(
         reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, NULL), EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "no archive that identifies their server"));
+    assert_non_null(strstr(rig.err, "/archive is missing"));
 }
 
 static void a_token_may_stand_in_a_file(void **cmocka_state)

@@ -238,7 +238,6 @@ static void a_file_cut_short_is_named(void **cmocka_state)
     assert_int_equal(env_file_truncate(file, 100 * 4096), ERR_OK);
     assert_int_equal(archive_rig_open(rig), ERR_CORRUPT);
     assert_non_null(strstr(rig->rig.error.text, "/archive"));
-    assert_non_null(strstr(rig->rig.error.text, "backup"));
 }
 
 static void damaged_meta_pages_are_named(void **cmocka_state)

@@ -115,13 +115,17 @@ static void a_file_that_nothing_refers_to_goes_at_the_next_start(void **cmocka_s
     struct env_file *file = NULL;
     size_t count = tome_rig_count_files(rig, "volume-");
 
-    assert_int_equal(
-        env_file_open(rig->rig.env, store_rig_path(&rig->rig, "volume-0000000000abcdef"),
-            ENV_FILE_CREATE, &file, NULL),
-        ERR_OK);
-    env_file_close(&file);
-    assert_int_equal(archive_rig_open(rig), ERR_OK);
-    assert_int_equal(tome_rig_count_files(rig, "volume-"), count);
+    /* The second one is newer than the archive, which may then be an old copy. */
+    for (int i = 0; i < 2; i++) {
+        const char *name = i == 0 ? "volume-0000000000000002" : "volume-0000000000abcdef";
+
+        assert_int_equal(env_file_open(rig->rig.env, store_rig_path(&rig->rig, name),
+                             ENV_FILE_CREATE | ENV_FILE_EXCLUSIVE, &file, NULL),
+            ERR_OK);
+        env_file_close(&file);
+        assert_int_equal(archive_rig_open(rig), ERR_OK);
+        assert_int_equal(tome_rig_count_files(rig, "volume-"), count + (size_t)i);
+    }
 }
 
 static void a_backup_is_one_whole_file(void **cmocka_state)

@@ -54,7 +54,6 @@ static void a_damaged_record_before_another_one_is_corruption(void **cmocka_stat
     assert_int_equal(journal_rig_open(rig), ERR_CORRUPT);
     assert_non_null(strstr(rig->error.text, "journal-00"));
     assert_non_null(strstr(rig->error.text, "8192"));
-    assert_non_null(strstr(rig->error.text, "rejoin the cluster as a new server"));
 }
 
 static void a_damaged_head_before_another_record_is_corruption(void **cmocka_state)

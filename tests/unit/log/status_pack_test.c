@@ -40,6 +40,9 @@ static void fill(struct status_record *record)
     }
     record->archived_index = 11;
     record->index_first = 12;
+    record->snapshot_first = 20;
+    record->has_repair = true;
+    status->repair.is_damaged = true;
     record->archive_size = 13;
     record->archive_used = 14;
     record->journal_size = 15;

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/member_survey.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+
+enum { MEMBER_TIMEOUT_S = 3, POLL_MS = 200, REPORT_MS = 2000 };
+
+/* False if the member does not answer. */
+static bool ask_member(const struct console *console, const struct replica_member *member,
+    struct status_record *out_record)
+{
+    AUTO(console_close) struct console other = {0};
+    struct arguments arguments = *console->arguments;
+    struct error ignored = {0};
+
+    arguments.server = member->address;
+    arguments.timeout = MEMBER_TIMEOUT_S;
+    return member->is_connected && console_open(&other, &arguments, &ignored) == ERR_OK &&
+           console_status(&other, out_record, &ignored) == ERR_OK &&
+           out_record->replica.id == member->id;
+}
+
+bool member_survey_covers(const struct status_record *holder, const struct status_record *leaving)
+{
+    const struct replica_status *status = &holder->replica;
+    bool has_entries, has_snapshot;
+
+    /* Damage that the leaving member shares is no reason to keep it, but that cannot be told. */
+    if (status->repair.is_damaged || status->is_installing) {
+        return false;
+    }
+    /* It has the log from its start, or its own retention has dropped what came before. */
+    if (holder->index_first <= 1 || (holder->has_repair && !status->is_fetching_history)) {
+        return true;
+    }
+    if (leaving == NULL) {
+        return !status->repair.lacks_history;
+    }
+    /* A server cannot give the oldest entry of a trimmed log. The others are of use only with a
+     * snapshot to replay them from. */
+    has_entries = holder->index_first <= leaving->index_first + (leaving->index_first > 1);
+    has_snapshot =
+        !holder->has_repair || leaving->snapshot_first == 0 ||
+        (holder->snapshot_first != 0 && holder->snapshot_first <= leaving->snapshot_first);
+    return has_entries && has_snapshot;
+}
+
+/* -- member list ------------------------------------------------------------------------------- */
+
+static const char *name_state(const struct replica_status *status,
+    const struct replica_member *member, const struct status_record *own, bool is_json)
+{
+    if (member->id == status->leader_id) {
+        return "leader";
+    }
+    if (!member->is_connected) {
+        return is_json ? "unreached" : "offline";
+    }
+    return own != NULL && own->replica.repair.is_recovering ? "repairing" : "follower";
+}
+
+static const char *name_history(const struct status_record *own)
+{
+    return own->replica.repair.is_damaged      ? "damaged"
+           : own->replica.repair.lacks_history ? "fetching"
+                                               : "complete";
+}
+
+static void print_json(
+    const struct replica_member *member, const char *state, const struct status_record *own)
+{
+    printf("{\"id\":%" PRIu64 ",\"address\":\"%s\",\"role\":\"%s\",\"state\":\"%s\"", member->id,
+        member->address, member->is_voter ? "voter" : "learner", state);
+    if (own != NULL) {
+        printf(",\"firstIndex\":%" PRIu64 ",\"lastIndex\":%" PRIu64, own->index_first,
+            own->replica.stored_index);
+    }
+    if (own != NULL && own->has_repair) {
+        printf(",\"history\":\"%s\"", name_history(own));
+    }
+    printf("}\n");
+}
+
+/* `match` is the last entry that the leader knows the member to have, or 0. */
+static void print_row(const struct replica_member *member, const char *state,
+    const struct status_record *own, uint64_t match)
+{
+    char last[24] = "-", history[64] = "-";
+
+    if (own != NULL || match != 0) {
+        snprintf(last, sizeof last, "%" PRIu64, own != NULL ? own->replica.stored_index : match);
+    }
+    if (own != NULL) {
+        snprintf(history, sizeof history, "from entry %" PRIu64 "%s%s", own->index_first,
+            own->has_repair ? ", " : "", own->has_repair ? name_history(own) : "");
+    }
+    printf("%-6" PRIu64 " %-28s %-8s %-9s %-11s %s\n", member->id, member->address,
+        member->is_voter ? "voter" : "learner", state, last, history);
+}
+
+void member_survey_print(
+    const struct console *console, const struct status_record *asked, bool is_json)
+{
+    const struct replica_status *status = &asked->replica;
+
+    if (!is_json) {
+        printf("%-6s %-28s %-8s %-9s %-11s %s\n", "ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX",
+            "HISTORY");
+    }
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+        struct status_record record;
+        const struct status_record *own = member->id == status->id               ? asked
+                                          : ask_member(console, member, &record) ? &record
+                                                                                 : NULL;
+        const char *state = name_state(status, member, own, is_json);
+
+        if (is_json) {
+            print_json(member, state, own);
+        } else {
+            print_row(member, state, own, status->match_index[i]);
+        }
+    }
+}
+
+/* -- member remove ----------------------------------------------------------------------------- */
+
+struct survey {
+    bool is_covered;
+    bool has_leaving;       /* The leaving member has answered. */
+    uint64_t leaving_first; /* Its oldest entry. */
+    uint64_t best_id; /* The remaining member with the oldest entry; 0 if none has answered. */
+    uint64_t best_first;
+    bool is_best_damaged;
+};
+
+/* The server that the console is connected to may have an address that only the others reach. */
+static bool ask(struct console *console, const struct status_record *asked, uint32_t position,
+    struct status_record *out_record)
+{
+    const struct replica_member *member = &asked->replica.members[position];
+    struct error ignored = {0};
+
+    return (member->id == asked->replica.id &&
+               console_status(console, out_record, &ignored) == ERR_OK &&
+               out_record->replica.id == member->id) ||
+           ask_member(console, member, out_record);
+}
+
+static struct survey take_survey(
+    struct console *console, const struct status_record *asked, uint64_t id)
+{
+    const struct replica_status *status = &asked->replica;
+    struct status_record leaving, holder;
+    struct survey survey = {0};
+
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        if (status->members[i].id == id && ask(console, asked, i, &leaving)) {
+            survey.has_leaving = true;
+            survey.leaving_first = leaving.index_first;
+        }
+    }
+    for (uint32_t i = 0; i < status->members_count && !survey.is_covered; i++) {
+        if (status->members[i].id == id || !ask(console, asked, i, &holder)) {
+            continue;
+        }
+        /* A member that is behind may yet get a snapshot in place of its history. */
+        survey.is_covered = holder.replica.stored_index >= status->commit_index &&
+                            member_survey_covers(&holder, survey.has_leaving ? &leaving : NULL);
+        if (survey.best_id == 0 || holder.index_first < survey.best_first) {
+            survey.best_id = holder.replica.id;
+            survey.best_first = holder.index_first;
+            survey.is_best_damaged = holder.replica.repair.is_damaged;
+        }
+    }
+    return survey;
+}
+
+static void describe(const struct survey *survey, uint64_t id, char *out, size_t size)
+{
+    if (survey->best_id == 0) {
+        snprintf(out, size, "no other server answers");
+    } else if (survey->is_best_damaged) {
+        snprintf(out, size, "the history on server %" PRIu64 " is damaged", survey->best_id);
+    } else if (!survey->has_leaving) {
+        snprintf(out, size,
+            "server %" PRIu64 " does not answer, and may have the only copy of the entries before "
+            "%" PRIu64,
+            id, survey->best_first);
+    } else if (survey->best_first > survey->leaving_first + 1) {
+        snprintf(out, size,
+            "only server %" PRIu64 " has the entries %" PRIu64 " to %" PRIu64 " (%" PRIu64
+            " left to copy)",
+            id, survey->leaving_first, survey->best_first - 1,
+            survey->best_first - survey->leaving_first);
+    } else {
+        snprintf(out, size, "server %" PRIu64 " is still catching up", survey->best_id);
+    }
+}
+
+static void on_paused(void *data)
+{
+    env_posix_stop(data);
+}
+
+static void pause_briefly(struct env *env)
+{
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+
+    if (env_timer_create(env, on_paused, env, &timer) == ERR_OK) {
+        env_timer_start(timer, POLL_MS, 0);
+        env_posix_run(env);
+    }
+}
+
+enum err member_survey_await_copy(
+    struct console *console, const struct status_record *asked, uint64_t id, struct error *error)
+{
+    uint64_t deadline_ms = 0, report_ms = 0, best_first = 0;
+
+    for (;;) {
+        struct survey survey = take_survey(console, asked, id);
+        uint64_t now_ms = env_now_ms(console->env);
+        char text[160];
+
+        if (console->is_interrupted) {
+            return error_set(error, ERR_CANCELED, "interrupted; the server was not removed");
+        }
+        if (survey.is_covered) {
+            return ERR_OK;
+        }
+        describe(&survey, id, text, sizeof text);
+        if (deadline_ms == 0 || (survey.best_first != 0 && survey.best_first < best_first)) {
+            deadline_ms = now_ms + console->timeout_ms;
+            best_first = survey.best_first != 0 ? survey.best_first : UINT64_MAX;
+        }
+        if (now_ms >= deadline_ms) {
+            return error_set(error, ERR_FORBIDDEN,
+                "removing server %" PRIu64 " could lose history: %s; try again later, or accept "
+                "the loss with --allow-data-loss",
+                id, text);
+        }
+        if (now_ms >= report_ms) {
+            fprintf(stderr, "reckon member remove: waiting: %s\n", text);
+            report_ms = now_ms + REPORT_MS;
+        }
+        pause_briefly(console->env);
+    }
+}

@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "log/replica_impl.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/trace.h"
+#include "log/repair/quarantine.h"
+
+enum {
+    SCRUB_BYTES_PER_MS = 4096,             /* 4 MB/s. */
+    SCRUB_PAUSE_FACTOR = 9,                /* The scrub runs a tenth of the time, */
+    SCRUB_PAUSE_MAX_MS = 24 * 3600 * 1000, /* but starts at least once a day. */
+    PROBE_PAUSE_MS = 1000,
+    REMOVE_PAUSE_MS = 60000,
+    STALL_ROUNDS = 3,
+    LEADERLESS_REPORT_MS = 30000,
+    FIRST_STEP = 4096 /* The noted oldest entry is updated after retention has dropped so many. */
+};
+
+__attribute__((format(printf, 3, 4))) static void report(
+    struct replica *replica, enum replica_repair_event event, const char *format, ...)
+{
+    char text[ERROR_TEXT_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    replica->repair.damages += event == REPLICA_DAMAGE_FOUND;
+    replica->repair.repairs += event == REPLICA_REPAIRED;
+    trace(event == REPLICA_REPAIRED ? TRACE_INFO : TRACE_WARNING, "repair", "%s", text);
+    if (replica->callbacks.on_repair != NULL) {
+        replica->callbacks.on_repair(replica->data, event, text);
+    }
+}
+
+void replica_repair_note_regression(void *data, uint64_t id, uint64_t index)
+{
+    report(data, REPLICA_FOLLOWER_REGRESSED,
+        "server %" PRIu64 " has lost entries up to %" PRIu64
+        " that it had acknowledged, and gets them again: its disk is damaged, or was restored from "
+        "a copy",
+        id, index);
+}
+
+/* -- The Raft snapshot ------------------------------------------------------------------------- */
+
+void replica_repair_replace_image(struct replica *replica)
+{
+    if (!replica->is_image_damaged) {
+        replica->is_image_damaged = true;
+        report(replica, REPLICA_DAMAGE_FOUND,
+            "%s/archive: the Raft snapshot at entry %" PRIu64 " is damaged",
+            store_dir(replica->store), replica->image_index);
+    }
+}
+
+void replica_repair_note_image(struct replica *replica)
+{
+    if (replica->is_image_damaged) {
+        replica->is_image_damaged = false;
+        report(replica, REPLICA_REPAIRED, "%s/archive: replaced the damaged Raft snapshot",
+            store_dir(replica->store));
+    }
+}
+
+/* -- The scrub --------------------------------------------------------------------------------- */
+
+static bool is_known_damage(const struct repair *repair, const struct damaged_range *damage)
+{
+    return damage->first >= repair->unrepaired_first && damage->last <= repair->unrepaired_last;
+}
+
+void replica_repair_note_fetched(struct replica *replica, enum err result)
+{
+    struct repair *repair = &replica->repair;
+    const struct damaged_range *damage = &repair->current->damage;
+
+    repair->phase = REPAIR_RESTING;
+    if (result == ERR_OK) {
+        report(replica, REPLICA_REPAIRED,
+            "%s: replaced the damaged entries %" PRIu64 " to %" PRIu64 " with verified copies",
+            store_dir(replica->store), damage->first, damage->last);
+        return;
+    }
+    repair->needs_rebuild |= result == ERR_CORRUPT;
+    repair->has_pass_failed = true;
+    if (!is_known_damage(repair, damage)) {
+        report(replica, REPLICA_REPAIR_FAILED,
+            "%s: cannot repair entries %" PRIu64 " to %" PRIu64 " yet: %s",
+            store_dir(replica->store), damage->first, damage->last,
+            result == ERR_GONE ? "no reachable server or backup has an intact copy"
+                               : err_text(result));
+    }
+    if (repair->unrepaired_last == 0 || damage->first < repair->unrepaired_first) {
+        repair->unrepaired_first = damage->first;
+    }
+    if (damage->last > repair->unrepaired_last) {
+        repair->unrepaired_last = damage->last;
+    }
+}
+
+static void end_pass(struct replica *replica, uint64_t now_ms)
+{
+    struct repair *repair = &replica->repair;
+    uint64_t pause_ms = (now_ms - repair->pass_begun_ms) * SCRUB_PAUSE_FACTOR;
+
+    if (repair->has_pass_failed || pause_ms < replica->options.scrub_pause_ms) {
+        pause_ms = replica->options.scrub_pause_ms;
+    }
+    if (!repair->has_pass_failed) {
+        repair->unrepaired_first = repair->unrepaired_last = 0;
+    }
+    repair->has_pass_failed = false;
+    repair->passes++;
+    repair->due_ms = now_ms + (pause_ms < SCRUB_PAUSE_MAX_MS ? pause_ms : SCRUB_PAUSE_MAX_MS);
+    repair->pass.phase = SCRUB_START;
+}
+
+static void take_finding(struct replica *replica, const struct scrubber *scrubber)
+{
+    const char *dir = store_dir(replica->store);
+
+    if (scrubber->finding == SCRUB_FOUND_ENTRIES) {
+        char name[STORE_FILE_NAME_SIZE];
+
+        store_name_damaged_file(replica->store, name);
+        replica->repair.phase = REPAIR_WAITING;
+        if (!is_known_damage(&replica->repair, &scrubber->damage)) {
+            report(replica, REPLICA_DAMAGE_FOUND,
+                "%s/%s: entries %" PRIu64 " to %" PRIu64 " are damaged", dir, name,
+                scrubber->damage.first, scrubber->damage.last);
+        }
+    } else if (scrubber->finding == SCRUB_FOUND_IMAGE) {
+        replica_repair_replace_image(replica);
+    } else if (scrubber->finding == SCRUB_FOUND_RECORD) {
+        report(replica, REPLICA_DAMAGE_FOUND, "%s/archive: %s is damaged", dir,
+            scrubber->tables.repaired);
+        report(replica, REPLICA_REPAIRED, "%s/archive: dropped %s, which is rebuilt from the log",
+            dir, scrubber->tables.repaired);
+    }
+}
+
+static enum err run_step(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    return scrubber_step(LIST_ITEM(job, struct repair, job)->current, ops, archive);
+}
+
+static void on_step_done(struct store_job *job, enum err result)
+{
+    struct replica *replica = LIST_ITEM(job, struct replica, repair.job);
+    struct repair *repair = &replica->repair;
+    uint64_t now_ms;
+
+    if (!replica_returned(replica)) {
+        return;
+    }
+    now_ms = env_now_ms(replica->env);
+    repair->phase = REPAIR_RESTING;
+    repair->bytes += repair->current->size;
+    if (repair->current == &repair->pass) {
+        repair->due_ms = now_ms + repair->pass.size / SCRUB_BYTES_PER_MS;
+    }
+    if (result == ERR_OK) {
+        take_finding(replica, repair->current);
+        return;
+    }
+    if (result == ERR_CORRUPT && !repair->needs_rebuild) {
+        report(replica, REPLICA_DAMAGE_FOUND,
+            "%s/archive: its structure is damaged, so it has to be replaced as a whole",
+            store_dir(replica->store));
+    } else if (result != ERR_CORRUPT && !repair->has_pass_failed) {
+        trace(TRACE_WARNING, "repair", "%s/archive: the scrub failed, and will start again: %s",
+            store_dir(replica->store), err_text(result));
+    }
+    repair->needs_rebuild |= result == ERR_CORRUPT;
+    repair->has_pass_failed = true;
+    repair->current->phase = SCRUB_DONE;
+}
+
+static void scrub(struct replica *replica, uint64_t now_ms)
+{
+    struct repair *repair = &replica->repair;
+    uint64_t index = now_ms >= repair->probe_due_ms ? store_take_damaged_index(replica->store) : 0;
+
+    if (index != 0 && repair->probe.phase != SCRUB_ENTRIES) {
+        repair->probe = (struct scrubber){
+            .phase = SCRUB_ENTRIES, .next = index, .last = store_archived(replica->store)};
+        repair->probe_due_ms = now_ms + PROBE_PAUSE_MS;
+    }
+    if (repair->pass.phase == SCRUB_DONE) {
+        end_pass(replica, now_ms);
+    }
+    repair->current = repair->probe.phase == SCRUB_ENTRIES ? &repair->probe : &repair->pass;
+    if (repair->current == &repair->pass && now_ms < repair->due_ms) {
+        return;
+    }
+    if (repair->current->phase == SCRUB_START) {
+        repair->pass_begun_ms = now_ms;
+    }
+    repair->phase = REPAIR_SCRUBBING;
+    repair->job = (struct store_job){.run = run_step, .on_done = on_step_done};
+    replica->pending++;
+    store_submit(replica->store, &repair->job, scrubber_writes(repair->current));
+}
+
+/* Replacing the archive takes this server out for a while, so the others must be complete. */
+static bool can_be_spared(const struct replica *replica)
+{
+    const struct members *members = consensus_members(replica->consensus);
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (members->items[i].id != replica->options.id &&
+            !peers_is_up(replica->peers, members->items[i].id)) {
+            return false;
+        }
+    }
+    return replica->leader_id != 0 && store_repair_state(replica->store)->has_peers;
+}
+
+/* -- Lost entries and files -------------------------------------------------------------------- */
+
+/* A leader that this server has matched counts none of its lost acknowledgements any more. All
+ * that they helped to commit is within the commit index that it had announced by then. */
+static bool has_caught_up(struct replica *replica)
+{
+    struct repair *repair = &replica->repair;
+
+    if (consensus_has_matched(replica->consensus) && repair->matched_term != replica->term) {
+        repair->matched_term = replica->term;
+        repair->target = replica->heard_commit;
+    }
+    return replica->applied_term == replica->term &&
+           (replica->role == REPLICA_LEADER ||
+               (repair->matched_term == replica->term && replica->applied >= repair->target));
+}
+
+static void follow_loss(struct replica *replica, struct repair_state *state, uint64_t now_ms)
+{
+    struct repair *repair = &replica->repair;
+
+    if (has_caught_up(replica)) {
+        state->loss = (struct log_loss){0};
+        report(replica, REPLICA_REPAIRED,
+            "%s: this server has all committed writes again, up to entry %" PRIu64,
+            store_dir(replica->store), replica->applied);
+    } else if (replica->leader_id != 0 || repair->stall_report_ms == 0) {
+        repair->stall_report_ms = now_ms + LEADERLESS_REPORT_MS;
+    } else if (now_ms >= repair->stall_report_ms) {
+        repair->stall_report_ms = now_ms + LEADERLESS_REPORT_MS;
+        trace(TRACE_WARNING, "repair",
+            "%s; no leader can be elected until a server with the lost entries is back: start the "
+            "other servers, or if their data is gone, see reckon recover --help",
+            state->cause);
+    }
+}
+
+/* A server cannot give the oldest entry of a trimmed log. */
+bool replica_repair_needs_history(const struct replica *replica)
+{
+    const struct repair_state *state = store_repair_state(replica->store);
+    const struct history_fetch *history = &replica->history;
+
+    return state->quarantines > 0 && history->is_missing && !history->is_complete &&
+           (!history->has_floor || state->first <= 1 || history->floor.index > state->first + 1);
+}
+
+static enum err remove_files(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    struct replica *replica = LIST_ITEM(job, struct replica, repair.job);
+
+    (void)ops;
+    (void)archive;
+    return quarantine_remove(replica->env, store_dir(replica->store));
+}
+
+static void on_files_removed(struct store_job *job, enum err result)
+{
+    struct replica *replica = LIST_ITEM(job, struct replica, repair.job);
+    struct repair_state state;
+
+    if (!replica_returned(replica)) {
+        return;
+    }
+    replica->repair.phase = REPAIR_RESTING;
+    if (result != ERR_OK) {
+        replica->repair.remove_due_ms = env_now_ms(replica->env) + REMOVE_PAUSE_MS;
+        trace(TRACE_WARNING, "repair", "cannot delete %s/" QUARANTINE_PREFIX "*: %s",
+            store_dir(replica->store), err_text(result));
+        return;
+    }
+    state = *store_repair_state(replica->store);
+    state.quarantines = 0;
+    store_set_repair_state(replica->store, &state);
+}
+
+/* The files go once a scrub has read their replacement, whose history reaches back as far. They
+ * must not stay for ever, because a redaction does not reach them. */
+static void follow_quarantine(struct replica *replica, uint64_t now_ms)
+{
+    struct repair *repair = &replica->repair;
+    const char *dir = store_dir(replica->store);
+
+    if (replica_repair_needs_history(replica)) {
+        repair->verified_passes = 0;
+        if (replica->history.rounds >= STALL_ROUNDS && !repair->is_stall_reported) {
+            repair->is_stall_reported = true;
+            report(replica, REPLICA_REPAIR_FAILED,
+                "no reachable server or backup has the entries before %" PRIu64
+                "; %s/" QUARANTINE_PREFIX "* may have them, and is kept",
+                replica->history.floor.index, dir);
+        }
+        return;
+    }
+    if (repair->phase != REPAIR_RESTING) {
+        return;
+    }
+    if (repair->verified_passes == 0) {
+        repair->verified_passes = repair->passes + 1;
+        repair->pass = (struct scrubber){0};
+        repair->due_ms = 0;
+    }
+    if (repair->passes < repair->verified_passes || repair->unrepaired_last != 0 ||
+        repair->needs_rebuild || now_ms < repair->remove_due_ms) {
+        return;
+    }
+    trace(TRACE_INFO, "repair", "the repair is complete: deleting %s/" QUARANTINE_PREFIX "*", dir);
+    repair->phase = REPAIR_REMOVING;
+    repair->job = (struct store_job){.run = remove_files, .on_done = on_files_removed};
+    replica->pending++;
+    store_submit(replica->store, &repair->job, true);
+}
+
+/* Keep what the next start needs to know before it can read the log. */
+static void update_state(struct replica *replica, uint64_t now_ms)
+{
+    const struct repair_state *stored = store_repair_state(replica->store);
+    const struct members *members = consensus_members(replica->consensus);
+    uint64_t floor = replica->repair.pass.floor;
+    struct repair_state state = *stored;
+
+    if (log_loss_exists(&state.loss)) {
+        follow_loss(replica, &state, now_ms);
+    }
+    /* During a recovery, the log may end at an old membership. */
+    if (members->count > 0 && !(state.has_peers && log_loss_exists(&state.loss))) {
+        state.has_peers = !members_is_sole_voter(members, replica->options.id);
+    }
+    state.lacks_history = replica->history.is_expected && state.has_peers;
+    if (state.quarantines == 0 && floor != 0 &&
+        (state.first == 0 || floor < state.first || floor >= state.first + FIRST_STEP)) {
+        state.first = floor;
+    }
+    if (log_loss_exists(&state.loss) != log_loss_exists(&stored->loss) ||
+        state.has_peers != stored->has_peers || state.lacks_history != stored->lacks_history ||
+        state.first != stored->first) {
+        store_set_repair_state(replica->store, &state);
+    }
+}
+
+void replica_repair_tick(struct replica *replica, uint64_t now_ms)
+{
+    const struct repair_state *state = store_repair_state(replica->store);
+    struct repair *repair = &replica->repair;
+
+    if (!replica->is_start_told) {
+        return;
+    }
+    if (!repair->is_start_reported && log_loss_exists(&state->loss)) {
+        report(replica, REPLICA_DAMAGE_FOUND, "%s", state->cause);
+    }
+    repair->is_start_reported = true;
+    update_state(replica, now_ms);
+    if (state->quarantines > 0 && !log_loss_exists(&state->loss)) {
+        follow_quarantine(replica, now_ms);
+    }
+    if (repair->needs_rebuild && can_be_spared(replica)) {
+        struct error error = {0};
+
+        store_report_damage(replica->store, "the scrub", &error);
+        replica_stop(replica, error.code, "%s", error.text);
+    } else if (repair->phase == REPAIR_WAITING &&
+               replica_history_repair(replica, &repair->current->damage)) {
+        repair->phase = REPAIR_FETCHING;
+    } else if (repair->phase == REPAIR_RESTING && !replica->receive.is_active) {
+        scrub(replica, now_ms);
+    }
+}
+
+struct replica_repair_status replica_repair_status(const struct replica *replica)
+{
+    const struct repair_state *state = store_repair_state(replica->store);
+    const struct repair *repair = &replica->repair;
+
+    return (struct replica_repair_status){.is_recovering = log_loss_exists(&state->loss),
+        .is_damaged = log_loss_exists(&state->loss) || state->quarantines > 0 ||
+                      repair->unrepaired_last != 0 || repair->needs_rebuild ||
+                      repair->phase == REPAIR_WAITING || repair->phase == REPAIR_FETCHING ||
+                      replica->is_image_damaged,
+        .lacks_history = replica->history.is_expected && state->has_peers,
+        .damages = repair->damages,
+        .repairs = repair->repairs,
+        .scrub_passes = repair->passes,
+        .scrub_bytes = repair->bytes};
+}
