@@ -35,8 +35,9 @@ enum level {
     LEVEL_EXTENSIONS = 6, /* Custom resources, admission webhooks and policies, guards. */
     LEVEL_PRODUCTION = 7, /* The kinds and stored forms that version 0.4.0 adds (level.md). */
     LEVEL_0_5 = 8,        /* The stored forms that version 0.5.0 adds (level.md). */
+    LEVEL_0_6 = 9,        /* The stored forms that version 0.6.0 adds (level.md). */
 
-    LEVEL_NEWEST = LEVEL_0_5 /* The highest supported level; new clusters start at it. */
+    LEVEL_NEWEST = LEVEL_0_6 /* The highest supported level; new clusters start at it. */
 };
 
 /* The highest level that may be written. It can exceed LEVEL_NEWEST. O(1). */
