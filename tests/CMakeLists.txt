@@ -102,3 +102,8 @@ add_test(NAME schema/field-types COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tests/tools/schema_fields_test.py ${CMAKE_C_COMPILER}
     -I${PROJECT_SOURCE_DIR}/src -I${PROJECT_BINARY_DIR}/generated)
 set_tests_properties(schema/field-types PROPERTIES LABELS unit)
+
+add_test(NAME schema/releases COMMAND ${Python3_EXECUTABLE} -B
+    ${PROJECT_SOURCE_DIR}/tests/tools/schema_releases_test.py)
+set_tests_properties(schema/releases PROPERTIES LABELS unit
+    ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tools)

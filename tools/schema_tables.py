@@ -46,6 +46,7 @@ class Struct:
         self.checks = []
         self.is_atomic = self.is_json = self.is_recursive = self.is_union = False
         self.gvk = None
+        self.level = 0
 
     @property
     def full(self):
@@ -69,6 +70,7 @@ class Field:
         self.checks = []
         # In protobuf: the number of the message around it, where there is one, and its own.
         self.numbers = (0, 0)
+        self.since, self.level, self.is_removed = None, 0, False
 
 
 class Kind:
@@ -102,6 +104,7 @@ class Tables:
         self.kinds = []
         self.package = None
         self.order = []
+        self.releases = {}
 
     def read(self, path):
         self.current = self.subject = None
@@ -140,6 +143,8 @@ class Tables:
             self.current = self.subject = None
         elif words[0] == "order":
             self.order += words[1:]
+        elif words[0] == "release" and len(words) == 4 and words[2] == "level":
+            self.releases[words[1]] = int(words[3])
         elif words[0] == "kind" and len(words) in (2, 4):
             self.current = self.subject = Kind(*self.group[:2], words[1], words[2:])
             self.current.where, self.current.package = self.where, self.package
@@ -288,6 +293,10 @@ class Tables:
         elif name == "merge":
             field.flags.append("MERGE")
             field.merge_key = value or None
+        elif name == "since":
+            field.since = value
+        elif name == "removed":
+            field.is_removed = True
         elif name == "retain":
             field.flags.append("RETAIN_KEYS")
         elif name == "check":
@@ -331,6 +340,7 @@ class Tables:
         for kind in self.kinds:
             for path in (kind.counted or []) + (kind.heartbeat or [])[:1]:
                 self.check_path(kind, path)
+        self.set_levels()
         depths = {}
         for struct in self.structs.values():
             self.where = struct.where
@@ -344,6 +354,23 @@ class Tables:
         place = {group[:2]: number for number, group in enumerate(self.groups)}
         self.kinds.sort(key=lambda k: (place.get((k.group, k.version), len(place)),
                                        k.plural, k.name))
+
+    def set_levels(self):
+        fields = [(struct, field) for struct in self.structs.values() for field in struct.fields]
+        for _, field in fields:
+            if field.since is None:
+                continue
+            self.where = field.where
+            if field.since not in self.releases:
+                raise Bad("there is no line: release %s level N" % field.since)
+            if field.fallback is not None or {"ALWAYS", "NEEDED"} & set(field.flags):
+                raise Bad("a field with since= must be optional and have no default, because "
+                          "objects that have it are refused during an upgrade")
+            field.level = self.releases[field.since]
+        for _ in range(DEPTH_MAX):
+            for struct, field in fields:
+                struct.level = max(struct.level, field.level,
+                                   field.target.level if field.target else 0)
 
     def check_names(self):
         """A name stands for one kind of stored objects, whatever its versions and forms."""
@@ -494,6 +521,7 @@ class Writer:
             ".type = SCHEMA_" + field.type, ".shape = SCHEMA_" + field.shape,
             ".list = SCHEMA_LIST_" + field.list,
             ".format = SCHEMA_FORMAT_" + (field.format or "NONE"),
+            ".level = %d" % field.level,
             ".outer = %d" % field.numbers[0], ".number = %d" % field.numbers[1]]))
 
     def struct(self, struct):
@@ -527,6 +555,7 @@ class Writer:
             ".has_protobuf = " + ("false" if struct.is_json else "true"),
             ".check = SCHEMA_CHECK_" + (struct.check or "NONE"),
             ".fill = SCHEMA_FILL_" + (struct.fill or "NONE"),
+            ".level = %d" % struct.level,
             ".is_recursive = " + ("true" if struct.is_recursive else "false"),
             ".is_union = " + ("true" if struct.is_union else "false"),
             ".is_atomic = " + ("true" if struct.is_atomic else "false")])))

@@ -10,10 +10,12 @@
 
 #include "agent/config/kubelet_flags.h"
 #include "agent/eviction/pressure.h"
+#include "base/kubernetes_version.h"
 #include "schema/tree.h"
 
 #define NODE_DOC_LEASE_S 40
-#define NODE_DOC_VERSION "v1.36.0-reckon" RECKON_VERSION /* Of the kubelet that it stands for. */
+/* Of the kubelet that it stands for. */
+#define NODE_DOC_VERSION "v" KUBERNETES_VERSION ".0-reckon" RECKON_VERSION
 #define NODE_DOC_NAMESPACE "kube-node-lease"
 
 struct node_doc_facts {

@@ -26,6 +26,8 @@ static struct doc version_of(struct exchange *exchange, struct tree *tree)
 
 static void answer_version(struct exchange *exchange)
 {
+    static const char previous_minor[] = {
+        '0' + (KUBERNETES_MINOR - 1) / 10, '0' + (KUBERNETES_MINOR - 1) % 10, '\0'};
     static const struct {
         const char *key;
         const char *value;
@@ -35,7 +37,7 @@ static void answer_version(struct exchange *exchange)
         {"emulationMajor", EXCHANGE_MAJOR},
         {"emulationMinor", EXCHANGE_MINOR},
         {"minCompatibilityMajor", EXCHANGE_MAJOR},
-        {"minCompatibilityMinor", "35"},
+        {"minCompatibilityMinor", previous_minor},
         {"gitVersion", ""},
         {"gitCommit", RECKON_COMMIT},
         {"gitTreeState", RECKON_TREE_STATE},

@@ -22,13 +22,14 @@
 #include "api/slow/exchange_errand.h"
 #include "api/watch/exchange_socket.h"
 #include "api/webhook/exchange_webhook.h"
+#include "base/kubernetes_version.h"
 #include "schema/removal.h"
 #include "schema/tree.h"
 #include "writer/admission/dynamic/admission_request.h"
 #include "writer/failure.h"
 
 #define EXCHANGE_MAJOR "1"
-#define EXCHANGE_MINOR "36"
+#define EXCHANGE_MINOR KUBERNETES_MINOR_TEXT
 #define EXCHANGE_VERSION "v" EXCHANGE_MAJOR "." EXCHANGE_MINOR ".0+reckon-" RECKON_VERSION
 
 #define EXCHANGE_ATTEMPTS_MAX 1000 /* Of a change whose object others change at the same time. */

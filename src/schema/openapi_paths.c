@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/openapi_paths.h"
 
+#include "base/kubernetes_version.h"
 #include "base/text.h"
 
 #define META "io.k8s.apimachinery.pkg.apis.meta.v1."
@@ -565,7 +566,7 @@ struct doc openapi_paths_info(struct tree *tree)
     struct doc made = doc_object();
 
     tree_set(tree, &made, "title", doc_text("Kubernetes"));
-    tree_set(tree, &made, "version", doc_text("1.36"));
+    tree_set(tree, &made, "version", doc_text(KUBERNETES_VERSION));
     return made;
 }
 

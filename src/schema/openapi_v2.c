@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/kubernetes_version.h"
 #include "base/protobuf.h"
 #include "schema/openapi_v3.h"
 #include "schema/tree.h"
@@ -314,7 +315,7 @@ enum err openapi_v2_write(struct buffer *buffer)
     part_init(&paths);
     put_text(&document, DOCUMENT_SWAGGER, "2.0");
     put_text(&info, INFO_TITLE, "Kubernetes");
-    put_text(&info, INFO_VERSION, "1.36");
+    put_text(&info, INFO_VERSION, KUBERNETES_VERSION);
     put_part(&document, DOCUMENT_INFO, &info);
     for (size_t i = 0; i < count; i++) {
         if (kinds[i].plural[0] != '\0' &&

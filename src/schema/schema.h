@@ -119,6 +119,7 @@ struct schema_field {
     uint8_t outer;  /* In protobuf: the number of the message that the field is in where that is a
                        field of its own there; else 0. */
     uint8_t number; /* Its own number there; 0 where it has none. */
+    uint8_t level;  /* The cluster level from which it may be stored; 0: any. */
 };
 
 struct schema_struct {
@@ -134,6 +135,7 @@ struct schema_struct {
     uint16_t numbered_count;
     uint8_t check;  /* enum schema_check, run behind its fields. */
     uint8_t fill;   /* enum schema_fill, run before the fallbacks of its fields. */
+    uint8_t level;  /* The highest level of the fields in it and below it. */
     bool is_atomic; /* x-kubernetes-map-type: atomic. */
     bool has_protobuf;
     bool is_recursive; /* Contains itself. Nothing in it has a default or a check. */

@@ -9,15 +9,17 @@ import shutil
 import subprocess
 import sys
 
+# The intended differences in tests/twin are those from this release.
+KUBERNETES = "1.34"
 PACKAGES = {
     "actionlint": ["actionlint>=1.7,<2"],
     "coredns": ["coredns>=1.8.4,<2"],
     "flux": ["flux>=2.6,<3"],
     "helm": ["kubernetes-helm>=4,<5"],
     "k9s": ["k9s>=0.50,<1"],
-    "kubectl": ["kubernetes-client>=1.34,<2"],
-    "kube-proxy": ["kubernetes-node>=1.34,<2"],
-    "kubernetes": ["kubernetes-server>=1.34,<2", "etcd>=3.4,<4"],
+    "kubectl": ["kubernetes-client=" + KUBERNETES],
+    "kube-proxy": ["kubernetes-node=" + KUBERNETES],
+    "kubernetes": ["kubernetes-server=" + KUBERNETES, "etcd>=3.4,<4"],
     "minio": ["minio-server>=2025"],
     "nodejs": ["nodejs>=20,<23"],
     "opa": ["opa>=1.17,<2"],
@@ -28,6 +30,8 @@ PACKAGES = {
 
 def install(name):
     """The directory of the environment. Exits with 77 (skipped) if micromamba is missing."""
+    if name == "kubernetes" and "RECKON_KUBERNETES" in os.environ:
+        return pathlib.Path(os.environ["RECKON_KUBERNETES"])
     cache = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon")) / "conda"
     digest = hashlib.sha256(" ".join(PACKAGES[name]).encode()).hexdigest()[:8]
     prefix = cache / ("%s-%s" % (name, digest))

@@ -6,6 +6,7 @@
 
 #include "agent/grpc/grpc_client.h"
 #include "base/auto.h"
+#include "base/kubernetes_version.h"
 #include "base/protobuf.h"
 
 enum {
@@ -161,7 +162,7 @@ static enum err start_call(struct grpc_check *check, struct bytes service)
     AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
     struct grpc_request request = {.authority = check->address,
         .method = "/grpc.health.v1.Health/Check",
-        .user_agent = "kube-probe/1.36",
+        .user_agent = "kube-probe/" KUBERNETES_VERSION,
         .response_max = ANSWER_MAX};
 
     protobuf_writer_init(&writer, 2 * GRPC_CHECK_SERVICE_MAX);

@@ -12,6 +12,7 @@
 #include "api/http/http_head.h"
 #include "base/arena.h"
 #include "base/auto.h"
+#include "base/kubernetes_version.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/tree.h"
@@ -408,7 +409,8 @@ static enum err add_field(struct buffer *fields, struct bytes name, struct bytes
 static const struct {
     const char *name;
     const char *value;
-} defaults[] = {{"User-Agent", "kube-probe/1.36"}, {"Accept", "*/*"}, {"Connection", "close"}};
+} defaults[] = {
+    {"User-Agent", "kube-probe/" KUBERNETES_VERSION}, {"Accept", "*/*"}, {"Connection", "close"}};
 
 enum { DEFAULTS = sizeof defaults / sizeof defaults[0] };
 

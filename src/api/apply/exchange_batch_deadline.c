@@ -9,7 +9,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
-#include "writer/custom/custom_writing.h"
+#include "writer/admission/admission_level.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -137,7 +137,7 @@ bool exchange_batch_add_deadline(struct exchange *exchange)
     if (!exchange->is_dry_run) {
         tree_set(tree, &rollback->more, "deadline", deadline.doc);
     }
-    err = custom_writing_check_level(&admission);
+    err = admission_level_check(&admission);
     if (err == ERR_OK) {
         err = rollback_deadline_write(&deadline, writing);
     }

@@ -8,6 +8,7 @@
 #include "schema/pod/pod_limits.h"
 #include "schema/resize/pod_size.h"
 #include "writer/admission/admission_external_ips.h"
+#include "writer/admission/admission_level.h"
 #include "writer/admission/admission_limits.h"
 #include "writer/admission/admission_pod.h"
 #include "writer/admission/admission_priority.h"
@@ -336,16 +337,14 @@ enum err admission_rules_fill(struct admission *admission)
 enum err admission_rules_apply(const struct admission *admission)
 {
     const struct rule *rule = rule_of(admission->kind);
+    enum err err;
 
     if (admission->kind->custom != NULL) {
         return custom_writing_admit(admission);
     }
-    if (admission->kind->level > 0) {
-        enum err err = custom_writing_check_level(admission);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+    err = admission_level_check(admission);
+    if (err != ERR_OK) {
+        return err;
     }
     if (rule == NULL || (admission->old != NULL ? rule->change : rule->create) == NULL) {
         return ERR_OK;

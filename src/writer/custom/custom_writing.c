@@ -5,44 +5,10 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "schema/field/field.h"
-#include "state/level.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 #include "writer/metadata.h"
-
-/* -- The cluster level ------------------------------------------------------------------------- */
-
-enum err custom_writing_check_level(const struct admission *admission)
-{
-    const struct writing_source *source = &admission->writing->source;
-    unsigned level = admission->kind->level;
-    struct bytes lagging = bytes_of_string("");
-    const struct object *object;
-    struct view_list list;
-    enum err err;
-
-    if (admission->old != NULL || view_level(source->view) >= level) {
-        return ERR_OK;
-    }
-    err = view_list_resource(&list, source->view, bytes_of_string(LEVEL_GROUP),
-        bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        struct level_record record = level_of(object);
-        struct object_key key;
-
-        err = object_key_decode(object_key_encoded(object), &key);
-        if (err == ERR_OK && record.level < level && !text_is(key.name, LEVEL_CLUSTER)) {
-            lagging = text_format(source->arena, "%.*s; server %.*s runs %.*s", TEXT_OF(lagging),
-                TEXT_OF(key.name), TEXT_OF(record.version));
-        }
-    }
-    return err != ERR_OK
-               ? err
-               : admission_forbid(admission,
-                     text_format(source->arena, "all servers must run reckon %s or newer%.*s",
-                         level_version(level), TEXT_OF(lagging)));
-}
 
 /* -- Custom resources -------------------------------------------------------------------------- */
 

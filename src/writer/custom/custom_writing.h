@@ -11,10 +11,6 @@
 
 #include "writer/admission/admission_rules.h"
 
-/* Refuse a new object whose kind needs a cluster level that was not reached, naming the servers
- * that lag. ERR_FORBIDDEN. */
-MUST_USE enum err custom_writing_check_level(const struct admission *admission);
-
 /* Make the command depend on the revision of the CRD of `kind`. Errors as writing_guard(). */
 MUST_USE enum err custom_writing_guard(struct writing *writing, const struct schema_kind *kind);
 
