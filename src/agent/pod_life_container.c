@@ -488,6 +488,9 @@ void pod_life_on_probed(struct step *step)
     if (!input->is_success) {
         pod_life_tell(step, true, input->container, "Unhealthy", "%s probe failed: %s",
             names[input->probe], input->text == NULL ? "" : input->text);
+    } else if (input->text != NULL && input->text[0] != '\0') {
+        pod_life_tell(step, true, input->container, "ProbeWarning", "%s probe warning: %s",
+            names[input->probe], input->text);
     }
     if (!input->is_decided) {
         return;

@@ -624,6 +624,10 @@ void pod_worker_start(struct pod_worker *worker, bool is_adopted)
     worker->is_started = true;
     worker->is_adopted = is_adopted;
     input.reason = pod_admission_check(worker->shared.gate, &worker->copy->spec, message);
+    _Static_assert(sizeof message >= POD_RESIZE_MESSAGE_MAX, "both checks write the message");
+    if (input.reason == NULL) {
+        input.reason = pod_worker_check_fit(worker, message);
+    }
     if (input.reason == NULL && has_port_conflict(worker)) {
         input.reason = "NodePorts";
         input.text = "Predicate NodePorts failed: node(s) didn't have free ports for the requested "

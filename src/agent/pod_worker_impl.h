@@ -169,6 +169,10 @@ void pod_worker_resize(struct pod_worker *worker);
 /* Before the start: take the sizes in effect from the status that an earlier agent has written. */
 void pod_worker_recover_sizes(struct pod_worker *worker);
 
+/* The reason and message if the node has no room for the new pod's requests; else NULL. */
+const char *pod_worker_check_fit(
+    const struct pod_worker *worker, char out_message[POD_RESIZE_MESSAGE_MAX]);
+
 /* -- What the pod has written (pod_worker_storage.c) ------------------------------------------- */
 
 /* Have it measured from time to time, where the pod has a limit. */

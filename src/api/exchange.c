@@ -393,7 +393,7 @@ static void route_and_dispatch(struct exchange *exchange)
 
     exchange_past_find(exchange);
     exchange_custom_route(exchange);
-    if (exchange_go_aside(exchange)) {
+    if (!exchange_meter_check_timeout(exchange) || exchange_go_aside(exchange)) {
         return;
     }
     if (route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD ||

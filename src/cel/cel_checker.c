@@ -281,6 +281,11 @@ static const struct cel_type *try_overload(
 static const struct cel_type *reject_call(struct checker *checker, const struct cel_node *node)
 {
     char types[ERROR_TEXT_MAX / 2] = "", text[CEL_TYPE_TEXT_MAX];
+    /* Kubernetes writes operators as _>_, !_ and @in. */
+    bool is_operator = node->name.size > 0 && strchr("!%&*+-/<=>|", node->name.base[0]) != NULL;
+    const char *before = text_is(node->name, "in")        ? "@"
+                         : is_operator && node->count > 1 ? "_"
+                                                          : "";
     size_t size = 0;
 
     for (size_t i = 0; i < node->count && size < sizeof types; i++) {
@@ -289,7 +294,8 @@ static const struct cel_type *reject_call(struct checker *checker, const struct 
             (size_t)snprintf(types + size, sizeof types - size, "%s%s", i > 0 ? ", " : "", text);
     }
     cel_reject(checker->compiler, ERR_INVALID, node->offset,
-        "found no matching overload for '%.*s' applied to '(%s)'", TEXT_OF(node->name), types);
+        "found no matching overload for '%s%.*s%s' applied to '(%s)'", before, TEXT_OF(node->name),
+        is_operator ? "_" : "", types);
     return DYN;
 }
 

@@ -151,6 +151,13 @@ def like_the_kubelet(here):
         pod(here, name, {"ports": [{"containerPort": 80, "hostPort": 21099}]}, nodeName="node1")
         ready(here, "port")
     here.k("wait", "--for=jsonpath={.status.reason}=NodePorts", "pod/same-port", WAIT)
+    pod(here, "too-large", {"resources": size("10000", "32Mi")}, nodeName="node1")
+    here.k("wait", "--for=jsonpath={.status.reason}=OutOfcpu", "pod/too-large", WAIT)
+    pod(here, "subpath", {"volumeMounts": [{"name": "v", "mountPath": "/v", "subPath": "new"}]},
+        securityContext={"fsGroup": 123}, volumes=[{"name": "v", "emptyDir": {"medium": "Memory"}}])
+    ready(here, "subpath")
+    same(inside(here, "subpath", "stat -c %a,%g /v"), "3777,123")
+    here.k("delete", "pod", "too-large", "subpath")
 
     pod(here, "init", restartPolicy="Never", initContainers=[container("init", "false")])
     here.k("wait", "--for=jsonpath={.status.phase}=Failed", "pod/init", WAIT)

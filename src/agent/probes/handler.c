@@ -18,6 +18,7 @@
 #include "schema/tree.h"
 
 enum { FIELDS_MAX = 256 << 10, REDIRECTS_MAX = 10, URL_MAX = ENV_ADDRESS_MAX + 128 };
+enum { WARNING_BODY_MS = 250 };
 
 /* A command in a container may end behind its handler. */
 struct command {
@@ -45,6 +46,7 @@ struct handler {
     struct probe_target target; /* Only its address, but with httpGet. */
     char url[URL_MAX];          /* As far as it is shown. */
     bool is_sleep;
+    bool has_warning; /* A redirect was not followed; `said` collects its body. */
     bool is_ended;
     enum err result; /* Known at the beginning, as the text: told from the timer. */
     char text[HANDLER_TEXT_MAX];
@@ -78,6 +80,14 @@ static void end_if_said(struct handler *handler)
     }
 }
 
+static void end_with_warning(struct handler *handler)
+{
+    char said[HANDLER_TEXT_MAX];
+
+    said[utf8_mend(bytes_of(handler->said, handler->said_size), said, sizeof said - 1)] = '\0';
+    end(handler, ERR_OK, said);
+}
+
 static void time_out(struct handler *handler)
 {
     char text[HANDLER_TEXT_MAX];
@@ -104,6 +114,8 @@ static void on_timer_expired(void *data)
     if (handler->has_failed) { /* Something that it left behind holds its output open. */
         handler->open_outputs = 0;
         end_if_said(handler);
+    } else if (handler->has_warning) {
+        end_with_warning(handler);
     } else if (handler->text[0] != '\0' || handler->is_sleep) {
         end(handler, handler->result, handler->text);
     } else {
@@ -234,7 +246,13 @@ static void judge(struct handler *handler, unsigned code)
 {
     char text[HANDLER_TEXT_MAX];
 
-    if (code >= 200 && code < 400) {
+    if (code >= 300 && code < 400) {
+        handler->has_warning = true;
+        on_output(handler, bytes_of_string("Probe terminated redirects, Response body: "));
+        env_timer_start(handler->timer, WARNING_BODY_MS, 0);
+        return;
+    }
+    if (code >= 200 && code < 300) {
         end(handler, ERR_OK, "");
         return;
     }
@@ -292,8 +310,12 @@ static void on_reply_begun(void *data, struct http_reply *reply, struct bytes he
 
 static void on_reply_progress(void *data, struct http_reply *reply, struct buffer *body)
 {
-    (void)data;
+    struct handler *handler = data;
+
     (void)reply;
+    if (handler->has_warning && body->size > 0) {
+        on_output(handler, buffer_bytes(body));
+    }
     buffer_clear(body);
 }
 
@@ -303,6 +325,10 @@ static void on_reply_ended(void *data, enum err result, const char *text, bool i
     char message[HANDLER_TEXT_MAX];
 
     (void)is_sent;
+    if (handler->has_warning) {
+        end_with_warning(handler);
+        return;
+    }
     if (api_connection_is_ready(handler->web) || result == ERR_TLS) {
         snprintf(message, sizeof message, "Get \"%s\": %s", handler->url, text);
     } else {

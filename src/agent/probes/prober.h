@@ -16,7 +16,7 @@
 struct prober;
 
 /* `is_decided`: as many in a row as the threshold asks for; a command that could not be started is
- * told, but does not count. `text` says what failed. */
+ * told, but does not count. `text` says what failed; after a success it is a warning or "". */
 typedef void (*prober_fn)(void *data, bool is_success, bool is_decided, const char *text);
 
 struct prober_options {

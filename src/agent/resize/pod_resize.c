@@ -25,29 +25,39 @@ const char *pod_resize_check(const struct host_facts *host,
     const int64_t capacity[POD_SIZE_RESOURCES] = {
         host_facts_allocatable_cpu(host), host_facts_allocatable_memory(host)};
     struct pod_resize_requests before = {0}, wanted = {0};
-    const char *reason = NULL;
 
     pod_resize_add(&before, allocated);
     pod_resize_add(&wanted, desired);
     for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
         if (wanted.of[i] <= before.of[i]) {
-            continue;
-        }
-        if (wanted.of[i] > capacity[i]) {
+            wanted.of[i] = 0;
+        } else if (wanted.of[i] > capacity[i]) {
             (void)snprintf(out_message, POD_RESIZE_MESSAGE_MAX,
                 "Node didn't have enough capacity: %s, requested: %lld, capacity: %lld",
                 pod_size_name(i), (long long)wanted.of[i], (long long)capacity[i]);
             return "Infeasible";
         }
-        if (reason == NULL && others->of[i] > capacity[i] - wanted.of[i]) {
+    }
+    return pod_resize_check_new(host, others, &wanted, out_message) != NULL ? "Deferred" : NULL;
+}
+
+const char *pod_resize_check_new(const struct host_facts *host,
+    const struct pod_resize_requests *others, const struct pod_resize_requests *wanted,
+    char out_message[POD_RESIZE_MESSAGE_MAX])
+{
+    const int64_t capacity[POD_SIZE_RESOURCES] = {
+        host_facts_allocatable_cpu(host), host_facts_allocatable_memory(host)};
+
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        if (wanted->of[i] > 0 && others->of[i] > capacity[i] - wanted->of[i]) {
             (void)snprintf(out_message, POD_RESIZE_MESSAGE_MAX,
                 "Node didn't have enough resource: %s, requested: %lld, used: %lld, capacity: %lld",
-                pod_size_name(i), (long long)wanted.of[i], (long long)others->of[i],
+                pod_size_name(i), (long long)wanted->of[i], (long long)others->of[i],
                 (long long)capacity[i]);
-            reason = "Deferred";
+            return i == POD_SIZE_CPU ? "OutOfcpu" : "OutOfmemory";
         }
     }
-    return reason;
+    return NULL;
 }
 
 bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size)

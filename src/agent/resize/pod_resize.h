@@ -39,6 +39,12 @@ const char *pod_resize_check(const struct host_facts *host,
     const struct pod_resize_requests *others, const struct doc *allocated,
     const struct doc *desired, char out_message[POD_RESIZE_MESSAGE_MAX]);
 
+/* Check whether a new pod fits beside `others`. Returns NULL if so, else "OutOfcpu" or
+ * "OutOfmemory" with a message. */
+const char *pod_resize_check_new(const struct host_facts *host,
+    const struct pod_resize_requests *others, const struct pod_resize_requests *wanted,
+    char out_message[POD_RESIZE_MESSAGE_MAX]);
+
 /* Whether the container's resizePolicy requires a restart to change from `size` to its allocated
  * size. */
 bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size);

@@ -16,6 +16,7 @@
 #include "schema/tree.h"
 
 #define EMPTY_MODE 0777
+#define MEMORY_MODE 01777 /* The default of tmpfs, which the kubelet keeps. */
 #define FILES_MODE 0755
 #define SECRETS_SIZE_MAX (16u << 20)
 #define LISTED_MAX 65536
@@ -142,7 +143,7 @@ static enum err make_volume(
     case VOLUME_EMPTY:
         return volume_disk_folder(path, EMPTY_MODE, group, error);
     case VOLUME_MEMORY:
-        return volume_disk_memory(path, plan->size_max, EMPTY_MODE, group, error);
+        return volume_disk_memory(path, plan->size_max, MEMORY_MODE, group, error);
     case VOLUME_HUGE_PAGES:
         return volume_disk_huge_pages(
             path, plan->page_size, plan->size_max, EMPTY_MODE, group, error);

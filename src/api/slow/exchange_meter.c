@@ -7,6 +7,26 @@
 
 enum { HTTP_GATEWAY_TIMEOUT = 504 };
 
+bool exchange_meter_check_timeout(struct exchange *exchange)
+{
+    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
+    const struct route *route = &exchange->route;
+    struct bytes timeout = url_parameter(&exchange->url, "timeout");
+    size_t sign = text_begins(timeout, "-") || text_begins(timeout, "+");
+    uint64_t ms;
+
+    /* As in Kubernetes, long-running requests ignore the parameter. */
+    if (timeout.size == 0 || route->verb == ROUTE_WATCH ||
+        (route->subresource != NULL &&
+            schema_list_has(streams, bytes_of_string(route->subresource->name))) ||
+        text_read_duration(bytes_of(timeout.base + sign, timeout.size - sign), &ms)) {
+        return true;
+    }
+    exchange_refuse(exchange, 400, "BadRequest",
+        "invalid timeout specified in the request URL: expected a duration such as 30s");
+    return false;
+}
+
 static uint64_t timeout_ms(const struct exchange *exchange)
 {
     uint64_t limit =

@@ -33,6 +33,9 @@ struct exchange_meter {
     void (*on_interrupted)(struct exchange *exchange);
 };
 
+/* Returns false, after sending an error response, if the `timeout` parameter is no duration. */
+bool exchange_meter_check_timeout(struct exchange *exchange);
+
 /* Start metering. The caller must have set `begun_ms`. */
 void exchange_meter_begin(
     struct exchange *exchange, uint64_t steps_max, void (*move)(struct exchange *exchange));

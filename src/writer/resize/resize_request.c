@@ -128,7 +128,6 @@ static struct doc immutable_part(struct tree *tree, const struct doc *container)
 static void check_container(const struct doc *before, const struct doc *now, bool is_init,
     const struct location *at, struct issues *issues)
 {
-    bool is_fixed = is_init && !TEXT_IS(before, Container.restartPolicy, "Always");
     struct pod_size old_size = pod_size_read(GET(before, Container.resources));
     struct pod_size size = pod_size_read(GET(now, Container.resources));
     const struct location *spec = PATH_TO(NULL, Object.spec);
@@ -140,18 +139,22 @@ static void check_container(const struct doc *before, const struct doc *now, boo
         issues->err = tree.err;
         return;
     }
-    if (is_fixed) {
-        if (!doc_is_equal(&old_part, &part) || !pod_size_is_equal(&old_size, &size)) {
-            issues_forbidden(
-                issues, spec, "resources for non-sidecar init containers are immutable");
-        }
-        return;
-    }
     check_removals(before, now, at, issues);
     if (issues->count == count && !doc_is_equal(&old_part, &part)) {
-        issues_forbidden(issues, spec,
-            is_init ? "only cpu and memory resources for sidecar containers are mutable"
+        issues_forbidden(issues, is_init ? at : spec,
+            is_init ? "only cpu and memory resources for init or sidecar containers are mutable"
                     : "only cpu and memory resources are mutable");
+    }
+    if (!is_init || TEXT_IS(before, Container.restartPolicy, "Always") ||
+        pod_size_is_equal(&old_size, &size)) {
+        return;
+    }
+    FOR_EACH (policy, GET_LIST(before, Container.resizePolicy)) {
+        if (TEXT_IS(policy, ContainerResizePolicy.restartPolicy, "RestartContainer")) {
+            issues_forbidden(issues, at,
+                "non-sidecar init containers with a resize policy of RestartContainer cannot be "
+                "resized");
+        }
     }
 }
 

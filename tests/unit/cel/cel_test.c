@@ -70,7 +70,9 @@ TEST(sets_and_map_lists_are_merged)
 TEST(compile_errors_name_the_place)
 {
     assert_outcome("true &&\n  self.nme", false, ERR_INVALID, ":2:7: undefined field 'nme'");
-    assert_outcome("self.name == 1", false, ERR_INVALID, "'==' applied to '(string, int)'");
+    assert_outcome("self.name == 1", false, ERR_INVALID, "'_==_' applied to '(string, int)'");
+    assert_outcome("-self.name", false, ERR_INVALID, "'-_' applied to '(string)'");
+    assert_outcome("1 in self.name", false, ERR_INVALID, "'@in' applied to '(int, string)'");
     assert_outcome("self == self.ports[0]", false, ERR_INVALID, "no matching overload");
     assert_outcome("oldSelf", false, ERR_INVALID, "undeclared reference to 'oldSelf'");
     assert_outcome("[1, 'a']", false, ERR_INVALID, "expected type 'int' but found 'string'");

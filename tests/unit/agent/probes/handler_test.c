@@ -219,7 +219,7 @@ static void redirects_are_followed_on_the_same_host(void **cmocka_state)
     static const char *const missing[] = {
         "HTTP/1.1 302 Found\r\nLocation: /health/\r\n\r\n", "HTTP/1.1 404 No\r\n\r\n"};
     static const char *const elsewhere[] = {
-        "HTTP/1.1 302 Found\r\nLocation: http://else.test/\r\n\r\n"};
+        "HTTP/1.1 302 Found\r\nLocation: http://else.test/\r\nContent-Length: 5\r\n\r\nFound"};
     const char *circle[12];
 
     (void)cmocka_state;
@@ -231,6 +231,7 @@ static void redirects_are_followed_on_the_same_host(void **cmocka_state)
     assert_string_equal(text, "HTTP probe failed with statuscode: 404");
     (void)play(elsewhere, "\"path\":\"/health\"");
     assert_int_equal(result, ERR_OK);
+    assert_string_equal(text, "Probe terminated redirects, Response body: Found");
     for (size_t i = 0; i < sizeof circle / sizeof circle[0]; i++) {
         circle[i] = missing[0];
     }

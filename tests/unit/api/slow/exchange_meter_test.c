@@ -98,3 +98,13 @@ TEST_WITH(evaluation_stops_when_the_client_leaves, slow_setup, slow_teardown)
     assert_int_equal(rig.writes, writes);
     assert_int_equal(rig.front->shared.waiting, 0);
 }
+
+TEST_WITH(a_timeout_must_be_a_duration, slow_setup, slow_teardown)
+{
+    struct client client;
+
+    begin(&client, "ann", "GET /version?timeout=invalid", "");
+    finish(&client, 400);
+    begin(&client, "ann", "GET /version?timeout=0s", "");
+    finish(&client, 200);
+}

@@ -5,6 +5,7 @@
 #include "unit/unit.h"
 
 #define MAIN(more) "containers: [{name: c, resources: {requests: {" more "}}}]"
+#define RESTARTS "resizePolicy: [{resourceName: cpu, restartPolicy: RestartContainer}]"
 #define INIT(more) "initContainers: [{name: i, " more "}], " MAIN("cpu: 1m")
 
 static uint32_t issues_of(const char *old, const char *wanted)
@@ -18,15 +19,16 @@ static uint32_t issues_of(const char *old, const char *wanted)
     return issues.count;
 }
 
-TEST(only_cpu_and_memory_of_running_containers_change)
+TEST(only_cpu_and_memory_change)
 {
     assert_int_equal(issues_of(MAIN("cpu: 1m"), MAIN("cpu: 2m, memory: 1Mi")), 0);
     assert_int_not_equal(issues_of(MAIN("cpu: 1m, memory: 1Mi"), MAIN("cpu: 1m")), 0);
     assert_int_not_equal(issues_of(MAIN("cpu: 1m"), MAIN("cpu: 1m, ephemeral-storage: 1Mi")), 0);
     assert_int_not_equal(
         issues_of(MAIN("cpu: 1m"), "containers: [{name: d, resources: {requests: {cpu: 1m}}}]"), 0);
-    assert_int_not_equal(
-        issues_of(INIT("resources: {}"), INIT("resources: {requests: {cpu: 1m}}")), 0);
+    assert_int_equal(issues_of(INIT("resources: {}"), INIT("resources: {requests: {cpu: 1m}}")), 0);
+    assert_int_equal(
+        issues_of(INIT(RESTARTS), INIT(RESTARTS ", resources: {requests: {cpu: 1m}}")), 1);
     assert_int_equal(
         issues_of(INIT("restartPolicy: Always"), INIT("resources: {requests: {cpu: 1m}}")), 0);
 }
