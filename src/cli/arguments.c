@@ -269,7 +269,7 @@ static int find_flag(const struct subcommand *subcommand, const char *name, size
     const struct bytes typed = bytes_of(name, size);
 
     for (int i = 0; i < FLAG_COUNT; i++) {
-        if (subcommand->has[i] &&
+        if ((subcommand == NULL || subcommand->has[i]) &&
             (text_is(typed, flags[i].name) ||
                 (former_names[i] != NULL && text_is(typed, former_names[i])))) {
             return i;
@@ -333,6 +333,7 @@ static enum err read_flag(const struct subcommand *subcommand, int argc, char **
     }
     flag = means_json ? FLAG_output : flag;
     if (flag < 0) {
+        arguments->unknown_flag = name;
         return error_set(
             error, ERR_INVALID, "reckon %s has no flag --%.*s", subcommand->words, (int)size, name);
     }
@@ -406,11 +407,45 @@ static enum err read_rest(const struct subcommand *subcommand, int argc, char **
             return err;
         }
     }
-    if (!arguments->help && arguments->operands_count < subcommand->operands_min) {
+    return ERR_OK;
+}
+
+/* Read the `leading` flags before the subcommand's `words`, and everything after them. */
+static enum err read_around(const struct subcommand *subcommand, int argc, char **argv, int leading,
+    int words, struct arguments *arguments, struct error *error)
+{
+    enum err err = read_rest(subcommand, leading, argv, arguments, error);
+
+    if (err == ERR_OK) {
+        err =
+            read_rest(subcommand, argc - leading - words, argv + leading + words, arguments, error);
+    }
+    if (err == ERR_OK && !arguments->help && arguments->operands_count < subcommand->operands_min) {
         return error_set(
             error, ERR_INVALID, "reckon %s needs %s", subcommand->words, subcommand->operands);
     }
-    return ERR_OK;
+    return err;
+}
+
+int arguments_find_value_flag(const struct subcommand *subcommand, const char *typed)
+{
+    const char *name = long_form(typed) != NULL ? long_form(typed) : typed;
+    int flag = strncmp(name, "--", 2) == 0 && attached_value(typed) == NULL
+                   ? find_flag(subcommand, name + 2, strlen(name + 2))
+                   : -1;
+
+    return flag >= 0 && flags[flag].kind != FLAG_SWITCH ? flag : -1;
+}
+
+int arguments_count_leading(int argc, char **argv)
+{
+    int at = 1;
+
+    while (at < argc && argv[at][0] == '-' && !is_help(argv[at]) &&
+           strcmp(argv[at], "--version") != 0) {
+        at += at + 1 < argc && arguments_find_value_flag(NULL, argv[at]) >= 0 ? 2 : 1;
+    }
+    return at - 1;
 }
 
 /* The subcommand whose words the arguments begin with, and how many these are; NULL: none. */
@@ -452,13 +487,16 @@ static enum err read_help(int argc, char **argv, struct arguments *out_arguments
 enum err arguments_parse(int argc, char **argv, struct arguments *out_arguments,
     const struct subcommand **out_subcommand, struct error *error)
 {
-    int words;
+    int leading = arguments_count_leading(argc, argv), words;
 
     *out_arguments = (struct arguments){0};
-    *out_subcommand = find_subcommand(argc - 1, argv + 1, &words);
+    *out_subcommand = find_subcommand(argc - 1 - leading, argv + 1 + leading, &words);
     if (*out_subcommand != NULL) {
-        return read_rest(*out_subcommand, argc - 1 - words, argv + 1 + words, out_arguments, error);
+        return read_around(
+            *out_subcommand, argc - 1, argv + 1, leading, words, out_arguments, error);
     }
+    argc -= leading;
+    argv += leading;
     if (argc > 1 && is_help(argv[1])) {
         return read_help(argc - 2, argv + 2, out_arguments, out_subcommand, error);
     }

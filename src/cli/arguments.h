@@ -53,6 +53,7 @@ struct arguments {
 #include "cli/flag.def"
 #undef FLAG
     bool given[FLAG_COUNT];
+    const char *unknown_flag; /* After a parse error: as typed, without dashes; or NULL. */
     const char *group; /* The word of whose subcommands help is asked for ("member"), or NULL. */
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     int operands_count;
@@ -85,6 +86,13 @@ MUST_USE enum err arguments_parse(int argc, char **argv, struct arguments *out_a
 /* The subcommand that a program of this name is: "rollback" of "kubectl-rollback", as kubectl calls
  * its plugins; NULL where it is none. */
 const char *arguments_plugin(const char *program);
+
+/* How many arguments after argv[0] are flags, with their values, that precede the subcommand. */
+int arguments_count_leading(int argc, char **argv);
+
+/* The flag that `typed` names, if the next argument is its value; else -1. `subcommand` may be
+ * NULL for any. */
+int arguments_find_value_flag(const struct subcommand *subcommand, const char *typed);
 
 /* Set the flag `name` of the subcommand as a file of settings says it; one that was typed stays.
  * `value` stays where it is. ERR_INVALID names what is wrong. */

@@ -16,6 +16,7 @@
 #include "cli/daemon/memory_limit_linux.h"
 #include "cli/envtest/envtest.h"
 #include "cli/help_command.h"
+#include "cli/syntax/completion.h"
 #include "cli/syntax/default_data.h"
 #include "cli/syntax/flag_rules.h"
 #include "cli/syntax/settings.h"
@@ -49,16 +50,25 @@ static void find_data(
     }
 }
 
-/* `topic` is the subcommand or group that was recognized, or NULL. */
-static void print_usage_error(int argc, char **argv, const char *topic, const struct error *error)
+static void print_usage_error(int argc, char **argv, const struct subcommand *subcommand,
+    const struct arguments *arguments, const struct error *error)
 {
-    struct bytes meant = error->code == ERR_NOT_FOUND && argc > 1
-                             ? suggestion_find(argv[1], argv[2])
-                             : bytes_of(NULL, 0);
+    const char *topic = subcommand != NULL ? subcommand->words : arguments->group;
+    int first = 1 + arguments_count_leading(argc, argv);
+    bool is_unknown = error->code == ERR_NOT_FOUND && argc > first;
+    struct bytes meant =
+        is_unknown ? suggestion_find(argv[first], argv[first + 1]) : bytes_of(NULL, 0);
+    struct bytes flag = arguments->unknown_flag != NULL
+                            ? suggestion_find_flag(subcommand, arguments->unknown_flag)
+                            : bytes_of(NULL, 0);
 
     fprintf(stderr, "%s%s\n",
         text_begins(bytes_of_string(error->text), "reckon ") ? "" : "reckon: ", error->text);
-    if (meant.size > 0) {
+    if (flag.size > 0) {
+        fprintf(stderr, "Did you mean --%.*s?\n", TEXT_OF(flag));
+    } else if (is_unknown && suggestion_is_for_kubectl(argv[first])) {
+        fprintf(stderr, "Did you mean \"kubectl %s\"?\n", argv[first]);
+    } else if (meant.size > 0) {
         fprintf(stderr, "Did you mean \"reckon %.*s\"?\n", TEXT_OF(meant));
     }
     fprintf(
@@ -80,6 +90,10 @@ int main(int argc, char **argv)
     if (envtest_is_called(argc, argv)) {
         return (int)envtest_run(argv);
     }
+    if (argc > 1 && strcmp(argv[1], COMPLETION_COMMAND) == 0) {
+        completion_print(argc - 2, argv + 2, stdout);
+        return EXIT_CODE_OK;
+    }
     if (plugin != NULL) {
         argv = type_plugin(plugin, argc, argv, &arena);
         argc++;
@@ -88,8 +102,7 @@ int main(int argc, char **argv)
         return EXIT_CODE_FAILED;
     }
     if (arguments_parse(argc, argv, &arguments, &subcommand, &error) != ERR_OK) {
-        print_usage_error(
-            argc, argv, subcommand != NULL ? subcommand->words : arguments.group, &error);
+        print_usage_error(argc, argv, subcommand, &arguments, &error);
         return EXIT_CODE_USAGE;
     }
     if (arguments.help) {

@@ -29,6 +29,41 @@ static void print_hash(const uint8_t *hash, size_t size)
     }
 }
 
+/* The most serious problem that this server knows of, or NULL. */
+static const char *find_problem(const struct status_record *record)
+{
+    const struct replica_status *status = &record->replica;
+    const struct {
+        bool is_present;
+        const char *text;
+    } problems[] = {{status->leader_id == 0, "has no leader"},
+        {status->repair.is_damaged, "has damaged storage"}, {record->is_full, "has a full disk"},
+        {machine_is_over_quota(&status->state), "has exceeded --max-state-size"},
+        {record->witness.state == STATUS_WITNESS_CONTRADICTS, "contradicts its witness"},
+        {record->backup.state == STATUS_BACKUP_FAILING, "cannot write the backup"},
+        {audit_status_finding(&record->audit).state != DOCTOR_FINE,
+            "has undelivered audit events"}};
+
+    for (size_t i = 0; i < sizeof problems / sizeof problems[0]; i++) {
+        if (problems[i].is_present) {
+            return problems[i].text;
+        }
+    }
+    return NULL;
+}
+
+static void print_verdict(const struct status_record *record)
+{
+    const struct replica_status *status = &record->replica;
+    const char *problem = find_problem(record);
+
+    printf("%s: server %" PRIu64 " %s. For the other servers, run: reckon member list\n\n",
+        problem == NULL ? "Healthy" : "Unhealthy", status->id,
+        problem != NULL                   ? problem
+        : status->id == status->leader_id ? "is the leader"
+                                          : "follows the leader");
+}
+
 /* `fork`: what this cluster is one of; empty: it is none. */
 static void print_status(const struct status_record *record, const char *fork, bool is_json)
 {
@@ -58,6 +93,7 @@ static void print_status(const struct status_record *record, const char *fork, b
             shown_text_print_json(stdout, bytes_of_string(fork));
         }
     } else {
+        print_verdict(record);
         if (fork[0] != '\0') {
             printf("%-18s", "this is");
             shown_text_print(stdout, bytes_of_string(fork), false);

@@ -68,6 +68,7 @@ static enum err parse_ago(struct bytes text, uint64_t now_ms, struct when *out_w
 
 enum err when_parse(struct bytes text, uint64_t now_ms, struct when *out_when)
 {
+    char midnight[] = "YYYY-MM-DDT00:00:00Z";
     struct moment moment;
     uint64_t number;
 
@@ -77,6 +78,10 @@ enum err when_parse(struct bytes text, uint64_t now_ms, struct when *out_when)
     if (read_number(text, &number)) {
         *out_when = (struct when){.revision = number};
         return number == 0 ? ERR_INVALID : ERR_OK;
+    }
+    if (text.size == strlen("YYYY-MM-DD")) {
+        memcpy(midnight, text.base, text.size);
+        text = bytes_of(midnight, sizeof midnight - 1);
     }
     if (moment_parse(text, &moment) != ERR_OK || moment.seconds < 0) {
         return ERR_INVALID;

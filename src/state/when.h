@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A point in the cluster's history, as a user writes it: a revision ("4711"), a time (RFC 3339), or
- * a relative time ("-15m", "-1h30m": numbers with s, m, h or d).
+ * A point in the cluster's history, as a user writes it: a revision ("4711"), a time (RFC 3339), a
+ * date (its start in UTC), or a relative time ("-15m", "-1h30m": numbers with s, m, h or d).
  *
  * Thread   any: pure functions.
  */

@@ -23,6 +23,7 @@ foreach(form calm killed)
 endforeach()
 
 e2e_test(reactors reactor)
+e2e_test(command_line command_line)
 
 foreach(cluster one_node two_nodes three_servers)
     e2e_test(shared_${cluster} fixtures/shared_cluster ${cluster})

@@ -24,13 +24,10 @@ void admission_command_init(struct admission_command *command, const struct argu
 
 enum exit_code admission_command_finish(struct admission_command *command, const char *words)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
     enum err err = command->tree.err;
 
-    err = err == ERR_OK ? text_table_write(&command->table, &text) : err;
-    if (err == ERR_OK) {
-        shown_text_print(stdout, buffer_bytes(&text), true);
-    } else if (err != ERR_REFUSED) { /* On ERR_REFUSED the error is already printed. */
+    err = err == ERR_OK ? text_table_print(&command->table) : err;
+    if (err != ERR_OK && err != ERR_REFUSED) { /* On ERR_REFUSED the error is already printed. */
         (void)fprintf(stderr, "reckon %s: ", words);
         shown_text_print(stderr,
             bytes_of_string(command->error.code != ERR_OK ? command->error.text : err_text(err)),
@@ -40,7 +37,7 @@ enum exit_code admission_command_finish(struct admission_command *command, const
     text_table_deinit(&command->table);
     arena_deinit(&command->arena);
     env_posix_destroy(&command->env);
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return kubectl_call_exit_code(err);
 }
 
 struct doc admission_command_call(

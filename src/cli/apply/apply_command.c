@@ -56,7 +56,7 @@ static enum exit_code finish(struct command *command, const char *name, enum err
     }
     env_posix_destroy(&command->env);
     arena_deinit(&command->arena);
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return kubectl_call_exit_code(err);
 }
 
 static void print_lines(const char *prefix, const struct doc *texts)

@@ -4,6 +4,7 @@
  */
 #include "cli/history/history_command.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "api/http/url.h"
@@ -17,6 +18,7 @@
 #include "cli/log_text.h"
 #include "cli/output/shown_print.h"
 #include "schema/field/field.h"
+#include "state/when.h"
 
 enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, FIELDS_MAX = 8, LAST = 100 };
 
@@ -34,6 +36,7 @@ struct query_run {
     struct kubectl_call call;
     struct arena arena;
     struct error error;
+    bool is_usage; /* An argument is invalid. */
 };
 
 /* Parse a range such as "4703..4710", "-15m.." or "4703". Without an end, it extends to now. */
@@ -114,6 +117,14 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
     }
     if (arguments->period != NULL) {
         question->from = history_command_since(arguments->period, &query_run->arena);
+    }
+    query_run->is_usage =
+        history_command_check_time(question->from, &query_run->error) != ERR_OK ||
+        history_command_check_time(question->to, &query_run->error) != ERR_OK ||
+        (arguments->at != NULL && history_command_check_time(
+                                      bytes_of_string(arguments->at), &query_run->error) != ERR_OK);
+    if (query_run->is_usage) {
+        return ERR_INVALID;
     }
     if (question->verb == QUERY_HISTORY || question->verb == QUERY_INCIDENTS) {
         question->limit = text_format(&query_run->arena, "%llu", (unsigned long long)last);
@@ -309,7 +320,7 @@ static enum err write_result(struct query_run *query_run, const struct doc *answ
     tree_init(&writing.tree, &query_run->arena);
     text_table_init(&writing.table);
     on_answered(&writing, answer);
-    err = writing.tree.err == ERR_OK ? text_table_write(&writing.table, out) : writing.tree.err;
+    err = writing.tree.err == ERR_OK ? text_table_print(&writing.table) : writing.tree.err;
     text_table_deinit(&writing.table);
     return err == ERR_OK ? append_footer(&writing.footer, out) : err;
 }
@@ -375,6 +386,18 @@ static bool is_known_format(const struct arguments *arguments)
            is_format(arguments, "yaml") || is_diff_format(arguments);
 }
 
+enum err history_command_check_time(struct bytes text, struct error *error)
+{
+    struct when when;
+
+    return text.size == 0 || when_parse(text, 0, &when) == ERR_OK
+               ? ERR_OK
+               : error_set(error, ERR_INVALID,
+                     "\"%.*s\": expected a revision, a date, a timestamp such as "
+                     "2026-01-02T03:04:05Z, or a relative time such as -15m",
+                     TEXT_OF(text));
+}
+
 enum exit_code history_command_run(const struct arguments *arguments, enum query_verb verb,
     const char *range, const char *object, history_write_fn on_answered)
 {
@@ -402,7 +425,7 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
         fprintf(stderr, "\n");
     }
     arena_deinit(&query_run.arena);
-    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+    return query_run.is_usage ? EXIT_CODE_USAGE : kubectl_call_exit_code(err);
 }
 
 enum err history_command_query_incidents(const struct arguments *arguments, struct arena *arena,
@@ -431,7 +454,8 @@ enum err history_command_query_incidents(const struct arguments *arguments, stru
 struct bytes history_command_since(const char *period, struct arena *arena)
 {
     size_t size = strlen(period);
-    bool is_duration = size > 0 && period[0] != '-' && strchr("smhd", period[size - 1]) != NULL;
+    bool is_duration =
+        size > 0 && isdigit((unsigned char)period[0]) && strchr("smhd", period[size - 1]) != NULL;
 
     return text_format(arena, "%s%s", is_duration ? "-" : "", period);
 }

@@ -27,6 +27,9 @@ struct history_printer {
 
 typedef void (*history_write_fn)(struct history_printer *writing, const struct doc *answer);
 
+/* ERR_INVALID unless `text` is empty or a point in time (state/when.h). */
+MUST_USE enum err history_command_check_time(struct bytes text, struct error *error);
+
 /*
  * Run the query that the arguments describe, and print the result with `on_answered` or in the
  * format of -o. `range` gives the points in time ("4703..4710") and `object` is "TYPE/NAME"; either

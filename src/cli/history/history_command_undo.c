@@ -313,5 +313,5 @@ enum exit_code history_command_undo(const struct arguments *arguments)
             bytes_of_string(undoing.error.code != ERR_OK ? undoing.error.text : err_text(err)));
     }
     arena_deinit(&undoing.arena);
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return kubectl_call_exit_code(err);
 }

@@ -6,19 +6,22 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/access/admin_api.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
 
-enum { ARGS_MAX = 64, PATH_SIZE = 128 };
+enum { ARGS_MAX = 64, PATH_SIZE = 128, FORWARD_MS = 100 };
 
 /* One kubectl invocation. The request and response can be large, so they go through files. */
 struct run {
     struct env *env;
     const char *args[ARGS_MAX];
     int count;
-    char dir[PATH_SIZE], request[PATH_SIZE], response[PATH_SIZE];
+    char dir[PATH_SIZE], request[PATH_SIZE], response[PATH_SIZE], errors[PATH_SIZE];
+    size_t forwarded; /* Bytes of kubectl's standard error that were copied to ours. */
+    bool is_unreachable;
     const char *output; /* The file that receives kubectl's standard output. */
     int exit_code;      /* -1 if kubectl was killed by a signal. */
 };
@@ -43,6 +46,7 @@ static enum err begin(struct run *run, const struct kubectl_call *call, struct e
         (void)snprintf(run->dir, sizeof run->dir, "/tmp/reckon-%s", name);
         (void)snprintf(run->request, sizeof run->request, "/tmp/reckon-%s/request", name);
         (void)snprintf(run->response, sizeof run->response, "/tmp/reckon-%s/answer", name);
+        (void)snprintf(run->errors, sizeof run->errors, "/tmp/reckon-%s/errors", name);
         err = env_dir_make(run->env, run->dir);
     }
     run->output = run->response;
@@ -68,21 +72,50 @@ static void on_exited(void *data, int exit_code, int signal)
     env_posix_stop(run->env);
 }
 
+/* kubectl's exit code is always 1, so only its messages show that no server was reached. They are
+ * forwarded while it runs, because a login plugin may print a prompt. */
+static void forward_errors(void *data)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
+    struct run *run = data;
+    struct bytes line;
+
+    if (data_dir_read_path(run->env, run->errors, &text, NULL) != ERR_OK ||
+        text.size <= run->forwarded) {
+        return;
+    }
+    (void)fwrite(text.base + run->forwarded, 1, text.size - run->forwarded, stderr);
+    run->forwarded = text.size;
+    for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &line);) {
+        run->is_unreachable |= text_begins(line, "The connection to the server ") ||
+                               text_begins(line, "Unable to connect to the server: dial ");
+    }
+}
+
 /* Run kubectl and wait for it to exit. */
 static enum err execute(struct run *run, struct error *error)
 {
     struct env_process_options options = {.path = "kubectl",
         .args = run->args,
-        .stdio = {-1, -1, 2},
-        .files = {NULL, run->output, NULL}};
+        .stdio = {-1, -1, -1},
+        .files = {NULL, run->output, run->errors}};
     struct env_process *process = NULL;
-    enum err err = env_process_spawn(run->env, &options, on_exited, run, &process, error);
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+    enum err err = env_timer_create(run->env, forward_errors, run, &timer);
 
+    if (err == ERR_OK) {
+        err = env_process_spawn(run->env, &options, on_exited, run, &process, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
+    env_timer_start(timer, FORWARD_MS, FORWARD_MS);
     env_posix_run(run->env);
     env_process_destroy(&process);
+    forward_errors(run);
+    if (run->exit_code != 0 && run->is_unreachable) {
+        return error_set(error, ERR_UNAVAILABLE, "no server is reachable");
+    }
     return run->exit_code == 0 ? ERR_OK : error_set(error, ERR_REFUSED, "kubectl failed");
 }
 
@@ -130,6 +163,12 @@ enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, str
 enum err kubectl_call_run(
     const struct kubectl_call *call, const char *const *words, struct error *error)
 {
+    return kubectl_call_read(call, words, NULL, error);
+}
+
+enum err kubectl_call_read(const struct kubectl_call *call, const char *const *words,
+    struct buffer *out, struct error *error)
+{
     AUTO(end) struct run run = {0};
     enum err err = begin(&run, call, error);
 
@@ -139,7 +178,11 @@ enum err kubectl_call_run(
         }
         run.args[run.count++] = *words;
     }
-    return err == ERR_OK ? execute(&run, error) : err;
+    if (err == ERR_OK) {
+        err = execute(&run, error);
+    }
+    return err == ERR_OK && out != NULL ? data_dir_read_path(run.env, run.response, out, error)
+                                        : err;
 }
 
 enum err kubectl_call_delete(const struct kubectl_call *call, const char *path, struct error *error)
@@ -170,19 +213,9 @@ enum err kubectl_call_fetch(
 
 enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct error *error)
 {
-    AUTO(end) struct run run = {0};
-    enum err err = begin(&run, &(struct kubectl_call){0}, error);
+    const char *const words[] = {"kustomize", "--", dir, NULL};
 
-    run.args[run.count++] = "kustomize";
-    add(&run, "--", dir);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = execute(&run, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    return data_dir_read_path(run.env, run.response, out, error);
+    return kubectl_call_read(&(struct kubectl_call){0}, words, out, error);
 }
 
 static bool is_gone(const struct kubectl_call *call, const char *namespace, const char *object)
@@ -275,4 +308,12 @@ struct kubectl_call kubectl_call_of(const struct arguments *arguments)
 {
     return (struct kubectl_call){
         .kubeconfig = arguments->login, .context = arguments->context, .data = arguments->data};
+}
+
+enum exit_code kubectl_call_exit_code(enum err err)
+{
+    return err == ERR_OK            ? EXIT_CODE_OK
+           : err == ERR_UNAVAILABLE ? EXIT_CODE_UNREACHED
+           : err == ERR_CORRUPT     ? EXIT_CODE_DAMAGED
+                                    : EXIT_CODE_FAILED;
 }

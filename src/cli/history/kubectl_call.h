@@ -31,7 +31,7 @@ struct kubectl_call {
 /*
  * GET `path`, or POST `body` to it if that is not empty, and decode the JSON response. ERR_REFUSED:
  * kubectl has printed why. ERR_NOT_FOUND: kubectl is not installed. ERR_MALFORMED, ERR_IO,
- * ERR_NO_MEMORY.
+ * ERR_NO_MEMORY. ERR_UNAVAILABLE: no server was reached.
  */
 MUST_USE enum err kubectl_call_raw(const struct kubectl_call *call, const char *path,
     struct bytes body, struct arena *arena, struct doc *out_answer, struct error *error);
@@ -40,6 +40,10 @@ MUST_USE enum err kubectl_call_raw(const struct kubectl_call *call, const char *
  * kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_run(
     const struct kubectl_call *call, const char *const *words, struct error *error);
+
+/* The same, but append the output to `out`. */
+MUST_USE enum err kubectl_call_read(const struct kubectl_call *call, const char *const *words,
+    struct buffer *out, struct error *error);
 
 /* DELETE `path`. Returns the errors of kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_delete(
@@ -73,5 +77,8 @@ MUST_USE enum err kubectl_call_cluster(const struct kubectl_call *call, struct a
 
 /* The cluster that --kubeconfig, --context and --data select. Points into `arguments`. */
 struct kubectl_call kubectl_call_of(const struct arguments *arguments);
+
+/* The exit code of a command whose calls ended with `err`. */
+enum exit_code kubectl_call_exit_code(enum err err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "cli/history/history_command.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/history/plan_deletions.h"
 #include "cli/history/plan_print.h"
@@ -663,7 +664,14 @@ static enum err check_plan_file(struct rollback *rollback, bool only_gone)
 static enum err check(struct rollback *rollback, bool only_gone)
 {
     const struct arguments *arguments = rollback->arguments;
+    const char *const times[] = {arguments->moment, arguments->until};
 
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        if (times[i] != NULL &&
+            history_command_check_time(bytes_of_string(times[i]), &rollback->error) != ERR_OK) {
+            return ERR_INVALID;
+        }
+    }
     if (arguments->apply_context != NULL && arguments->apply_to == NULL) {
         return error_set(&rollback->error, ERR_INVALID, "--apply-context requires --apply-to");
     }
@@ -757,7 +765,7 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
         fprintf(stderr, "reckon %s: %s\n", rollback.name, rollback.error.text);
     }
     arena_deinit(&rollback.arena);
-    return err == ERR_OK ? EXIT_CODE_OK : is_usage ? EXIT_CODE_USAGE : EXIT_CODE_FAILED;
+    return is_usage ? EXIT_CODE_USAGE : kubectl_call_exit_code(err);
 }
 
 enum exit_code run_rollback(const struct arguments *arguments)

@@ -144,15 +144,15 @@ static void print_list(const char *title, const struct doc *lines)
     }
 }
 
-static void print_dry_run(const struct import_report *report)
+static void print_plan(const struct import_report *report, bool is_dry_run)
 {
     print_list("Cannot be imported", &report->refused);
     print_list("Would not run as in the source", &report->differences);
     print_list("Volumes whose data must be moved (imported with the reclaim policy Retain)",
         &report->volumes);
     print_list("Left out", &report->left_out);
-    printf("Dry run: %u objects to import, %u exist already, %u cannot be imported.\n",
-        report->created, report->existing, report->refused.count);
+    printf("%s: %u objects to import, %u exist already, %u cannot be imported.\n",
+        is_dry_run ? "Dry run" : "Plan", report->created, report->existing, report->refused.count);
     (void)fflush(stdout);
 }
 
@@ -172,7 +172,7 @@ static enum err import(struct importing *importing)
     if (err != ERR_OK) {
         return err;
     }
-    print_dry_run(&planned);
+    print_plan(&planned, importing->arguments->dry_run);
     if (importing->arguments->dry_run) {
         return ERR_OK;
     }
@@ -188,8 +188,7 @@ static enum err import(struct importing *importing)
     printf("Imported %u objects.\n", done.created);
     if (done.refused.count > planned.refused.count) {
         print_list("Not imported", &done.refused);
-        return error_set(
-            &importing->error, ERR_CONFLICT, "more objects were refused than in the dry run");
+        return error_set(&importing->error, ERR_CONFLICT, "more objects were refused than planned");
     }
     return ERR_OK;
 }

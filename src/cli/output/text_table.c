@@ -4,11 +4,16 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/auto.h"
 #include "base/check.h"
 #include "base/shown_text.h"
 #include "base/text.h"
 
-enum { CELL_MAX = 1024, GAP = 2 };
+enum { CELL_MAX = 1024, GAP = 2, INDENT = 4, WRAPPED_MIN = 30 };
+
+#define BOLD "\033[1m"
+#define CYAN "\033[36m"
+#define PLAIN "\033[0m"
 
 void text_table_init(struct text_table *table)
 {
@@ -73,31 +78,132 @@ void text_table_end_line(struct text_table *table)
     table->column = 0;
 }
 
-static enum err write_line(const struct text_table *table, struct bytes line, struct buffer *out)
+struct layout {
+    struct terminal_style style;
+    struct buffer *out;
+    enum err err;
+    unsigned at;      /* The width of the current line, with `missing`. */
+    unsigned missing; /* Padding to write before the next non-empty text. */
+    bool is_broken;   /* A line feed precedes that padding. */
+};
+
+static void put(struct layout *layout, struct bytes text)
 {
-    unsigned missing = 0; /* Padding to write before the next non-empty cell. */
-    enum err err = ERR_OK;
+    if (layout->err == ERR_OK) {
+        layout->err = buffer_append(layout->out, text.base, text.size);
+    }
+}
+
+static void put_text(struct layout *layout, struct bytes text, const char *colour)
+{
+    bool has_colour = layout->style.has_colour && colour != NULL;
+
+    if (text.size == 0) {
+        return;
+    }
+    put(layout, bytes_of_string(layout->is_broken ? "\n" : ""));
+    for (; layout->missing > 0; layout->missing--) {
+        put(layout, bytes_of_string(" "));
+    }
+    put(layout, bytes_of_string(has_colour ? colour : ""));
+    put(layout, text);
+    put(layout, bytes_of_string(has_colour ? PLAIN : ""));
+    layout->at += width_of(text);
+    layout->is_broken = false;
+}
+
+static void pad(struct layout *layout, unsigned count)
+{
+    layout->missing += count;
+    layout->at += count;
+}
+
+/* Continue on the next line, at `indent` if that leaves room, unless `width` fits on this one. */
+static void make_room(struct layout *layout, unsigned width, unsigned indent)
+{
+    unsigned columns = layout->style.columns;
+
+    if (columns > 0 && layout->at > INDENT && layout->at + width > columns) {
+        layout->at = layout->missing = indent + width > columns ? INDENT : indent;
+        layout->is_broken = true;
+    }
+}
+
+static void put_wrapped(struct layout *layout, struct bytes cell, const char *colour)
+{
+    unsigned indent = layout->at;
+    struct bytes word;
+
+    while (text_next(&cell, ' ', &word)) {
+        make_room(layout, width_of(word), indent);
+        put_text(layout, word, colour);
+        pad(layout, 1);
+    }
+}
+
+static void write_line(
+    const struct text_table *table, struct bytes line, bool is_first, struct layout *layout)
+{
     struct bytes cell;
 
-    for (unsigned i = 0; err == ERR_OK && text_next(&line, '\t', &cell); i++) {
-        unsigned width = width_of(cell);
-        for (; err == ERR_OK && cell.size > 0 && missing > 0; missing--) {
-            err = buffer_append(out, " ", 1);
+    for (unsigned i = 0; text_next(&line, '\t', &cell); i++) {
+        unsigned width = width_of(cell), column = table->widths[i];
+        const char *colour = is_first ? BOLD : i == 0 && line.size > 0 ? CYAN : NULL;
+
+        if (i > 0 && line.size == 0 && layout->style.columns > 0) {
+            make_room(
+                layout, column < WRAPPED_MIN && width <= column ? column : WRAPPED_MIN, INDENT);
+            put_wrapped(layout, cell, colour);
+        } else {
+            make_room(layout, width > column ? width : column, INDENT);
+            put_text(layout, cell, colour);
+            pad(layout, GAP + (width < column ? column - width : 0));
         }
-        err = err == ERR_OK ? buffer_append(out, cell.base, cell.size) : err;
-        missing += GAP + (width < table->widths[i] ? table->widths[i] - width : 0);
     }
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    put(layout, bytes_of_string("\n"));
+}
+
+static bool has_titles(struct bytes text)
+{
+    unsigned cells = 0;
+
+    for (size_t i = 0; i < text.size && text.base[i] != '\n'; i++) {
+        if (text.base[i] >= 'a' && text.base[i] <= 'z') {
+            return false;
+        }
+        cells += text.base[i] == '\t';
+    }
+    return cells > 1;
 }
 
 enum err text_table_write(const struct text_table *table, struct buffer *out)
 {
-    struct bytes rest = buffer_bytes(&table->text);
-    enum err err = table->err;
-    struct bytes line;
+    return text_table_write_styled(table, (struct terminal_style){0}, out);
+}
 
-    while (err == ERR_OK && text_next(&rest, '\n', &line)) {
-        err = write_line(table, line, out);
+enum err text_table_write_styled(
+    const struct text_table *table, struct terminal_style style, struct buffer *out)
+{
+    struct bytes rest = buffer_bytes(&table->text), line;
+    enum err err = table->err;
+
+    style = has_titles(rest) ? style : (struct terminal_style){0};
+    for (bool is_first = true; err == ERR_OK && text_next(&rest, '\n', &line); is_first = false) {
+        struct layout layout = {.style = style, .out = out};
+
+        write_line(table, line, is_first, &layout);
+        err = layout.err;
+    }
+    return err;
+}
+
+enum err text_table_print(const struct text_table *table)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
+    enum err err = text_table_write_styled(table, terminal_style_of_stdout(), &text);
+
+    if (err == ERR_OK && text.size > 0) {
+        (void)fwrite(text.base, 1, text.size, stdout);
     }
     return err;
 }

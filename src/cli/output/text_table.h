@@ -12,6 +12,7 @@
 #define CLI_OUTPUT_TEXT_TABLE_H
 
 #include "base/buffer.h"
+#include "cli/output/terminal_style_linux.h"
 
 #define TEXT_TABLE_COLUMNS_MAX 8
 #define TEXT_TABLE_WIDTH_MAX 60
@@ -37,5 +38,13 @@ void text_table_end_line(struct text_table *table);
 /* Append the aligned lines to `out`, without trailing spaces. Returns ERR_TOO_BIG or ERR_NO_MEMORY,
  * also if an earlier call on the table failed. */
 MUST_USE enum err text_table_write(const struct text_table *table, struct buffer *out);
+
+/* The same for a terminal. If the first line has titles in upper case, what does not fit continues
+ * on indented lines. Words and lines of a single cell are never broken, and nothing is cut off. */
+MUST_USE enum err text_table_write_styled(
+    const struct text_table *table, struct terminal_style style, struct buffer *out);
+
+/* Write the table to standard output, in the style that it supports. */
+MUST_USE enum err text_table_print(const struct text_table *table);
 
 #endif

@@ -139,7 +139,6 @@ static enum err list(struct backup_source *source, bool is_json, struct error *e
     static const char *const titles[] = {
         "TIMELINE", "PARENT", "REVISIONS", "FROM", "TO", "SNAPSHOTS"};
     AUTO(text_table_deinit) struct text_table table = {0};
-    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
     enum err err;
 
     text_table_init(&table);
@@ -156,11 +155,10 @@ static enum err list(struct backup_source *source, bool is_json, struct error *e
             }
         }
     }
-    err = err == ERR_NOT_FOUND ? text_table_write(&table, &text) : err;
-    if (err == ERR_OK && !is_json) {
-        printf("%.*s", (int)text.size, (const char *)text.base);
+    if (err != ERR_NOT_FOUND) {
+        return err;
     }
-    return err;
+    return is_json ? ERR_OK : text_table_print(&table);
 }
 
 enum exit_code run_backup_list(const struct arguments *arguments)

@@ -171,5 +171,5 @@ enum exit_code run_mirror_audit(const struct arguments *arguments)
     buffer_deinit(&upload.batch);
     json_stream_deinit(&upload.stream);
     env_posix_destroy(&upload.env);
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return kubectl_call_exit_code(err);
 }

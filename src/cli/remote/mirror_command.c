@@ -265,5 +265,5 @@ enum exit_code run_mirror_status(const struct arguments *arguments)
         fprintf(stderr, "reckon mirror status: %s\n",
             error.code != ERR_OK ? error.text : err_text(err));
     }
-    return EXIT_CODE_FAILED;
+    return kubectl_call_exit_code(err);
 }

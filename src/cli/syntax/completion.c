@@ -1,210 +1,175 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/syntax/completion.h"
 
-#include <stdarg.h>
-#include <stdio.h>
+#include <ctype.h>
 
-#include "base/check.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "cli/history/kubectl_call.h"
 #include "cli/syntax/help_text.h"
 
-struct script {
-    struct buffer *out;
-    enum err err;
-    struct subcommand subcommands[2 * SUBCOMMAND_COUNT]; /* An alias has its own row. */
-    size_t count;
-};
+enum { WORDS_MAX = 256, TYPE_MAX = 512 };
 
-__attribute__((format(printf, 2, 3))) static void add(
-    struct script *script, const char *format, ...)
-{
-    char line[1024];
-    va_list args;
-    int size;
-
-    va_start(args, format);
-    size = vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    CHECK(size >= 0 && (size_t)size < sizeof line);
-    if (script->err == ERR_OK) {
-        script->err = buffer_append(script->out, line, (size_t)size);
-    }
-}
-
-/* Escape `text` for use between single quotes, and put a backslash before each `special`. */
-static void add_quoted(struct script *script, const char *text, char special)
-{
-    for (; *text != '\0'; text++) {
-        if (*text == '\'') {
-            add(script, "'\\''");
-        } else {
-            add(script, *text == special ? "\\%c" : "%c", *text);
-        }
-    }
-}
-
-static bool has_flag(const struct subcommand *subcommand, int flag)
-{
-    return subcommand->has[flag];
-}
-
-/* Whether subcommand `at` is the first in the table that starts with its first word. */
-static bool is_first_word(const struct script *script, size_t at)
-{
-    const char *words = script->subcommands[at].words;
-    size_t size = strcspn(words, " ");
-
-    for (size_t i = 0; i < at; i++) {
-        const char *other = script->subcommands[i].words;
-        if (strcspn(other, " ") == size && strncmp(other, words, size) == 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* -- bash -------------------------------------------------------------------------------------- */
-
-static void write_bash(struct script *script)
-{
-    add(script, "# bash completion for reckon: source it\n_reckon()\n{\n"
-                "    local typed=\"${COMP_WORDS[*]:1:2}\"\n    case $typed in\n");
-    for (size_t i = 0; i < script->count; i++) {
-        add(script, "    \"%s\"*)\n        COMPREPLY=($(compgen -W \"",
-            script->subcommands[i].words);
-        for (int flag = 0; flag < FLAG_COUNT; flag++) {
-            if (has_flag(&script->subcommands[i], flag)) {
-                add(script, "--%s ", arguments_flag(&script->subcommands[i], flag).name);
-            }
-        }
-        add(script, "\" -- \"$2\"))\n        ;;\n");
-    }
-    add(script, "    *)\n        local words=(");
-    for (size_t i = 0; i < script->count; i++) {
-        add(script, "\"%s\" ", script->subcommands[i].words);
-    }
-    add(script,
-        ")\n        COMPREPLY=($(printf '%%s\\n' \"${words[@]}\" |\n"
-        "            awk -v at=\"$COMP_CWORD\" -v first=\"${COMP_WORDS[1]}\" -v typed=\"$2\" \\\n"
-        "                '(at == 1 || $1 == first) && index($at, typed) == 1 {print $at}' "
-        "|\n            sort -u))\n        ;;\n    esac\n}\n"
-        "complete -o default -F _reckon reckon\n");
-}
-
-/* -- zsh --------------------------------------------------------------------------------------- */
-
-static void write_zsh(struct script *script)
-{
-    add(script, "#compdef reckon\n_reckon()\n{\n    local -a found\n"
-                "    if (( CURRENT == 2 )); then\n        found=(");
-    for (size_t i = 0; i < script->count; i++) {
-        const char *words = script->subcommands[i].words;
-        if (is_first_word(script, i)) {
-            add(script, "%.*s ", (int)strcspn(words, " "), words);
-        }
-    }
-    add(script, ")\n        compadd -a found\n        return\n    fi\n"
-                "    case \"${words[2]} ${words[3]}\" in\n");
-    for (size_t i = 0; i < script->count; i++) {
-        const struct subcommand *subcommand = &script->subcommands[i];
-        bool has_two = strchr(subcommand->words, ' ') != NULL;
-        add(script, "    '%s%s'*)\n        found=(", subcommand->words, has_two ? "" : " ");
-        for (int flag = 0; flag < FLAG_COUNT; flag++) {
-            if (has_flag(subcommand, flag)) {
-                add(script, "\n            '--%s:", arguments_flag(subcommand, flag).name);
-                add_quoted(script, arguments_flag(subcommand, flag).help, ':');
-                add(script, "'");
-            }
-        }
-        add(script, ")\n        _describe -o flag found\n        _files\n        ;;\n");
-    }
-    add(script, "    *)\n        case ${words[2]} in\n");
-    for (size_t i = 0; i < script->count; i++) {
-        const char *words = script->subcommands[i].words;
-        size_t size = strcspn(words, " ");
-        if (words[size] == '\0' || !is_first_word(script, i)) {
-            continue;
-        }
-        add(script, "        %.*s) compadd", (int)size, words);
-        for (size_t k = i; k < script->count; k++) {
-            const char *other = script->subcommands[k].words;
-            if (strncmp(other, words, size + 1) == 0) {
-                add(script, " %s", other + size + 1);
-            }
-        }
-        add(script, " ;;\n");
-    }
-    add(script, "        esac\n        ;;\n    esac\n}\n"
-                "if [[ $funcstack[1] == _reckon ]]; then\n    _reckon \"$@\"\nelse\n"
-                "    compdef _reckon reckon\nfi\n");
-}
-
-/* -- fish -------------------------------------------------------------------------------------- */
-
-static void write_fish(struct script *script)
-{
-    add(script, "# Whether exactly these words follow reckon, ignoring flags.\n"
-                "function __reckon_typed\n"
-                "    set -l typed (commandline -opc | string match -v -- '-*')\n"
-                "    test \"$typed[2..-1]\" = \"$argv\"\nend\n"
-                "function __reckon_begins\n    set -l typed (commandline -opc)\n"
-                "    string match -q -- \"$argv *\" \"$typed[2..-1] \"\nend\n");
-    for (size_t i = 0; i < script->count; i++) {
-        const struct subcommand *subcommand = &script->subcommands[i];
-        const char *words = subcommand->words;
-        size_t size = strcspn(words, " ");
-        if (words[size] == ' ') {
-            if (is_first_word(script, i)) {
-                add(script, "complete -c reckon -f -n __reckon_typed -a %.*s\n", (int)size, words);
-            }
-            add(script, "complete -c reckon -f -n '__reckon_typed %.*s' -a %s -d '", (int)size,
-                words, words + size + 1);
-        } else {
-            add(script, "complete -c reckon -f -n __reckon_typed -a %s -d '", words);
-        }
-        add_quoted(script, subcommand->summary, '\0');
-        add(script, "'\n");
-        for (int flag = 0; flag < FLAG_COUNT; flag++) {
-            if (has_flag(subcommand, flag)) {
-                add(script, "complete -c reckon -n '__reckon_begins %s' -l %s%s -d '", words,
-                    arguments_flag(subcommand, flag).name,
-                    arguments_flag(subcommand, flag).placeholder != NULL ? " -r" : "");
-                add_quoted(script, arguments_flag(subcommand, flag).help, '\0');
-                add(script, "'\n");
-            }
-        }
-    }
-}
-
-static void list_subcommands(struct script *script)
-{
-    for (int i = 0; i < SUBCOMMAND_COUNT; i++) {
-        const struct subcommand *subcommand = arguments_subcommand((enum subcommand_id)i);
-        if (help_text_is_hidden(subcommand)) {
-            continue;
-        }
-        script->subcommands[script->count++] = *subcommand;
-        if (arguments_alias(subcommand) != NULL) {
-            script->subcommands[script->count] = *subcommand;
-            script->subcommands[script->count++].words = arguments_alias(subcommand);
-        }
-    }
-}
+static const char *const scripts[][2] = {
+    {"bash", "# bash completion for reckon: source it\n"
+             "_reckon()\n{\n"
+             "    mapfile -t COMPREPLY < <(\"$1\" __complete \"${COMP_WORDS[@]:1:COMP_CWORD}\" \\\n"
+             "        2>/dev/null | cut -f1)\n"
+             "    [[ ${COMPREPLY[0]:-} != */ ]] || compopt -o nospace 2>/dev/null\n"
+             "}\ncomplete -o default -F _reckon reckon\n"},
+    {"zsh", "#compdef reckon\n_reckon()\n{\n    local -a found suffix\n"
+            "    found=(${(f)\"$($words[1] __complete \"${(@)words[2,CURRENT]}\" 2>/dev/null)\"})\n"
+            "    found=(\"${(@)found/$'\\t'/:}\")\n"
+            "    [[ $found[1] != */ ]] || suffix=(-S '')\n"
+            "    _describe reckon found \"${suffix[@]}\" || _files\n"
+            "}\nif [[ $funcstack[1] == _reckon ]]; then\n    _reckon \"$@\"\nelse\n"
+            "    compdef _reckon reckon\nfi\n"},
+    {"fish", "function __reckon_complete\n"
+             "    set -l typed (commandline -opc)\n"
+             "    set -l current (commandline -ct)\n"
+             "    $typed[1] __complete $typed[2..] \"$current\" 2>/dev/null | string match '*'\n"
+             "    or __fish_complete_path \"$current\"\n"
+             "end\ncomplete -c reckon -f -a '(__reckon_complete)'\n"}};
 
 enum err completion_write(const char *shell, struct buffer *out, struct error *error)
 {
-    static const struct {
-        const char *name;
-        void (*write)(struct script *script);
-    } shells[] = {{"bash", write_bash}, {"zsh", write_zsh}, {"fish", write_fish}};
-    struct script script = {.out = out};
+    for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
+        if (strcmp(scripts[i][0], shell) == 0) {
+            enum err err = buffer_append(out, scripts[i][1], strlen(scripts[i][1]));
 
-    list_subcommands(&script);
-    for (size_t i = 0; i < sizeof shells / sizeof shells[0]; i++) {
-        if (strcmp(shells[i].name, shell) == 0) {
-            shells[i].write(&script);
-            return script.err == ERR_OK ? ERR_OK
-                                        : error_set(error, script.err, "%s", err_text(script.err));
+            return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
         }
     }
     return error_set(error, ERR_INVALID, "unknown shell \"%s\": use bash, zsh or fish", shell);
+}
+
+struct line {
+    struct arguments arguments; /* What could be read of the words before the current one. */
+    const struct subcommand *subcommand;
+    const char *previous, *current;
+    FILE *out;
+};
+
+static void offer(const struct line *line, const char *prefix, struct bytes word, const char *end,
+    const char *description)
+{
+    char text[2 * TYPE_MAX];
+
+    for (size_t i = 0; i < word.size; i++) {
+        if (!isalnum(word.base[i]) && memchr("-._", word.base[i], 3) == NULL) {
+            return;
+        }
+    }
+    (void)snprintf(text, sizeof text, "%s%.*s%s", prefix, TEXT_OF(word), end);
+    if (word.size > 0 && text_begins(bytes_of_string(text), line->current)) {
+        (void)fprintf(line->out, "%s%s%s\n", text, description[0] != '\0' ? "\t" : "", description);
+    }
+}
+
+/* Offer the first words of all subcommands, or the second words of those in `group`. */
+static void offer_subcommands(const struct line *line, const char *group)
+{
+    for (int i = 0; i < 2 * SUBCOMMAND_COUNT; i++) {
+        const struct subcommand *subcommand = arguments_subcommand((enum subcommand_id)(i / 2));
+        const char *words = i % 2 == 0 ? subcommand->words : arguments_alias(subcommand);
+
+        if (words != NULL && !help_text_is_hidden(subcommand) &&
+            (group == NULL || arguments_is_in_group(words, group))) {
+            words += group == NULL ? 0 : strlen(group) + 1;
+            offer(line, "", bytes_of(words, strcspn(words, " ")), "",
+                strchr(words, ' ') == NULL ? subcommand->summary : "");
+        }
+    }
+}
+
+/* Offer the names of the objects of `type` after `prefix`; the types themselves if it is NULL. */
+static void offer_from_cluster(const struct line *line, const char *type, const char *prefix)
+{
+    AUTO(buffer_deinit) struct buffer names = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
+    const struct kubectl_call call = kubectl_call_of(&line->arguments);
+    const char *namespace = line->arguments.namespace;
+    const char *const words[] = {type != NULL ? "get" : "api-resources",
+        type != NULL ? type : "--verbs=watch", "--output=name", "--request-timeout=2s",
+        namespace != NULL ? "--namespace" : NULL, namespace, NULL};
+    struct bytes rest, name, kind;
+
+    if (call.data != NULL || kubectl_call_read(&call, words, &names, NULL) != ERR_OK) {
+        return;
+    }
+    for (rest = buffer_bytes(&names); text_next(&rest, '\n', &name);) {
+        if (type == NULL || text_next(&name, '/', &kind)) {
+            offer(line, prefix, name, type == NULL ? "/" : "", "");
+        }
+    }
+}
+
+static void offer_objects(const struct line *line)
+{
+    int size = (int)strcspn(line->current, "/");
+    char type[TYPE_MAX], prefix[TYPE_MAX + 1];
+
+    (void)snprintf(type, sizeof type, "%.*s", size, line->current);
+    (void)snprintf(prefix, sizeof prefix, "%s/", type);
+    if (line->current[size] == '\0') {
+        offer_from_cluster(line, NULL, "");
+    } else if (size > 0) {
+        offer_from_cluster(line, type, prefix);
+    }
+}
+
+/* If the previous word is a flag that takes a value, offer its values and return true. */
+static bool offer_values(const struct line *line)
+{
+    int flag = arguments_find_value_flag(line->subcommand, line->previous);
+    struct bytes rest, choice;
+
+    if (flag == FLAG_namespace) {
+        offer_from_cluster(line, "namespaces", "");
+    } else if (flag >= 0 && line->subcommand != NULL) {
+        rest = bytes_of_string(arguments_flag(line->subcommand, flag).placeholder);
+        for (bool has_choices = islower(rest.base[0]);
+             has_choices && text_next(&rest, '|', &choice);) {
+            offer(line, "", choice, "", "");
+        }
+    }
+    return flag >= 0;
+}
+
+void completion_print(int count, char **words, FILE *out)
+{
+    struct line line = {.current = count > 0 ? words[count - 1] : "", .out = out};
+    char *argv[WORDS_MAX + 1] = {(char[]){"reckon"}};
+    int argc = 1;
+
+    for (int i = 0; i < count - 1 && argc < WORDS_MAX; i++) {
+        if (strcmp(words[i], "=") != 0) { /* bash splits --flag=value. */
+            argv[argc++] = words[i];
+        }
+    }
+    line.current = strcmp(line.current, "=") == 0 ? "" : line.current;
+    line.previous = argv[argc - 1];
+    (void)!arguments_parse(argc, argv, &line.arguments, &line.subcommand, NULL);
+    if (offer_values(&line)) {
+        return;
+    }
+    if (line.subcommand == NULL) {
+        offer_subcommands(&line, line.arguments.group);
+        return;
+    }
+    if (strcmp(line.previous, line.subcommand->words) == 0) {
+        offer_subcommands(&line, line.previous);
+    }
+    if (line.current[0] != '-' && line.subcommand->operands_max > 0) {
+        if (strstr(line.subcommand->operands, "TYPE") != NULL) {
+            offer_objects(&line);
+        }
+        return;
+    }
+    for (int i = 0; i < FLAG_COUNT; i++) {
+        const struct arguments_flag flag = arguments_flag(line.subcommand, i);
+
+        if (line.subcommand->has[i]) {
+            offer(&line, "--", bytes_of_string(flag.name), "", flag.help);
+        }
+    }
 }

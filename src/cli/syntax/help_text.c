@@ -6,8 +6,29 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/text.h"
 
-enum { WIDTH = 100, NAME_COLUMN = 21, FLAG_COLUMN = 30, SECTION_ROW = -1 };
+enum { WIDTH = 100, NAME_COLUMN = 21, FLAG_COLUMN = 30, SECTION_ROW = -1, UNGROUPED_MAX = 25 };
+
+/* In a long help text, a flag is in the first group that has a prefix of its name. */
+static const struct {
+    const char *title, *prefixes;
+} flag_groups[] = {{"Flags", ""},
+    {"Authentication and authorization",
+        "token-auth auth oidc- api-audiences enable-bootstrap service-account- anonymous- "
+        "requestheader-"},
+    {"Certificates and encryption", "pki- tls- certificate- encrypt"},
+    {"Admission", "admission- enable-admission deny- default-not-ready default-unreachable"},
+    {"Kubelets", "kubelet-"}, {"Audit log and alerts", "audit- witness incident-"},
+    {"Storage and replication", "journal- max-state retention- heartbeat- election-"},
+    {"Backup", "backup-"},
+    {"Networking", "service- cluster- node-cidr pod-cidr pod-network cni- resolv- disable-kube "
+                   "disable-network"},
+    {"Node", "node- max-pods system-reserved kube-reserved eviction- cgroup- allowed-unsafe "
+             "runtime- default-runtime log-links"},
+    {"Images", "insecure-registry private-registry disable-default-registry image-"}};
+
+enum { FLAG_GROUPS = sizeof flag_groups / sizeof flag_groups[0] };
 
 /* Headings and subcommands in the order of the table. */
 static const struct {
@@ -100,6 +121,47 @@ static void add_item(struct text *text, const char *term, int column, const char
     add(text, "\n");
 }
 
+static size_t group_of(const char *name)
+{
+    for (size_t group = 1; group < FLAG_GROUPS; group++) {
+        struct bytes rest = bytes_of_string(flag_groups[group].prefixes), prefix;
+
+        while (text_next(&rest, ' ', &prefix)) {
+            if (strncmp(name, (const char *)prefix.base, prefix.size) == 0) {
+                return group;
+            }
+        }
+    }
+    return 0;
+}
+
+static void add_flags(struct text *text, const struct subcommand *subcommand)
+{
+    unsigned count = 0;
+
+    for (int i = 0; i < FLAG_COUNT; i++) {
+        count += subcommand->has[i];
+    }
+    for (size_t group = 0; group < FLAG_GROUPS; group++) {
+        bool has_title = false;
+
+        for (int i = 0; i < FLAG_COUNT; i++) {
+            const struct arguments_flag flag = arguments_flag(subcommand, i);
+            char term[96];
+
+            if (!subcommand->has[i] || group != (count > UNGROUPED_MAX ? group_of(flag.name) : 0)) {
+                continue;
+            }
+            if (!has_title) {
+                add(text, "\n%s:\n", flag_groups[group].title);
+                has_title = true;
+            }
+            write_flag(&flag, term, sizeof term);
+            add_item(text, term, FLAG_COLUMN, flag.help);
+        }
+    }
+}
+
 static void add_subcommand_help(struct text *text, const struct subcommand *subcommand)
 {
     add(text, "usage: reckon %s%s%s [FLAG ...]\n", subcommand->words,
@@ -113,15 +175,7 @@ static void add_subcommand_help(struct text *text, const struct subcommand *subc
             add(text, "  reckon %s\n", examples[i].arguments);
         }
     }
-    add(text, "\nFlags:\n");
-    for (int i = 0; i < FLAG_COUNT; i++) {
-        if (subcommand->has[i]) {
-            const struct arguments_flag flag = arguments_flag(subcommand, i);
-            char term[96];
-            write_flag(&flag, term, sizeof term);
-            add_item(text, term, FLAG_COLUMN, flag.help);
-        }
-    }
+    add_flags(text, subcommand);
 }
 
 static void add_group_help(struct text *text, const char *group)

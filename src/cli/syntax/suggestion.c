@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cli/arguments.h"
+#include "schema/schema.h"
 
 enum { TYPED_MAX = 64, EDITS_MAX = 2 };
 
@@ -67,4 +67,26 @@ struct bytes suggestion_find(const char *first, const char *second)
         consider(&nearest, bytes_of(words, strcspn(words, " ")), first);
     }
     return nearest.name;
+}
+
+struct bytes suggestion_find_flag(const struct subcommand *subcommand, const char *typed)
+{
+    struct nearest nearest = {.edits = EDITS_MAX + 1};
+    char name[TYPED_MAX];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(typed, "="), typed);
+    for (int flag = 0; flag < FLAG_COUNT; flag++) {
+        if (subcommand->has[flag]) {
+            consider(&nearest, bytes_of_string(arguments_flag(subcommand, flag).name), name);
+        }
+    }
+    return nearest.name;
+}
+
+bool suggestion_is_for_kubectl(const char *word)
+{
+    static const char *const commands[] = {"create", "delete", "describe", "edit", "exec", "get",
+        "logs", "patch", "rollout", "run", "scale", "top", NULL};
+
+    return schema_list_has(commands, bytes_of_string(word));
 }

@@ -57,6 +57,11 @@ static void what_kubectls_users_type_is_known(void **cmocka_state)
     assert_int_equal(parse("reckon rollback ns/shop -n a --to -15m"), ERR_OK);
     assert_string_equal(arguments.namespace, "a");
     assert_string_equal(arguments.moment, "-15m");
+    assert_int_equal(parse("reckon -n status --context=c -A history cm/a"), ERR_OK);
+    assert_string_equal(subcommand->words, "history");
+    assert_string_equal(arguments.namespace, "status");
+    assert_int_equal(parse("reckon -n a status"), ERR_INVALID);
+    assert_int_equal(parse("reckon -n"), ERR_NOT_FOUND);
     assert_int_equal(parse("reckon log show --to 5"), ERR_OK);
     assert_int_equal(arguments.to, 5);
     assert_int_equal(parse("reckon log show -n a"), ERR_INVALID);

@@ -13,6 +13,7 @@ TEST(revisions_times_and_durations_are_distinguished)
         {"4711", 4711, 0},
         {"1970-01-01T00:01:00Z", 0, 60000},
         {"1970-01-01T01:01:00.5+01:00", 0, 60500},
+        {"1970-01-02", 0, 86400000},
         {"-90s", 0, 910000},
         {"-1m", 0, 940000},
         {"-1m30s", 0, 910000},
@@ -33,7 +34,7 @@ TEST(invalid_points_in_time_are_refused)
 {
     static const char *const texts[] = {"", "0", "-", "-5", "-m", "-5y", "5m", "yesterday", "+5",
         "18446744073709551616", "2026-13-01T00:00:00Z", "1969-12-31T23:59:59Z", "-1.5h", "-1h30",
-        "-5ms"};
+        "-5ms", "2026-02-30"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         struct when when;

@@ -57,3 +57,31 @@ TEST(controls_in_cells_are_shown_as_text)
     text_table_end_line(&table);
     assert_text(&table, "a\\u0009b\\u000ac\\u001b\n");
 }
+
+TEST(a_terminal_gets_wrapped_lines_and_colour)
+{
+    static const char *const cells[] = {
+        "ID", "CHANGE", "1", "one two three four five six seven eight"};
+    static const struct {
+        struct terminal_style style;
+        const char *text;
+    } cases[] = {
+        {{.columns = 36}, "ID  CHANGE\n1   one two three four five six\n    seven eight\n"},
+        {{.has_colour = true}, "\033[1mID\033[0m  \033[1mCHANGE\033[0m\n"
+                               "\033[36m1\033[0m   one two three four five six seven eight\n"}};
+    AUTO(text_table_deinit) struct text_table styled = {0};
+
+    text_table_init(&styled);
+    for (size_t i = 0; i < sizeof cells / sizeof cells[0]; i += 2) {
+        text_table_add(&styled, bytes_of_string(cells[i]));
+        text_table_add(&styled, bytes_of_string(cells[i + 1]));
+        text_table_end_line(&styled);
+    }
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        AUTO(buffer_deinit) struct buffer written = {.size_max = 1024};
+
+        assert_int_equal(text_table_write_styled(&styled, cases[i].style, &written), ERR_OK);
+        assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
+        assert_string_equal((const char *)written.base, cases[i].text);
+    }
+}

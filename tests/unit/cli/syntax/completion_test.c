@@ -6,31 +6,37 @@
 #include "base/auto.h"
 #include "unit/unit.h"
 
-static void assert_has(const char *shell, const char *text)
+static const char *candidates(const char *line)
 {
-    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
-    struct error error = {0};
+    static char text[1 << 16];
+    char copy[256], *rest = copy, *words[16];
+    FILE *out = fmemopen(memset(text, 0, sizeof text), sizeof text, "w");
+    int count = 0;
 
-    assert_int_equal(completion_write(shell, &out, &error), ERR_OK);
-    assert_non_null(memmem(out.base, out.size, text, strlen(text)));
+    (void)snprintf(copy, sizeof copy, "%s", line);
+    while (rest != NULL) {
+        words[count++] = strsep(&rest, " ");
+    }
+    completion_print(count, words, out);
+    assert_int_equal(fclose(out), 0);
+    return text;
 }
 
-TEST(every_shell_gets_the_words_and_flags)
+TEST(a_subcommand_does_not_hide_those_that_begin_with_its_name)
 {
-    assert_has("bash", "\"log verify\"*)");
-    assert_has("bash", "--retention-days ");
-    assert_has("zsh", "'log verify'*)");
-    assert_has("zsh", "member) compadd list add remove transfer ;;");
-    assert_has("zsh", "snapshot) compadd save restore ;;");
-    assert_has("fish", "-n '__reckon_typed log' -a verify");
-    assert_has("fish", "-n '__reckon_begins server' -l retention-days -r");
+    assert_non_null(strstr(candidates("mirror st"), "status\t"));
+    assert_non_null(strstr(candidates("snapshot "), "restore\t"));
+    assert_non_null(strstr(candidates("-n a hist"), "history\t"));
+    assert_non_null(strstr(candidates("backup verify --"), "--backup-key\t"));
+    assert_string_equal(candidates("up no"), "");
 }
 
-TEST(quotes_and_colons_of_help_texts_stay_text)
+TEST(values_are_not_completed_as_flags)
 {
-    assert_has("zsh", "'--cert:administrator'\\''s client certificate'");
-    assert_has("zsh", "(default\\: 30)'");
-    assert_has("fish", "administrator'\\''s client certificate'");
+    assert_string_equal(candidates("apply -f "), "");
+    assert_string_equal(candidates("restore "), "");
+    assert_string_equal(candidates("server --log-format "), "text\njson\n");
+    assert_string_equal(candidates("server --log-format = j"), "json\n");
 }
 
 TEST(other_shells_are_refused_by_name)

@@ -80,6 +80,13 @@ TEST(descriptions_are_wrapped)
     const char *line = strstr(help_of(arguments_subcommand(SUBCOMMAND_server), NULL), "Flags:");
 
     for (; *line != '\0'; line += strcspn(line, "\n") + 1) {
-        assert_in_range(strcspn(line, "\n"), 1, 100);
+        assert_in_range(strcspn(line, "\n"), 0, 100);
     }
+}
+
+TEST(only_long_lists_of_flags_are_grouped)
+{
+    assert_non_null(
+        strstr(help_of(arguments_subcommand(SUBCOMMAND_init), NULL), "\nBackup:\n  --backup-to"));
+    assert_null(strstr(help_of(arguments_subcommand(SUBCOMMAND_backup_list), NULL), "\nBackup:"));
 }

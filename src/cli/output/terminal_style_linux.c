@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/output/terminal_style_linux.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+struct terminal_style terminal_style_of_stdout(void)
+{
+    const char *no_colour = getenv("NO_COLOR"), *type = getenv("TERM");
+    struct winsize size;
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0) {
+        return (struct terminal_style){0};
+    }
+    return (struct terminal_style){.columns = size.ws_col,
+        .has_colour = (no_colour == NULL || no_colour[0] == '\0') && type != NULL &&
+                      strcmp(type, "dumb") != 0};
+}

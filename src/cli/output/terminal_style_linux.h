@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What standard output can show.
+ *
+ * Thread   any.
+ */
+#ifndef CLI_OUTPUT_TERMINAL_STYLE_LINUX_H
+#define CLI_OUTPUT_TERMINAL_STYLE_LINUX_H
+
+#include <stdbool.h>
+
+struct terminal_style {
+    unsigned columns; /* 0: no limit. */
+    bool has_colour;
+};
+
+/* All zero for a file or pipe. NO_COLOR and TERM=dumb turn colour off. */
+struct terminal_style terminal_style_of_stdout(void);
+
+#endif
