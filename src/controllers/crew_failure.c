@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A reconcile that fails because of an object, and would fail again, records a Warning event on it.
+ * A reconcile that fails because of an object, or keeps failing, records a Warning event on it.
  */
 #include "controllers/crew_impl.h"
 
@@ -9,14 +9,25 @@
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
-enum { EVENT_MEMORY_MAX = 1 << 20 };
+enum { EVENT_MEMORY_MAX = 1 << 20, SILENT_FAILURES_MAX = 3 };
 
-/* ERR_NO_MEMORY counts as the object's fault, because it often means that an arena reached its size
- * limit. */
+/* ERR_NO_MEMORY often means that an arena reached its size limit. */
+static bool is_limit(enum err err)
+{
+    return err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_TOO_DEEP || err == ERR_NO_MEMORY;
+}
+
 bool crew_is_objects_fault(enum err err, struct bytes refusal)
 {
-    return refusal.size > 0 || err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_TOO_DEEP ||
-           err == ERR_NO_MEMORY;
+    return refusal.size > 0 || is_limit(err) || err == ERR_MALFORMED || err == ERR_CORRUPT;
+}
+
+/* Whether an error of another cause has recurred. ERR_FORBIDDEN without a refusal means that the
+ * namespace is terminating, and accepts no event either. */
+static bool is_persistent(const struct task *task, enum err err)
+{
+    return task->failures >= SILENT_FAILURES_MAX && !crew_is_conflict(err) && err != ERR_PENDING &&
+           err != ERR_FORBIDDEN;
 }
 
 /* Choose the object that the event is about: the existing object that `decision` changes, or else
@@ -50,12 +61,12 @@ struct note *crew_warning(
     if (err == ERR_TIMEOUT && decision == NULL) {
         refusal = bytes_of_string("the admission webhooks took more than 34 seconds together");
     }
-    if (err == ERR_OK || !crew_is_objects_fault(err, refusal) ||
+    if (err == ERR_OK || !(crew_is_objects_fault(err, refusal) || is_persistent(task, err)) ||
         !find_subject(task, decision, &arena, &event)) {
         return NULL;
     }
-    event.message = refusal;
-    if (refusal.size == 0) {
+    event.message = refusal.size > 0 ? refusal : bytes_of_string(err_text(err));
+    if (refusal.size == 0 && is_limit(err)) {
         event.message = text_format(&arena,
             "%s: one reconcile may write objects of 2 MiB, %d of them, in 4 MiB log entries, and "
             "use 256 MiB of memory",

@@ -259,11 +259,12 @@ MUST_USE enum err crew_evaluation_begin(struct crew_proposal *proposal);
 /* Leaves NULL; accepts NULL inside. */
 void crew_evaluation_destroy(struct crew_evaluation **evaluation);
 
-/* Whether a failure comes from a limit or a refusal. `refusal` is the API's message, or empty. */
+/* Whether a failure comes from a limit, a refusal or an undecodable object. `refusal` is the API's
+ * message, or empty. */
 bool crew_is_objects_fault(enum err err, struct bytes refusal);
 
-/* The Event about such a failure of a reconcile, or of one of its decisions (else NULL). The caller
- * owns it. Returns NULL for other results. Any thread of a turn. */
+/* The Event about such a failure, or a repeated one, of a reconcile, or of one of its decisions
+ * (else NULL). The caller owns it. Returns NULL for other results. Any thread of a turn. */
 struct note *crew_warning(
     const struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
 

@@ -130,3 +130,27 @@ TEST(the_warning_of_a_stuck_namespace_is_in_that_namespace)
     assert_string_equal(crew_rig_text(&rig, &event, "metadata.namespace"), "going");
     crew_rig_deinit(&rig);
 }
+
+static enum err fail_always(const struct reactor_input *input, struct reaction *reaction)
+{
+    (void)input;
+    (void)reaction;
+    return ERR_UNAVAILABLE;
+}
+
+TEST(any_error_that_recurs_warns_its_object)
+{
+    static const struct reactor reactor = {
+        .name = "test", .version = 1, .on_change = touch_own, .react = fail_always};
+    struct crew_rig rig;
+
+    crew_rig_lead(&rig, (const struct reactor *[]){&reactor}, 1);
+    crew_rig_put(&rig, CONFIG_MAP("a"));
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "events"), 0);
+    for (int i = 0; i < 5; i++) {
+        crew_rig_wait(&rig, 10000);
+    }
+    assert_warning(&rig, "a", "unavailable");
+    crew_rig_deinit(&rig);
+}
