@@ -726,6 +726,40 @@ static enum err append_step(
     return append_scalar(buffer, step->value);
 }
 
+/* Go clients keep managedFields[].fieldsV1 as raw bytes, so its key order is part of its value. It
+ * is sorted here because a stored delta appends new keys. */
+static bool begins_field_set(const struct doc_step *step)
+{
+    return step->kind == DOC_STEP_BEGIN && step->member != NULL &&
+           bytes_are_equal(doc_key(step->member), bytes_of_string("fieldsV1"));
+}
+
+/* Append the contents of the container that `outer` has just entered, with sorted keys, and advance
+ * `outer` to its end. */
+static enum err append_sorted(struct buffer *buffer, struct doc_walk *outer, int indent)
+{
+    struct doc_walk_frame *frame = &outer->frames[outer->depth - 1];
+    struct doc_walk walk;
+    enum err err = ERR_OK;
+
+    frame->next = frame->container->count;
+    doc_walk_init(&walk, frame->container, DOC_WALK_CANONICAL);
+    (void)doc_walk_step(&walk);
+    while (err == ERR_OK) {
+        struct doc_step step = doc_walk_step(&walk);
+        int depth = outer->depth - 1 + walk.depth;
+
+        if (walk.depth == 0) {
+            break;
+        }
+        if (depth > DOC_DEPTH_MAX) {
+            return ERR_TOO_DEEP;
+        }
+        err = append_step(buffer, &step, indent, depth - (step.kind == DOC_STEP_BEGIN));
+    }
+    return err;
+}
+
 enum err doc_json_encode(const struct doc *doc, enum doc_json_form form, struct buffer *buffer)
 {
     struct doc_walk walk;
@@ -743,6 +777,9 @@ enum err doc_json_encode(const struct doc *doc, enum doc_json_form form, struct 
         }
         err =
             append_step(buffer, &step, indent_of(form), walk.depth - (step.kind == DOC_STEP_BEGIN));
+        if (err == ERR_OK && begins_field_set(&step)) {
+            err = append_sorted(buffer, &walk, indent_of(form));
+        }
         if (err != ERR_OK) {
             return err;
         }

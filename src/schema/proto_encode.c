@@ -98,9 +98,10 @@ static void put_either(struct encoder *encoder, unsigned number, const struct do
 }
 
 /* Messages whose only field is 1: Quantity, ExtraValue, FieldsV1 and RawExtension with JSON. */
-static void put_wrapped(
-    struct encoder *encoder, unsigned number, enum schema_type type, const struct doc *value)
+static void put_wrapped(struct encoder *encoder, unsigned number, const struct schema_field *field,
+    const struct doc *value)
 {
+    enum schema_type type = field->type;
     const struct doc zero = doc_text("0");
     size_t size = encoder->writer->size;
 
@@ -111,8 +112,12 @@ static void put_wrapped(
             put_text(encoder, 1, &value->elements[i]);
         }
     } else if (value != NULL) {
+        /* Clients compare field sets as bytes, also with those that they read as JSON. */
+        enum doc_json_form form =
+            strcmp(field->name, "fieldsV1") == 0 ? DOC_JSON_CANONICAL : DOC_JSON_COMPACT;
+
         buffer_clear(&encoder->scratch);
-        note(encoder, doc_json_encode(value, DOC_JSON_COMPACT, &encoder->scratch));
+        note(encoder, doc_json_encode(value, form, &encoder->scratch));
         protobuf_put_bytes(encoder->writer, 1, buffer_bytes(&encoder->scratch));
     }
     protobuf_put_head(encoder->writer, number, encoder->writer->size - size);
@@ -185,7 +190,7 @@ static void put_value(struct encoder *encoder, const struct schema_field *field,
     case SCHEMA_QUANTITY:
     case SCHEMA_ANY:
     case SCHEMA_STRINGS:
-        put_wrapped(encoder, number, field->type, value);
+        put_wrapped(encoder, number, field, value);
         return;
     case SCHEMA_NUMBER:
         put_number(encoder, number, value);

@@ -345,6 +345,24 @@ static void keys_may_occur_twice_where_that_is_allowed(void **cmocka_state)
     arena_deinit(&arena);
 }
 
+static void field_sets_are_always_sorted(void **cmocka_state)
+{
+    static const char given[] =
+        "{\"z\":1,\"fieldsV1\":{\"f:b\":{\"f:c\":{},\".\":{}},\"f:a\":{}},\"a\":2}";
+    static const char sorted[] =
+        "{\"z\":1,\"fieldsV1\":{\"f:a\":{},\"f:b\":{\".\":{},\"f:c\":{}}},\"a\":2}";
+    struct arena arena = {.size_max = 1 << 20};
+    struct buffer text = {.size_max = 1024};
+    struct doc doc;
+
+    (void)cmocka_state;
+    assert_int_equal(doc_json_decode(bytes_of_string(given), &arena, &doc, NULL), ERR_OK);
+    assert_int_equal(doc_json_encode(&doc, DOC_JSON_COMPACT, &text), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&text), bytes_of_string(sorted)));
+    buffer_deinit(&text);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -358,6 +376,7 @@ int main(void)
         cmocka_unit_test(size_is_bounded_by_the_arena),
         cmocka_unit_test(many_members_in_any_order_are_found),
         cmocka_unit_test(canonical_text_is_sorted_by_bytes),
+        cmocka_unit_test(field_sets_are_always_sorted),
         cmocka_unit_test(pretty_text_has_a_line_per_value),
         cmocka_unit_test(what_cannot_be_said_in_json_is_defined),
         cmocka_unit_test(every_failing_allocation_is_reported),
