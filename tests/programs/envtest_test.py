@@ -55,7 +55,11 @@ def check_api_only(plane):
 
 def check_controllers(plane):
     plane.start_api()
-    ask(plane, "POST", DEPLOYMENTS, harness.deployment("web", 2, {"app": "web"}))
+    web = harness.deployment("web", 2, {"app": "web"})
+    system, architecture = ask(plane, "GET", "/version")["platform"].split("/")
+    web["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/os": system,
+                                                       "kubernetes.io/arch": architecture}
+    ask(plane, "POST", DEPLOYMENTS, web)
     wait_for("the pods are ready", lambda: ask(
         plane, "GET", DEPLOYMENTS + "/web")["status"].get("readyReplicas") == 2)
     ask(plane, "DELETE", DEPLOYMENTS + "/web")

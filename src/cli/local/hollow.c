@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/platform.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
@@ -257,7 +258,10 @@ static enum err send_setup_request(struct hollow *hollow, uint32_t step)
     case 0:
         return send_json(hollow, "POST", "/api/v1/nodes", API_CLIENT_JSON, on_setup_done,
             "{\"metadata\":{\"name\":\"node-%05u\",\"labels\":{\"kubernetes.io/hostname\":"
-            "\"node-%05u\",\"topology.kubernetes.io/zone\":\"z%u\"}}}",
+            "\"node-%05u\",\"topology.kubernetes.io/zone\":\"z%u\","
+            "\"kubernetes.io/os\":\"linux\",\"beta.kubernetes.io/os\":\"linux\","
+            "\"kubernetes.io/arch\":\"" PLATFORM_ARCHITECTURE "\","
+            "\"beta.kubernetes.io/arch\":\"" PLATFORM_ARCHITECTURE "\"}}}",
             number, number, number % 3);
     case 1:
         return send_json(hollow, "POST", LEASES, API_CLIENT_JSON, on_setup_done,
