@@ -521,6 +521,18 @@ struct doc crew_rig_get(struct crew_rig *rig, const char *resource, const char *
     return doc_of(rig, kind_named(resource), state_get(rig->state, &key));
 }
 
+uint32_t crew_rig_count_events(struct crew_rig *rig, const char *reason)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < crew_rig_count(rig, "events"); i++) {
+        struct doc event = crew_rig_nth(rig, "events", i);
+
+        count += strcmp(crew_rig_text(rig, &event, "reason"), reason) == 0;
+    }
+    return count;
+}
+
 struct doc crew_rig_nth(struct crew_rig *rig, const char *resource, uint32_t place)
 {
     AUTO(view_release) struct view *view = state_view(rig->state);

@@ -119,6 +119,9 @@ struct doc crew_rig_get(struct crew_rig *rig, const char *resource, const char *
 /* How many objects there are of the resource, in all namespaces. */
 uint32_t crew_rig_count(struct crew_rig *rig, const char *resource);
 
+/* How many Events have this reason. */
+uint32_t crew_rig_count_events(struct crew_rig *rig, const char *reason);
+
 /* The `place`-th of them; null where there are not so many. */
 struct doc crew_rig_nth(struct crew_rig *rig, const char *resource, uint32_t place);
 

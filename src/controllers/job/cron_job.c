@@ -35,6 +35,7 @@ struct child {
     enum end end;
     bool is_manual; /* Created by `kubectl create job --from`. */
     bool is_deleting;
+    bool is_listed; /* In status.active, and not deleted by this reconcile. */
 };
 
 /* The state of one reconcile of a CronJob. */
@@ -150,9 +151,11 @@ static enum err find_children(struct visit *visit, const struct object *object)
     return err;
 }
 
+/* A terminating Job stays active, because its pods may still run, unless the CronJob replaced it.
+ */
 static bool is_active(const struct child *child)
 {
-    return child->end == END_NONE && !child->is_manual && !child->is_deleting;
+    return child->end == END_NONE && !child->is_manual && (!child->is_deleting || child->is_listed);
 }
 
 /* -- Schedule times ---------------------------------------------------------------------------- */
@@ -203,6 +206,7 @@ static void record_event(
 
 static enum err delete_child(struct visit *visit, struct child *child)
 {
+    child->is_listed = false;
     if (child->is_deleting) {
         return ERR_OK;
     }
@@ -369,18 +373,27 @@ static enum err clean_up(struct visit *visit, enum end end, const struct doc *li
     return err;
 }
 
-/* Report the Jobs that have finished since the status listed them as active. */
-static void report_finished(struct visit *visit)
+/* Count the active Jobs, and report those that have finished or disappeared since the status listed
+ * them as active. */
+static void read_active(struct visit *visit)
 {
     struct doc names = doc_object();
 
     FOR_EACH (item, GET_LIST(&visit->doc, CronJob.status.active)) {
-        tree_set_bytes(&visit->tree, &names, GET_TEXT(item, ObjectReference.name), doc_null());
+        struct object_key key =
+            lookup_key_in(KIND_JOB, visit->namespace, GET_TEXT(item, ObjectReference.name));
+
+        tree_set_bytes(&visit->tree, &names, key.name, doc_null());
+        if (view_get(visit->input->view, &key) == NULL) {
+            record_event(visit, "MissingJob", false, "Active job went missing: ", key.name);
+        }
     }
     for (uint32_t i = 0; i < visit->count; i++) {
-        const struct child *child = &visit->children[i];
+        struct child *child = &visit->children[i];
 
-        if (child->end != END_NONE && doc_get(&names, child->name) != NULL) {
+        child->is_listed = doc_get(&names, child->name) != NULL;
+        visit->active += is_active(child);
+        if (child->end != END_NONE && child->is_listed) {
             record_event(visit, "SawCompletedJob", false, "Saw completed job: ",
                 text_format(visit->input->arena, "%.*s, condition: %s", TEXT_OF(child->name),
                     child->end == END_COMPLETE ? "Complete" : "Failed"));
@@ -448,10 +461,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         visit.schedule = doc_null();
     }
     err = find_children(&visit, object);
-    for (uint32_t i = 0; i < visit.count; i++) {
-        visit.active += is_active(&visit.children[i]);
-    }
-    report_finished(&visit);
+    read_active(&visit);
     if (err != ERR_OK) {
         return err;
     }
@@ -473,4 +483,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor cron_job_reactor = {
-    .name = "cronjob-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "cronjob-controller", .version = 3, .on_change = on_change, .react = react};

@@ -782,7 +782,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 8,
+    .version = 9,
     .on_change = on_change,
     .measure = measure,
     .react = react,

@@ -179,7 +179,7 @@ static enum err delete_member(struct pass *pass, const struct member *member, bo
         return err;
     }
     if (is_condemned) {
-        err = statefulset_pvc_set_owners(&claims, &pod);
+        err = statefulset_pvc_set_owners(&claims, member->pod->object, true);
     }
     if (err != ERR_OK) {
         return err;
@@ -489,9 +489,11 @@ static enum err sync_claims(struct pass *pass)
     for (uint32_t i = 0; i < pass->owned.count && err == ERR_OK; i++) {
         const struct member *member = &pass->members[i];
         struct statefulset_pvc claims = claims_of(pass, member->pod->facts.name);
+        bool is_condemned = member->number < pass->first || member->number >= pass->end;
 
-        if (member->number >= pass->first && member->number < pass->end) {
-            err = statefulset_pvc_set_owners(&claims, NULL);
+        /* delete_member() handles the other condemned pods. */
+        if (!is_condemned || member->pod->facts.is_deleted) {
+            err = statefulset_pvc_set_owners(&claims, member->pod->object, is_condemned);
         }
     }
     return err;
@@ -582,4 +584,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor statefulset_reactor = {
-    .name = "statefulset-controller", .version = 5, .on_change = on_change, .react = react};
+    .name = "statefulset-controller", .version = 6, .on_change = on_change, .react = react};

@@ -2,7 +2,6 @@
 #include "controllers/statefulset/statefulset_pvc.h"
 
 #include "base/text.h"
-#include "base/uuid.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -11,6 +10,7 @@
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/object_doc.h"
 #include "state/object_peek.h"
 
 static const struct doc *templates_of(const struct statefulset_pvc *claims)
@@ -149,65 +149,107 @@ enum err statefulset_pvc_make(
 
 /* -- Existing pods ----------------------------------------------------------------------------- */
 
-static bool has_owner(const struct object *claim, const struct doc *owner)
+/* How a claim's owner references relate to its StatefulSet and pod. */
+struct claim_owners {
+    uint32_t own_count;      /* References to either of them. */
+    enum builtin controller; /* Which of them is the controller, or KIND_NONE. */
+    bool has_other_controller;
+    bool is_stale; /* It belongs to an earlier StatefulSet or pod of the same name. */
+};
+
+static struct claim_owners read_owners(
+    const struct statefulset_pvc *claims, const struct doc *claim, const struct doc *pod)
 {
-    struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
-    uint32_t count = object_peek_owners(claim, owners);
-    struct bytes uid = GET_TEXT(owner, Object.metadata.uid);
+    struct claim_owners owners = {.controller = KIND_NONE};
 
-    for (uint32_t i = 0; i < count; i++) {
-        char text[UUID_TEXT_SIZE + 1];
+    FOR_EACH (reference, GET_LIST(claim, Object.metadata.ownerReferences)) {
+        const struct schema_kind *kind =
+            schema_kind_typed(GET_TEXT(reference, OwnerReference.apiVersion),
+                GET_TEXT(reference, OwnerReference.kind));
+        enum builtin builtin = kind == NULL ? KIND_NONE : kind->builtin;
+        const struct doc *owner = builtin == KIND_POD ? pod : claims->set;
+        bool is_controller = GET_BOOL(reference, OwnerReference.controller);
 
-        uuid_write(owners[i].uid, text);
-        if (text_is(uid, text)) {
-            return true;
+        if ((builtin != KIND_POD && builtin != KIND_STATEFUL_SET) ||
+            !bytes_are_equal(
+                GET_TEXT(reference, OwnerReference.name), GET_TEXT(owner, Object.metadata.name))) {
+            owners.has_other_controller = owners.has_other_controller || is_controller;
+        } else if (bytes_are_equal(GET_TEXT(reference, OwnerReference.uid),
+                       GET_TEXT(owner, Object.metadata.uid))) {
+            owners.own_count++;
+            owners.controller = is_controller ? builtin : owners.controller;
+        } else {
+            owners.is_stale = true;
         }
     }
-    return false;
+    return owners;
 }
 
-/* Set the claim's owner to the StatefulSet, the pod, or neither. */
+static void record_conflict(const struct statefulset_pvc *claims, struct bytes name)
+{
+    struct reactor_event event = {.schema = builtin_kind(KIND_STATEFUL_SET),
+        .about = *claims->set,
+        .reason = "ConflictingController"};
+
+    reaction_note(claims->reaction, claims->tree->arena, &event, true,
+        "the retention policy does not apply to the claim %.*s, which has another controller",
+        TEXT_OF(name));
+}
+
+/* Make the StatefulSet, the pod or neither (KIND_NONE) the claim's controller. */
 static enum err set_owner(const struct statefulset_pvc *claims, const struct object_key *key,
-    const struct doc *condemned, bool is_of_set, bool is_of_pod)
+    const struct doc *pod, enum builtin wanted)
 {
     struct tree *tree = claims->tree;
+    struct claim_owners owners;
     const struct object *claim;
     struct doc doc;
     enum err err = lookup_object(claims->input, key, &doc, &claim);
 
-    if (err != ERR_OK || claim == NULL ||
-        (has_owner(claim, claims->set) == is_of_set &&
-            (condemned == NULL || has_owner(claim, condemned) == is_of_pod))) {
+    if (err != ERR_OK || claim == NULL) {
         return err;
     }
-    doc = tree_shallow(tree, &doc);
-    SET_FIELD(tree, &doc, Object.metadata, tree_shallow(tree, GET(&doc, Object.metadata)));
+    owners = read_owners(claims, &doc, pod);
+    if (owners.has_other_controller && wanted != KIND_NONE) {
+        record_conflict(claims, key->name);
+        wanted = KIND_NONE;
+    }
+    if (owners.is_stale ||
+        (owners.controller == wanted && owners.own_count == (wanted == KIND_NONE ? 0U : 1U))) {
+        return ERR_OK;
+    }
     ownership_remove(tree, &doc, GET_TEXT(claims->set, StatefulSet.metadata.uid));
-    if (is_of_set) {
-        ownership_add_controller(tree, &doc, builtin_kind(KIND_STATEFUL_SET), claims->set);
-    } else if (is_of_pod) {
-        ownership_add_controller(tree, &doc, builtin_kind(KIND_POD), condemned);
+    ownership_remove(tree, &doc, GET_TEXT(pod, Pod.metadata.uid));
+    if (wanted != KIND_NONE) {
+        ownership_add_controller(
+            tree, &doc, builtin_kind(wanted), wanted == KIND_POD ? pod : claims->set);
     }
     return reaction_update(claims->reaction, tree, KIND_PERSISTENT_VOLUME_CLAIM, doc);
 }
 
 enum err statefulset_pvc_set_owners(
-    const struct statefulset_pvc *claims, const struct doc *condemned)
+    const struct statefulset_pvc *claims, const struct object *pod, bool is_condemned)
 {
     const struct doc *templates = templates_of(claims);
-    bool is_of_pod =
-        condemned != NULL &&
-        is_deleted(claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenScaled));
-    bool is_of_set =
-        !is_of_pod &&
-        is_deleted(claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenDeleted));
-    enum err err = ERR_OK;
+    enum builtin wanted = KIND_NONE;
+    struct doc reference;
+    enum err err;
 
+    if (tree_count(templates) == 0) {
+        return ERR_OK;
+    }
+    if (is_condemned &&
+        is_deleted(claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenScaled))) {
+        wanted = KIND_POD;
+    } else if (is_deleted(
+                   claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenDeleted))) {
+        wanted = KIND_STATEFUL_SET;
+    }
+    err = object_doc_reference(pod, claims->tree->arena, &reference);
     for (uint32_t i = 0; i < tree_count(templates) && err == ERR_OK; i++) {
         struct object_key key = key_of(claims, &templates->elements[i]);
 
-        err = key.name.size == 0 ? ERR_NO_MEMORY
-                                 : set_owner(claims, &key, condemned, is_of_set, is_of_pod);
+        err = key.name.size == 0 ? ERR_NO_MEMORY : set_owner(claims, &key, &reference, wanted);
     }
     return err;
 }

@@ -38,10 +38,10 @@ MUST_USE enum err statefulset_pvc_make(
 MUST_USE enum err statefulset_pvc_complete(const struct statefulset_pvc *claims, bool *out_is_held);
 
 /*
- * Set the owners of an existing pod's PVCs according to the retention policy. `condemned` is the
- * pod if it is being scaled down, else NULL. Errors as above.
+ * Set the owners of an existing pod's PVCs according to the retention policy. `is_condemned`: the
+ * pod is being scaled down. A PVC with another controller gets no owner. Errors as above.
  */
 MUST_USE enum err statefulset_pvc_set_owners(
-    const struct statefulset_pvc *claims, const struct doc *condemned);
+    const struct statefulset_pvc *claims, const struct object *pod, bool is_condemned);
 
 #endif

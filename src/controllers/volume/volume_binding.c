@@ -44,6 +44,8 @@ static struct doc bound_claim(struct tree *tree, const struct volume_claim *clai
         *GET(volume, PersistentVolumeSpec.accessModes));
     SET_FIELD(tree, &status, PersistentVolumeClaimStatus.capacity,
         *GET(volume, PersistentVolumeSpec.capacity));
+    SET_OPTIONAL(tree, &status, PersistentVolumeClaimStatus.currentVolumeAttributesClassName,
+        GET(volume, PersistentVolumeSpec.volumeAttributesClassName));
     SET_FIELD(tree, &doc, PersistentVolumeClaim.metadata, metadata);
     SET_FIELD(tree, &doc, PersistentVolumeClaim.spec, spec);
     SET_FIELD(tree, &doc, PersistentVolumeClaim.status, status);

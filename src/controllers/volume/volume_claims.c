@@ -353,4 +353,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_claims_reactor = {
-    .name = "persistent-volume-binder", .version = 2, .on_change = on_change, .react = react};
+    .name = "persistent-volume-binder", .version = 3, .on_change = on_change, .react = react};

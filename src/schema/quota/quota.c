@@ -314,16 +314,17 @@ static bool matches_requirement(
 {
     struct bytes operator= GET_TEXT(requirement, ScopedResourceSelectorRequirement.operator);
     const struct doc *values = GET(requirement, ScopedResourceSelectorRequirement.values);
-    bool is_any = false, is_in = false;
+    bool is_any = false, is_in = false, is_outside = false;
 
     for (unsigned i = 0; i < count; i++) {
         bool is_set = names[i] != NULL && names[i]->count > 0;
 
         is_any = is_any || is_set;
         is_in = is_in || (is_set && tree_has(values, names[i]));
+        is_outside = is_outside || (is_set && !tree_has(values, names[i]));
     }
     return text_is(operator, "In")             ? is_in
-           : text_is(operator, "NotIn")        ? !is_in
+           : text_is(operator, "NotIn")        ? is_outside || !is_any
            : text_is(operator, "DoesNotExist") ? !is_any
                                                : is_any;
 }

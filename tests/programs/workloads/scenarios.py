@@ -244,6 +244,39 @@ def garbage_with_two_owners(do):
     yield {"ConfigMap .kind=": 0}
 
 
+@scenario("Secret")
+def garbage_that_is_encrypted(do):
+    def create(name, **metadata):
+        metadata["annotations"] = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}
+        made = do.create("Secret", name, metadata, data={"a": "Yg=="}, immutable=True)
+        return {"apiVersion": "v1", "kind": "Secret", "name": name, "uid": made["metadata"]["uid"]}
+
+    create("w", ownerReferences=[create("a"), create("b")])
+    yield {"Secret .kind=": 3}
+    do.delete("Secret", "a", propagationPolicy="Foreground")
+    yield {"Secret .kind=": 2, "Secret .metadata.ownerReferences[].name=": 1}
+    do.delete("Secret", "b", propagationPolicy="Orphan")
+    yield {'Secret .data.a="Yg=="': 1, "Secret .metadata.ownerReferences": 0}
+
+
+@scenario("ResourceQuota PersistentVolumeClaim")
+def quota_of_attributes_class(do):
+    for name, operator in (("gold", "In"), ("other", "NotIn")):
+        do.create("ResourceQuota", name, spec={
+            "hard": {"persistentvolumeclaims": "5"}, "scopeSelector": {"matchExpressions": [
+                {"scopeName": "VolumeAttributesClass", "operator": operator, "values": ["gold"]}]}})
+    used = "ResourceQuota .status.used.persistentvolumeclaims="
+    yield {used + '"0"': 2}
+    do.create("PersistentVolume", do.namespace, spec={
+        "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"},
+        "csi": {"driver": "example.com", "volumeHandle": "v"}, "volumeAttributesClassName": "gold",
+        "claimRef": {"namespace": do.namespace, "name": "w"}})
+    do.create("PersistentVolumeClaim", spec={**CLAIM, "volumeAttributesClassName": "gold"})
+    yield {'PersistentVolumeClaim .status.currentVolumeAttributesClassName="gold"': 1}
+    do.patch("PersistentVolumeClaim", spec={"volumeAttributesClassName": "silver"})
+    yield {used + '"1"': 2}
+
+
 @scenario("Pod", "FailedScheduling")
 def pod_unschedulable(do):
     do.pod("a", nodeSelector={"no": "node"})

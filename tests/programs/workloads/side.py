@@ -18,7 +18,7 @@ PATHS = {"Pod": "/api/v1/%spods", "Service": "/api/v1/%sservices",
          "PersistentVolumeClaim": "/api/v1/%spersistentvolumeclaims",
          "PersistentVolume": "/api/v1/%spersistentvolumes",
          "ReplicationController": "/api/v1/%sreplicationcontrollers",
-         "ConfigMap": "/api/v1/%sconfigmaps",
+         "ConfigMap": "/api/v1/%sconfigmaps", "Secret": "/api/v1/%ssecrets",
          "Deployment": "/apis/apps/v1/%sdeployments", "ReplicaSet": "/apis/apps/v1/%sreplicasets",
          "StatefulSet": "/apis/apps/v1/%sstatefulsets", "DaemonSet": "/apis/apps/v1/%sdaemonsets",
          "ControllerRevision": "/apis/apps/v1/%scontrollerrevisions",
@@ -47,8 +47,8 @@ class Side:
                                                       timeout=PATIENCE_S)
         self.addresses = 0
 
-    def ask(self, method, path, body=None, codes=(200, 201, 202)):
-        kind = "strategic-merge-patch+json" if method == "PATCH" else "json"
+    def ask(self, method, path, body=None, codes=(200, 201, 202), patch="strategic-merge-patch"):
+        kind = patch + "+json" if method == "PATCH" else "json"
         self.connection.request(method, path, body and json.dumps(body),
                                 {"Content-Type": "application/" + kind})
         response = self.connection.getresponse()
@@ -98,8 +98,9 @@ class Side:
             return
         status["conditions"] = [{"type": "Ready", "status": str(image == "ready"),
                                  "lastTransitionTime": now()}]
-        self.ask("PATCH", path + "/status", {"metadata": {"uid": metadata["uid"]},
-                                             "status": status}, codes=(200, 404, 409, 422))
+        seen = {"resourceVersion": metadata["resourceVersion"]}
+        self.ask("PATCH", path + "/status", {"metadata": seen, "status": status},
+                 codes=(200, 404, 409))
 
     def objects(self, namespace, kinds):
         """The objects of a scenario. A cluster-scoped one has the scenario's name."""

@@ -173,3 +173,14 @@ TEST_WITH(only_the_newest_jobs_that_ended_are_kept, setup, teardown)
     end_job("Failed");
     assert_int_equal(crew_rig_count(&rig, "jobs"), 2);
 }
+
+TEST_WITH(a_deleted_job_is_reported_as_missing, setup, teardown)
+{
+    put_cron_job("schedule: \"0 * * * *\"");
+    crew_rig_wait(&rig, HOUR);
+    assert_int_equal(crew_rig_count_events(&rig, "MissingJob"), 0);
+    crew_rig_drop(&rig, "jobs", "c-29578380");
+    crew_rig_settle(&rig);
+    assert_string_equal(cron_job("status.active.0.name"), "");
+    assert_int_equal(crew_rig_count_events(&rig, "MissingJob"), 1);
+}

@@ -90,3 +90,50 @@ TEST_WITH(a_pod_that_waits_for_a_claim_gets_it, setup, teardown)
     assert_int_equal(crew_rig_count(&rig, "persistentvolumeclaims"), 2);
     assert_int_equal(crew_rig_count(&rig, "pods"), 2);
 }
+
+static void put_claim(const char *owner)
+{
+    char yaml[512];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-0, "
+        "ownerReferences: [{%s}]}, spec: {accessModes: [ReadWriteOnce], resources: {requests: "
+        "{storage: 1Gi}}}}",
+        owner);
+    crew_rig_put(&rig, yaml);
+}
+
+static const char *claim_field(const char *path)
+{
+    struct doc claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-0");
+
+    return crew_rig_text(&rig, &claim, path);
+}
+
+TEST_WITH(a_claim_with_another_controller_is_left_alone, setup, teardown)
+{
+    put_claim("apiVersion: example.com/v1, kind: Vault, name: v, controller: true, uid: "
+              "22222222-2222-4222-8222-222222222222");
+    put_set(1, "whenDeleted: Delete, whenScaled: Delete");
+    put_set(0, "whenDeleted: Delete, whenScaled: Delete");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+    assert_string_equal(claim_field("metadata.ownerReferences.0.kind"), "Vault");
+    assert_string_equal(claim_field("metadata.ownerReferences.1.kind"), "");
+    assert_int_equal(crew_rig_count_events(&rig, "ConflictingController"), 1);
+}
+
+TEST_WITH(a_plain_reference_to_the_set_becomes_the_controller, setup, teardown)
+{
+    char owner[128];
+    struct doc set, claim;
+
+    put_set(1, "whenDeleted: Retain");
+    set = crew_rig_get(&rig, "statefulsets", "db");
+    (void)snprintf(owner, sizeof owner, "apiVersion: apps/v1, kind: StatefulSet, name: db, uid: %s",
+        crew_rig_text(&rig, &set, "metadata.uid"));
+    put_claim(owner);
+    put_set(1, "whenDeleted: Delete");
+    claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-0");
+    assert_true(tree_is_true(tree_at(&claim, "metadata.ownerReferences.0"), "controller"));
+    assert_string_equal(claim_field("metadata.ownerReferences.1.kind"), "");
+}
