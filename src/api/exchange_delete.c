@@ -15,6 +15,7 @@
 #include "state/object_doc.h"
 
 #define GRACE_MAX_S INT64_C(31536000000) /* A thousand years; ends before the year 10000. */
+#define MARK_SIZE_MAX 1024u              /* What a deletion or an eviction adds to a pod. */
 
 /* -- Options ----------------------------------------------------------------------------------- */
 
@@ -235,6 +236,49 @@ static void on_written(struct exchange *exchange)
     }
 }
 
+/* Remove the pod that this request has marked. If the server fails before that, the garbage
+ * collector does it. */
+static void on_marked_read(struct exchange *exchange)
+{
+    const struct removal_options options = {.now = exchange->removal.now};
+    const struct object *pod = exchange_find_object(exchange);
+    enum removal_outcome outcome;
+    struct writing writing;
+    struct doc doc;
+    enum err err;
+
+    if (pod == NULL || memcmp(object_uid(pod), exchange->uid, sizeof exchange->uid) != 0) {
+        answer_deleted(exchange);
+        return;
+    }
+    exchange->is_admitted = true;
+    exchange->admission = (struct admission_report){0};
+    if (!exchange_begin_writing(exchange, &writing)) {
+        return;
+    }
+    err = object_doc_of(pod, exchange->route.kind, 0, &exchange->arena, &doc);
+    if (err == ERR_OK) {
+        err = writing_remove(&writing, exchange->route.kind, pod, &options, &doc, &outcome);
+    }
+    if (err != ERR_OK) {
+        exchange_fail_writing(exchange, &writing, err, exchange->route.name);
+    } else if (writing.count == 0) {
+        answer_deleted(exchange);
+    } else {
+        exchange_write_all(exchange, &writing, on_written);
+    }
+}
+
+static void on_marked(struct exchange *exchange)
+{
+    if (exchange->write.result != ERR_OK ||
+        !removal_is_complete(exchange->route.kind, &exchange->doc)) {
+        on_written(exchange);
+    } else if (exchange_set_revision(exchange)) {
+        exchange_try(exchange, on_marked_read);
+    }
+}
+
 /* Why nobody may delete it: the cluster itself needs it. NULL where anybody may. */
 static const char *protection_of(const struct schema_kind *kind, struct bytes name)
 {
@@ -293,6 +337,9 @@ static void delete_found(struct exchange *exchange, const struct object *object,
     if (!exchange_begin_writing(exchange, &writing)) {
         return;
     }
+    /* Controllers that watch pods expect a deletionTimestamp before the removal. */
+    exchange->removal.marks_first =
+        exchange->stage == NULL && object_body(object).size < OBJECT_BODY_MAX - MARK_SIZE_MAX;
     err = exchange->is_eviction ? ask_budget(exchange, &writing, doc) : ERR_OK;
     if (err == ERR_FORBIDDEN) {
         exchange_fail(exchange, writing.failure);
@@ -318,7 +365,7 @@ static void delete_found(struct exchange *exchange, const struct object *object,
     } else if ((exchange->is_dry_run && exchange->stage == NULL) || writing.count == 0) {
         answer_deleted(exchange);
     } else {
-        exchange_write_all(exchange, &writing, on_written);
+        exchange_write_all(exchange, &writing, outcome == REMOVAL_MARKED ? on_marked : on_written);
     }
 }
 

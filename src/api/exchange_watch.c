@@ -327,8 +327,7 @@ static enum err add_converted_change(
     struct exchange *exchange, const struct change *change, struct buffer *out)
 {
     struct tree tree;
-    struct doc before;
-    struct doc after;
+    struct doc before, after;
     enum exchange_choice old, new;
     bool was;
     bool is;
@@ -361,6 +360,12 @@ static enum err add_converted_change(
     }
     /* The last state that matched, under the revision of the change that ended it. */
     tree_init(&tree, &exchange->watch.arena);
+    if (change->after == NULL && exchange->route.kind->is_graceful && change->time_ms != 0) {
+        /* Kubernetes marks every pod before it removes it. */
+        const struct removal_options at_once = {.now = (int64_t)(change->time_ms / 1000)};
+
+        (void)removal_begin(&tree, exchange->route.kind, &at_once, &before);
+    }
     answer_set_deep(&tree, &before, "metadata", "resourceVersion",
         tree_format(&tree, "%llu", (unsigned long long)change->revision));
     return tree.err == ERR_OK ? add_told(exchange, "DELETED", change->before, &before, out)

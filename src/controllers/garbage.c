@@ -28,6 +28,7 @@
 enum {
     DEPENDENTS_MAX = 500,  /* Changed by one decision. */
     WAITERS_MAX = 1 << 20, /* Of one circle. */
+    REMOVAL_DELAY_MS = 5000,
 };
 
 /* What has become of an owner. */
@@ -55,7 +56,7 @@ static bool find_owner_key(const struct view *view, const struct object_owner *o
     if (kind == NULL || kind->plural[0] == '\0') {
         return false;
     }
-    *out_key = (struct object_key){.group = bytes_of_string(kind->group),
+    *out_key = (struct object_key){.group = bytes_of_string(kind->stored_group),
         .resource = bytes_of_string(kind->plural),
         .namespace = kind->is_namespaced ? namespace : bytes_of(NULL, 0),
         .name = owner->name};
@@ -191,7 +192,6 @@ static bool has_changed(const struct change *change, const char *member)
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    (void)kind;
     if (change->before != NULL) {
         touch_waiting_owners(change->before, view, touch);
     }
@@ -205,7 +205,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         if (has_changed(change, "deletionTimestamp") || has_changed(change, "finalizers")) {
             touch_dependents(change->after, view, touch);
         }
-    } else if (has_changed(change, "ownerReferences") && lacks_owner(change->after, view)) {
+    } else if ((kind->is_graceful && object_peek_is_removable(change->after)) ||
+               (has_changed(change, "ownerReferences") && lacks_owner(change->after, view))) {
         reactor_touch(touch, change_key(change));
     }
 }
@@ -440,6 +441,20 @@ static enum err judge(struct looking *looking)
     return err;
 }
 
+/* A request marks a pod and then removes it. Take over if it was interrupted in between. */
+static enum err finish_removal(struct looking *looking)
+{
+    int64_t marked =
+        lookup_seconds(object_peek_text(looking->object, "metadata", "deletionTimestamp"));
+    uint64_t due_ms = (uint64_t)marked * 1000 + REMOVAL_DELAY_MS;
+
+    if (looking->input->now_ms < due_ms) {
+        looking->reaction->again_ms = due_ms;
+        return ERR_OK;
+    }
+    return reaction_decide(looking->reaction, DECISION_DELETE, looking->kind, looking->doc);
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct looking looking = {.input = input, .reaction = out_reaction};
@@ -456,6 +471,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (tree_at(&looking.doc, "metadata.deletionTimestamp") == NULL) {
         return judge(&looking);
     }
+    if (looking.kind->is_graceful && object_peek_is_removable(looking.object)) {
+        return finish_removal(&looking);
+    }
     if (has_finalizer(&looking.doc, ORPHAN)) {
         return orphan_dependents(&looking);
     }
@@ -463,4 +481,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor garbage_reactor = {
-    .name = "generic-garbage-collector", .version = 3, .on_change = on_change, .react = react};
+    .name = "generic-garbage-collector", .version = 4, .on_change = on_change, .react = react};

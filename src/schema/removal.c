@@ -137,7 +137,7 @@ static enum removal_outcome mark_namespace(
     *object = tree_shallow(tree, object);
     tree_set(tree, object, "metadata", metadata);
     tree_set(tree, object, "status", status);
-    return removal_is_complete(object) ? REMOVAL_NOW : REMOVAL_MARKED;
+    return removal_is_complete(builtin_kind(KIND_NAMESPACE), object) ? REMOVAL_NOW : REMOVAL_MARKED;
 }
 
 enum removal_outcome removal_begin(struct tree *tree, const struct schema_kind *kind,
@@ -168,17 +168,18 @@ enum removal_outcome removal_begin(struct tree *tree, const struct schema_kind *
     *object = tree_shallow(tree, object);
     tree_set(tree, object, "metadata", metadata);
     return tree_count(doc_get(&metadata, bytes_of_string("finalizers"))) > 0 ||
-                   tree_int(&metadata, "deletionGracePeriodSeconds") > 0
+                   tree_int(&metadata, "deletionGracePeriodSeconds") > 0 ||
+                   (options->marks_first && kind->is_graceful && !is_deleting)
                ? REMOVAL_MARKED
                : REMOVAL_NOW;
 }
 
-bool removal_is_complete(const struct doc *object)
+bool removal_is_complete(const struct schema_kind *kind, const struct doc *object)
 {
     const struct doc *metadata = doc_get(object, bytes_of_string("metadata"));
 
     return tree_text(metadata, "deletionTimestamp").size > 0 &&
            tree_int(metadata, "deletionGracePeriodSeconds") == 0 &&
            tree_count(doc_get(metadata, bytes_of_string("finalizers"))) == 0 &&
-           tree_count(tree_at(object, "spec.finalizers")) == 0; /* Of a namespace. */
+           (kind->builtin != KIND_NAMESPACE || tree_count(tree_at(object, "spec.finalizers")) == 0);
 }

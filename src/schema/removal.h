@@ -28,7 +28,9 @@ enum removal_propagation {
 struct removal_options {
     int64_t grace_seconds; /* REMOVAL_GRACE_DEFAULT: none was asked for. */
     enum removal_propagation propagation;
-    int64_t now; /* Seconds since 1970-01-01 UTC. */
+    int64_t now;      /* Seconds since 1970-01-01 UTC. */
+    bool marks_first; /* Only mark a pod that could be removed at once; the caller deletes it again.
+                       */
 };
 
 enum removal_outcome {
@@ -44,6 +46,6 @@ enum removal_outcome removal_begin(struct tree *tree, const struct schema_kind *
 
 /* Whether an object goes now that it was changed: it is being deleted, its time is over, and
  * nothing holds it. */
-bool removal_is_complete(const struct doc *object);
+bool removal_is_complete(const struct schema_kind *kind, const struct doc *object);
 
 #endif

@@ -33,13 +33,18 @@ enum err ahead_apply(
     struct state_entry state_entry = {
         .index = entry->index, .first_revision = entry->revision, .operations = entry->operations};
     uint32_t failed;
+    enum err err;
 
     if (command_body_is(entry->kind)) {
         command_body_open(&body, entry->kind, entry->body);
         state_entry.body = body.bytes;
         state_entry.has_origin = body.has_origin;
     }
-    return state_apply(state, &state_entry, changes, &failed);
+    err = state_apply(state, &state_entry, changes, &failed);
+    for (uint32_t i = 0; i < changes->count; i++) {
+        changes->items[i].time_ms = entry->time_ms;
+    }
+    return err;
 }
 
 static void work_free(struct work *work)

@@ -16,6 +16,7 @@ struct change {
     uint64_t revision;     /* Of this change. */
     struct object *before; /* NULL: the object was created. */
     struct object *after;  /* NULL: the object was deleted. */
+    uint64_t time_ms;      /* Of its log entry, for watches; 0: not known. */
 };
 
 /* A zeroed list is empty. */

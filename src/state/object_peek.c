@@ -282,3 +282,12 @@ bool object_peek_controller(const struct object *object, struct object_owner *ou
     }
     return false;
 }
+
+bool object_peek_is_removable(const struct object *object)
+{
+    struct bytes grace = object_peek_value(object, "metadata", "deletionGracePeriodSeconds");
+
+    /* MessagePack encodes 0 as one zero byte. */
+    return grace.size == 1 && grace.base[0] == 0 &&
+           !object_peek_has(object, "metadata", "finalizers");
+}

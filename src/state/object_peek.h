@@ -55,4 +55,8 @@ uint32_t object_peek_owners_in(
 /* The owner that is the controller; false where there is none. */
 bool object_peek_controller(const struct object *object, struct object_owner *out_owner);
 
+/* Whether the object is terminating, with a grace period of 0 and no finalizers. A pod is in this
+ * state between the two writes of an immediate deletion. */
+bool object_peek_is_removable(const struct object *object);
+
 #endif

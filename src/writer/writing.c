@@ -518,7 +518,7 @@ enum err writing_change(
         writing->count = first;
         return writing->tree.err;
     }
-    if (removal_is_complete(object)) {
+    if (removal_is_complete(change.kind, object)) {
         writing->count = first; /* Discard the operations that admission added. */
         return drop(writing, change.kind, change.before, &old);
     }

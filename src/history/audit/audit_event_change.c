@@ -11,6 +11,7 @@
 #include "schema/field/field.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 #include "writer/secret.h"
 
@@ -407,6 +408,14 @@ static bool is_bookkeeping(const struct object_key *key)
                text_is(key->resource, "epochs"));
 }
 
+/* A request that removes a pod at once writes two entries, and the first has its event. */
+static bool ends_request(
+    const struct audit_source *source, const struct change *change, const struct object_key *key)
+{
+    return change->after == NULL && !source->origin.has_look && key->group.size == 0 &&
+           text_is(key->resource, "pods") && object_peek_is_removable(change->before);
+}
+
 static enum err write_change(
     struct audit_source *source, const struct target *target, const struct change *change)
 {
@@ -416,7 +425,8 @@ static enum err write_change(
     struct object_key key;
     enum err err;
 
-    if (object_key_decode(change_key(change), &key) != ERR_OK || is_bookkeeping(&key)) {
+    if (object_key_decode(change_key(change), &key) != ERR_OK || is_bookkeeping(&key) ||
+        ends_request(source, change, &key)) {
         return ERR_OK;
     }
     draft = begin_draft(source, target, change, &key);

@@ -196,6 +196,7 @@ static enum err keep_change(void *data, const struct past_change *change)
     }
     change_list_append(
         changes, (struct change){.revision = change->revision,
+                     .time_ms = change->header->time_ms,
                      .before = change->before == NULL ? NULL : object_ref(change->before),
                      .after = change->after == NULL ? NULL : object_ref(change->after)});
     catching_up->index = change->index;

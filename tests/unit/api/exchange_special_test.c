@@ -113,6 +113,12 @@ static void a_bound_pod_is_deleted_with_grace(void **cmocka_state)
 
 static void a_pod_without_a_node_goes_at_once(void **cmocka_state)
 {
+    const struct api_rig *rig = *cmocka_state;
+    unsigned writes = rig->writes;
+
+    ask_only(cmocka_state, "POST", PODS, POD, 201);
+    ask_only(cmocka_state, "DELETE", PODS "/p", "", 200);
+    assert_int_equal(rig->writes, writes + 3); /* It is marked before it is removed. */
     ask_only(cmocka_state, "POST", PODS, POD, 201);
     ask_only(cmocka_state, "DELETE", PODS "/p", "", 200);
     ask_only(cmocka_state, "GET", PODS "/p", "", 404);

@@ -289,6 +289,17 @@ static void who_makes_more_goes_before_what_it_made(void **cmocka_state)
     crew_rig_deinit(&pods);
 }
 
+static void an_interrupted_removal_of_a_pod_is_finished(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Pod, metadata: {name: p, deletionTimestamp: "
+                       "'1970-01-01T00:00:01Z', deletionGracePeriodSeconds: 0}, spec: {containers: "
+                       "[{name: c, image: i}]}}");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 1);
+    crew_rig_wait(&rig, 10000);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -296,6 +307,7 @@ int main(void)
         TEST(what_is_owned_goes_with_its_owner_generation_by_generation),
         TEST(an_owner_that_never_was_deletes_the_dependent),
         TEST(events_stay_when_what_they_tell_of_goes),
+        TEST(an_interrupted_removal_of_a_pod_is_finished),
         TEST(one_owner_that_stays_is_enough),
         TEST(in_the_foreground_dependents_go_first),
         TEST(who_owns_each_other_in_a_circle_goes_when_one_does),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/doc_json.h"
+#include "schema/builtin.h"
 #include "schema/removal.h"
 
 #define NOW 1767323045 /* 2026-01-02T03:04:05Z */
@@ -76,7 +77,7 @@ static void a_running_pod_gets_its_time(void **cmocka_state)
     assert_metadata(fixture,
         "{\"name\":\"p\",\"generation\":2,\"deletionTimestamp\":\"2026-01-02T03:04:35Z\","
         "\"deletionGracePeriodSeconds\":30}");
-    assert_false(removal_is_complete(&fixture->doc));
+    assert_false(removal_is_complete(builtin_kind(KIND_POD), &fixture->doc));
 }
 
 static void the_time_of_a_pod_is_only_shortened(void **cmocka_state)
@@ -110,7 +111,7 @@ static void a_pod_that_runs_nowhere_goes_at_once(void **cmocka_state)
         REMOVAL_NOW);
     assert_int_equal(
         begin(fixture, "pods", "{\"metadata\":{}," RUNNING, 0, REMOVAL_AS_SET), REMOVAL_NOW);
-    assert_true(removal_is_complete(&fixture->doc));
+    assert_true(removal_is_complete(builtin_kind(KIND_POD), &fixture->doc));
 }
 
 static void finalizers_hold_an_object(void **cmocka_state)
