@@ -103,8 +103,8 @@ TEST_WITH(a_timeout_must_be_a_duration, slow_setup, slow_teardown)
 {
     struct client client;
 
-    begin(&client, "ann", "GET /version?timeout=invalid", "");
+    begin(&client, "ann", "GET /version?timeout=invalid", bytes_of_string(""));
     finish(&client, 400);
-    begin(&client, "ann", "GET /version?timeout=0s", "");
+    begin(&client, "ann", "GET /version?timeout=0s", bytes_of_string(""));
     finish(&client, 200);
 }
