@@ -55,6 +55,9 @@ def merge(recording, old, new, pointer=""):
             or is_marked("numbers") and without_numbers(old) == without_numbers(new)
             or is_marked("unordered") and sorted(map(str, old)) == sorted(map(str, new))):
         return old
+    if pointer.endswith("/managedFields"):  # Their order depends on the clock.
+        places = {(one["manager"], one.get("subresource")): i for i, one in enumerate(old)}
+        new.sort(key=lambda one: places.get((one["manager"], one.get("subresource")), len(old)))
     before = {key: member for key, _, member in members(old, pointer)}
     merged = {key: merge(recording, before[key], member, inner) if key in before else member
               for key, inner, member in members(new, pointer)
@@ -148,6 +151,8 @@ class Recorder:
                        {"metadata": {"name": "default"}})
 
     def do_step(self, step):
+        if step["path"].endswith("/binding"):
+            step["body"]["metadata"] = {"name": step["path"].split("/")[-2]}
         response = self.write(step["method"], step["path"], step.get("body"),
                               step.get("type", "application/json"))
         if response["status"] >= 300:
@@ -163,6 +168,10 @@ class Recorder:
             new = self.send(**{**recording["request"], "path": new["headers"]["Location"]})
         self.add_account(recording["request"]["path"], new)
         self.learn(old, new)
+        text = json.dumps(new)
+        for recorded, current in self.names.items():
+            text = text.replace(current, recorded)
+        new = json.loads(text)
         body = new.get("body", {})
         if "json" in body and "json" in (old.get("body") or {}):
             body["json"] = merge(recording, old["body"]["json"], body["json"])
