@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/yaml_source.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 
+#define MARK "\xef\xbb\xbf"
 #define REREAD_SMALL ((size_t)64 << 10)
 
 /* Whether the text has too many %TAG lines. YAML also has non-ASCII line breaks. */
@@ -71,6 +73,33 @@ static enum err convert(struct yaml_source *source, struct bytes text, struct er
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
 }
 
+/* Files that were joined with "---" lines each start with their own byte order mark. */
+static enum err drop_inner_marks(struct yaml_source *source, struct error *error)
+{
+    struct bytes rest = source->text;
+    struct buffer kept = {.size_max = rest.size};
+    bool starts_document = false;
+    enum err err = ERR_OK;
+
+    if (rest.size == 0 || memmem(rest.base, rest.size, "\n" MARK, 1 + strlen(MARK)) == NULL) {
+        return ERR_OK;
+    }
+    while (err == ERR_OK && rest.size > 0) {
+        const uint8_t *end = memchr(rest.base, '\n', rest.size);
+        size_t size = end == NULL ? rest.size : (size_t)(end - rest.base) + 1;
+        size_t skipped = text_begins(rest, starts_document ? MARK : MARK "---") ? strlen(MARK) : 0;
+        struct bytes line = bytes_of(rest.base + skipped, size - skipped);
+
+        err = buffer_append(&kept, line.base, line.size);
+        starts_document = text_begins(line, "---");
+        rest = bytes_of(rest.base + size, rest.size - size);
+    }
+    buffer_deinit(&source->own);
+    source->own = kept;
+    source->text = buffer_bytes(&source->own);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
+}
+
 enum err yaml_source_init(
     struct yaml_source *source, struct bytes text, size_t size_max, struct error *error)
 {
@@ -83,14 +112,14 @@ enum err yaml_source_init(
     } else if (!utf8_is_valid(text)) {
         return error_set(
             error, ERR_MALFORMED, "byte %zu of the YAML is not UTF-8", utf8_valid_size(text));
-    } else if (text.size >= 3 && memcmp(text.base, "\xef\xbb\xbf", 3) == 0) {
+    } else if (text_begins(text, MARK)) {
         source->text = bytes_of(text.base + 3, text.size - 3);
     }
     if (has_many_tag_lines(source->text)) {
         return error_set(error, ERR_TOO_BIG, "more than the %d allowed %%TAG lines of YAML",
             YAML_SOURCE_TAG_LINES_MAX);
     }
-    return ERR_OK;
+    return drop_inner_marks(source, error);
 }
 
 void yaml_source_deinit(struct yaml_source *source)

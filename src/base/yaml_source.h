@@ -2,8 +2,9 @@
 /*
  * Converts a YAML file into the input that libyaml expects: UTF-8 without a byte-order mark.
  *
- * A leading mark is removed, and UTF-16 with a mark is converted. The escape \' in double quotes is
- * invalid YAML, but go-yaml accepts it, so its backslash is removed when the parser fails there.
+ * A mark at the start of a document is removed, and UTF-16 with a mark is converted. The escape \'
+ * in double quotes is invalid YAML, but go-yaml accepts it, so its backslash is removed when the
+ * parser fails there.
  *
  * Owner    the caller's storage. Text that needs no conversion is not copied.
  * Thread   any, one at a time.

@@ -91,3 +91,13 @@ TEST(repairing_escapes_takes_linear_work)
     assert_in_range(count, 2, 2 + YAML_SOURCE_REREAD);
     assert_int_equal(source.text.size, size - count);
 }
+
+TEST(each_joined_file_may_have_a_byte_order_mark)
+{
+    static const char joined[] = "\ufeffa: 1\r\n---\r\n\ufeffb: '\ufeff'\n\ufeff---\n\ufeff";
+    static const char clean[] = "a: 1\r\n---\r\nb: '\ufeff'\n---\n";
+    AUTO(yaml_source_deinit) struct yaml_source source = {0};
+
+    assert_int_equal(yaml_source_init(&source, bytes_of_string(joined), SIZE_LIMIT, NULL), ERR_OK);
+    assert_true(bytes_are_equal(source.text, bytes_of_string(clean)));
+}
