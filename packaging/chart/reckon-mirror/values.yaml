@@ -4,6 +4,8 @@ image:
   repository: ""
   # Default: the chart's appVersion.
   tag: ""
+  # Pins the image, as sha256:HEX.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -67,3 +69,6 @@ nodeSelector:
   kubernetes.io/os: linux
   kubernetes.io/arch: amd64
 tolerations: []
+affinity: {}
+topologySpreadConstraints: []
+priorityClassName: ""

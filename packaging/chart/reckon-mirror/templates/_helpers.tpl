@@ -17,7 +17,10 @@ reckon-mirror:{{ .Release.Namespace }}:{{ .Release.Name }}
 {{- end }}
 
 {{- define "reckon.container" -}}
-image: "{{ required "set image.repository to where you pushed the reckon image" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+{{- /* Helm reads a number as a float, which would print with an exponent. */ -}}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+{{- $tag = kindIs "string" $tag | ternary $tag (int64 $tag) -}}
+image: "{{ required "set image.repository to where you pushed the reckon image" .Values.image.repository }}:{{ $tag }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 env: {{ toJson .Values.extraEnv }}
 terminationMessagePolicy: FallbackToLogsOnError

@@ -2,7 +2,7 @@
 {{- if not (has .Values.secrets (list "none" "metadata" "content")) }}
 {{- fail "secrets must be none, metadata or content" }}
 {{- end }}
-{{- $groups := .Values.rbac.extraGroups }}
+{{- $groups := .Values.rbac.extraGroups | default list }}
 {{- if or (has "*" $groups) (has "" $groups) }}
 {{- fail "rbac.extraGroups must name groups: \"*\" and \"\" would include Secrets" }}
 {{- end }}
@@ -10,7 +10,7 @@
 {{- range .Capabilities.APIVersions }}
 {{- $groups = splitList "/" . | first | append $groups | uniq }}
 {{- end }}
-{{- range append .Values.rbac.excludedGroups "v1" }}
+{{- range append (.Values.rbac.excludedGroups | default list) "v1" }}
 {{- $groups = without $groups . }}
 {{- end }}
 apiVersion: v1

@@ -24,6 +24,11 @@ spec:
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
+      {{- range $name := list "affinity" "topologySpreadConstraints" "priorityClassName" }}
+      {{- with get $.Values $name }}
+      {{ $name }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
       {{- if .Values.ui.publicURL }}
       # As a sidecar, the mirror creates its CA certificate before the UI mounts it.
       initContainers:
