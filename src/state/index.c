@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "base/siphash.h"
 #include "base/text.h"
+#include "state/index_order.h"
 #include "state/object_key.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
@@ -12,13 +13,13 @@
 #include "state/view_deletion.h"
 
 enum {
-    REVISION_SIZE = 8,
     PREFIX_MAX = OBJECT_KEY_NAME_MAX + 2,
     PRIORITY_SIZE = 8,
     PLACES_MAX = OBJECT_PEEK_OWNERS_MAX + INDEX_LABELS_MAX + 5
 };
 
-_Static_assert(PREFIX_MAX + REVISION_SIZE <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
+_Static_assert(
+    PREFIX_MAX + INDEX_ORDER_SIZE <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
 _Static_assert(1 + OBJECT_UID_SIZE <= PREFIX_MAX, "a prefix has room for a uid");
 
 /* What an entry is found by. */
@@ -286,8 +287,8 @@ static size_t make_key(
     const struct place *place, const struct object *object, uint8_t out[OBJECT_KEY_SIZE_MAX])
 {
     memcpy(out, place->base, place->size);
-    bytes_put_key_u64(out + place->size, object_created_revision(object));
-    return place->size + REVISION_SIZE;
+    index_order_write(object, out + place->size);
+    return place->size + INDEX_ORDER_SIZE;
 }
 
 void index_put_entry(struct object_map *entries, struct bytes key, struct bytes body)
@@ -394,7 +395,7 @@ void index_walk_init(struct index_walk *walk, const struct index *index,
     place.size = by == INDEX_WAITING ? 1 : place.size;
     walk->prefix_size = place.size;
     walk->key_size =
-        (uint16_t)(place.size + REVISION_SIZE + (by == INDEX_WAITING ? PRIORITY_SIZE : 0));
+        (uint16_t)(place.size + INDEX_ORDER_SIZE + (by == INDEX_WAITING ? PRIORITY_SIZE : 0));
     memcpy(walk->prefix, place.base, place.size);
     object_map_seek(&walk->cursor, &index->map, bytes_of(walk->prefix, walk->prefix_size));
 }

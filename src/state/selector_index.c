@@ -44,12 +44,12 @@ struct update {
 };
 
 /* Add or remove one index entry. Its key is the first `size` bytes of `key`, followed by the
- * object's creation revision. */
+ * object's order. */
 static void update_entry(const struct update *update, uint8_t key[KEY_SIZE], size_t size)
 {
-    struct bytes whole = bytes_of(key, size + PART_SIZE);
+    struct bytes whole = bytes_of(key, size + INDEX_ORDER_SIZE);
 
-    bytes_put_key_u64(key + size, object_created_revision(update->object));
+    index_order_write(update->object, key + size);
     if (update->is_added) {
         index_put_entry(update->entries, whole, object_key_encoded(update->object));
     } else {

@@ -2,9 +2,9 @@
 /*
  * The layout of the selector index, shared by its updates and its searches.
  *
- * The key of a selector's entry consists of these 8-byte parts, all but the last one hashes:
+ * The key of a selector's entry consists of four 8-byte hashes and the order of index_order.h:
  *
- *   resource and namespace | one of its labels | all its keys | all its values | creation revision
+ *   resource and namespace | one of its labels | all its keys | all its values | order
  *
  * Many selectors may share any one label, but they have few different sets of keys. For each set, a
  * search hashes the object's values and goes straight to the selectors that have them.
@@ -16,6 +16,7 @@
 
 #include "base/pack.h"
 #include "base/siphash.h"
+#include "state/index_order.h"
 #include "state/selector_index.h"
 
 /* The first byte of an index key selects the table. These values must not collide with those of
@@ -29,7 +30,7 @@ enum {
     LABEL_END = SCOPE_END + PART_SIZE,
     KEYS_END = LABEL_END + PART_SIZE,
     VALUES_END = KEYS_END + PART_SIZE,
-    KEY_SIZE = VALUES_END + PART_SIZE
+    KEY_SIZE = VALUES_END + INDEX_ORDER_SIZE
 };
 
 /* Iterates over a packed map of labels, which may be empty. */

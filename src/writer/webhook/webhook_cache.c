@@ -77,8 +77,9 @@ static void hash_request(
 {
     const struct webhook_target *target = request->target;
     uint8_t revision[sizeof(uint64_t)] = {0}, round = (uint8_t)request->round;
-    const struct bytes parts[] = {
-        bytes_of(revision, sizeof revision), bytes_of(&round, 1), target->name, content};
+    const struct bytes parts[] = {bytes_of(revision, sizeof revision),
+        bytes_of(object_uid(target->owner), OBJECT_UID_SIZE), bytes_of(&round, 1), target->name,
+        content};
 
     bytes_put_u64(revision, object_revision(target->owner));
     sha256_of_parts(parts, sizeof parts / sizeof parts[0], out_hash);

@@ -326,6 +326,31 @@ static void an_index_that_follows_changes_is_the_rebuilt_one(void **cmocka_state
     deinit(&pair);
 }
 
+/* As in the data directory of a takeover by 0.5.0, after etcd created them in one transaction. */
+static void objects_may_share_their_creation_revision(void **cmocka_state)
+{
+    static const char *const bodies[][2] = {{"pods", "{'spec': {'nodeName': 'a'}}"},
+        {"services", "{'spec': {'selector': {'a': 'b'}}}"}};
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < 2; i++) {
+        struct pair shared = {0}, distinct = {0};
+
+        for (unsigned name = 0; name < 3; name++) {
+            shared.revision = 0;
+            put(&shared, bodies[i][0], name, bodies[i][1]);
+            put(&distinct, bodies[i][0], name, bodies[i][1]);
+        }
+        assert_int_equal(shared.index.map.count, distinct.index.map.count);
+        for (unsigned name = 0; name < 3; name++) {
+            put(&shared, bodies[i][0], name, NULL);
+        }
+        assert_int_equal(shared.index.map.count, 0);
+        deinit(&shared);
+        deinit(&distinct);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -334,6 +359,7 @@ int main(void)
         cmocka_unit_test(pods_and_services_are_found_by_labels),
         cmocka_unit_test(a_pod_with_very_many_labels_is_always_found),
         cmocka_unit_test(pods_that_wait_are_found_by_priority_then_by_age),
+        cmocka_unit_test(objects_may_share_their_creation_revision),
         cmocka_unit_test(a_value_that_is_too_long_finds_nothing),
         cmocka_unit_test(an_index_that_follows_changes_is_the_rebuilt_one),
     };
