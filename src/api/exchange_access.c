@@ -159,6 +159,10 @@ static bool is_kept_token(
 
     return object != NULL && exchange_open_secret(exchange, object, &secret) == ERR_OK &&
            text_is(tree_text(&secret, "type"), SECRET_OF_ACCOUNT) &&
+           tree_at(&secret, "metadata.deletionTimestamp") == NULL &&
+           tree_text(
+               tree_at(&secret, "metadata.labels"), "kubernetes.io/legacy-token-invalid-since")
+                   .size == 0 &&
            base64_decode(answer_text_at(&secret, "data", "token"), &kept) == ERR_OK &&
            bytes_are_equal(buffer_bytes(&kept), text);
 }

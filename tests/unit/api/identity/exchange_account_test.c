@@ -148,3 +148,20 @@ TEST_WITH(a_dry_run_or_a_missing_account_gets_no_token, set_up, tear_down)
     assert_int_equal(data_of(&answer, "token").size, 0);
     api_answer_deinit(&answer);
 }
+
+TEST_WITH(a_token_that_is_marked_invalid_or_being_deleted_is_refused, set_up, tear_down)
+{
+    struct api_answer made = ask("POST", SECRETS,
+        SECRET("\"name\":\"t\",\"labels\":{\"kubernetes.io/"
+               "legacy-token-invalid-since\":\"2026-01-01\"}"),
+        201);
+
+    assert_token(&made, 401);
+    api_answer_deinit(&made);
+    made =
+        ask("POST", SECRETS, SECRET("\"name\":\"u\",\"finalizers\":[\"example.com/keep\"]"), 201);
+    assert_token(&made, 200);
+    just("DELETE", SECRETS "/u", "", 200);
+    assert_token(&made, 401);
+    api_answer_deinit(&made);
+}
