@@ -5,6 +5,7 @@
 #include "cli/server_command.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -23,6 +24,7 @@
 #include "cli/history/fork_world.h"
 #include "cli/history/incident_flags.h"
 #include "cli/recovery/backup_flags.h"
+#include "cli/takeover/rehearsal_linux.h"
 #include "log/replica.h"
 #include "security/pki.h"
 #include "security/token.h"
@@ -254,10 +256,10 @@ static enum err read_backup(struct env *env, const struct arguments *arguments,
     if (err != ERR_OK || arguments->backup_to == NULL) {
         return err;
     }
-    options->backup = settings;
+    options->backup = options->is_rehearsal ? NULL : settings;
     if (options->is_fork) {
         err = error_set(error, ERR_INVALID, "forks are not backed up");
-    } else if (env_posix_has_journal()) {
+    } else if (env_posix_has_journal() || options->is_rehearsal) {
         err = backup_flags_check_sandbox(arguments->backup_to, error);
     }
     err = err == ERR_OK ? backup_store_open(env, &settings->store, NULL, &store, error) : err;
@@ -319,7 +321,7 @@ void server_command_serve(struct env *env, const struct arguments *arguments,
     *error = running.error;
 }
 
-enum exit_code run_server(const struct arguments *arguments)
+static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
@@ -329,6 +331,7 @@ enum exit_code run_server(const struct arguments *arguments)
     char machine_address[HOST_TEXT_MAX];
     const struct oidc_flags oidc = oidc_flags(arguments);
     struct server_options options = {.dir = arguments->data,
+        .is_rehearsal = is_rehearsal,
         .listen = arguments->listen,
         .advertise = arguments->advertise,
         .metrics = arguments->metrics,
@@ -385,4 +388,29 @@ enum exit_code run_server(const struct arguments *arguments)
     }
     server_command_serve(env, arguments, options, &error);
     return finish(arguments, &error);
+}
+
+/* A rehearsal loads the whole configuration, but writes nothing outside its data directory. */
+enum exit_code run_server(const struct arguments *arguments)
+{
+    struct arguments confined = *arguments;
+    struct error error = {0};
+    char audit_log[PATH_MAX];
+    bool is_rehearsal = false;
+
+    if (arguments->data != NULL &&
+        rehearsal_enter(arguments->data, &is_rehearsal, &error) != ERR_OK) {
+        fprintf(stderr, "reckon server: %s\n", error.text);
+        return EXIT_CODE_FAILED;
+    }
+    if (!is_rehearsal) {
+        return run(arguments, false);
+    }
+    if (arguments->audit_log_path != NULL && strcmp(arguments->audit_log_path, "-") != 0) {
+        snprintf(audit_log, sizeof audit_log, "%s/audit.log", arguments->data);
+        confined.audit_log_path = audit_log;
+    }
+    confined.witness = confined.manifests = confined.metrics = NULL;
+    confined.witness_entries = 0;
+    return run(&confined, true);
 }

@@ -564,7 +564,7 @@ static enum err serve(struct server *server, struct error *error)
     struct porter_options porter = {0};
     enum err err = make_service(server, error);
 
-    if (err == ERR_OK) {
+    if (err == ERR_OK && !server->options.is_rehearsal) {
         err = make_reactors(server, error);
     }
     if (err == ERR_OK) {

@@ -44,6 +44,7 @@ struct server_options {
     const char *manifests;               /* The same. */
     bool is_fork;             /* The process is what one needs (cli/history/fork_world.h). */
     bool is_api_only;         /* As of reactor_host_options. */
+    bool is_rehearsal;        /* Of a takeover: no controller runs. */
     const char *witness;      /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */
     uint64_t witness_entries; /* As witness_keeper_options.entries. */
     uint64_t certificate_ms;  /* How long what it signs is valid; 0: the authority's default. */

@@ -8,6 +8,6 @@ foreach(name kubelets takeover)
     set(script ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
     add_test(NAME kubeadm/${name} COMMAND ${Python3_EXECUTABLE} -B ${script}
         $<TARGET_FILE:reckon>)
-    set_tests_properties(kubeadm/${name} PROPERTIES LABELS kubeadm ${computes} TIMEOUT 1500 COST -1
+    set_tests_properties(kubeadm/${name} PROPERTIES LABELS kubeadm ${computes} TIMEOUT 2400 COST -1
         RESOURCE_LOCK kubeadm SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 endforeach()

@@ -9,6 +9,7 @@ import re
 
 import extension
 import manifests
+import rollouts
 from cluster import WAIT, wait_for
 from harness import expect, resource
 from manifests import SHOP, namespaced, pod_spec, workload
@@ -19,7 +20,8 @@ CLIENT = ("until wget -qO- web; do usleep 200000; done >/dev/null; while usleep 
 # A pod of "web" serves until the test has seen that kube-proxy no longer uses it.
 PRE_STOP = "until [ -e /shared/$HOSTNAME ]; do usleep 200000; done"
 # The control plane itself, and the pods of the CronJob.
-SHORT_LIVED = re.compile(r"(etcd|kube-(apiserver|controller-manager|scheduler))-node\d|tick-")
+SHORT_LIVED = re.compile(
+    r"(etcd|kube-(apiserver|controller-manager|scheduler)|reckon-rehearsal)-node\d|tick-")
 TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
 
 
@@ -56,6 +58,12 @@ def expect_same(before, after, what):
     expect(not changed, "%s are unchanged: %s" % (what, changed))
 
 
+def refreshed(before, now):
+    """`before`, with the current entries for the workloads of rollouts.py."""
+    return {**{key: value for key, value in before.items() if rollouts.PREFIX not in str(key)},
+            **{key: value for key, value in now.items() if rollouts.PREFIX in str(key)}}
+
+
 class Application:
     def __init__(self, cluster):
         self.cluster, self.shared = cluster, cluster.folder / "shared"
@@ -64,6 +72,8 @@ class Application:
         cluster.create_namespace("shop")
         cluster.apply(*objects(self.shared))
         extension.install(cluster)
+        self.rollouts = rollouts.Rollouts(cluster, self.shared)
+        self.rollouts.run()
         for name in "deployment/web", "statefulset/db", "daemonset/daemon":
             self.k("rollout", "status", name, WAIT)
         self.k("wait", "--for=condition=Ready", "pod/client", WAIT)
@@ -144,6 +154,14 @@ class Application:
         self.k("logs", "db-0", expect="serving v1")
         wait_for("the nodes renew their Leases and the CronJob succeeds again",
                  lambda: not before & self.heartbeats())
+        self.check_undisturbed()
+
+    def roll_out_every_kind(self):
+        self.rollouts.run()
+        self.pods = refreshed(self.pods, self.reported_pods())
+        wait_for("the replaced pods have stopped", lambda: {
+            name for name, _ in self.running_containers()} == set(self.pods))
+        self.containers = refreshed(self.containers, self.running_containers())
         self.check_undisturbed()
 
     def roll_out(self, command, version):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Takes over a kubeadm cluster, rolls a change out and back, and hands the cluster back.
+"""Takes over a kubeadm cluster and hands it back, twice, with rollouts after each move.
 
 The commands are those of docs/getting-started/takeover.md. Both directions are first killed at each
 of their steps. No container may restart, no request to a Service fail, and no write be lost.
@@ -8,6 +8,7 @@ of their steps. No container may restart, no request to a Service fail, and no w
 
 import argparse
 import concurrent.futures
+import contextlib
 import functools
 import re
 import subprocess
@@ -24,9 +25,11 @@ from observer import Observer
 PAGE = machines.TOP / "docs/getting-started/takeover.md"
 TAKEOVER, HANDBACK = "reckon takeover", "reckon handback"
 STEPS = {TAKEOVER: ["check", "wait", "freeze", "copy", "stop", "start", "finish"],
-         HANDBACK: ["check", "etcd", "wait", "stop", "copy", "start", "finish"]}
+         HANDBACK: ["check", "etcd", "rehearse", "wait", "stop", "copy", "start", "finish"]}
 # Each control plane maintains these for itself.
 OWN_OBJECTS = re.compile(r"Measurement/|NodeRoute/|Lease/kube-system/apiserver-")
+MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
+SAVED = "/etc/kubernetes/reckon-takeover/kube-%s.yaml"
 CONTENT = ("spec", "data", "type", "webhooks")
 ETCDCTL = ("cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert healthcheck-client.crt "
            "--key healthcheck-client.key --command-timeout 60s ")
@@ -49,13 +52,27 @@ def kill_at(server, command, step):
     announce("%s: %s %s %s" % (server.name, command, outcome, step))
 
 
+@contextlib.contextmanager
+def edited(server, path, pattern, replacement):
+    original = server.path(path).read_text()
+    server.write(path, re.sub(pattern, replacement, original, count=1))
+    yield
+    server.write(path, original)
+
+
+def expect_failure(server, command, *parts):
+    done = server.attempt(command, is_shown=True)
+    expect(done.returncode == 1 and all(part in done.stdout for part in parts),
+           "`%s` fails with %s" % (command, parts))
+
+
 class Scenario:
     def __init__(self, cluster, options):
         self.cluster, self.options = cluster, options
         self.servers = cluster.machines[:options.control_planes]
         self.application = Application(cluster)
         self.observer = cluster.enter_context(Observer(cluster, self.servers, (
-            name for name in self.application.pods if not name.startswith("web-"))))
+            name for name in self.application.pods if not name.startswith(("web-", "roll-")))))
 
     def on_servers(self, action):
         pool = concurrent.futures.ThreadPoolExecutor(len(self.servers))
@@ -126,14 +143,66 @@ class Scenario:
         self.expect_control_plane(is_reckon=command == HANDBACK)
         self.application.check_undisturbed()
 
-    def move(self, heading, command):
+    def check_finds_what_the_server_refuses(self):
+        first = self.cluster.first
+        first.write("/etc/reckon/policy.yaml", "rules: 7")
+        with edited(first, "/etc/reckon/server.yaml", "^", "audit-log-path: /var/log/audit.log\n"
+                    "audit-policy-file: /etc/reckon/policy.yaml\n"):
+            expect_failure(first, TAKEOVER + " --check", "--audit-policy-file", "the server exited")
+
+    def handback_check_finds_what_is_missing(self):
+        first = self.cluster.first
+        with edited(first, SAVED % "apiserver", r"(?s)sa\.pub(.*apiserver):v\S+",
+                    r"absent.pub\1:v1.33.0"):
+            expect_failure(first, HANDBACK + " --check", "absent.pub is missing",
+                           "is newer than kube-apiserver 1.33", "does not report the image")
+
+    def handback_fails_in_the_rehearsal(self):
+        announce("a handback whose scheduler does not start")
+        last = self.servers[-1]
+        pid = last.run("cat /run/reckon-server.pid")
+        with edited(last, SAVED % "scheduler", "--leader-elect=", "--unknown="):
+            self.on_servers(lambda server: expect_failure(
+                server, HANDBACK, "Handback aborted",
+                "kube-scheduler does not start" if server is last else "on another machine"))
+        expect(last.run("cat /run/reckon-server.pid") == pid, "reckon has kept running")
+
+    def handback_is_aborted_at_the_last_moment(self):
+        announce("a handback whose kube-apiserver does not start")
+
+        def run(server):
+            server.run(HANDBACK + " --stop-after copy")
+            with edited(server, SAVED % "apiserver", "--allow-privileged=", "--unknown="):
+                server.run("%s & until [ -e %s ]; do kill -0 $!; busybox usleep 100000; done; "
+                           "kill -KILL $!" % (HANDBACK, MANIFEST))
+
+        self.on_servers(run)
+        self.on_servers(lambda server: server.run(HANDBACK + " --abort"))
+        self.expect_control_plane(is_reckon=True)
+
+    def change_after_the_rehearsal(self):
+        """The final copy writes only what has changed since then."""
+        path = SHOP + "configmaps"
+        for name in "changed", "deleted":
+            self.cluster.wait_for_code(201, "POST", path, {"metadata": {"name": name}})
+        self.on_servers(lambda server: server.run(HANDBACK + " --stop-after rehearse"))
+        self.cluster.wait_for_code(200, "PATCH", path + "/changed", {"data": {"a": "b"}})
+        self.cluster.wait_for_code(200, "DELETE", path + "/deleted")
+
+    def move(self, heading, command, is_first=True):
         before = self.objects()
         token = self.application.k("create", "token", "default", tells=False).strip()
-        self.follow(heading, command)
+        if is_first:
+            self.follow(heading, command)
+        else:
+            announce(heading + " again")
+            self.on_servers(lambda server: server.run(command))
         self.expect_control_plane(is_reckon=command == TAKEOVER)
         self.cluster.wait_for_code(200, "GET", SHOP + "pods", token=token)
         self.application.check()
         self.expect_kept(before)
+        announce("roll out every kind")
+        self.application.roll_out_every_kind()
 
     def roll_out_and_back(self):
         announce("roll out a change, and roll it back")
@@ -145,13 +214,23 @@ class Scenario:
     def run(self):
         self.expect_encrypted()
         self.check_changes_nothing()
+        self.check_finds_what_the_server_refuses()
         for step in STEPS[TAKEOVER][:5] if self.options.all_aborts else ["copy"]:
             self.abort(TAKEOVER, step)
         self.move("Take over", TAKEOVER)
         self.roll_out_and_back()
-        for step in STEPS[HANDBACK][:4] if self.options.all_aborts else []:
+        self.cluster.first.run("kubeadm certs renew admin.conf; kubectl get nodes")
+        self.handback_check_finds_what_is_missing()
+        self.handback_fails_in_the_rehearsal()
+        self.handback_is_aborted_at_the_last_moment()
+        for step in STEPS[HANDBACK][:6] if self.options.all_aborts else []:
             self.abort(HANDBACK, step)
         self.move("Hand back", HANDBACK)
+        self.move("Take over", TAKEOVER, is_first=False)
+        self.change_after_the_rehearsal()
+        self.move("Hand back", HANDBACK, is_first=False)
+        expect(self.cluster.ask("GET", SHOP + "configmaps/deleted")[0] == 404, "it stays deleted")
+        expect_failure(self.cluster.first, HANDBACK + " --abort", "cannot abort")
         self.expect_encrypted()
         self.observer.check()
         self.cluster.expect_no_sanitizer_reports()

@@ -13,6 +13,7 @@ struct api_resources {
     struct api_client *client;
     struct api_request *request;
     api_resources_fn on_done;
+    api_resources_skip_fn is_skipped;
     void *data;
     struct arena arena;
     struct tree tree;
@@ -100,11 +101,14 @@ static void request_next(struct api_resources *resources)
     struct error error = {0};
     enum err err = resources->tree.err;
 
-    if (err == ERR_OK && resources->next < resources->versions.count) {
+    while (err == ERR_OK && resources->next < resources->versions.count) {
         *current = (struct api_resource){
             .version = doc_bytes(&resources->versions.elements[resources->next++]),
             .plural = bytes_of_string("")};
         (void)text_next(&current->version, '/', &current->group);
+        if (resources->is_skipped != NULL && resources->is_skipped(resources->data, current)) {
+            continue;
+        }
         ask.target =
             (const char *)api_resource_path(current, bytes_of(NULL, 0), &resources->arena).base;
         err = ask.target == NULL ? ERR_MALFORMED
@@ -202,6 +206,11 @@ enum err api_resources_create(struct api_client *client, api_resources_fn on_don
     }
     *out_resources = resources;
     return ERR_OK;
+}
+
+void api_resources_skip(struct api_resources *resources, api_resources_skip_fn is_skipped)
+{
+    resources->is_skipped = is_skipped;
 }
 
 void api_resources_destroy(struct api_resources **pointer)

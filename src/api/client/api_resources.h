@@ -36,6 +36,12 @@ typedef void (*api_resources_fn)(void *data, const struct error *error);
 MUST_USE enum err api_resources_create(struct api_client *client, api_resources_fn on_done,
     void *data, struct api_resources **out_resources);
 
+/* Only the group and version of `resource` are set. */
+typedef bool (*api_resources_skip_fn)(void *data, const struct api_resource *resource);
+
+/* Leave out the group versions that `is_skipped` selects. Call it before the loop runs. */
+void api_resources_skip(struct api_resources *resources, api_resources_skip_fn is_skipped);
+
 /* Free the discovery and its results, if any, and set the caller's pointer to NULL. */
 void api_resources_destroy(struct api_resources **resources);
 

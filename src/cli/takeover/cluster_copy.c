@@ -39,23 +39,6 @@ struct reading {
     unsigned attempts;
 };
 
-/* The index of the first key that does not sort before `name`. */
-static size_t seek(const struct etcd_keys *keys, struct bytes name)
-{
-    size_t low = 0, high = keys->count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (bytes_compare(keys->items[middle].name, name) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
 /* -- One object -------------------------------------------------------------------------------- */
 
 static void fill_random(void *data, void *base, size_t size)
@@ -91,6 +74,22 @@ static enum err validate(struct writing *writing, const struct schema_kind *kind
     return err == ERR_FORBIDDEN ? ERR_OK : err;
 }
 
+bool cluster_copy_is_unused(const struct doc *object, struct bytes field)
+{
+    const struct doc *value = doc_get(object, field);
+
+    return text_is(field, "status") && value != NULL && value->type == DOC_OBJECT &&
+           value->count == 0;
+}
+
+bool cluster_copy_is_dispensable(const struct object_key *key, const struct doc *object)
+{
+    return text_is(key->group, "certificates.k8s.io") &&
+           text_is(key->resource, "clustertrustbundles") &&
+           text_is(tree_text(GET(object, Object.spec), "signerName"),
+               "kubernetes.io/kube-apiserver-serving");
+}
+
 static enum err pack(struct reading *reading, const struct doc *object, struct object_parts *parts,
     struct error *error)
 {
@@ -109,9 +108,11 @@ static enum err pack(struct reading *reading, const struct doc *object, struct o
     if (err != ERR_OK) {
         return err;
     }
-    if (unknown.count > 0) {
-        return error_set(error, ERR_UNSUPPORTED, "reckon does not know the field %.*s",
-            TEXT_OF(unknown.items[0].field));
+    for (uint32_t i = 0; i < unknown.count; i++) {
+        if (!cluster_copy_is_unused(object, unknown.items[i].field)) {
+            return error_set(error, ERR_UNSUPPORTED, "reckon does not know the field %.*s",
+                TEXT_OF(unknown.items[i].field));
+        }
     }
     writing_init(&writing, &(struct writing_source){.view = reading->view,
                                .on_chance_wanted = fill_random,
@@ -144,11 +145,9 @@ static enum err match_key(struct reading *reading, const struct object_key *key,
     struct object_parts *parts, struct error *error)
 {
     struct bytes name = etcd_layout_key(key, is_custom(reading), &reading->scratch);
-    size_t index = seek(reading->keys, name);
-    struct etcd_key *found = &reading->keys->items[index];
+    struct etcd_key *found = etcd_keys_find(reading->keys, name);
 
-    if (index == reading->keys->count || !bytes_are_equal(found->name, name) ||
-        found->modified != parts->revision || found->created > found->modified) {
+    if (found == NULL || found->modified != parts->revision || found->created > found->modified) {
         return error_set(error, ERR_CONFLICT, "etcd has no key %.*s at revision %" PRIu64,
             TEXT_OF(name), parts->revision);
     }
@@ -173,6 +172,13 @@ static enum err on_object(void *data, enum list_watch_event event, const struct 
     arena_reset(&reading->scratch);
     (void)text_read_uint(GET_TEXT(metadata, ObjectMeta.resourceVersion), &parts.revision);
     err = reading->keys != NULL ? match_key(reading, &key, &parts, &error) : ERR_OK;
+    if (err == ERR_OK && reading->resource.kind == NULL &&
+        cluster_copy_is_dispensable(&key, object)) {
+        findings_add(reading->copy->findings, FINDING_DIFFERENCE,
+            "%.*s %.*s is not copied; the controller manager publishes it again after a handback",
+            TEXT_OF(key.resource), TEXT_OF(key.name));
+        return ERR_OK;
+    }
     if (err == ERR_OK && (object_key_encode(&key, &encoded) != ERR_OK ||
                              !uuid_read(GET_TEXT(metadata, ObjectMeta.uid), uid))) {
         err = error_set(&error, ERR_INVALID, "its name is too long, or its uid is not a UUID");
@@ -199,6 +205,9 @@ static void on_list_begun(void *data, struct bytes revision)
 
     if (reading->keys == NULL) {
         (void)text_read_uint(revision, &reading->copy->revision);
+    }
+    if (reading->copy->revision < reading->copy->first_revision) {
+        reading->copy->first_revision = reading->copy->revision;
     }
 }
 
@@ -290,7 +299,7 @@ static enum err read_changes(struct reading *reading, const struct object_key *a
 {
     struct bytes prefix = etcd_layout_key(all, is_custom(reading), &reading->arena);
     struct etcd_key *keys = reading->keys->items;
-    size_t first = seek(reading->keys, prefix), end = first, changed = 0;
+    size_t first = etcd_keys_seek(reading->keys, prefix), end = first, changed = 0;
     enum err err = ERR_OK;
 
     if (prefix.size == 0) {
@@ -331,8 +340,10 @@ static enum err read_kind(struct reading *reading, const struct schema_kind *kin
 
 /* -- All resources ----------------------------------------------------------------------------- */
 
-static bool is_aggregated(struct reading *reading, const struct api_resource *resource)
+/* An aggregated API has its own storage, and must not delay the copy if it is down. */
+static bool is_aggregated(void *data, const struct api_resource *resource)
 {
+    struct reading *reading = data;
     struct object_key key = object_key_of("apiregistration.k8s.io", "apiservices", "", "");
     const struct object *service;
 
@@ -348,7 +359,7 @@ static enum err read_discovered(struct reading *reading, const struct api_resour
         registry_resource(reading->view, resource->group, resource->version, resource->plural);
     struct bytes name = api_resource_name(resource, &reading->arena);
 
-    if (is_aggregated(reading, resource) || kind == builtin_kind(KIND_API_SERVICE) ||
+    if (kind == builtin_kind(KIND_API_SERVICE) ||
         kind == builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)) {
         return ERR_OK;
     }
@@ -367,24 +378,10 @@ static enum err read_discovered(struct reading *reading, const struct api_resour
                                   : kind);
 }
 
-static bool is_internal_key(struct bytes key)
-{
-    static const char *const prefixes[] = {"/reckon/", "compact_rev_key",
-        ETCD_LAYOUT_ROOT "masterleases/", ETCD_LAYOUT_ROOT "peerserverleases/",
-        ETCD_LAYOUT_ROOT "ranges/"};
-
-    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-        if (text_begins(key, prefixes[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void report_leftovers(const struct etcd_keys *keys, struct findings *findings)
 {
     for (size_t i = 0; i < keys->count; i++) {
-        if (!keys->items[i].is_copied && !is_internal_key(keys->items[i].name)) {
+        if (!keys->items[i].is_copied && !etcd_layout_is_internal(keys->items[i].name)) {
             findings_add(findings, FINDING_BLOCKER,
                 "etcd has the key %.*s, which the API does not serve",
                 TEXT_OF(keys->items[i].name));
@@ -404,22 +401,23 @@ static enum err read_all(struct reading *reading)
 {
     AUTO(api_resources_destroy) struct api_resources *resources = NULL;
     const struct api_resource *resource;
-    enum err err = api_resources_create(reading->copy->client, on_discovered, reading, &resources);
+    enum err err = read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION));
 
+    if (err == ERR_OK) {
+        err = read_kind(reading, builtin_kind(KIND_API_SERVICE));
+    }
     if (err != ERR_OK) {
         return err;
     }
-    env_posix_run(reading->copy->env);
-    if (reading->error.code != ERR_OK) {
-        return reading->error.code;
-    }
-    err = read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_kind(reading, builtin_kind(KIND_API_SERVICE));
     view_release(&reading->view);
     reading->view = cluster_copy_view(reading->copy);
+    err = api_resources_create(reading->copy->client, on_discovered, reading, &resources);
+    if (err != ERR_OK) {
+        return err;
+    }
+    api_resources_skip(resources, is_aggregated);
+    env_posix_run(reading->copy->env);
+    err = reading->error.code;
     for (size_t i = 0; err == ERR_OK && (resource = api_resources_at(resources, i)) != NULL; i++) {
         err = read_discovered(reading, resource);
     }
@@ -442,6 +440,7 @@ enum err cluster_copy_read(struct cluster_copy *copy, struct etcd_keys *keys, st
     enum err err;
 
     copy->objects = (struct object_map){0};
+    copy->first_revision = UINT64_MAX;
     err = read_all(&reading);
     if (err == ERR_OK && keys != NULL) {
         copy->revision = keys->revision;

@@ -22,7 +22,14 @@ struct cluster_copy {
     struct findings *findings;
     struct object_map objects; /* Secrets are not encrypted. */
     uint64_t revision;
+    uint64_t first_revision; /* Without keys: no list was older than this. */
 };
+
+/* Whether an unknown field may be dropped: newer versions add an empty status to some kinds. */
+bool cluster_copy_is_unused(const struct doc *object, struct bytes field);
+
+/* Whether an object of an unknown kind may be dropped, because Kubernetes creates it by itself. */
+bool cluster_copy_is_dispensable(const struct object_key *key, const struct doc *object);
 
 void cluster_copy_deinit(struct cluster_copy *copy);
 
@@ -34,9 +41,14 @@ MUST_USE enum err cluster_copy_read(
 /* A view of the copied objects, without secondary indexes. The caller releases it. */
 struct view *cluster_copy_view(const struct cluster_copy *copy);
 
+/* Report duplicate UIDs and missing namespaces as blockers. In `objects`, a reference to the copied
+ * objects, make the creation revisions follow the creation timestamps. ERR_NO_MEMORY. */
+MUST_USE enum err cluster_copy_establish_invariants(
+    const struct cluster_copy *copy, struct object_map *objects);
+
 /* Build the initial state of the new cluster, without secondary indexes: the copied objects,
  * NodePort reservations, the storage format version and the encoded cluster settings `config`.
- * Secrets are encrypted unless `root` is NULL. */
+ * Secrets are encrypted unless `root` is NULL. A violated invariant is reported as a blocker. */
 MUST_USE enum err cluster_copy_state(const struct cluster_copy *copy, struct bytes config,
     const struct seal_key *root, struct view **out_view);
 

@@ -21,6 +21,7 @@ enum { ARENA_MAX = 256 << 20 };
 
 struct building {
     struct env *env;
+    struct findings *findings;
     struct object_map map;
     struct view_stat stat;
     struct arena arena;
@@ -32,6 +33,7 @@ static enum err add(struct building *building, struct object_key key, struct byt
 {
     uint64_t revision = ++building->stat.revision;
     struct object_key_bytes encoded;
+    struct object *former;
     uint8_t uid[OBJECT_UID_SIZE];
     enum err err = object_key_encode(&key, &encoded);
 
@@ -40,9 +42,14 @@ static enum err add(struct building *building, struct object_key key, struct byt
     }
     env_random(building->env, uid, sizeof uid);
     uuid_stamp(uid);
-    object_unref(object_map_put(&building->map,
+    former = object_map_put(&building->map,
         object_create(
-            &(struct object_parts){object_key_bytes_of(&encoded), uid, revision, revision, body})));
+            &(struct object_parts){object_key_bytes_of(&encoded), uid, revision, revision, body}));
+    if (former != NULL && !bytes_are_equal(object_body(former), body)) {
+        findings_add(building->findings, FINDING_BLOCKER, "%.*s %.*s is allocated twice",
+            TEXT_OF(key.resource), TEXT_OF(key.name));
+    }
+    object_unref(former);
     return ERR_OK;
 }
 
@@ -176,12 +183,19 @@ enum err cluster_copy_state(const struct cluster_copy *copy, struct bytes config
     const struct seal_key *root, struct view **out_view)
 {
     AUTO(view_release) struct view *view = cluster_copy_view(copy);
-    struct building building = {
-        .env = copy->env, .stat = *view_stat(view), .arena = {.size_max = ARENA_MAX}};
+    struct building building = {.env = copy->env,
+        .findings = copy->findings,
+        .stat = *view_stat(view),
+        .arena = {.size_max = ARENA_MAX}};
     enum err err;
 
     object_map_ref(&copy->objects, &building.map);
-    err = build(&building, view, config, root);
+    err = cluster_copy_establish_invariants(copy, &building.map);
+    if (err == ERR_OK) {
+        view_release(&view);
+        view = view_create(&building.map, NULL, NULL, &building.stat);
+        err = build(&building, view, config, root);
+    }
     if (err == ERR_OK) {
         *out_view = view_create(&building.map, NULL, NULL, &building.stat);
     }

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/takeover/etcd_layout.h"
+#include "cli/takeover/well_known.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -18,6 +19,7 @@ struct conversion {
     struct etcd_export *export;
     struct arena arena; /* For one object. */
     struct buffer plain, encrypted;
+    struct well_known known;
     /* These describe the resource being exported. */
     const struct schema_kind *kind;
     const struct doc *schema;
@@ -145,6 +147,7 @@ static enum err convert(struct conversion *conversion, const struct object *obje
     const struct schema_kind *kind = conversion->kind->custom != NULL
                                          ? object_custom_stored_kind(object, conversion->kind)
                                          : conversion->kind;
+    struct tree tree = {.arena = &conversion->arena};
     uint8_t iv[APISERVER_CRYPTO_IV_SIZE];
     struct doc doc;
     enum err err = object_doc_of(
@@ -161,7 +164,8 @@ static enum err convert(struct conversion *conversion, const struct object *obje
     report_dependency(conversion, object, &doc);
     buffer_clear(&conversion->plain);
     buffer_clear(&conversion->encrypted);
-    err = etcd_layout_value(&doc, &conversion->plain);
+    well_known_update(&conversion->known, object, &tree, &doc);
+    err = tree.err == ERR_OK ? etcd_layout_value(&doc, &conversion->plain) : tree.err;
     *out_value = buffer_bytes(&conversion->plain);
     if (err != ERR_OK) {
         return err;
@@ -218,6 +222,13 @@ static enum err export_object(struct conversion *conversion, const struct object
         return ERR_OK;
     }
     name = etcd_layout_key(&key, kind->custom != NULL, &conversion->arena);
+    well_known_observe(&conversion->known, object);
+    if (export->is_stored != NULL &&
+        export->is_stored(export->data, name,
+            well_known_is_updated(object) ? UINT64_MAX : object_revision(object))) {
+        export->count++;
+        return ERR_OK;
+    }
     err = name.size > 0 ? convert(conversion, object, name, &value) : ERR_NO_MEMORY;
     if (err != ERR_OK) {
         findings_add(export->findings, FINDING_BLOCKER, "%s cannot be stored in etcd: %s",
@@ -231,6 +242,7 @@ static enum err export_object(struct conversion *conversion, const struct object
 enum err etcd_export_run(struct etcd_export *export)
 {
     struct conversion conversion = {.export = export,
+        .known = {.env = export->env},
         .arena = {.size_max = ARENA_MAX},
         .plain = {.size_max = DOC_SIZE_MAX},
         .encrypted = {.size_max = DOC_SIZE_MAX}};
@@ -244,6 +256,7 @@ enum err etcd_export_run(struct etcd_export *export)
         arena_reset(&conversion.arena);
         err = export_object(&conversion, object);
     }
+    well_known_deinit(&conversion.known);
     arena_deinit(&conversion.arena);
     pki_secret_deinit(&conversion.plain);
     buffer_deinit(&conversion.encrypted);

@@ -24,6 +24,9 @@ struct etcd_export {
     struct doc encryption; /* Its EncryptionConfiguration, or null. */
     struct findings *findings;
     enum err (*on_value)(void *data, struct bytes key, struct bytes value); /* May be NULL. */
+    /* May be NULL. Called first for each object; if it returns true, etcd already has the object,
+     * which last changed at `revision`. */
+    bool (*is_stored)(void *data, struct bytes key, uint64_t revision);
     void *data;
     uint64_t count; /* The number of exported objects. */
 };

@@ -27,6 +27,20 @@ struct bytes etcd_layout_key(const struct object_key *key, bool is_custom, struc
         key->namespace.size > 0 ? "/" : "", TEXT_OF(key->name));
 }
 
+bool etcd_layout_is_internal(struct bytes key)
+{
+    static const char *const prefixes[] = {"/reckon/", "compact_rev_key",
+        ETCD_LAYOUT_ROOT "masterleases/", ETCD_LAYOUT_ROOT "peerserverleases/",
+        ETCD_LAYOUT_ROOT "ranges/"};
+
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+        if (text_begins(key, prefixes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *escape_of(struct bytes rest)
 {
     switch (rest.base[0]) {

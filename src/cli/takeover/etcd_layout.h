@@ -18,6 +18,9 @@
 /* The object's etcd key, or its resource's prefix if `key` has no name. Empty if out of memory. */
 struct bytes etcd_layout_key(const struct object_key *key, bool is_custom, struct arena *arena);
 
+/* Whether the key is bookkeeping of kube-apiserver or of a migration, and holds no object. */
+bool etcd_layout_is_internal(struct bytes key);
+
 /* Append the object as JSON, encoded exactly as Go does, because controllers compare
  * ControllerRevisions byte by byte. Returns the errors of doc_json_encode(). */
 MUST_USE enum err etcd_layout_value(const struct doc *object, struct buffer *out);

@@ -14,8 +14,9 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/state.h"
+#include "state/view_resource.h"
 
-enum { SALT_SIZE = 16, ARENA_MAX = 1 << 30, WRITES_MAX = 1000000 };
+enum { SALT_SIZE = 16, ARENA_MAX = 1 << 30, WRITES_MAX = 1000000, BLOCKERS_MAX = 1000 };
 
 struct command {
     struct list link;
@@ -29,6 +30,7 @@ struct prediction {
     struct env *env;
     struct bytes ca, proxy_ca;
     struct findings *findings;
+    const struct view *initial;
     struct state *state;
     struct crew *crew;
     struct list commands;
@@ -114,6 +116,24 @@ static bool is_protected(const struct object *object)
            (object_doc_kind(&key) == NULL && !text_is(key.group, "reckon.dev"));
 }
 
+/* A new pod suggests that a controller does not see the existing ones. The exception is a Job
+ * without active pods, because on a busy cluster one is always due. */
+static bool is_unexpected_pod(const struct prediction *prediction, const struct object *object)
+{
+    const struct object_key key = lookup_key(object);
+    const struct object *job;
+    struct object_owner owner;
+
+    if (key.group.size > 0 || !text_is(key.resource, "pods")) {
+        return false;
+    }
+    if (!object_peek_controller(object, &owner) || !text_is(owner.kind, "Job")) {
+        return true;
+    }
+    job = view_get_named(prediction->initial, "batch", "jobs", key.namespace, owner.name);
+    return job != NULL && object_peek_int(job, "status", "active") > 0;
+}
+
 /* Append the names of the members that differ. */
 static void add_changed(const struct doc *before, const struct doc *after, struct bytes parent,
     struct arena *arena, struct bytes *text)
@@ -162,6 +182,8 @@ static void report(struct prediction *prediction, const char *author, const stru
     if (change->before == NULL && text_is(lookup_key(object).group, "apps")) {
         findings_add(
             findings, FINDING_BLOCKER, "%s would start a rollout by creating %s", author, name);
+    } else if (change->before == NULL && is_unexpected_pod(prediction, object)) {
+        findings_add(findings, FINDING_BLOCKER, "%s would create %s", author, name);
     } else if (change->before == NULL) {
         findings_add(findings, FINDING_WRITE, "%s creates %s", author, name);
     } else if (change->after != NULL && is_alive(change->after) == is_alive(object)) {
@@ -220,6 +242,9 @@ static void run_controllers(struct prediction *prediction)
     while (is_busy && state_stat(prediction->state).revision < last) {
         struct list *link;
 
+        if (prediction->findings->lines[FINDING_BLOCKER].count > BLOCKERS_MAX) {
+            return; /* A controller that does not see its pods never stops creating them. */
+        }
         arena_reset(&prediction->arena);
         is_busy = crew_turn(prediction->crew, now_ms) <= now_ms;
         while ((link = list_pop_front(&prediction->commands)) != NULL) {
@@ -251,6 +276,7 @@ enum err first_writes_predict(struct env *env, const struct view *view, struct b
         .ca = ca,
         .proxy_ca = proxy_ca,
         .findings = findings,
+        .initial = view,
         .state = state_create(),
         .arena = {.size_max = ARENA_MAX}};
     struct object_map objects;

@@ -4,7 +4,7 @@
  * runs the real controllers on a private copy, with the clock stopped and no node reacting.
  *
  * Each write is a finding. Deleting a running pod or users' data is a blocker, and so is starting a
- * rollout.
+ * rollout or creating a pod.
  *
  * Thread   one.
  */

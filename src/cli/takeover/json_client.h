@@ -38,7 +38,7 @@ MUST_USE enum err json_client_call(
 struct etcd_key {
     struct bytes name;
     uint64_t created, modified; /* Revisions. */
-    bool is_copied;             /* Set by cluster_copy_read(). */
+    bool is_copied;             /* An object was found for it. */
 };
 
 struct etcd_keys {
@@ -65,6 +65,12 @@ MUST_USE enum err etcd_count(struct json_client *client, const char *key, uint64
 /* All keys as of one revision. */
 MUST_USE enum err etcd_list(
     struct json_client *client, struct arena *arena, struct etcd_keys *out_keys);
+
+/* The index of the first key that does not sort before `name`. */
+size_t etcd_keys_seek(const struct etcd_keys *keys, struct bytes name);
+
+/* The key called `name`, or NULL. */
+struct etcd_key *etcd_keys_find(const struct etcd_keys *keys, struct bytes name);
 
 /* Make all members refuse every write, also after a restart, or undo that. */
 MUST_USE enum err etcd_set_frozen(struct json_client *client, bool is_frozen);

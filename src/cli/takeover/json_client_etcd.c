@@ -180,6 +180,31 @@ enum err etcd_list(struct json_client *client, struct arena *arena, struct etcd_
     return err;
 }
 
+size_t etcd_keys_seek(const struct etcd_keys *keys, struct bytes name)
+{
+    size_t low = 0, high = keys->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(keys->items[middle].name, name) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+struct etcd_key *etcd_keys_find(const struct etcd_keys *keys, struct bytes name)
+{
+    size_t index = etcd_keys_seek(keys, name);
+
+    return index < keys->count && bytes_are_equal(keys->items[index].name, name)
+               ? &keys->items[index]
+               : NULL;
+}
+
 /* Use the CORRUPT alarm, because NOSPACE would still allow deletions. */
 enum err etcd_set_frozen(struct json_client *client, bool is_frozen)
 {

@@ -17,6 +17,7 @@ static void deinit(struct migration *migration)
     cluster_copy_deinit(&migration->copy);
     json_client_close(&migration->etcd);
     json_client_close(&migration->api);
+    json_client_close(&migration->rehearsal_api);
     authority_deinit(&migration->authority);
     if (migration->lock != NULL) {
         env_file_close(&migration->lock);

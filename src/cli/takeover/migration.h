@@ -4,10 +4,10 @@
  * etcd (handback).
  *
  * The same command runs on every control-plane machine, and the machines coordinate through keys in
- * etcd. Each direction is a table of steps: check, stop all writes, copy the objects on one
- * machine, and start the other control plane. Progress is saved in KUBERNETES_DIR/reckon-takeover
- * (docs/internals/formats/takeover.md), so an interrupted run can be resumed. It can be aborted
- * until the new control plane may have accepted a write.
+ * etcd. Each direction is a table of steps: check, rehearse, stop all writes, copy the objects on
+ * one machine, and start the other control plane. Progress is saved in
+ * KUBERNETES_DIR/reckon-takeover (docs/internals/formats/takeover.md), so an interrupted run can be
+ * resumed. It can be aborted until the new control plane may have accepted a write.
  *
  * Owner    migration_run(). Strings live as long as the migration.
  * Thread   one; everything blocks.
@@ -18,13 +18,15 @@
 #define CLI_TAKEOVER_MIGRATION_H
 
 #include "cli/arguments.h"
-#include "cli/takeover/cluster_copy.h"
+#include "cli/takeover/comparison.h"
 #include "cli/takeover/static_pod.h"
 #include "server/authority.h"
 
 #define MIGRATION_DONE "done"
+#define MIGRATION_DECISIONS_MAX 50000
 
 struct migration;
+struct rehearsal;
 
 typedef enum err (*migration_fn)(struct migration *migration);
 
@@ -61,6 +63,9 @@ struct migration {
     struct authority authority; /* kubeadm's keys. */
     struct json_client etcd, api;
     struct cluster_copy copy;
+    /* Set during a rehearsal. */
+    struct json_client rehearsal_api;
+    struct rehearsal *rehearsal;
 };
 
 /* Run, resume, check or abort, as the arguments say. A step that fails leads to an abort, if that
@@ -118,17 +123,30 @@ MUST_USE enum err migration_wait(struct migration *migration, migration_fn check
 /* A condition for migration_wait(): ERR_OK if this machine's API server is ready. */
 MUST_USE enum err migration_check_api(struct migration *migration);
 
+/* Whether nothing listens at `address`. */
+bool migration_is_closed(struct migration *migration, const char *address);
+
+/* Compare `rehearsal_api` with `api`, and print the counts. Sets the clients and `findings`. */
+MUST_USE enum err migration_compare(struct migration *migration, struct comparison *comparison);
+
 /* Announce this machine in etcd, and check that all `machines` have recently done so. */
 MUST_USE enum err migration_check_machines(struct migration *migration, const struct doc *machines);
 
-/* Remove the manifests of the components `first` to `last`, and wait until their ports close. */
-MUST_USE enum err migration_stop_pods(
-    struct migration *migration, enum component first, enum component last);
+/* Remove a component's manifest, and wait until its port closes. */
+MUST_USE enum err migration_stop_pod(struct migration *migration, enum component component);
 MUST_USE enum err migration_start_pod(
-    struct migration *migration, enum component component, struct bytes manifest);
+    struct migration *migration, const char *name, struct bytes manifest);
 
-/* Restore the saved manifests of all components but etcd. */
-MUST_USE enum err migration_start_kubernetes(struct migration *migration);
+/* Remove the static pod `name`, wait until `address` closes, and kill the kube-apiserver that has
+ * listened there. It would keep silent watches open for its whole grace period. */
+MUST_USE enum err migration_stop_apiserver(
+    struct migration *migration, const char *name, const char *address);
+
+/* Stop all components but etcd. */
+MUST_USE enum err migration_stop_kubernetes(struct migration *migration);
+
+/* Restore the saved manifests of the components from kube-apiserver to `last`. */
+MUST_USE enum err migration_start_kubernetes(struct migration *migration, enum component last);
 
 /* Start and enable, or disable and stop, reckon-server.service. */
 MUST_USE enum err migration_switch_server(struct migration *migration, bool is_on);
@@ -145,12 +163,41 @@ bool migration_has_served(struct migration *migration);
 MUST_USE enum err takeover_check(struct migration *migration);
 MUST_USE enum err takeover_copy(struct migration *migration);
 
+/* Create the data directory `dir` from the copied objects. */
+MUST_USE enum err takeover_create_data(struct migration *migration, const char *dir);
+
+/* Add the translated settings to `text`, the contents of server.yaml. */
+MUST_USE enum err takeover_edit_config(struct migration *migration, struct buffer *text);
+
+/* migration_takeover_rehearsal.c. `meanwhile`, unless NULL, runs while the server starts. */
+MUST_USE enum err takeover_rehearse(struct migration *migration, migration_fn meanwhile);
+MUST_USE enum err takeover_remove_rehearsal(struct migration *migration);
+
+/* migration_handback_check.c. Findings that depend on the Node objects have `severity`. */
+MUST_USE enum err handback_check_components(struct migration *migration, const struct view *view,
+    const struct doc *openapi, enum finding severity);
+
+/* migration_handback_rehearsal.c. After the start, `rehearsal_api` is ready. */
+MUST_USE enum err handback_start_rehearsal(struct migration *migration);
+MUST_USE enum err handback_stop_rehearsal(struct migration *migration);
+
 /* migration_handback_copy.c */
+#define HANDBACK_REHEARSED_KEY "/reckon/rehearsed"
+#define HANDBACK_SERVED_KEY "/reckon/served"
+
 MUST_USE enum err handback_check(struct migration *migration);
+
+/* Copy the current objects to the new etcd, start the rehearsal, and compare it with reckon. */
+MUST_USE enum err handback_rehearse(struct migration *migration);
+
+/* Make the new etcd equal to the state of the stopped server. */
 MUST_USE enum err handback_copy(struct migration *migration);
 
+/* Whether a kube-apiserver has been ready, or has changed an object, since that copy. */
+MUST_USE enum err handback_has_served(struct migration *migration, bool *out_has_served);
+
 /* During a takeover, report what would prevent a later handback of the copied objects. */
-MUST_USE enum err handback_rehearse(struct migration *migration, const struct doc *openapi);
+MUST_USE enum err handback_predict(struct migration *migration, const struct doc *openapi);
 
 /* Format the last term and index of the stopped server's log, so that a more up-to-date log sorts
  * later. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon handback (docs/internals/decisions/0195-takeover.md). The machines form a new etcd and
- * stop their servers. The one with the newest log copies the objects, and all start kube-apiserver.
+ * reckon handback (docs/internals/decisions/0195-takeover.md). The machines form a new etcd,
+ * rehearse on it, and stop their servers. The one with the newest log copies what has changed, and
+ * all start kube-apiserver.
  */
 #include "cli/takeover/migration.h"
 
@@ -14,13 +15,26 @@
 #include "server/recovery/removal_marker.h"
 
 /* The etcd key that holds COPIED or ABORTED. The first write wins, so a copy and an abort cannot
- * both succeed. */
+ * both succeed. COPIED is replaced only after all machines have withdrawn. */
 #define OUTCOME_KEY "/reckon/outcome"
 #define COPIED "copied"
 #define ABORTED "aborted"
+#define MEMBERS_PREFIX "/reckon/members/"
 #define LOGS_PREFIX "/reckon/logs/"
+/* A machine with such a key runs no kube-apiserver, and starts none unless another has served. */
+#define WITHDRAWN_PREFIX "/reckon/withdrawn/"
 
-enum { STEP_CHECK, STEP_ETCD, STEP_WAIT, STEP_STOP, STEP_COPY, STEP_START, STEP_FINISH, STEPS };
+enum {
+    STEP_CHECK,
+    STEP_ETCD,
+    STEP_REHEARSE,
+    STEP_WAIT,
+    STEP_STOP,
+    STEP_COPY,
+    STEP_START,
+    STEP_FINISH,
+    STEPS
+};
 
 static const struct doc *machines_of(const struct migration *migration)
 {
@@ -69,7 +83,7 @@ static enum err write_seed(struct migration *migration)
     enum err err = ERR_OK;
 
     if (!folder_has(old)) {
-        err = migration_stop_pods(migration, COMPONENT_ETCD, COMPONENT_ETCD);
+        err = migration_stop_pod(migration, COMPONENT_ETCD);
         if (err == ERR_OK) {
             err = folder_has(member)
                       ? data_dir_rename(migration->env, member, old, &migration->error)
@@ -112,7 +126,8 @@ static enum err start_etcd(struct migration *migration, bool is_seeding)
         static_pod_set(&pod, "snapshot-count", "1");
     }
     err = pod.tree.err == ERR_OK ? doc_yaml_encode(&pod.doc, &text) : pod.tree.err;
-    return err == ERR_OK ? migration_start_pod(migration, COMPONENT_ETCD, buffer_bytes(&text))
+    return err == ERR_OK ? migration_start_pod(
+                               migration, static_pod_names[COMPONENT_ETCD], buffer_bytes(&text))
                          : err;
 }
 
@@ -201,7 +216,7 @@ static enum err create_etcd(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    err = migration_stop_pods(migration, COMPONENT_ETCD, COMPONENT_ETCD);
+    err = migration_stop_pod(migration, COMPONENT_ETCD);
     if (err != ERR_OK) {
         return err;
     }
@@ -210,6 +225,75 @@ static enum err create_etcd(struct migration *migration)
         return err;
     }
     return migration_wait(migration, check_etcd);
+}
+
+/* -- rehearse ---------------------------------------------------------------------------------- */
+
+/* Succeeds once a machine has compared the control planes, or this one is elected to do so. */
+static enum err check_turn(struct migration *migration)
+{
+    const char *value;
+    enum err err = check_etcd(migration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = etcd_get(&migration->etcd, HANDBACK_REHEARSED_KEY, &value);
+    if (err != ERR_OK || value[0] != '\0') {
+        migration_set(migration, "comparer", "");
+        return err;
+    }
+    err = etcd_create(&migration->etcd, "/reckon/comparer", migration->name, &value);
+    if (err != ERR_OK) {
+        return err;
+    }
+    migration_set(migration, "comparer", value);
+    return strcmp(value, migration->name) == 0
+               ? ERR_OK
+               : error_set(&migration->error, ERR_PENDING, "%s is rehearsing", value);
+}
+
+/* Each machine restarts its etcd member once, which would interrupt the rehearsal. */
+static enum err check_members(struct migration *migration)
+{
+    uint64_t count = 0;
+    enum err err = check_etcd(migration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = etcd_put(&migration->etcd,
+        migration_format(migration, MEMBERS_PREFIX "%s", migration->name), "true");
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = etcd_count(&migration->etcd, MEMBERS_PREFIX, &count);
+    if (err == ERR_OK && count < tree_count(machines_of(migration))) {
+        return error_set(
+            &migration->error, ERR_PENDING, "run reckon handback on the other machines too");
+    }
+    return err;
+}
+
+static enum err rehearse(struct migration *migration)
+{
+    enum err err = handback_stop_rehearsal(migration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_wait(migration, check_members);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_wait(migration, check_turn);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_is(migration, "comparer", migration->name)
+              ? handback_rehearse(migration)
+              : handback_start_rehearsal(migration);
+    return err == ERR_OK ? handback_stop_rehearsal(migration) : err;
 }
 
 /* -- wait, stop and copy ----------------------------------------------------------------------- */
@@ -321,19 +405,51 @@ static enum err copy(struct migration *migration)
 
 /* -- start and finish -------------------------------------------------------------------------- */
 
-static enum err start(struct migration *migration)
+static enum err check_not_withdrawn(struct migration *migration)
 {
-    enum err err = removal_marker_write(migration->env, migration_get(migration, "dataDir"),
-        "the cluster was handed back to kube-apiserver", &migration->error);
+    uint64_t count = 0;
+    bool has_served = true;
+    enum err err = etcd_count(&migration->etcd, WITHDRAWN_PREFIX, &count);
+
+    if (err == ERR_OK && count > 0) {
+        err = handback_has_served(migration, &has_served);
+    }
+    return has_served ? err
+                      : error_set(&migration->error, ERR_CANCELED, "the handback is being aborted");
+}
+
+static enum err check_started(struct migration *migration)
+{
+    enum err err = check_not_withdrawn(migration);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = migration_start_kubernetes(migration);
+    err = migration_check_api(migration);
+    return err == ERR_OK ? etcd_put(&migration->etcd, HANDBACK_SERVED_KEY, "true") : err;
+}
+
+/* kube-apiserver starts first, so that the other components do not slow it down. */
+static enum err start(struct migration *migration)
+{
+    enum err err = migration_wait(migration, check_not_withdrawn);
+
     if (err != ERR_OK) {
         return err;
     }
-    return migration_wait(migration, migration_check_api);
+    err = removal_marker_write(migration->env, migration_get(migration, "dataDir"),
+        "the cluster was handed back to kube-apiserver (if that does not start, run reckon "
+        "handback --abort)",
+        &migration->error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_start_kubernetes(migration, COMPONENT_APISERVER);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_wait(migration, check_started);
+    return err == ERR_OK ? migration_start_kubernetes(migration, COMPONENT_SCHEDULER) : err;
 }
 
 static enum err finish(struct migration *migration)
@@ -362,18 +478,63 @@ static enum err refuse_abort(struct migration *migration)
         "finish");
 }
 
+static enum err check_not_served(struct migration *migration)
+{
+    bool has_served = false;
+    enum err err = handback_has_served(migration, &has_served);
+
+    return has_served ? refuse_abort(migration) : err;
+}
+
+/* Abort after the copy. That is safe if no kube-apiserver runs any more, and none has served. */
+static enum err withdraw(struct migration *migration)
+{
+    uint64_t count = 0;
+    enum err err = etcd_count(&migration->etcd, WITHDRAWN_PREFIX, &count);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = check_not_served(migration);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (count >= tree_count(machines_of(migration))) {
+        return etcd_put(&migration->etcd, OUTCOME_KEY, ABORTED);
+    }
+    err = migration_stop_kubernetes(migration);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = etcd_put(&migration->etcd,
+        migration_format(migration, WITHDRAWN_PREFIX "%s", migration->name), "true");
+    return err != ERR_OK ? err
+                         : error_set(&migration->error, ERR_PENDING,
+                               "run reckon handback --abort on the other machines too");
+}
+
 static enum err record_abort(struct migration *migration)
 {
     const char *outcome;
     enum err err = etcd_create(&migration->etcd, OUTCOME_KEY, ABORTED, &outcome);
 
-    return err == ERR_OK && strcmp(outcome, ABORTED) != 0 ? refuse_abort(migration) : err;
+    return err == ERR_OK && strcmp(outcome, ABORTED) != 0 ? withdraw(migration) : err;
 }
 
 static enum err allow_abort(struct migration *migration)
 {
-    if (migration->step > STEP_COPY) {
+    if (migration->step > STEP_START) {
         return refuse_abort(migration);
+    }
+    if (migration->step == STEP_START) {
+        enum err err = migration_wait(migration, record_abort);
+
+        if (err != ERR_CANCELED) {
+            return err;
+        }
+        /* kube-apiserver may have begun to serve just before withdraw() stopped it. */
+        err = migration_start_kubernetes(migration, COMPONENT_SCHEDULER);
+        return err == ERR_OK ? refuse_abort(migration) : err;
     }
     if (tree_count(machines_of(migration)) == 1) {
         return ERR_OK;
@@ -387,15 +548,15 @@ static enum err allow_abort(struct migration *migration)
     return ERR_OK;
 }
 
-/* To abort, each machine deletes the key in etcd that holds its last log position. That needs a
- * quorum, so our etcd member must keep running until all these keys are gone. */
+/* To abort, each machine deletes its member key in etcd. It needs a quorum to learn of the abort,
+ * so our etcd member must keep running until all these keys are gone. */
 static enum err check_others_have_aborted(struct migration *migration)
 {
     uint64_t count = 0;
 
-    if (etcd_delete(&migration->etcd, log_key(migration, bytes_of_string(migration->name))) ==
-            ERR_OK &&
-        etcd_count(&migration->etcd, LOGS_PREFIX, &count) == ERR_OK && count > 0) {
+    if (etcd_delete(&migration->etcd,
+            migration_format(migration, MEMBERS_PREFIX "%s", migration->name)) == ERR_OK &&
+        etcd_count(&migration->etcd, MEMBERS_PREFIX, &count) == ERR_OK && count > 0) {
         return error_set(&migration->error, ERR_PENDING,
             "run reckon handback --abort on the other machines too");
     }
@@ -405,8 +566,17 @@ static enum err check_others_have_aborted(struct migration *migration)
 static enum err undo(struct migration *migration)
 {
     const char *member = member_path(migration, ""), *old = retired(migration, member);
-    enum err err = migration_switch_server(migration, true);
+    enum err err = migration_is(migration, "logEnd", "")
+                       ? ERR_OK
+                       : removal_marker_clear(migration->env, migration_get(migration, "dataDir"),
+                             &migration->error);
 
+    if (err == ERR_OK) {
+        err = migration_switch_server(migration, true);
+    }
+    if (err == ERR_OK) {
+        err = handback_stop_rehearsal(migration);
+    }
     if (err != ERR_OK || !folder_has(old)) {
         return err;
     }
@@ -414,7 +584,7 @@ static enum err undo(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    err = migration_stop_pods(migration, COMPONENT_ETCD, COMPONENT_ETCD);
+    err = migration_stop_pod(migration, COMPONENT_ETCD);
     if (err != ERR_OK) {
         return err;
     }
@@ -430,9 +600,10 @@ enum exit_code run_handback(const struct arguments *arguments)
     static const struct migration_step steps[STEPS] = {
         [STEP_CHECK] = {"check", "reading the cluster", handback_check},
         [STEP_ETCD] = {"etcd", "starting a new, empty etcd", create_etcd},
+        [STEP_REHEARSE] = {"rehearse", "trying kube-apiserver on a copy", rehearse},
         [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
         [STEP_STOP] = {"stop", "stopping reckon; if interrupted, run again or use --abort", stop},
-        [STEP_COPY] = {"copy", "copying the objects on the machine with the newest log", copy},
+        [STEP_COPY] = {"copy", "copying the changes on the machine with the newest log", copy},
         [STEP_START] = {"start", "starting the API server, controller manager and scheduler",
             start},
         [STEP_FINISH] = {"finish", "setting reckon's data aside", finish},

@@ -4,6 +4,7 @@
  */
 #include <inttypes.h>
 
+#include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
@@ -12,7 +13,9 @@
 #include "cli/takeover/etcd_export.h"
 #include "cli/takeover/etcd_layout.h"
 #include "cli/takeover/migration.h"
+#include "cli/takeover/well_known.h"
 #include "history/replay/replay.h"
+#include "schema/builtin.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/seal_file.h"
@@ -21,6 +24,7 @@
 /* The new etcd's first revision is rounded up to a multiple of this, so that machines with slightly
  * different revisions agree on it. */
 #define REVISION_STEP UINT64_C(1000000000)
+#define COPIED_KEY "/reckon/copied"
 
 enum {
     TRANSACTION_PUTS_MAX = 128,
@@ -118,6 +122,15 @@ static enum err read_running(struct migration *migration, struct view **out_view
     }
     *out_view = cluster_copy_view(&migration->copy);
     return ERR_OK;
+}
+
+static enum err read_state(
+    struct migration *migration, struct view **out_view, bool *out_is_running)
+{
+    enum err err = read_stopped(migration, out_view);
+
+    *out_is_running = err == ERR_BUSY;
+    return *out_is_running ? read_running(migration, out_view) : err;
 }
 
 static enum err record_term(void *data, const struct archive_entry *entry, bool is_committed)
@@ -244,7 +257,7 @@ static enum err read_encryption(struct migration *migration, struct etcd_export 
     return err;
 }
 
-enum err handback_rehearse(struct migration *migration, const struct doc *openapi)
+enum err handback_predict(struct migration *migration, const struct doc *openapi)
 {
     AUTO(view_release) struct view *view = cluster_copy_view(&migration->copy);
     struct findings findings = {.tree = {.arena = &migration->arena}};
@@ -298,6 +311,8 @@ static enum err run_export(struct migration *migration, struct etcd_export *expo
 enum err handback_check(struct migration *migration)
 {
     AUTO(view_release) struct view *view = NULL;
+    struct etcd_export export = {0};
+    bool is_running;
     enum err err = check_certificates(migration);
 
     if (err != ERR_OK) {
@@ -307,10 +322,7 @@ enum err handback_check(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    err = read_stopped(migration, &view);
-    if (err == ERR_BUSY) {
-        err = read_running(migration, &view);
-    }
+    err = read_state(migration, &view, &is_running);
     if (err != ERR_OK) {
         return err;
     }
@@ -325,7 +337,17 @@ enum err handback_check(struct migration *migration)
     migration_set(migration, "logEnd", "");
     findings_add(&migration->findings, FINDING_DIFFERENCE,
         "history is not copied, and settings changed since the takeover are not translated");
-    err = run_export(migration, &(struct etcd_export){.view = view});
+    export.view = view;
+    err = run_export(migration, &export);
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* While the server is stopped, nobody can correct a Node, and all Leases expire anyway. */
+    if (is_running) {
+        well_known_check_leases(view, &migration->findings);
+    }
+    err = handback_check_components(
+        migration, view, &export.openapi, is_running ? FINDING_BLOCKER : FINDING_LOSS);
     return err == ERR_OK ? migration_report(migration, FINDING_WRITE) : err;
 }
 
@@ -333,10 +355,15 @@ enum err handback_check(struct migration *migration)
 
 struct batch {
     struct json_client *etcd;
+    struct arena arena;
     struct tree tree;
     struct doc puts;
     size_t size;
     const char *event_lease;
+    struct etcd_keys keys; /* What etcd had before. */
+    /* An object is already in etcd if neither side has changed it after these revisions. */
+    uint64_t reckon_revision, etcd_revision;
+    uint64_t client_keys;
 };
 
 static enum err flush(struct batch *batch)
@@ -351,6 +378,26 @@ static enum err flush(struct batch *batch)
     batch->puts = doc_array();
     batch->size = 0;
     return err;
+}
+
+/* kube-apiserver writes its own keys even if it fails to start, and etcd deletes expired events. */
+static bool is_client_key(struct bytes key)
+{
+    return !etcd_layout_is_internal(key) && !text_begins(key, ETCD_LAYOUT_ROOT "events/") &&
+           !text_begins(key, ETCD_LAYOUT_ROOT "leases/kube-system/apiserver-");
+}
+
+static bool is_stored(void *data, struct bytes name, uint64_t revision)
+{
+    struct batch *batch = data;
+    struct etcd_key *key = etcd_keys_find(&batch->keys, name);
+
+    batch->client_keys += is_client_key(name);
+    if (key == NULL) {
+        return false;
+    }
+    key->is_copied = true;
+    return revision <= batch->reckon_revision && key->modified <= batch->etcd_revision;
 }
 
 static enum err add_put(void *data, struct bytes key, struct bytes value)
@@ -379,43 +426,174 @@ static enum err add_put(void *data, struct bytes key, struct bytes value)
     return err;
 }
 
-static enum err write_objects(struct migration *migration, const struct view *view)
+/* Write the rest of the batch, and delete the keys that belong to no object. */
+static enum err finish_batch(struct batch *batch)
 {
-    AUTO(arena_deinit) struct arena arena = {.size_max = BATCH_ARENA_MAX};
-    struct batch batch = {.etcd = &migration->etcd, .tree = {.arena = &arena}, .puts = doc_array()};
-    struct etcd_export export = {.view = view, .on_value = add_put, .data = &batch};
+    enum err err = flush(batch);
+
+    for (size_t i = 0; err == ERR_OK && i < batch->keys.count; i++) {
+        const struct etcd_key *key = &batch->keys.items[i];
+        struct doc range = doc_object(), operation = doc_object();
+
+        if (key->is_copied || !text_begins(key->name, ETCD_LAYOUT_ROOT)) {
+            continue;
+        }
+        tree_set(&batch->tree, &range, "key", doc_binary(key->name));
+        tree_set(&batch->tree, &operation, "request_delete_range", range);
+        tree_append(&batch->tree, &batch->puts, operation);
+        err = batch->puts.count == TRANSACTION_PUTS_MAX ? flush(batch) : ERR_OK;
+    }
+    return err == ERR_OK ? flush(batch) : err;
+}
+
+/* Make etcd's objects equal to those of `view`, and advance batch->etcd_revision. The caller sets
+ * only the revisions of `batch`. */
+static enum err write_objects(
+    struct migration *migration, const struct view *view, struct batch *batch)
+{
+    struct etcd_export export = {
+        .view = view, .on_value = add_put, .is_stored = is_stored, .data = batch};
     struct doc lease = doc_object();
     uint64_t count = 0;
-    enum err err;
+    enum err err = etcd_list(&migration->etcd, &migration->arena, &batch->keys);
 
-    tree_set(&batch.tree, &lease, "TTL", doc_int(EVENT_SECONDS));
-    err = json_client_call(batch.etcd, "/v3/lease/grant", &lease);
-    batch.event_lease = migration_format(migration, "%" PRIu64, etcd_number(batch.etcd, "ID"));
     if (err != ERR_OK) {
         return err;
     }
-    err = run_export(migration, &export);
+    batch->etcd = &migration->etcd;
+    batch->arena.size_max = BATCH_ARENA_MAX;
+    batch->tree.arena = &batch->arena;
+    batch->puts = doc_array();
+    tree_set(&batch->tree, &lease, "TTL", doc_int(EVENT_SECONDS));
+    err = json_client_call(batch->etcd, "/v3/lease/grant", &lease);
+    batch->event_lease = migration_format(migration, "%" PRIu64, etcd_number(batch->etcd, "ID"));
+    if (err == ERR_OK) {
+        err = run_export(migration, &export);
+    }
+    if (err == ERR_OK) {
+        err = finish_batch(batch);
+    }
+    arena_deinit(&batch->arena);
     if (err != ERR_OK) {
         return err;
     }
-    err = flush(&batch);
+    err = migration_report(migration, FINDING_LOSS);
     if (err != ERR_OK) {
         return err;
     }
-    err = etcd_count(batch.etcd, ETCD_LAYOUT_ROOT, &count);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (count != export.count) {
+    err = etcd_count(batch->etcd, ETCD_LAYOUT_ROOT, &count);
+    if (err == ERR_OK && count != export.count) {
         return error_set(&migration->error, ERR_CONFLICT,
             "the new etcd has %" PRIu64 " objects instead of %" PRIu64, count, export.count);
     }
-    return ERR_OK;
+    batch->etcd_revision = etcd_number(batch->etcd, "header.revision");
+    return err;
+}
+
+static enum err put_pair(
+    struct migration *migration, const char *key, uint64_t first, uint64_t second)
+{
+    return etcd_put(
+        &migration->etcd, key, migration_format(migration, "%" PRIu64 " %" PRIu64, first, second));
+}
+
+/* Both numbers are 0 if the key does not exist. */
+static enum err get_pair(
+    struct migration *migration, const char *key, uint64_t *out_first, uint64_t *out_second)
+{
+    const char *value = "";
+    enum err err = etcd_get(&migration->etcd, key, &value);
+    struct bytes rest = bytes_of_string(value), word;
+
+    if (!text_next(&rest, ' ', &word) || !text_read_uint(word, out_first) ||
+        !text_read_uint(rest, out_second)) {
+        *out_first = *out_second = 0;
+    }
+    return err;
+}
+
+/* Without a running server to compare with, check that kube-apiserver serves every key. Nobody can
+ * correct an object then, so --yes accepts what it does not serve. */
+static enum err check_served(struct migration *migration, struct etcd_keys *keys)
+{
+    struct findings findings = {.tree = {.arena = &migration->arena}};
+    AUTO(cluster_copy_deinit)
+    struct cluster_copy listed = {
+        .env = migration->env, .client = migration->rehearsal_api.client, .findings = &findings};
+    enum err err = cluster_copy_read(&listed, keys, &migration->error);
+
+    migration->findings.lines[FINDING_LOSS] = findings.lines[FINDING_BLOCKER];
+    return err == ERR_OK ? findings.tree.err : err;
+}
+
+/* `view` is NULL if the server is stopped. */
+static enum err compare(struct migration *migration, const struct view *view, uint64_t revision)
+{
+    struct etcd_keys keys;
+    struct comparison comparison = {.expected = view,
+        .target_name = "kube-apiserver",
+        .revision = revision,
+        .keys = &keys,
+        .severity = FINDING_LOSS,
+        .decisions_max = MIGRATION_DECISIONS_MAX};
+    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = view != NULL ? migration_compare(migration, &comparison) : check_served(migration, &keys);
+    return err == ERR_OK ? migration_report(migration, FINDING_LOSS) : err;
+}
+
+enum err handback_rehearse(struct migration *migration)
+{
+    AUTO(view_release) struct view *view = NULL;
+    struct batch batch = {0};
+    bool is_running;
+    enum err err = read_state(migration, &view, &is_running);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = write_objects(migration, view, &batch);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = handback_start_rehearsal(migration);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = compare(migration, is_running ? view : NULL, batch.etcd_revision);
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* A stopped server's log may end with entries that were never committed. */
+    return put_pair(migration, HANDBACK_REHEARSED_KEY,
+        is_running ? migration->copy.first_revision : 0, batch.etcd_revision);
+}
+
+/* Whether objects that are older than `revision` still read as they did then. A restore or a
+ * changed CRD can alter them without a new revision. */
+static bool is_continuous(const struct view *view, uint64_t revision)
+{
+    const struct object_key key = timeline_key();
+    const struct object *object = view_get(view, &key);
+    bool is_same = view_stat(view)->revision >= revision &&
+                   (object == NULL || object_revision(object) <= revision);
+    struct view_list list;
+
+    CHECK(view_list_kind(&list, view, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION),
+              VIEW_NO_NAMESPACE) == ERR_OK);
+    while (is_same && (object = view_list_next(&list)) != NULL) {
+        is_same = object_revision(object) <= revision;
+    }
+    return is_same;
 }
 
 enum err handback_copy(struct migration *migration)
 {
     AUTO(view_release) struct view *view = NULL;
+    struct batch batch = {0};
     uint64_t seed = 0;
     enum err err = read_stopped(migration, &view);
 
@@ -428,6 +606,39 @@ enum err handback_copy(struct migration *migration)
             &migration->error, ERR_CONFLICT, "reckon's revision has passed the new etcd's");
     }
     (void)find_machines(migration, view, tree_at(&migration->progress, "handbackMachines"));
-    err = write_objects(migration, view);
-    return err == ERR_OK ? migration_report(migration, FINDING_LOSS) : err;
+    err = get_pair(migration, HANDBACK_REHEARSED_KEY, &batch.reckon_revision, &batch.etcd_revision);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!is_continuous(view, batch.reckon_revision)) {
+        batch.reckon_revision = 0;
+    }
+    err = write_objects(migration, view, &batch);
+    return err == ERR_OK ? put_pair(migration, COPIED_KEY, batch.etcd_revision, batch.client_keys)
+                         : err;
+}
+
+enum err handback_has_served(struct migration *migration, bool *out_has_served)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = migration->arena.size_max};
+    uint64_t revision, copied, unchanged = 0, present = 0;
+    struct etcd_keys keys;
+    enum err err = get_pair(migration, COPIED_KEY, &revision, &copied);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = etcd_list(&migration->etcd, &arena, &keys);
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (size_t i = 0; i < keys.count; i++) {
+        if (is_client_key(keys.items[i].name)) {
+            present++;
+            unchanged += keys.items[i].modified <= revision;
+        }
+    }
+    *out_has_served = present != copied || unchanged != copied ||
+                      etcd_keys_find(&keys, bytes_of_string(HANDBACK_SERVED_KEY)) != NULL;
+    return ERR_OK;
 }

@@ -3,15 +3,18 @@
  * The control-plane machine of a migration: its static pods, its clients and reckon's service.
  */
 #include <inttypes.h>
+#include <signal.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "cli/doctor/port_owner_linux.h"
 #include "cli/output/shown_print.h"
 #include "cli/setup/service_setup.h"
 #include "cli/takeover/migration.h"
+#include "cli/up_host_linux.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/data_dir.h"
 
@@ -229,6 +232,28 @@ enum err migration_check_api(struct migration *migration)
     return json_client_call(&migration->api, "/readyz", NULL);
 }
 
+enum err migration_compare(struct migration *migration, struct comparison *comparison)
+{
+    enum err err;
+
+    comparison->source = &migration->api;
+    comparison->target = &migration->rehearsal_api;
+    comparison->findings = &migration->findings;
+    err = comparison_lists(comparison);
+    if (err == ERR_OK) {
+        err = comparison_access(comparison);
+    }
+    if (err != ERR_OK) {
+        error_prefix(&migration->error, "rehearsal");
+        return err;
+    }
+    printf("  rehearsed with %s: compared %" PRIu64 " objects, the pods of %" PRIu64
+           " node%s, and %" PRIu64 " of %" PRIu64 " access decisions\n",
+        comparison->target_name, comparison->objects, comparison->nodes,
+        comparison->nodes == 1 ? "" : "s", comparison->decisions, comparison->decisions_total);
+    return ERR_OK;
+}
+
 enum err migration_check_machines(struct migration *migration, const struct doc *machines)
 {
     uint64_t now_ms = env_wall_ms(migration->env);
@@ -268,8 +293,9 @@ static void on_connected(void *data, enum err result)
     env_posix_stop(probe->env);
 }
 
-static bool is_closed(struct env *env, const char *address)
+bool migration_is_closed(struct migration *migration, const char *address)
 {
+    struct env *env = migration->env;
     AUTO(env_stream_destroy) struct env_stream *stream = NULL;
     struct probe probe = {.env = env};
 
@@ -280,53 +306,91 @@ static bool is_closed(struct env *env, const char *address)
     return probe.result == ERR_REFUSED;
 }
 
-enum err migration_stop_pods(struct migration *migration, enum component first, enum component last)
+static const char *pod_path(struct migration *migration, const char *name)
+{
+    return migration_format(migration, "%s/%s.yaml", migration->manifests, name);
+}
+
+static enum err stop_pod(struct migration *migration, const char *name, const char *address)
 {
     uint64_t end_ms = env_now_ms(migration->env) + STOP_MS;
-    enum err err = ERR_OK;
+    enum err err = folder_remove(pod_path(migration, name), &migration->error);
 
-    for (enum component i = first; i <= last && err == ERR_OK; i++) {
-        err = folder_remove(manifest_path(migration, migration->manifests, i), &migration->error);
-    }
-    for (enum component i = first; i <= last && err == ERR_OK; i++) {
-        const char *address = local_address(migration, i);
-
-        while (!is_closed(migration->env, address)) {
-            if (env_now_ms(migration->env) > end_ms) {
-                return error_set(&migration->error, ERR_TIMEOUT,
-                    "the kubelet has not stopped %s, which still listens at %s",
-                    static_pod_names[i], address);
-            }
-            wait_briefly(migration->env);
+    while (err == ERR_OK && !migration_is_closed(migration, address)) {
+        if (env_now_ms(migration->env) > end_ms) {
+            return error_set(&migration->error, ERR_TIMEOUT,
+                "the kubelet has not stopped %s, which still listens at %s", name, address);
         }
+        wait_briefly(migration->env);
     }
     return err == ERR_OK ? env_dir_sync(migration->env, migration->manifests) : err;
 }
 
+enum err migration_stop_pod(struct migration *migration, enum component component)
+{
+    return stop_pod(migration, static_pod_names[component], local_address(migration, component));
+}
+
+enum err migration_stop_apiserver(
+    struct migration *migration, const char *name, const char *address)
+{
+    AUTO(buffer_deinit) struct buffer program = {.size_max = 256};
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    int pid = env_address_split(address, host, &port, NULL) == ERR_OK
+                  ? port_owner_find(port, "kube-apiserver")
+                  : 0;
+    enum err err = stop_pod(migration, name, address);
+    struct error ignored;
+
+    if (err == ERR_OK && pid > 0 &&
+        folder_read(migration_format(migration, "/proc/%d/comm", pid), &program, &ignored) ==
+            ERR_OK &&
+        text_begins(buffer_bytes(&program), "kube-apiserver")) {
+        (void)!up_host_signal(pid, SIGKILL);
+    }
+    return err;
+}
+
+enum err migration_stop_kubernetes(struct migration *migration)
+{
+    enum err err = ERR_OK;
+
+    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS && err == ERR_OK; i++) {
+        err = folder_remove(pod_path(migration, static_pod_names[i]), &migration->error);
+    }
+    if (err == ERR_OK) {
+        err = migration_stop_apiserver(migration, static_pod_names[COMPONENT_APISERVER],
+            local_address(migration, COMPONENT_APISERVER));
+    }
+    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS && err == ERR_OK; i++) {
+        err = migration_stop_pod(migration, i);
+    }
+    return err;
+}
+
 /* Start a static pod by writing its manifest atomically. The temporary file's name begins with a
  * dot, so that the kubelet ignores it. */
-enum err migration_start_pod(
-    struct migration *migration, enum component component, struct bytes manifest)
+enum err migration_start_pod(struct migration *migration, const char *name, struct bytes manifest)
 {
     const char *hidden = migration_format(migration, "%s/.reckon", migration->manifests);
     enum err err = data_dir_write_path(migration->env, hidden, manifest, &migration->error);
 
-    return err == ERR_OK
-               ? data_dir_rename(migration->env, hidden,
-                     manifest_path(migration, migration->manifests, component), &migration->error)
-               : err;
+    return err == ERR_OK ? data_dir_rename(
+                               migration->env, hidden, pod_path(migration, name), &migration->error)
+                         : err;
 }
 
-enum err migration_start_kubernetes(struct migration *migration)
+enum err migration_start_kubernetes(struct migration *migration, enum component last)
 {
     enum err err = ERR_OK;
 
-    for (enum component i = COMPONENT_APISERVER; i < COMPONENTS && err == ERR_OK; i++) {
+    for (enum component i = COMPONENT_APISERVER; i <= last && err == ERR_OK; i++) {
         struct bytes text;
 
         err = migration_read(migration, manifest_path(migration, migration->dir, i), &text);
         if (err == ERR_OK && !folder_has(manifest_path(migration, migration->manifests, i))) {
-            err = migration_start_pod(migration, i, text);
+            err = migration_start_pod(migration, static_pod_names[i], text);
         }
     }
     return err;

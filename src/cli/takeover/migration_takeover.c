@@ -4,17 +4,14 @@
  * in etcd freezes it, copies the objects and starts the cluster. The others join.
  */
 #include <inttypes.h>
-#include <signal.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "cli/doctor/port_owner_linux.h"
 #include "cli/join_token.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/service_setup.h"
 #include "cli/takeover/migration.h"
-#include "cli/up_host_linux.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 
@@ -154,31 +151,11 @@ static enum err freeze(struct migration *migration)
     return ERR_OK;
 }
 
-/* -- copy and stop ----------------------------------------------------------------------------- */
+/* -- copy -------------------------------------------------------------------------------------- */
 
 static enum err copy(struct migration *migration)
 {
     return is_first(migration) ? takeover_copy(migration) : ERR_OK;
-}
-
-/* Stop the control plane, and kill kube-apiserver. It closes its port at once, but would keep
- * silent watches open for its whole grace period. Killing it is safe, as etcd is frozen. */
-static enum err stop(struct migration *migration)
-{
-    uint64_t port = 0;
-    int pid = text_read_uint(bytes_of_string(api_port(migration)), &port)
-                  ? port_owner_find((uint16_t)port, "kube-apiserver")
-                  : 0;
-    enum err err = migration_stop_pods(migration, COMPONENT_APISERVER, COMPONENT_SCHEDULER);
-    AUTO(buffer_deinit) struct buffer name = {.size_max = 256};
-    struct error ignored;
-
-    if (err == ERR_OK && pid > 0 &&
-        folder_read(migration_format(migration, "/proc/%d/comm", pid), &name, &ignored) == ERR_OK &&
-        text_begins(buffer_bytes(&name), "kube-apiserver")) {
-        (void)!up_host_signal(pid, SIGKILL);
-    }
-    return err;
 }
 
 /* -- start ------------------------------------------------------------------------------------- */
@@ -280,24 +257,18 @@ static enum err check_can_join(struct migration *migration)
 
 static enum err configure(struct migration *migration, struct service_setup *service)
 {
-    const struct doc *settings = tree_at(&migration->progress, "settings");
-    enum err err = is_first(migration)
-                       ? ERR_OK
-                       : config_edit_set(&service->text, "token-file", token_path(migration));
+    struct bytes log = tree_text(tree_at(&migration->progress, "settings"), "audit-log-path");
+    enum err err = takeover_edit_config(migration, &service->text);
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(settings); i++) {
-        const char *name =
-            migration_format(migration, "%.*s", TEXT_OF(doc_key(&settings->members[i])));
-        const char *value = migration_format(migration, "%.*s", TEXT_OF(tree_text(settings, name)));
-
-        err = config_edit_set(&service->text, name, value);
-        if (err == ERR_OK && strcmp(name, "audit-log-path") == 0 && value[0] == '/') {
-            err = service_setup_allow_writing(service, "audit",
-                migration_format(migration, "%.*s", (int)(strrchr(value, '/') - value), value),
-                &migration->error);
-        }
+    if (err == ERR_OK && !is_first(migration)) {
+        err = config_edit_set(&service->text, "token-file", token_path(migration));
     }
-    return err;
+    if (err != ERR_OK || !text_begins(log, "/")) {
+        return err;
+    }
+    log.size = (size_t)((const uint8_t *)memrchr(log.base, '/', log.size) - log.base);
+    return service_setup_allow_writing(
+        service, "audit", migration_format(migration, "%.*s", TEXT_OF(log)), &migration->error);
 }
 
 static enum err start(struct migration *migration)
@@ -338,7 +309,7 @@ static enum err finish(struct migration *migration)
     printf("  etcd's data stays in %s. Keep %s and %s for a handback.\n",
         static_pod_path(&migration->pods[COMPONENT_ETCD], "data-dir"), migration->dir,
         migration->pki);
-    return migration_stop_pods(migration, COMPONENT_ETCD, COMPONENT_ETCD);
+    return migration_stop_pod(migration, COMPONENT_ETCD);
 }
 
 /* -- Aborting ---------------------------------------------------------------------------------- */
@@ -410,6 +381,9 @@ static enum err undo(struct migration *migration)
 {
     enum err err = migration_restore_config(migration);
 
+    if (err == ERR_OK) {
+        err = takeover_remove_rehearsal(migration);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -424,7 +398,7 @@ static enum err undo(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    err = migration_start_kubernetes(migration);
+    err = migration_start_kubernetes(migration, COMPONENT_SCHEDULER);
     if (err != ERR_OK) {
         return err;
     }
@@ -434,12 +408,13 @@ static enum err undo(struct migration *migration)
 enum exit_code run_takeover(const struct arguments *arguments)
 {
     static const struct migration_step steps[STEPS] = {
-        [STEP_CHECK] = {"check", "reading the cluster", takeover_check},
+        [STEP_CHECK] = {"check", "reading the cluster, and rehearsing on a copy", takeover_check},
         [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
         [STEP_FREEZE] = {"freeze",
             "making etcd read-only; if interrupted, run again or use --abort", freeze},
         [STEP_COPY] = {"copy", "copying the objects on the first machine", copy},
-        [STEP_STOP] = {"stop", "stopping the API server, controller manager and scheduler", stop},
+        [STEP_STOP] = {"stop", "stopping the API server, controller manager and scheduler",
+            migration_stop_kubernetes},
         [STEP_START] = {"start", "starting reckon", start},
         [STEP_FINISH] = {"finish", "stopping etcd", finish},
     };

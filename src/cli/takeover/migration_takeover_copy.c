@@ -6,22 +6,25 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
+#include "base/kubernetes_version.h"
 #include "base/text.h"
 #include "cli/recovery/initial_state.h"
 #include "cli/recovery/new_cluster.h"
 #include "cli/server_command.h"
+#include "cli/setup/config_edit.h"
 #include "cli/setup/service_setup.h"
 #include "cli/takeover/etcd_layout.h"
 #include "cli/takeover/first_writes.h"
 #include "cli/takeover/flag_translation.h"
 #include "cli/takeover/migration.h"
+#include "cli/takeover/well_known.h"
 #include "schema/field/field.h"
 #include "server/config/config_keeper.h"
 #include "server/data_dir.h"
 #include "server/remote/admission_config.h"
 #include "server/seal_file.h"
 
-enum { MINOR_MIN = 34, MINOR_MAX = 36 };
+enum { MINOR_MIN = 34, MINOR_MAX = KUBERNETES_MINOR + 1 };
 
 /* -- Settings ---------------------------------------------------------------------------------- */
 
@@ -68,6 +71,10 @@ static enum err read_server_config(struct migration *migration)
             "the data directory %s must not exist yet, and it and --config-dir must be absolute "
             "paths",
             settings->data);
+    }
+    if (!migration_is_closed(migration, listen)) {
+        findings_add(&migration->findings, FINDING_BLOCKER,
+            "reckon's address %s is in use or unreachable", listen);
     }
     for (size = strlen(settings->data); size > 1 && settings->data[size - 1] == '/';) {
         size--;
@@ -135,6 +142,21 @@ static enum err read_settings(struct migration *migration, struct buffer *out_co
         &cluster, flags.service_cidr, out_config, &migration->error);
 }
 
+enum err takeover_edit_config(struct migration *migration, struct buffer *text)
+{
+    const struct doc *settings = tree_at(&migration->progress, "settings");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(settings); i++) {
+        const char *name =
+            migration_format(migration, "%.*s", TEXT_OF(doc_key(&settings->members[i])));
+
+        err = config_edit_set(
+            text, name, migration_format(migration, "%.*s", TEXT_OF(tree_text(settings, name))));
+    }
+    return err;
+}
+
 /* -- The control plane ------------------------------------------------------------------------- */
 
 static enum err check_version(struct migration *migration)
@@ -148,6 +170,11 @@ static enum err check_version(struct migration *migration)
         findings_add(&migration->findings, FINDING_BLOCKER,
             "Kubernetes %.*s is not supported, only 1.%d to 1.%d", TEXT_OF(version), MINOR_MIN,
             MINOR_MAX);
+    } else if (minor > KUBERNETES_MINOR) {
+        findings_add(&migration->findings, FINDING_DIFFERENCE,
+            "reckon serves Kubernetes 1.%d, so kubelets of 1.%" PRIu64
+            " will be newer than their API server",
+            KUBERNETES_MINOR, minor);
     }
     return err;
 }
@@ -233,6 +260,8 @@ static enum err read_objects(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
+    well_known_check(view, &migration->findings);
+    well_known_check_leases(view, &migration->findings);
     err = authority_proxy_ca(&migration->authority, &proxy_ca, &migration->error);
     if (err != ERR_OK) {
         return err;
@@ -253,7 +282,7 @@ static enum err prepare_handback(struct migration *migration)
         return error_set(&migration->error, ERR_MALFORMED, "cannot decode /openapi/v2");
     }
     (void)doc_object_remove(&migration->api.response, bytes_of_string("paths"));
-    err = handback_rehearse(migration, &migration->api.response);
+    err = handback_predict(migration, &migration->api.response);
     return err != ERR_OK || migration->arguments->check
                ? err
                : migration_write_json(migration, "openapi.json", &migration->api.response);
@@ -293,10 +322,34 @@ static void on_manifest_listed(void *data, const char *name)
     }
 }
 
+static enum err list_consequences(struct migration *migration)
+{
+    static const char *const lines[] = {"while etcd is frozen, writes fail with \"etcdserver: "
+                                        "corrupt cluster\"; nothing is damaged",
+        ("etcd, kube-scheduler and kube-controller-manager can no longer be scraped: disable their "
+         "targets and alerts, such as KubeSchedulerDown and KubeControllerManagerDown"),
+        ("kubeadm upgrade no longer renews admin.conf: run kubeadm certs renew all at least once a "
+         "year")};
+
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        findings_add(&migration->findings, FINDING_DIFFERENCE, "%s", lines[i]);
+    }
+    return ERR_OK;
+}
+
+static enum err rehearse(struct migration *migration)
+{
+    if (migration->findings.lines[FINDING_BLOCKER].count > 0) {
+        printf("  not rehearsed, because of the blockers\n");
+        return ERR_OK;
+    }
+    return takeover_rehearse(migration, NULL);
+}
+
 enum err takeover_check(struct migration *migration)
 {
     static const migration_fn parts[] = {read_server_config, translate_flags, check_version,
-        check_etcd, read_objects, prepare_handback};
+        check_etcd, read_objects, prepare_handback, list_consequences, rehearse};
     enum err err =
         env_dir_list(migration->env, migration->manifests, on_manifest_listed, migration);
 
@@ -320,10 +373,11 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
         .time_ms = env_wall_ms(env),
         .on_feed = initial_state_feed_view};
     struct view_stat stat;
-    enum err err =
-        authority_parse_cluster(migration_get(migration, "clusterID"), options.cluster_id)
-            ? authority_save(env, dir, &migration->authority, error)
-            : ERR_MALFORMED;
+    const char *id = migration->step > 0 ? migration_get(migration, "clusterID")
+                                         : migration->authority.cluster_name;
+    enum err err = authority_parse_cluster(id, options.cluster_id)
+                       ? authority_save(env, dir, &migration->authority, error)
+                       : ERR_MALFORMED;
 
     if (err != ERR_OK) {
         return err;
@@ -344,26 +398,43 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     return initial_state_install(&options, &stat, error);
 }
 
-enum err takeover_copy(struct migration *migration)
+enum err takeover_create_data(struct migration *migration, const char *dir)
 {
     const struct new_cluster_options options = {.env = migration->env,
-        .dir = migration_get(migration, "dataDir"),
+        .dir = dir,
         .doing = "takeover",
         .address = migration_get(migration, "listen"),
         .keeps_ca = true,
         .on_fill = fill,
         .data = migration};
     struct new_cluster created;
+
+    return new_cluster_make(&options, &created, &migration->error);
+}
+
+static enum err create_final_data(struct migration *migration)
+{
+    const char *dir = migration_get(migration, "dataDir");
+    /* Remove a data directory that an interrupted run may have left. */
+    enum err err = migration_has_served(migration)
+                       ? ERR_OK
+                       : data_dir_remove(migration->env, dir, &migration->error);
+
+    return err == ERR_OK ? takeover_create_data(migration, dir) : err;
+}
+
+enum err takeover_copy(struct migration *migration)
+{
     enum err err = read_objects(migration);
 
     if (err == ERR_OK) {
         err = migration_report(migration, FINDING_BLOCKER);
     }
-    /* Remove a data directory that an interrupted run may have left. */
-    if (err == ERR_OK && !migration_has_served(migration)) {
-        err = data_dir_remove(migration->env, options.dir, &migration->error);
+    if (err != ERR_OK) {
+        return err;
     }
     migration_set(migration, "etcdRevision",
         migration_format(migration, "%" PRIu64, migration->copy.revision));
-    return err == ERR_OK ? new_cluster_make(&options, &created, &migration->error) : err;
+    block(migration, takeover_rehearse(migration, create_final_data));
+    return migration_report(migration, FINDING_BLOCKER);
 }

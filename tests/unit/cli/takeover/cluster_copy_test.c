@@ -2,6 +2,7 @@
 #include "cli/takeover/cluster_copy.h"
 
 #include "base/auto.h"
+#include "state/object_doc.h"
 #include "support/api_rig.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
@@ -87,4 +88,58 @@ TEST(the_first_state_has_encrypted_secrets_and_reserved_ports)
     assert_true(is_taken);
     assert_true(view_stat(view)->index > 1);
     end();
+}
+
+/* Add a Service that etcd has created at revision 100. */
+static void add_service(const char *name, unsigned year)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    const struct object_key key = object_key_of("", "services", "gone", name);
+    struct object_key_bytes encoded;
+
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    assert_int_equal(
+        object_doc_pack(yaml_doc("{metadata: {creationTimestamp: '%u-01-01T00:00:00Z'}, spec: "
+                                 "{ports: [{nodePort: 30080}]}}",
+                            year),
+            yaml_doc_arena(), &body),
+        ERR_OK);
+    assert_null(object_map_put(
+        &copy.objects, object_create(&(struct object_parts){
+                           object_key_bytes_of(&encoded), uid, 100, 100, buffer_bytes(&body)})));
+}
+
+TEST(invariants_are_established_or_reported)
+{
+    const struct object_key a = object_key_of("", "services", "gone", "a");
+    const struct object_key b = object_key_of("", "services", "gone", "b");
+    AUTO(view_release) struct view *view = NULL;
+
+    begin();
+    add_service("a", 2026);
+    add_service("b", 2025);
+    assert_int_equal(cluster_copy_state(&copy, bytes_of(NULL, 0), NULL, &view), ERR_OK);
+    assert_true(
+        object_created_revision(view_get(view, &b)) < object_created_revision(view_get(view, &a)));
+    assert_int_equal(object_revision(view_get(view, &a)), 100);
+    yaml_doc_assert(&findings.lines[FINDING_BLOCKER],
+        "['services gone/a is in a namespace that does not exist: create the namespace', "
+        "'services gone/b is in a namespace that does not exist: create the namespace', "
+        "'services gone/a and services gone/b have the same uid: recreate one', 'nodeports 30080 "
+        "is allocated twice']");
+    end();
+}
+
+TEST(what_every_cluster_of_the_next_version_has_may_be_dropped)
+{
+    const struct object_key key =
+        object_key_of("certificates.k8s.io", "clustertrustbundles", "", "a");
+
+    assert_true(cluster_copy_is_unused(yaml_doc("status: {}"), bytes_of_string("status")));
+    assert_false(cluster_copy_is_unused(yaml_doc("status: {a: 1}"), bytes_of_string("status")));
+    assert_false(cluster_copy_is_unused(yaml_doc("other: {}"), bytes_of_string("other")));
+    assert_true(cluster_copy_is_dispensable(
+        &key, yaml_doc("spec: {signerName: kubernetes.io/kube-apiserver-serving}")));
+    assert_false(cluster_copy_is_dispensable(&key, yaml_doc("spec: {signerName: example.com/a}")));
 }

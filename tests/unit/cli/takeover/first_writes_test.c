@@ -50,7 +50,23 @@ TEST(a_rollout_blocks)
         "{apiVersion: apps/v1, kind: Deployment, metadata: {name: d, namespace: default}, spec: "
         "{selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, " SPEC "}}}");
 
-    assert_int_equal(findings.lines[FINDING_BLOCKER].count, 1);
+    assert_int_equal(findings.lines[FINDING_BLOCKER].count, 2);
     yaml_doc_assert_text((const char *)findings.lines[FINDING_BLOCKER].elements[0].text,
         "would start a rollout by creating replicasets.apps default/d-");
+}
+
+TEST(creating_a_pod_blocks_unless_it_starts_a_job)
+{
+    struct findings findings = predict(
+        "{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: r, namespace: default}, spec: "
+        "{selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, " SPEC "}}}");
+
+    assert_int_equal(findings.lines[FINDING_BLOCKER].count, 1);
+    yaml_doc_assert_text((const char *)findings.lines[FINDING_BLOCKER].elements[0].text,
+        "would create pods default/r-");
+    findings =
+        predict("{apiVersion: batch/v1, kind: Job, metadata: {name: j, namespace: default}, spec: "
+                "{selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: "
+                "{restartPolicy: Never, containers: [{name: c, image: i}]}}}}");
+    assert_int_equal(findings.lines[FINDING_BLOCKER].count, 0);
 }
