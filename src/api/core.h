@@ -62,6 +62,9 @@ struct core_actor {
     struct bytes agent;      /* User-Agent. */
     struct bytes command;    /* Kubectl-Command. */
     struct bytes details;    /* The packed map `user` of an origin (body.md); empty: none. */
+    /* Whether the CA for authenticating proxies signed the certificate, and the cluster CA too. */
+    enum { CORE_PROXY_NONE, CORE_PROXY_ONLY, CORE_PROXY_AND_CLIENT } proxy;
+    struct bytes proxy_name; /* The common name of such a certificate. */
 };
 
 typedef void (*core_write_fn)(struct core_write *write);

@@ -58,6 +58,10 @@ struct exchange_access_settings {
     struct review_client *reviews;
     const struct webhook_credentials *webhook_credentials;
     const struct kubelet_settings *kubelets;
+    const struct proxy_headers *proxy; /* Of an authenticating proxy. */
+    struct event_limiter *event_limiter;
+    bool refuses_anonymous;
+    bool has_short_tokens; /* --service-account-extend-token-expiration=false */
     bool accepts_bootstrap_tokens;
     const char *server_address; /* Of the port for other servers and administrators. */
 };

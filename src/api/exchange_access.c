@@ -6,6 +6,7 @@
 #include "api/encryption/exchange_secret.h"
 #include "api/front_actor.h"
 #include "api/identity/exchange_identity.h"
+#include "api/identity/proxy_headers.h"
 #include "api/identity/revocation.h"
 #include "api/kubelet/exchange_bootstrap.h"
 #include "api/kubelet/kubelet_endpoint.h"
@@ -51,15 +52,6 @@ bool exchange_set_groups(struct exchange *exchange, const struct bytes *groups, 
     return true;
 }
 
-static void add_extra(struct tree *tree, struct doc *extra, struct bytes key, struct bytes value)
-{
-    const struct doc *there = doc_get(extra, key);
-    struct doc values = there != NULL ? tree_shallow(tree, there) : doc_array();
-
-    tree_append(tree, &values, doc_string(value));
-    tree_set_bytes(tree, extra, key, values);
-}
-
 static void read_account(
     struct arena *arena, const struct account_token *token, struct exchange_user *out_user)
 {
@@ -76,19 +68,19 @@ static void read_account(
     out_user->groups[1] =
         text_format(arena, "system:serviceaccounts:%.*s", TEXT_OF(token->namespace));
     out_user->groups[2] = bytes_of_string("system:authenticated");
-    add_extra(&tree, &out_user->extra, bytes_of_string(CREDENTIAL_EXTRA_KEY),
+    proxy_headers_add_extra(&tree, &out_user->extra, bytes_of_string(CREDENTIAL_EXTRA_KEY),
         text_format(arena, "JTI=%.*s", TEXT_OF(token->id)));
     if (token->node_name.size > 0) {
-        add_extra(&tree, &out_user->extra,
+        proxy_headers_add_extra(&tree, &out_user->extra,
             bytes_of_string("authentication.kubernetes.io/node-name"), token->node_name);
-        add_extra(&tree, &out_user->extra, bytes_of_string("authentication.kubernetes.io/node-uid"),
-            token->node_uid);
+        proxy_headers_add_extra(&tree, &out_user->extra,
+            bytes_of_string("authentication.kubernetes.io/node-uid"), token->node_uid);
     }
     if (token->bound != NULL && text_is(bytes_of_string(token->bound), "pod")) {
-        add_extra(&tree, &out_user->extra, bytes_of_string("authentication.kubernetes.io/pod-name"),
-            token->bound_name);
-        add_extra(&tree, &out_user->extra, bytes_of_string("authentication.kubernetes.io/pod-uid"),
-            token->bound_uid);
+        proxy_headers_add_extra(&tree, &out_user->extra,
+            bytes_of_string("authentication.kubernetes.io/pod-name"), token->bound_name);
+        proxy_headers_add_extra(&tree, &out_user->extra,
+            bytes_of_string("authentication.kubernetes.io/pod-uid"), token->bound_uid);
     }
 }
 
@@ -223,7 +215,7 @@ struct bytes exchange_bearer_token(struct exchange *exchange)
     struct bytes header = http_head_value(&exchange->head, "authorization");
     struct bytes scheme;
 
-    if (text_is(exchange->actor.method, "certificate")) {
+    if (text_is(exchange->actor.method, "certificate") || exchange_has_proxy_user(exchange)) {
         return bytes_of(NULL, 0);
     }
     if (text_next(&header, ' ', &scheme) && text_is_alike(scheme, "bearer")) {
@@ -336,28 +328,6 @@ struct guise {
     exchange_permit_fn permit;
 };
 
-/* Header names are not told apart by their case, and the key is in lower case (RFC 9110, 5.1);
- * what a name cannot hold is percent-encoded. */
-static struct bytes extra_key(struct arena *arena, struct bytes name)
-{
-    uint8_t *text = arena_alloc_text(arena, name.size);
-    size_t size = 0;
-
-    for (size_t i = 0; text != NULL && i < name.size; i++) {
-        uint8_t letter = name.base[i];
-        unsigned value = 0;
-        if (letter == '%' && i + 2 < name.size &&
-            text_read_hex(bytes_of(name.base + i + 1, 2), &value)) {
-            letter = (uint8_t)value;
-            i += 2;
-        } else if (letter >= 'A' && letter <= 'Z') {
-            letter = (uint8_t)(letter + 'a' - 'A');
-        }
-        text[size++] = letter;
-    }
-    return bytes_of(text, size);
-}
-
 /* Whether the log can keep it: what somebody does under any other name would stand nowhere. */
 static bool check_name(struct exchange *exchange, const struct http_header *header)
 {
@@ -398,8 +368,8 @@ static bool read_guise(struct exchange *exchange, struct guise *guise)
             }
             guise->groups[guise->groups_count++] = header->value;
         } else if (text_is_alike(prefix, extra_prefix)) {
-            add_extra(&tree, &guise->extra,
-                extra_key(&exchange->arena,
+            proxy_headers_add_extra(&tree, &guise->extra,
+                proxy_headers_extra_key(&exchange->arena,
                     bytes_of(header->name.base + prefix.size, header->name.size - prefix.size)),
                 header->value);
         }
@@ -552,8 +522,15 @@ bool exchange_authenticate(struct exchange *exchange, exchange_permit_fn permit)
         return refuse(exchange, exchange->actor.refusal);
     }
     note_certificate(exchange);
-    if (!take_token(exchange)) {
+    if (exchange_has_proxy_user(exchange)) {
+        if (!exchange_take_proxy_user(exchange)) {
+            return false;
+        }
+    } else if (!take_token(exchange)) {
         return false;
+    }
+    if (text_is(exchange->actor.method, "anonymous") && !exchange_allows_anonymous(exchange)) {
+        return fail_unauthorized(exchange);
     }
     exchange->credential = exchange->actor.credential;
     return impersonate(exchange, permit);

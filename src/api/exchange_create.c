@@ -65,7 +65,8 @@ static void on_state_read(struct exchange *exchange)
         exchange_fail_writing(exchange, &writing, err, name_of(exchange));
         return;
     }
-    if (!exchange_check_grant(exchange, NULL) || !exchange_check_node(exchange, NULL)) {
+    if (!exchange_check_grant(exchange, NULL) || !exchange_check_node(exchange, NULL) ||
+        !exchange_check_event_rate(exchange)) {
         return;
     }
     if (has_version) {

@@ -548,6 +548,9 @@ static enum err delete_matching(struct exchange *exchange, struct writing *writi
         struct doc doc;
         err = object_doc_of(exchange_converted(exchange, object), exchange->route.kind, flags,
             &exchange->arena, &doc);
+        if (err == ERR_OK && exchange->route.kind->custom != NULL) {
+            err = exchange_unseal(exchange, object, &exchange->arena, &doc);
+        }
         if (err == ERR_OK && exchange_selects(&exchange->list.selector, &doc) &&
             protection_of(exchange->route.kind, answer_text_at(&doc, "metadata", "name")) == NULL) {
             enum removal_outcome outcome;

@@ -83,6 +83,7 @@ struct exchange {
     bool is_waiting;   /* The core has our read or write. */
     bool is_abandoned; /* Its owner is done with it. */
     bool is_watching;
+    bool has_event_token; /* EventRateLimit has counted this request. */
     bool is_dry_run;
     bool is_unauthorized; /* Authorization denied it, not admission. */
     struct view *view;

@@ -5,7 +5,6 @@
 
 #include "api/kube_proto.h"
 #include "base/auto.h"
-#include "state/object_json.h"
 #include "state/object_message.h"
 
 enum { MESSAGE_MAX = 32 << 20, VERSION_MAX = 320 };
@@ -66,7 +65,7 @@ enum err exchange_append_kept(
             out, (const char *const[]){"{\"type\":\"", event, "\",\"object\":", NULL});
     }
     if (err == ERR_OK) {
-        err = object_json_append_typed(object, exchange->route.kind, out);
+        err = exchange_append_typed(exchange, object, out);
     }
     return err == ERR_OK ? append_bytes(out, bytes_of_string(event == NULL ? "\n" : "}\n")) : err;
 }

@@ -6,6 +6,7 @@
 #include "api/exchange_impl.h"
 #include "api/http/gzip.h"
 #include "api/http/html_links.h"
+#include "api/identity/proxy_headers.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -101,7 +102,9 @@ static enum err add_client_headers(struct exchange *exchange, bool names_user, s
         struct bytes name = head->headers[i].name;
         struct bytes value = head->headers[i].value;
         if (is_of_connection(name) || is_credential(name) || is_named(head, name) ||
-            is_among(name, ours) || (names_user && is_of_user(name))) {
+            is_among(name, ours) || (names_user && is_of_user(name)) ||
+            (exchange->actor.proxy != CORE_PROXY_NONE &&
+                proxy_headers_has(exchange->shared->access.proxy, name))) {
             continue;
         }
         if (text_is_alike(name, "sec-websocket-protocol")) {

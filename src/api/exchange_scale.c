@@ -96,8 +96,7 @@ static void on_object_read(struct exchange *exchange)
     if (object == NULL) {
         return;
     }
-    err = object_doc_of(
-        object, exchange->route.kind, OBJECT_DOC_TYPED, &exchange->arena, &exchange->doc);
+    err = exchange_doc_of(exchange, object, OBJECT_DOC_TYPED, &exchange->arena, &exchange->doc);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;

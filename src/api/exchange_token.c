@@ -296,7 +296,9 @@ static void on_state_read(struct exchange *exchange)
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
-    extend_projected(exchange_account_keys(exchange), &token);
+    if (!exchange->shared->access.has_short_tokens) {
+        extend_projected(exchange_account_keys(exchange), &token);
+    }
     answer_token(exchange, &token);
 }
 

@@ -169,7 +169,7 @@ static void change_object(
         return;
     }
     if (!exchange_set_typed(exchange) || !exchange_check_grant(exchange, old) ||
-        !exchange_check_node(exchange, old)) {
+        !exchange_check_node(exchange, old) || !exchange_check_event_rate(exchange)) {
         return;
     }
     exchange_advise(exchange, old);

@@ -98,6 +98,9 @@ void exchange_advise(struct exchange *exchange, const struct doc *old);
  * namespace warns of or has audited (pod_security.h). exchange_pod_security.c. */
 void exchange_advise_security(struct exchange *exchange);
 
+/* Apply EventRateLimit to the written object. False: the request has failed. */
+bool exchange_check_event_rate(struct exchange *exchange);
+
 /* Say in exchange->doc, a new CertificateSigningRequest, who asks, and answer it where a node asks
  * for its next certificate; other kinds are no matter here, nor below. exchange_signing.c. */
 bool exchange_begin_signing(struct exchange *exchange);

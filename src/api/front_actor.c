@@ -44,6 +44,13 @@ enum err front_actor_make(const struct pki_identity *identity, bool is_secured, 
         }
         groups[actor.groups_count++] = bytes_of_string("system:authenticated");
     }
+    if (identity != NULL && identity->is_proxy) {
+        actor.proxy =
+            identity->role == PKI_ROLE_ANONYMOUS ? CORE_PROXY_ONLY : CORE_PROXY_AND_CLIENT;
+        actor.proxy_name = keep(arena, identity->common_name, &is_complete);
+        actor.credential = keep(arena, identity->serial, &is_complete);
+        actor.end_ms = identity->not_after_ms;
+    }
     if (!is_complete) {
         return ERR_NO_MEMORY;
     }

@@ -212,11 +212,22 @@ static enum err run_down(struct running *running, struct agent_host_options *opt
     return err;
 }
 
+#define CLOUD_TAINT "node.cloudprovider.kubernetes.io/uninitialized=true:NoSchedule"
+
+static const char *taints_of(const struct arguments *arguments, char *storage, size_t size)
+{
+    const char *given = arguments->node_taint.text;
+
+    snprintf(storage, size, CLOUD_TAINT "%s%s", given[0] != '\0' ? "," : "", given);
+    return arguments->cloud_provider != NULL ? storage : given;
+}
+
 enum exit_code run_agent(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
     struct running running = {0};
+    char taints[sizeof CLOUD_TAINT + ARGUMENTS_LIST_MAX];
     struct agent_host_options options = {.dir = arguments->data,
         .name = arguments->name,
         .address = arguments->address,
@@ -232,7 +243,7 @@ enum exit_code run_agent(const struct arguments *arguments)
         .leaves_policies = arguments->disable_network_policy,
         .insecure_registries = arguments->insecure_registry,
         .kubelet = {.labels = arguments->node_label.text,
-            .taints = arguments->node_taint.text,
+            .taints = taints_of(arguments, taints, sizeof taints),
             .external_ips = arguments->node_external_ip.text,
             .system_reserved = arguments->system_reserved.text,
             .kube_reserved = arguments->kube_reserved.text,

@@ -160,7 +160,7 @@ static enum exit_code back_up_running(const struct arguments *arguments)
     }
     if (err == ERR_OK) {
         err = seal_query_secrets(&console, &keys, &error);
-        key = keys.secrets > 0 ? seal_query_newest(&keys) : NULL;
+        key = keys.secrets + keys.others > 0 ? seal_query_newest(&keys) : NULL;
     }
     if (err == ERR_OK) {
         err = receive_backup(&console, arguments->operands[0], id_of(key), &size, &error);
@@ -186,7 +186,7 @@ static enum err back_up_stopped(
     if (err != ERR_OK) {
         return err;
     }
-    key = keys.secrets > 0 ? seal_query_newest(&keys) : NULL;
+    key = keys.secrets + keys.others > 0 ? seal_query_newest(&keys) : NULL;
     err = backup_offline_write(server, path, id_of(key), &size, error);
     if (err != ERR_OK) {
         return err;

@@ -194,8 +194,8 @@ static void open_secret(struct reading *reading, const struct object_key *key,
     struct secret_keys keys = {.find = find_key, .data = &reading->keys};
     struct doc opened;
 
-    if (key->group.size == 0 && bytes_are_equal(key->resource, bytes_of_string("secrets")) &&
-        record->uid.size == OBJECT_UID_SIZE &&
+    if (!bytes_are_equal(key->group, bytes_of_string(SEAL_KEYS_GROUP)) &&
+        seal_is_in(record->body) && record->uid.size == OBJECT_UID_SIZE &&
         secret_open(&keys, record->uid.base, body, arena, &opened) == ERR_OK) {
         *body = opened;
     }
@@ -250,7 +250,7 @@ static enum exit_code read_objects(
     struct error error = {0};
     enum err err = console_open(&console, arguments, &error);
 
-    if (err == ERR_OK && bytes_are_equal(query->key.resource, bytes_of_string("secrets"))) {
+    if (err == ERR_OK && (arguments->json || reading.is_single)) {
         seal_query_open(&console, &reading.keys);
     }
     if (err == ERR_OK) {

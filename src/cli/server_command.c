@@ -36,7 +36,8 @@
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define RETENTION_DAYS_DEFAULT 30
 #define MEMORY_PER_STATE 8
-#define RESTARTS_MAX 16 /* For repairs, in the life of one process. */
+#define RESTARTS_MAX 16              /* For repairs, in the life of one process. */
+#define FILES_MAX ((size_t)64 << 20) /* Memory for the files that flags name. */
 #define HOARD_SIZE ((size_t)256 << 20)
 
 struct running {
@@ -169,6 +170,7 @@ static bool is_api_off(const struct arguments *arguments)
 static struct oidc_flags oidc_flags(const struct arguments *arguments)
 {
     return (struct oidc_flags){.authentication_config = arguments->authentication_config,
+        .anonymous_auth = arguments->anonymous_auth,
         .issuer_url = arguments->oidc_issuer_url,
         .client_id = arguments->oidc_client_id,
         .ca_file = arguments->oidc_ca_file,
@@ -321,6 +323,19 @@ void server_command_serve(struct env *env, const struct arguments *arguments,
     *error = running.error;
 }
 
+static enum exit_code load_and_serve(
+    struct env *env, const struct arguments *arguments, struct server_options options)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = FILES_MAX};
+    struct error error = {0};
+
+    if (access_flags_load(
+            env, arguments, &arena, &options.access, &options.cluster.settings, &error) == ERR_OK) {
+        server_command_serve(env, arguments, options, &error);
+    }
+    return finish(arguments, &error);
+}
+
 static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -386,8 +401,7 @@ static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
         }
         options.token = (const char *)token.base;
     }
-    server_command_serve(env, arguments, options, &error);
-    return finish(arguments, &error);
+    return load_and_serve(env, arguments, options);
 }
 
 /* A rehearsal loads the whole configuration, but writes nothing outside its data directory. */

@@ -39,6 +39,7 @@
 #include "base/env_pool.h"
 #include "controllers/reactor.h"
 #include "schema/tree.h"
+#include "writer/secret.h"
 
 #define CREW_REACTORS_MAX 48
 #define CREW_TASKS_MAX (1u << 20)
@@ -88,6 +89,8 @@ struct crew_ops {
     struct bytes (*root_certificate)(void *data);
     /* As in reactor_input. The bytes never change and outlive the crew. May be NULL. */
     struct bytes (*proxy_ca)(void *data);
+    /* As in writing_source; it outlives the crew. May be NULL. */
+    struct secret_decrypter (*decrypter)(void *data);
     /* Milliseconds of a clock that nobody sets, and that stands still while nobody can be heard. */
     uint64_t (*now)(void *data);
     /* Unpredictable bytes. */

@@ -32,6 +32,7 @@ struct crew_evaluation {
     uint64_t begun_ms; /* On the clock of ops->now(). */
     bool has_webhooks;
     struct bytes key, root_certificate, proxy_ca;
+    struct secret_decrypter decrypter;
     uint8_t bytes[]; /* Copies of `key` and `root_certificate`, which may outlive the task. */
 };
 
@@ -57,6 +58,9 @@ void crew_evaluation_prepare(struct crew_job *job)
     }
     if (crew->ops->proxy_ca != NULL) {
         reconcile->input.proxy_ca = crew->ops->proxy_ca(crew->data);
+    }
+    if (crew->ops->decrypter != NULL) {
+        reconcile->decrypter = crew->ops->decrypter(crew->data);
     }
     job->meter = (struct meter){.should_stop = takes_long};
     if (evaluation == NULL) {
@@ -120,6 +124,9 @@ enum err crew_evaluation_begin(struct crew_proposal *proposal)
     if (crew->ops->proxy_ca != NULL) {
         evaluation->proxy_ca = crew->ops->proxy_ca(crew->data);
     }
+    if (crew->ops->decrypter != NULL) {
+        evaluation->decrypter = crew->ops->decrypter(crew->data);
+    }
     admission_memo_init(&evaluation->memo);
     evaluation->has_webhooks = crew->ops->call_webhooks != NULL;
     proposal->run->evaluation = evaluation;
@@ -166,6 +173,7 @@ bool crew_evaluation_run(struct crew_evaluation *evaluation, const struct beacon
         .webhook_cache = evaluation->has_webhooks ? &run->cache : NULL,
         .meter = &evaluation->meter,
         .memo = &evaluation->memo,
+        .decrypter = evaluation->decrypter,
         .on_command = drop_command};
 
     CHECK(reconcile.reaction != NULL);

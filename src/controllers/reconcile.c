@@ -27,6 +27,7 @@ static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t cou
         .caller = controller_user_init(&user, reconcile->reactor->name),
         .report = &reconcile->report,
         .webhook_cache = reconcile->webhook_cache,
+        .decrypter = reconcile->decrypter,
         .meter = reconcile->meter,
         .memo = reconcile->memo};
     enum err err = ERR_OK;

@@ -51,8 +51,9 @@ struct reconcile {
     struct webhook_cache *webhook_cache;
     struct meter *meter; /* Limits CEL evaluation in admission. Once it stops, all commands are
                             ERR_PENDING. May be NULL. */
-    struct admission_memo *memo;     /* May be NULL. */
-    reconcile_decided_fn on_decided; /* May be NULL. */
+    struct admission_memo *memo;       /* May be NULL. */
+    struct secret_decrypter decrypter; /* For admission; may be zeroed. */
+    reconcile_decided_fn on_decided;   /* May be NULL. */
     reconcile_command_fn on_command;
     void *data;
     /* Results. */

@@ -108,6 +108,12 @@ static enum err decode_one(
         *out_value = schema_scalar_zero(field->type);
         return ERR_OK;
     }
+    /* Only stored objects have binary values: those that are encrypted at rest (writer/secret.h).
+     * Controllers have no keys, and write them back unchanged. */
+    if (doc->type == DOC_BINARY && field->type != SCHEMA_QUANTITY) {
+        *out_value = *doc;
+        return ERR_OK;
+    }
     err = schema_scalar(&decoder->tree, field->type, doc, out_value, decoder->error);
     return err == ERR_INVALID ? wrong_type(decoder, spot, doc, "") : err;
 }
@@ -148,14 +154,6 @@ static void round_amount(struct decoder *decoder, struct doc *value)
     }
 }
 
-/* Only stored objects have binary values: those that are encrypted at rest (writer/secret.h).
- * Controllers have no keys, and write them back unchanged. */
-static bool is_encrypted(const struct schema_field *field, const struct doc *value)
-{
-    return value->type == DOC_BINARY &&
-           (field->type == SCHEMA_BYTES || field->type == SCHEMA_STRING);
-}
-
 static enum err decode_map(
     struct decoder *decoder, const struct spot *spot, const struct doc *doc, struct doc *out_value)
 {
@@ -169,11 +167,9 @@ static enum err decode_map(
         struct location at = {
             .above = spot->at, .name = doc_key(&doc->members[i]), .index = MAP_KEY};
         struct spot element = {.owner = spot->owner, .field = spot->field, .at = &at};
-        struct doc value = doc->members[i].value;
+        struct doc value = doc_null();
 
-        if (!is_encrypted(spot->field, &value)) {
-            err = decode_one(decoder, &element, &doc->members[i].value, &value);
-        }
+        err = decode_one(decoder, &element, &doc->members[i].value, &value);
         if (err == ERR_OK && spot->field->type == SCHEMA_QUANTITY) {
             round_amount(decoder, &value);
         }

@@ -652,13 +652,20 @@ enum err pki_certificate_sign(const struct pki_authority *authority, struct byte
     return err == ERR_OK ? append_certificate(x509, out_certificate, error) : err;
 }
 
+static enum err make_rsa_key(EVP_PKEY **out_key, struct error *error)
+{
+    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)2048);
+    return *out_key != NULL ? ERR_OK
+                            : openssl_fail(error, ERR_NO_MEMORY, "cannot generate a private key");
+}
+
 enum err pki_certificate_issue(const struct pki_authority *authority,
     const struct pki_profile *profile, struct buffer *out_certificate, struct buffer *out_key,
     struct error *error)
 {
     AUTO(openssl_key_release) EVP_PKEY *key = NULL;
     AUTO(openssl_x509_release) X509 *x509 = NULL;
-    enum err err = make_key(&key, error);
+    enum err err = profile->has_rsa_key ? make_rsa_key(&key, error) : make_key(&key, error);
 
     if (err == ERR_OK) {
         err = make_certificate(authority, key, profile, &x509, error);

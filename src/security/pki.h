@@ -44,6 +44,7 @@ struct pki_profile {
     uint64_t not_before_ms;           /* Since 1970-01-01 UTC, cut to seconds. */
     uint64_t not_after_ms;            /* After not_before_ms, before the year 9999. */
     uint8_t serial[PKI_SERIAL_SIZE];  /* Unpredictable bytes (RFC 5280, 4.1.2.2). */
+    bool has_rsa_key;                 /* For pki_certificate_issue(): RSA instead of ECDSA. */
 };
 
 /* The PEM texts of an authority, borrowed from the caller. */

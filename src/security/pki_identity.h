@@ -48,6 +48,7 @@ const char *pki_role_name(enum pki_role role);
 struct pki_identity {
     enum pki_role role;
     bool is_authority;                       /* It may sign certificates. */
+    bool is_proxy;                           /* See tls_options.proxy_authority. */
     uint64_t server_id;                      /* 0 unless role is PKI_ROLE_SERVER. */
     char cluster_id[PKI_CLUSTER_ID_MAX + 1]; /* "" where it names no cluster. */
     char common_name[PKI_TEXT_MAX + 1];      /* "" where it has none. */

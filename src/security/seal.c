@@ -194,3 +194,8 @@ enum err seal_decrypt(
     buffer_commit(out_text, text_size);
     return ERR_OK;
 }
+
+bool seal_is_in(struct bytes bytes)
+{
+    return bytes.size > 0 && memmem(bytes.base, bytes.size, magic, sizeof magic) != NULL;
+}

@@ -46,6 +46,9 @@ const uint8_t *seal_key_secret(const struct seal_key *key);
 /* A pointer to the key ID inside an encrypted `value`, or NULL if it is not encrypted. */
 const uint8_t *seal_id_of(struct bytes value);
 
+/* Whether `bytes` contain the prefix of an encrypted value, which no UTF-8 text does. */
+bool seal_is_in(struct bytes bytes);
+
 /* Encrypt the non-empty `text` and append the result. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err seal_encrypt(
     const struct seal_key *key, struct bytes aad, struct bytes text, struct buffer *out_value);

@@ -30,6 +30,9 @@ static void on_context_freed(
     (void)index;
     (void)number;
     (void)pointer;
+    if (rules != NULL) {
+        X509_STORE_free(((struct tls_rules *)rules)->acceptance.proxy_cas);
+    }
     free(rules);
 }
 
@@ -145,6 +148,23 @@ static enum err set_authority(struct tls_context *context, const struct tls_opti
     return ERR_OK;
 }
 
+static enum err set_proxy_authority(
+    struct tls_context *context, struct bytes pem, struct error *error)
+{
+    AUTO(openssl_certificates_release) struct stack_st_X509 *cas = NULL;
+    X509_STORE *store = X509_STORE_new();
+    enum err err = openssl_certificates_read(pem, "the CA for authenticating proxies", &cas, error);
+
+    context->rules->acceptance.proxy_cas = store;
+    for (int i = 0; err == ERR_OK && i < sk_X509_num(cas); i++) {
+        if (store == NULL || X509_STORE_add_cert(store, sk_X509_value(cas, i)) != 1 ||
+            SSL_CTX_add_client_CA(context->ssl_ctx, sk_X509_value(cas, i)) != 1) {
+            err = openssl_fail(error, ERR_NO_MEMORY, "the CA for authenticating proxies");
+        }
+    }
+    return err;
+}
+
 /* Our certificate, what signed it, and the authority that signed that. */
 static enum err set_chain(SSL_CTX *ssl_ctx, struct stack_st_X509 *chain,
     struct stack_st_X509 *authorities, struct error *error)
@@ -228,6 +248,9 @@ static enum err set_identity(
     AUTO(openssl_certificates_release) struct stack_st_X509 *authorities = NULL;
     enum err err = set_authority(context, options, &authorities, error);
 
+    if (err == ERR_OK && options->proxy_authority.size > 0) {
+        err = set_proxy_authority(context, options->proxy_authority, error);
+    }
     if (err == ERR_OK && options->shows_as != NULL) {
         return copy_certificate(context->ssl_ctx, options->shows_as, error);
     }
@@ -238,6 +261,7 @@ static enum err set_rules(
     struct tls_context *context, const struct tls_options *options, struct error *error)
 {
     SSL_CTX *ssl_ctx = context->ssl_ctx;
+    bool has_ciphers = options->tls12_ciphers != NULL && options->tls12_ciphers[0] != '\0';
 
     SSL_CTX_set_options(ssl_ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
                                      SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -250,7 +274,8 @@ static enum err set_rules(
             ssl_ctx, options->allows_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||
         SSL_CTX_set_max_proto_version(ssl_ctx, TLS1_3_VERSION) != 1 ||
         SSL_CTX_set_ciphersuites(ssl_ctx, CIPHERS_TLS13) != 1 ||
-        SSL_CTX_set_cipher_list(ssl_ctx, CIPHERS_TLS12) != 1) {
+        SSL_CTX_set_cipher_list(ssl_ctx, has_ciphers ? options->tls12_ciphers : CIPHERS_TLS12) !=
+            1) {
         return openssl_fail(error, ERR_UNSUPPORTED,
             "OpenSSL does not support the required TLS versions or ciphers");
     }

@@ -78,11 +78,15 @@ struct tls_options {
                                              `authority`; may be NULL. */
     const char *const *protocols;         /* ALPN names (RFC 7301) in order of preference, ended by
                                              NULL; NULL: no ALPN. */
-    bool tells_refusal;  /* Who shows a certificate of the authority that breaks our
-                            limits is let in as anonymous, so that it can be told
-                            why: tls_session_refusal(). */
-    bool allows_tls12;   /* For foreign clients of the API; never for peers. */
-    bool has_many_peers; /* Spend about a megabyte once, to make handshakes quicker. */
+    /* PEM of the CAs for authenticating proxies; may be empty. A client with such a certificate has
+     * `is_proxy`, and the role PKI_ROLE_ANONYMOUS unless `authority` signed it too. */
+    struct bytes proxy_authority;
+    const char *tls12_ciphers; /* An OpenSSL cipher list; NULL or "": the default. */
+    bool tells_refusal;        /* Who shows a certificate of the authority that breaks our
+                                  limits is let in as anonymous, so that it can be told
+                                  why: tls_session_refusal(). */
+    bool allows_tls12;         /* For foreign clients of the API; never for peers. */
+    bool has_many_peers;       /* Spend about a megabyte once, to make handshakes quicker. */
 };
 
 /* One context serves both sides of connections. A server's own chain includes its authority, so

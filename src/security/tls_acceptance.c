@@ -81,14 +81,52 @@ static bool is_acceptable(
     return true;
 }
 
+static bool is_of_proxy_ca(const struct tls_acceptance *rules, X509_STORE_CTX *store)
+{
+    X509_STORE_CTX *second = rules->proxy_cas != NULL ? X509_STORE_CTX_new() : NULL;
+    bool is_verified = false;
+
+    if (second != NULL &&
+        X509_STORE_CTX_init(second, rules->proxy_cas, X509_STORE_CTX_get0_cert(store),
+            X509_STORE_CTX_get0_untrusted(store)) == 1 &&
+        X509_VERIFY_PARAM_set1(
+            X509_STORE_CTX_get0_param(second), X509_STORE_CTX_get0_param(store)) == 1) {
+        X509_STORE_CTX_set_flags(second, X509_V_FLAG_PARTIAL_CHAIN);
+        is_verified = X509_verify_cert(second) == 1;
+    }
+    X509_STORE_CTX_free(second);
+    return is_verified;
+}
+
+/* The proxies' CA cannot grant a role or a group, so only the name and serial number are kept. */
+static enum err accept_proxy(
+    X509_STORE_CTX *store, struct pki_identity *out_peer, struct error *refusal)
+{
+    struct pki_identity peer;
+
+    if (pki_identity_from_x509(X509_STORE_CTX_get0_cert(store), &peer, NULL) != ERR_OK) {
+        return refusal->code;
+    }
+    *out_peer = (struct pki_identity){.role = PKI_ROLE_ANONYMOUS,
+        .is_proxy = true,
+        .not_before_ms = peer.not_before_ms,
+        .not_after_ms = peer.not_after_ms};
+    memcpy(out_peer->common_name, peer.common_name, sizeof peer.common_name);
+    memcpy(out_peer->serial, peer.serial, sizeof peer.serial);
+    *refusal = (struct error){0};
+    X509_STORE_CTX_set_error(store, X509_V_OK);
+    return ERR_OK;
+}
+
 enum err tls_acceptance_judge(const struct tls_acceptance *rules, X509_STORE_CTX *store,
     struct pki_identity *out_peer, struct error *refusal)
 {
     struct pki_identity peer;
+    bool is_proxy = is_of_proxy_ca(rules, store);
     enum err err;
 
     if (!verify_chain(rules, store, refusal)) {
-        return refusal->code;
+        return is_proxy ? accept_proxy(store, out_peer, refusal) : refusal->code;
     }
     err = pki_identity_from_x509(X509_STORE_CTX_get0_cert(store), &peer, refusal);
     if (err != ERR_OK && err != ERR_NO_MEMORY) {
@@ -102,6 +140,7 @@ enum err tls_acceptance_judge(const struct tls_acceptance *rules, X509_STORE_CTX
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
         return refusal->code;
     }
+    peer.is_proxy = is_proxy;
     *out_peer = peer;
     return ERR_OK;
 }

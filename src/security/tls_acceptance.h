@@ -22,6 +22,7 @@ struct tls_acceptance {
     bool has_fingerprint;
     uint8_t fingerprint[PKI_FINGERPRINT_SIZE]; /* Of the authority to trust, where there is one. */
     char cluster_id[PKI_CLUSTER_ID_MAX + 1];   /* "" accepts any. */
+    X509_STORE *proxy_cas;                     /* May be NULL. */
 };
 
 /* Verify the chain in `store` up to an authority that `store` trusts, or to the one with the

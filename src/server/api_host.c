@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/admission/event_limiter.h"
 #include "api/exchange.h"
 #include "api/front.h"
 #include "api/genesis.h"
@@ -27,7 +28,6 @@
 #include "server/mirror/mirror_host.h"
 #include "server/oidc/oidc_host.h"
 #include "server/recovery/incarnation.h"
-#include "server/remote/admission_config.h"
 #include "server/seal_keeper.h"
 #include "state/level.h"
 #include "state/mirror.h"
@@ -66,8 +66,7 @@ struct api_host {
     struct user_tokens *user_tokens;
     struct oidc_host *oidc;
     struct review_host *reviews;
-    struct webhook_credentials webhook_credentials;
-    struct arena credentials_arena;
+    struct event_limiter *event_limiter;
     struct seal_keeper *seals;
     struct log_core core;
     struct api_front fronts[FRONTS];
@@ -336,12 +335,15 @@ static enum err make_tls(struct api_host *host, struct error *error)
         .protocols = protocols,
         .tells_refusal = true,
         .has_many_peers = true,
-        .allows_tls12 = true};
+        .proxy_authority = host->options.access.proxy_ca,
+        .tls12_ciphers = host->options.access.tls.ciphers,
+        .allows_tls12 = !host->options.access.tls.needs_tls13};
     const struct authority_api_names names = {.listen = host->options.listen,
         .advertise = host->advertise,
         .cluster_address = host->cluster_address,
         .domain = host->config.domain,
         .others = host->options.tls_sans,
+        .has_rsa_key = host->options.access.tls.needs_rsa_key,
         .incarnation = read_incarnation(host)};
     enum err err = find_cluster_address(host, host->cluster_address, error);
 
@@ -571,7 +573,7 @@ static enum err follow_source(struct api_host *host)
 
 static enum err make_authenticators(struct api_host *host, struct error *error)
 {
-    enum { CREDENTIALS_MAX = 64 << 20 };
+    uint8_t seed[SIPHASH_KEY_SIZE];
     const struct api_access_flags *access = &host->options.access;
     enum err err =
         access->test_keys != NULL && access->test_keys->token_key.size > 0
@@ -584,14 +586,30 @@ static enum err make_authenticators(struct api_host *host, struct error *error)
     if (err == ERR_OK) {
         err = review_host_create(access->webhooks, &host->reviews, error);
     }
-    arena_init(&host->credentials_arena, CREDENTIALS_MAX);
-    if (err == ERR_OK && access->admission_config != NULL) {
-        err = admission_config_load(host->options.env, access->admission_config,
-            &host->credentials_arena, &host->webhook_credentials, error);
+    env_random(host->options.env, seed, sizeof seed);
+    if (err == ERR_OK && event_limiter_create(seed, &host->event_limiter) != ERR_OK) {
+        err = error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     return err == ERR_OK && host->options.oidc != NULL
                ? oidc_host_create(host->options.oidc, &host->oidc, error)
                : err;
+}
+
+static void set_access(struct api_host *host)
+{
+    const struct api_access_flags *access = &host->options.access;
+
+    front_set_access(host->fronts[0].front,
+        &(struct exchange_access_settings){.audiences = access->audiences,
+            .reviews = review_host_client(host->reviews),
+            .webhook_credentials = &access->webhook_credentials,
+            .server_address = host->options.advertise,
+            .kubelets = &host->kubelet_settings,
+            .proxy = &access->proxy,
+            .event_limiter = host->event_limiter,
+            .refuses_anonymous = access->refuses_anonymous,
+            .has_short_tokens = access->has_short_tokens,
+            .accepts_bootstrap_tokens = access->kubelets.accepts_bootstrap_tokens});
 }
 
 static enum err begin(struct api_host *host, struct error *error)
@@ -645,13 +663,7 @@ static enum err begin(struct api_host *host, struct error *error)
     front_set_signer(host->fronts[0].front, &host->signer);
     front_set_user_tokens(host->fronts[0].front, host->user_tokens);
     front_set_authenticator(host->fronts[0].front, oidc_host_authenticator(host->oidc));
-    front_set_access(host->fronts[0].front,
-        &(struct exchange_access_settings){.audiences = host->options.access.audiences,
-            .reviews = review_host_client(host->reviews),
-            .webhook_credentials = &host->webhook_credentials,
-            .server_address = host->options.advertise,
-            .kubelets = &host->kubelet_settings,
-            .accepts_bootstrap_tokens = host->options.access.kubelets.accepts_bootstrap_tokens});
+    set_access(host);
     front_set_seal_keys(host->fronts[0].front, seal_keeper_roots(host->seals));
     front_set_relay_tls(host->fronts[0].front, host->node_tls, host->pod_tls);
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
@@ -769,7 +781,7 @@ void api_host_destroy(struct api_host **pointer)
         front_destroy(&host->fronts[i].front);
         env_posix_destroy(&host->fronts[i].env);
     }
-    arena_deinit(&host->credentials_arena);
+    event_limiter_destroy(&host->event_limiter);
     mirror_host_destroy(&host->core.mirror);
     log_core_deinit(&host->core);
     tls_context_destroy(&host->tls);

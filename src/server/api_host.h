@@ -10,7 +10,10 @@
 #define SERVER_API_HOST_H
 
 #include "api/front.h"
+#include "api/identity/proxy_headers.h"
+#include "api/webhook/webhook_credentials.h"
 #include "log/replica.h"
+#include "security/tls/tls_policy.h"
 #include "server/authority.h"
 #include "server/kubelet/kubelet_options.h"
 #include "server/review/review_host.h"
@@ -28,8 +31,13 @@ struct api_test_keys {
 };
 
 struct api_access_flags {
-    const char *audiences;        /* Separated by commas; NULL: the issuers. */
-    const char *admission_config; /* A file (admission_config.h); NULL: none. */
+    const char *audiences;                          /* Separated by commas; NULL: the issuers. */
+    struct webhook_credentials webhook_credentials; /* From the AdmissionConfiguration. */
+    struct proxy_headers proxy;
+    struct bytes proxy_ca; /* The contents of proxy.ca_file. */
+    struct tls_policy tls;
+    bool refuses_anonymous;
+    bool has_short_tokens; /* --service-account-extend-token-expiration=false */
     struct review_settings webhooks[REVIEW_KINDS];
     struct kubelet_options kubelets;
     const struct api_test_keys *test_keys; /* May be NULL. */

@@ -449,6 +449,7 @@ enum err authority_issue_api(struct env *env, const struct authority *authority,
         profile.organizations = organizations;
     }
     profile.common_name = AUTHORITY_API_NAME;
+    profile.has_rsa_key = names->has_rsa_key;
     profile.dns_names = sans.lists[0];
     profile.ip_addresses = sans.lists[1];
     profile.usages = PKI_USAGE_SERVER;

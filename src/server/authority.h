@@ -87,6 +87,7 @@ struct authority_api_names {
     const char *domain;             /* Of the cluster; NULL: the default. */
     const char *others;             /* Host names and IP addresses, comma-separated; NULL: none. */
     uint64_t incarnation;           /* Of the cluster (recovery/incarnation.h). */
+    bool has_rsa_key;
 };
 
 /* For a server's Kubernetes API. The holder is no server in the cluster's eyes. ERR_INVALID names

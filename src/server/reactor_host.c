@@ -16,6 +16,7 @@
 #include "log/client.h"
 #include "log/entry.h"
 #include "server/api_host.h"
+#include "server/seal_file.h"
 #include "state/object_peek.h"
 
 _Static_assert(CREW_CAUSES_MAX <= ENTRY_CAUSES_MAX && RECORDER_CAUSES_MAX <= ENTRY_CAUSES_MAX,
@@ -50,6 +51,7 @@ struct reactor_host {
     struct reactor_host_options options;
     struct crew *crew; /* The worker's while is_thinking. */
     struct buffer proxy_ca;
+    struct seal_keys roots;
     struct env_worker *worker;
     struct env_pool *pool;        /* Used by the worker. */
     struct env_worker *evaluator; /* For slow admission expressions; NULL until the first one. */
@@ -247,6 +249,11 @@ static struct bytes root_certificate(void *data)
     return buffer_bytes(&((struct reactor_host *)data)->thinking.root_certificate);
 }
 
+static struct secret_decrypter decrypter(void *data)
+{
+    return seal_keys_decrypter(&((struct reactor_host *)data)->roots);
+}
+
 static struct bytes proxy_ca(void *data)
 {
     return buffer_bytes(&((struct reactor_host *)data)->proxy_ca);
@@ -275,6 +282,7 @@ static const struct crew_ops crew_ops = {.propose = propose,
     .view = view_of,
     .root_certificate = root_certificate,
     .proxy_ca = proxy_ca,
+    .decrypter = decrypter,
     .now = now_of,
     .random = fill_random,
     .term = term_of,
@@ -639,6 +647,9 @@ enum err reactor_host_create(
     env_random(options->env, seed, sizeof seed);
     scheduler_metrics_init(&host->figures, seed);
     buffer_init(&host->thinking.root_certificate, ROOT_MAX);
+    if (options->dir != NULL) { /* The API server reports a damaged key file. */
+        (void)!seal_file_load(options->env, options->dir, &host->roots, &(struct error){0});
+    }
     buffer_init(&host->proxy_ca, ROOT_MAX);
     err = env_timer_create(options->env, on_turn, host, &host->turn_timer);
     if (err == ERR_OK) {
@@ -724,6 +735,7 @@ void reactor_host_destroy(struct reactor_host **pointer)
     crew_destroy(&host->crew);
     buffer_deinit(&host->thinking.root_certificate);
     buffer_deinit(&host->proxy_ca);
+    seal_keys_deinit(&host->roots);
     env_timer_destroy(&host->turn_timer);
     env_timer_destroy(&host->retry_timer);
     env_turn_destroy(&host->loop_turn);

@@ -29,6 +29,7 @@ struct reactor_host_options {
     struct state_machine *machine;
     const struct authority *authority; /* Outlives the host. */
     struct api_host *const *api;       /* Makes webhook calls. NULL, or NULL inside: they fail. */
+    const char *dir;                   /* The data directory, for its root keys; may be NULL. */
     bool is_api_only; /* Run only the controllers that kube-apiserver runs itself. */
 };
 

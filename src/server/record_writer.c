@@ -10,7 +10,7 @@
 #include "server/join_record.h"
 #include "state/object_doc.h"
 
-enum { BODY_MAX = 4096 };
+enum { BODY_MAX = 1 << 20 };
 
 enum { EVENT_MAX = 64 << 10 };
 

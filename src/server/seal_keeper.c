@@ -4,13 +4,15 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "base/trace.h"
 #include "log/client.h"
 #include "log/entry.h"
-#include "schema/builtin.h"
 #include "server/seal_file.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/registry/type_registry.h"
+#include "state/view_config.h"
 #include "writer/secret.h"
 #include "writer/writing.h"
 
@@ -38,9 +40,10 @@ struct seal_keeper {
     uint8_t newest[SEAL_ID_SIZE]; /* The ID of the current key. */
     uint64_t since_ms;            /* When this leader first saw the current key; 0 on a follower. */
     uint64_t walk_ms;             /* When the current scan began, or when the next one is due. */
+    uint64_t config_revision;     /* Of the ClusterConfig when the scan began; 0: none. */
     bool is_walking;
-    bool has_found;                /* The scan found a Secret that does not use the current key. */
-    bool has_changed;              /* The scan proposed to re-encrypt a Secret. */
+    bool has_found;                /* The scan found an object that does not use the current key. */
+    bool has_changed;              /* The scan proposed to re-encrypt an object. */
     struct object_key_bytes after; /* The last object scanned. */
 };
 
@@ -176,7 +179,7 @@ static enum err find_newest(
     return err;
 }
 
-/* Delete all keys except the newest, once no Secret in the current state uses them. */
+/* Delete all keys except the newest, once no object in the current state uses them. */
 static enum err drop_keys(struct seal_keeper *keeper, struct writing *writing)
 {
     struct object_key_range range = seal_keys_range();
@@ -199,71 +202,90 @@ static enum err drop_keys(struct seal_keeper *keeper, struct writing *writing)
     return err;
 }
 
-/* -- Secrets ----------------------------------------------------------------------------------- */
+/* -- Objects ----------------------------------------------------------------------------------- */
 
-struct key_source {
-    struct seal_keeper *keeper;
-    const struct view *view;
-};
-
-static const struct seal_key *find_key(void *data, const uint8_t id[SEAL_ID_SIZE])
+/* Encrypt an object with the current key, unless it uses that already. One that cannot be
+ * decrypted, or would become too large, is left unchanged. */
+static enum err reencrypt(struct seal_keeper *keeper, struct writing *writing,
+    const struct schema_kind *kind, const struct object_key *key, const struct object *object)
 {
-    const struct key_source *key_source = data;
-
-    return seal_keys_find(&key_source->keeper->keys, key_source->view, id);
-}
-
-/* Re-encrypt a Secret unless it uses the current key. One that cannot be decrypted is left
- * unchanged. */
-static enum err reencrypt_secret(
-    struct seal_keeper *keeper, struct writing *writing, const struct object *object)
-{
-    const struct schema_kind *kind = builtin_kind(KIND_SECRET);
-    struct arena *arena = writing->source.arena;
-    struct key_source key_source = {.keeper = keeper, .view = writing->source.view};
-    struct secret_keys keys = {.find = find_key, .data = &key_source};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    const struct writing_source *source = &writing->source;
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = *key,
+        .uid = object_uid(object),
+        .is_expecting = true,
+        .expected_revision = object_revision(object)};
+    bool is_encrypted = secret_is_in_object(kind, object);
     struct doc doc;
-    enum err err = object_doc_of(object, kind, 0, arena, &doc);
+    enum err err;
 
-    if (err != ERR_OK || secret_is_sealed(&doc, keeper->newest)) {
-        return err;
+    if (!is_encrypted && (!secret_is_required(source->view, kind) || secret_is_public(key))) {
+        return ERR_OK;
     }
-    keeper->has_found = true;
-    err = secret_open(&keys, object_uid(object), &doc, arena, &doc);
-    if (err == ERR_UNAVAILABLE || err == ERR_CORRUPT) {
-        trace(TRACE_WARNING, "seal", "cannot decrypt a Secret: %s", err_text(err));
+    err = object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, source->arena, &doc);
+    if (err == ERR_OK && secret_is_sealed_any(kind, &doc, keeper->newest)) {
+        return ERR_OK;
+    }
+    keeper->has_found |= is_encrypted;
+    if (err == ERR_OK) {
+        err = secret_rekey(
+            source->view, object, seal_keys_decrypter(&keeper->keys), source->seal, &body);
+    }
+    if (err != ERR_OK) {
+        trace(TRACE_WARNING, "seal", "cannot encrypt %s %.*s/%.*s with the current key: %s",
+            kind->kind, TEXT_OF(key->namespace), TEXT_OF(key->name), err_text(err));
         return ERR_OK;
     }
     keeper->has_changed = true;
-    return err == ERR_OK ? writing_put(writing, kind, object, NULL, &doc) : err;
+    operation.payload = bytes_of(arena_copy(source->arena, buffer_bytes(&body)), body.size);
+    return operation.payload.base != NULL ? writing_add(writing, &operation) : ERR_NO_MEMORY;
 }
 
-/* Scan the next batch of Secrets. */
+/* The first object behind the scan's position. */
+static const struct object *next_object(const struct seal_keeper *keeper, const struct view *view)
+{
+    struct bytes after = object_key_bytes_of(&keeper->after);
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    object_map_seek(&cursor, view_map(view), after);
+    object = object_map_next(&cursor);
+    return object != NULL && bytes_are_equal(object_key_encoded(object), after)
+               ? object_map_next(&cursor)
+               : object;
+}
+
+/* Scan the next batch of objects. A cluster without a ClusterConfig encrypts only Secrets. */
 static enum err walk(struct seal_keeper *keeper, struct writing *writing)
 {
-    struct object_key_range range;
-    struct view_list list;
-    struct object *object = NULL;
-    size_t size = 0;
-    enum err err = object_key_range_of(
-        bytes_of(NULL, 0), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+    const struct view *view = writing->source.view;
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK) {
-        err = view_list_init(
-            &list, writing->source.view, &range, object_key_bytes_of(&keeper->after), 0);
-    }
-    while (err == ERR_OK && size < PART_SIZE && writing->count < PART_WRITES) {
-        struct bytes key;
-        object = view_list_next(&list);
+    for (size_t size = 0; err == ERR_OK && size < PART_SIZE && writing->count < PART_WRITES;
+         size += OBJECT_SIZE) {
+        const struct object *object = next_object(keeper, view);
+        const struct schema_kind *kind;
+        struct object_key_range range;
+        struct object_key key;
+
         if (object == NULL) {
             keeper->is_walking = false;
             return ERR_OK;
         }
-        size += object_body(object).size + OBJECT_SIZE;
-        err = reencrypt_secret(keeper, writing, object);
-        key = object_key_encoded(object);
-        keeper->after.size = (uint16_t)key.size;
-        memcpy(keeper->after.base, key.base, key.size);
+        if (object_key_decode(object_key_encoded(object), &key) != ERR_OK ||
+            object_key_encode(&key, &keeper->after) != ERR_OK ||
+            object_key_range_of(key.group, key.resource, bytes_of(NULL, 0), &range) != ERR_OK) {
+            return ERR_CORRUPT;
+        }
+        kind = registry_kind_of(view, &key);
+        if (kind != NULL &&
+            (secret_has(kind) || (secret_is_optional(kind) && keeper->config_revision != 0))) {
+            size += object_body(object).size;
+            err = reencrypt(keeper, writing, kind, &key, object);
+        } else {
+            keeper->after = range.end;
+        }
     }
     return err;
 }
@@ -291,6 +313,9 @@ static enum err end_walk(struct seal_keeper *keeper, struct writing *writing)
 static enum err reconcile(struct seal_keeper *keeper, const struct view *view, struct arena *arena)
 {
     uint64_t now_ms = env_now_ms(keeper->env);
+    const struct object_key config_key = view_config_key();
+    const struct object *config = view_get(view, &config_key);
+    uint64_t config_revision = config != NULL ? object_revision(config) : 0;
     const struct seal_key *newest = NULL;
     struct writing writing;
     enum err err;
@@ -307,9 +332,11 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
         memcpy(keeper->newest, seal_key_id(newest), SEAL_ID_SIZE);
         keeper->since_ms = now_ms;
         begin_walk(keeper, now_ms);
-    } else if (!keeper->is_walking && now_ms >= keeper->walk_ms) {
+    } else if ((!keeper->is_walking && now_ms >= keeper->walk_ms) ||
+               config_revision != keeper->config_revision) {
         begin_walk(keeper, now_ms);
     }
+    keeper->config_revision = config_revision;
     if (!keeper->is_walking) {
         return ERR_OK;
     }

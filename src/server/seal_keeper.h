@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps Secrets encrypted with the newest key (api/encryption/seal_keys.h), on the leader. It
- * generates the first key and requested ones, re-encrypts Secrets that are plaintext or use an
- * older key, and deletes unused keys.
+ * Keeps Secrets, and the resources of --encrypt-resources, encrypted with the newest key
+ * (api/encryption/seal_keys.h), on the leader. It generates the first key and requested ones,
+ * re-encrypts objects that are plaintext or use an older key, and deletes unused keys.
  *
  * Owner    create/close/destroy; closed before the replica, destroyed after it.
  * Thread   loop thread, in small batches.
@@ -17,7 +17,7 @@
 #include "log/replica.h"
 #include "server/state_machine.h"
 
-#define SEAL_KEEPER_REST_MS (10 * 60 * 1000) /* The pause between scans of all Secrets. */
+#define SEAL_KEEPER_REST_MS (10 * 60 * 1000) /* The pause between scans. */
 
 struct seal_keeper;
 

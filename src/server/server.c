@@ -541,6 +541,7 @@ static enum err make_reactors(struct server *server, struct error *error)
     AUTO(view_release) struct view *view = state_view(state_machine_state(server->machine));
     struct reactor_host_options options = {.env = server->env,
         .api = &server->api,
+        .dir = server->options.dir,
         .is_api_only = server->options.is_api_only,
         .replica = server->replica,
         .machine = server->machine,

@@ -10,8 +10,8 @@
 
 enum { SCRATCH_MAX = 64 << 20, TEXT_MAX = 32 << 20 };
 
-static enum err encode(
-    const struct object *object, const struct schema_kind *kind, struct buffer *out)
+static enum err encode(const struct object *object, const struct schema_kind *kind,
+    const struct object_json_filter *filter, struct buffer *out)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     struct doc doc;
@@ -19,6 +19,9 @@ static enum err encode(
 
     arena_init(&arena, SCRATCH_MAX);
     err = object_doc_of(object, kind, 0, &arena, &doc);
+    if (err == ERR_OK && filter != NULL) {
+        err = filter->apply(filter->data, object, &arena, &doc);
+    }
     return err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, out) : err;
 }
 
@@ -32,8 +35,8 @@ static uint64_t stamp_of(const struct object *object, const struct schema_kind *
                                       1;
 }
 
-static enum err append_untyped(
-    struct object *object, const struct schema_kind *kind, struct buffer *out)
+static enum err append_untyped(struct object *object, const struct schema_kind *kind,
+    const struct object_json_filter *filter, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer made = {0};
     struct bytes text = object_text(object, OBJECT_JSON);
@@ -45,10 +48,10 @@ static enum err append_untyped(
         return buffer_append(out, text.base, text.size);
     }
     if (form_is_other(kind)) {
-        return encode(object, kind, out);
+        return encode(object, kind, filter, out);
     }
     buffer_init(&made, TEXT_MAX);
-    err = encode(object, kind, &made);
+    err = encode(object, kind, filter, &made);
     if (err != ERR_OK) {
         return err;
     }
@@ -63,11 +66,17 @@ enum err object_json_append(
     struct object *object, const struct schema_kind *kind, struct buffer *out)
 {
     return kind->custom != NULL ? object_json_append_typed(object, kind, out)
-                                : append_untyped(object, kind, out);
+                                : append_untyped(object, kind, NULL, out);
 }
 
 enum err object_json_append_typed(
     struct object *object, const struct schema_kind *kind, struct buffer *out)
+{
+    return object_json_append_filtered(object, kind, NULL, out);
+}
+
+enum err object_json_append_filtered(struct object *object, const struct schema_kind *kind,
+    const struct object_json_filter *filter, struct buffer *out)
 {
     bool is_core = kind->group[0] == '\0';
     const char *version = object_custom_needs_webhook(object, kind)
@@ -80,7 +89,7 @@ enum err object_json_append_typed(
     size_t begin = out->size;
 
     if (err == ERR_OK) {
-        err = append_untyped(object, kind, out);
+        err = append_untyped(object, kind, filter, out);
     }
     if (err == ERR_OK) {
         out->base[begin] = ',';

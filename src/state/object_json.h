@@ -22,4 +22,15 @@ MUST_USE enum err object_json_append(
 MUST_USE enum err object_json_append_typed(
     struct object *object, const struct schema_kind *kind, struct buffer *out);
 
+/* Changes the document of an object before its text is cached, to decrypt it. */
+struct object_json_filter {
+    enum err (*apply)(
+        void *data, const struct object *object, struct arena *arena, struct doc *doc);
+    void *data;
+};
+
+/* Like object_json_append_typed(). All callers must filter an object alike. */
+MUST_USE enum err object_json_append_filtered(struct object *object, const struct schema_kind *kind,
+    const struct object_json_filter *filter, struct buffer *out);
+
 #endif

@@ -5,6 +5,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 
 enum { ARENA_MAX = 1 << 20 };
 
@@ -26,4 +27,29 @@ struct cluster_config view_config(const struct view *view)
         (void)!cluster_config_read(GET(&doc, ClusterConfig.spec), &config, NULL);
     }
     return config;
+}
+
+struct bytes view_setting(const struct view *view, enum cluster_setting setting)
+{
+    const struct object_key key = view_config_key();
+    const struct object *object = view != NULL ? view_get(view, &key) : NULL;
+
+    return object != NULL ? object_peek_text(object, "spec", cluster_setting_field(setting))
+                          : bytes_of(NULL, 0);
+}
+
+struct cluster_settings view_settings(const struct view *view)
+{
+    struct cluster_settings settings;
+
+    for (enum cluster_setting i = 0; i < SETTING_COUNT; i++) {
+        settings.values[i] = view_setting(view, i);
+    }
+    return settings;
+}
+
+bool view_has_plugin(const struct view *view, const char *name)
+{
+    return cluster_setting_has(
+        view_setting(view, SETTING_ADMISSION_PLUGINS), bytes_of_string(name));
 }

@@ -3,14 +3,20 @@
 
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/doc_msgpack.h"
+#include "base/doc_walk.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/mirror.h"
+#include "state/registry/type_registry.h"
+#include "state/view_config.h"
 
 #define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
 
 enum {
     VALUE_MAX = 4 << 20,
+    SCRATCH_MAX = 256 << 20,
     /* The first byte of the plaintext gives the encoding of the rest. */
     IS_TEXT = 0,
     IS_BASE64 = 1 /* The value was base64, and is stored decoded to save space. */
@@ -23,13 +29,58 @@ struct visit {
     const uint8_t *uid;
     const struct seal_key *key;     /* Used for encryption. */
     const struct secret_keys *keys; /* Used for decryption. */
-    const struct doc *known;        /* The source of secret_fill(). */
+    const struct doc *known;        /* The source of secret_fill(), or a mask. */
     void (*on_value)(struct visit *visit, struct bytes place, struct doc *value);
 };
 
 bool secret_has(const struct schema_kind *kind)
 {
     return kind->builtin == KIND_SECRET;
+}
+
+bool secret_is_optional(const struct schema_kind *kind)
+{
+    return kind->builtin == KIND_CONFIG_MAP || kind->custom != NULL;
+}
+
+bool secret_is_required(const struct view *view, const struct schema_kind *kind)
+{
+    return secret_has(kind) ||
+           (secret_is_optional(kind) &&
+               cluster_setting_encrypts(view_setting(view, SETTING_ENCRYPT_RESOURCES),
+                   bytes_of_string(kind->group), bytes_of_string(kind->plural)) &&
+               !view_is_mirror(view));
+}
+
+bool secret_is_public(const struct object_key *key)
+{
+    return key->group.size == 0 && text_is(key->resource, "configmaps") &&
+           (text_is(key->name, "kube-root-ca.crt") ||
+               (text_is(key->namespace, "kube-public") && text_is(key->name, "cluster-info")) ||
+               (text_is(key->namespace, "kube-system") &&
+                   text_is(key->name, "extension-apiserver-authentication")));
+}
+
+bool secret_is_in_object(const struct schema_kind *kind, const struct object *object)
+{
+    return secret_has(kind) || (secret_is_optional(kind) && seal_is_in(object_body(object)));
+}
+
+bool secret_is_in_doc(const struct doc *doc)
+{
+    struct doc_walk walk;
+    struct doc_step step;
+
+    if (doc == NULL) {
+        return false;
+    }
+    doc_walk_init(&walk, doc, DOC_WALK_AS_IS);
+    while ((step = doc_walk_next(&walk)).kind < DOC_STEP_DONE) {
+        if (step.value->type == DOC_BINARY) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void visit_value(
@@ -39,7 +90,7 @@ static void visit_value(
     size_t size = strlen(member);
 
     if (OBJECT_UID_SIZE + size + name.size > sizeof place) {
-        return; /* Validation rejects such long keys. */
+        name.size = sizeof place - OBJECT_UID_SIZE - size; /* Only in a custom resource. */
     }
     memcpy(place, visit->uid, OBJECT_UID_SIZE);
     memcpy(place + OBJECT_UID_SIZE, member, size);
@@ -69,12 +120,98 @@ static enum err visit_all(struct visit *visit, const struct doc *object, struct 
     if (annotations != NULL) {
         *annotations = tree_shallow(tree, annotations);
         last_applied = tree_member(annotations, LAST_APPLIED);
-        if (last_applied != NULL) {
+        if (last_applied != NULL && tree->err == ERR_OK) {
             visit_value(visit, "annotations/", bytes_of_string(LAST_APPLIED), last_applied);
         }
     }
     *out_object = result;
     return tree->err;
+}
+
+/* -- Strings at any depth ---------------------------------------------------------------------- */
+
+/* A walk over the values of a ConfigMap or custom resource that are, or should be, encrypted. */
+struct leaves {
+    struct doc_walk walk;
+    const struct doc *selector;            /* That of the scale subresource, or NULL. */
+    struct bytes names[DOC_DEPTH_MAX + 1]; /* The innermost field name at each depth. */
+    int depth;
+    bool is_too_deep;
+};
+
+static void leaves_init(
+    struct leaves *leaves, const struct schema_kind *kind, const struct doc *object)
+{
+    const char *path =
+        kind != NULL && kind->custom != NULL ? kind->custom->label_selector_path : NULL;
+
+    doc_walk_init(&leaves->walk, object, DOC_WALK_AS_IS);
+    leaves->selector = path != NULL ? tree_at(object, path) : NULL;
+    leaves->names[0] = leaves->names[1] = bytes_of_string("");
+    leaves->depth = 0;
+    leaves->is_too_deep = false;
+}
+
+/* Controllers and health checks read these strings without a key. */
+static bool stays_readable(const struct leaves *leaves, const struct doc *value)
+{
+    const struct bytes *names = leaves->names;
+
+    if (!text_is(names[1], "status")) {
+        return text_is(names[1], "metadata") || text_is(names[1], "kind") ||
+               text_is(names[1], "apiVersion") || value == leaves->selector;
+    }
+    return value == leaves->selector ||
+           (leaves->depth == 2 &&
+               (text_is(names[2], "phase") || text_is(names[2], "observedGeneration"))) ||
+           (leaves->depth == 4 && text_is(names[2], "conditions") &&
+               (text_is(names[4], "type") || text_is(names[4], "status") ||
+                   text_is(names[4], "reason")));
+}
+
+static const struct doc *leaves_next(struct leaves *leaves)
+{
+    struct doc_step step;
+
+    while ((step = doc_walk_next(&leaves->walk)).kind < DOC_STEP_DONE) {
+        if (step.kind == DOC_STEP_END) {
+            leaves->depth--;
+            continue;
+        }
+        if (leaves->depth > 0) {
+            leaves->names[leaves->depth] =
+                step.member != NULL ? doc_key(step.member) : leaves->names[leaves->depth - 1];
+        }
+        if (step.kind == DOC_STEP_BEGIN) {
+            leaves->depth++;
+        } else if (step.value->type == DOC_BINARY ||
+                   (step.value->type == DOC_STRING && !stays_readable(leaves, step.value))) {
+            return step.value;
+        }
+    }
+    leaves->is_too_deep = step.kind == DOC_STEP_TOO_DEEP;
+    return NULL;
+}
+
+/* A value's context has only its innermost field name, which is all that a delta shows of it. */
+static enum err visit_leaves(
+    struct visit *visit, const struct schema_kind *kind, struct doc *object)
+{
+    const struct doc shared = *object;
+    struct leaves leaves;
+
+    visit->tree.err = doc_copy(&shared, visit->tree.arena, object);
+    leaves_init(&leaves, kind, object);
+    while (visit->tree.err == ERR_OK && leaves_next(&leaves) != NULL) {
+        struct bytes name = leaves.names[leaves.depth];
+        const struct doc_walk_frame *frame = &leaves.walk.frames[leaves.depth - 1];
+
+        visit_value(visit, text_is(name, LAST_APPLIED) ? "annotations/" : "data/", name,
+            frame->container->type == DOC_ARRAY
+                ? &frame->container->elements[frame->next - 1]
+                : &frame->container->members[frame->next - 1].value);
+    }
+    return leaves.is_too_deep ? ERR_TOO_DEEP : visit->tree.err;
 }
 
 /* -- Encryption -------------------------------------------------------------------------------- */
@@ -128,6 +265,44 @@ enum err secret_close(const struct seal_key *key, const uint8_t uid[OBJECT_UID_S
     return visit_all(&visit, object, out_object);
 }
 
+enum err secret_close_any(const struct schema_kind *kind, const struct seal_key *key,
+    const uint8_t uid[OBJECT_UID_SIZE], const struct doc *object, struct arena *arena,
+    struct doc *out_object)
+{
+    struct visit visit = {
+        .tree = {.arena = arena}, .uid = uid, .key = key, .on_value = encrypt_value};
+    enum err err = secret_close(key, uid, object, arena, out_object);
+
+    return err != ERR_OK || secret_has(kind) ? err : visit_leaves(&visit, kind, out_object);
+}
+
+enum err secret_rekey(const struct view *view, const struct object *object,
+    struct secret_decrypter decrypter, const struct seal_key *key, struct buffer *out_body)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    const struct schema_kind *kind = NULL;
+    struct object_key name;
+    struct doc doc;
+    enum err err;
+
+    if (object_key_decode(object_key_encoded(object), &name) == ERR_OK) {
+        kind = registry_kind_of(view, &name);
+    }
+    if (kind == NULL) {
+        return ERR_CORRUPT;
+    }
+    err = doc_msgpack_decode(object_body(object), &arena, &doc, NULL);
+    if (err == ERR_OK && secret_is_in_doc(&doc)) {
+        err = decrypter.open != NULL
+                  ? decrypter.open(decrypter.data, view, object_uid(object), &arena, &doc)
+                  : ERR_UNAVAILABLE;
+    }
+    if (err == ERR_OK) {
+        err = secret_close_any(kind, key, object_uid(object), &doc, &arena, &doc);
+    }
+    return err == ERR_OK ? doc_msgpack_encode(&doc, DOC_WALK_AS_IS, out_body) : err;
+}
+
 /* -- Decryption -------------------------------------------------------------------------------- */
 
 static enum err read_text(struct tree *tree, struct bytes text, struct doc *out_value)
@@ -172,9 +347,13 @@ enum err secret_open_part(const struct secret_keys *keys, enum secret_part part,
     struct doc *out_object)
 {
     struct visit visit = {.part = part, .uid = uid, .keys = keys, .on_value = decrypt_value};
+    enum err err;
 
     tree_init(&visit.tree, arena);
-    return visit_all(&visit, object, out_object);
+    err = visit_all(&visit, object, out_object);
+    return err == ERR_OK && part == SECRET_ALL && secret_is_in_doc(out_object)
+               ? visit_leaves(&visit, NULL, out_object)
+               : err;
 }
 
 enum err secret_open(const struct secret_keys *keys, const uint8_t uid[OBJECT_UID_SIZE],
@@ -214,6 +393,21 @@ enum err secret_blank(const struct doc *object, struct arena *arena, struct doc 
 
     tree_init(&visit.tree, arena);
     return visit_all(&visit, object, out_object);
+}
+
+static void mask_value(struct visit *visit, struct bytes place, struct doc *value)
+{
+    (void)place;
+    *value = value->type == DOC_BINARY ? *visit->known : *value;
+}
+
+enum err secret_mask_all(struct doc *object, struct doc mask, struct arena *arena)
+{
+    static const uint8_t no_uid[OBJECT_UID_SIZE];
+    struct visit visit = {
+        .tree = {.arena = arena}, .uid = no_uid, .known = &mask, .on_value = mask_value};
+
+    return visit_leaves(&visit, NULL, object);
 }
 
 static void fill_value(struct visit *visit, struct bytes place, struct doc *value)
@@ -274,4 +468,22 @@ bool secret_is_sealed(const struct doc *object, const uint8_t id[SEAL_ID_SIZE])
         }
     }
     return last_applied == NULL || is_encrypted(last_applied, id);
+}
+
+bool secret_is_sealed_any(
+    const struct schema_kind *kind, const struct doc *object, const uint8_t id[SEAL_ID_SIZE])
+{
+    const struct doc *value =
+        doc_get(GET(object, Object.metadata.annotations), bytes_of_string(LAST_APPLIED));
+    struct leaves leaves;
+
+    if (secret_has(kind)) {
+        return secret_is_sealed(object, id);
+    }
+    leaves_init(&leaves, kind, object);
+    value = value != NULL ? value : leaves_next(&leaves);
+    while (value != NULL && is_encrypted(value, id)) {
+        value = leaves_next(&leaves);
+    }
+    return value == NULL;
 }

@@ -294,7 +294,7 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
     }
     /* A restored object was prepared before, but a namespace may have lost its finalizer since. */
     if (writing->restored == NULL || kind->builtin == KIND_NAMESPACE) {
-        (void)admission_prepare(&writing->tree, kind, NULL, NULL, object);
+        (void)admission_prepare(&writing->tree, writing->source.view, kind, NULL, NULL, object);
     }
     err = admission_rules_apply(&admission);
     if (err != ERR_OK) {
@@ -420,8 +420,8 @@ static enum err check_change(struct writing *writing, const struct writing_chang
 static void prepare_change(struct writing *writing, const struct writing_change *change,
     const struct doc *held, struct doc *object)
 {
-    if (!change->is_whole &&
-        admission_prepare(&writing->tree, change->kind, change->part, change->old, object)) {
+    if (!change->is_whole && admission_prepare(&writing->tree, writing->source.view, change->kind,
+                                 change->part, change->old, object)) {
         keep_metadata(writing, change, held, object);
     }
 }
@@ -468,7 +468,11 @@ static enum err complete_change(
         struct tree tree = {.arena = writing->source.arena};
 
         keep_metadata(writing, change, &held, object);
-        field_manager.writer.converter = webhook_conversion_converter(writing, change->kind, true);
+        /* A conversion webhook cannot read the encrypted values in a controller's write. */
+        if (!webhook_conversion_is_used(writing, change->kind) || !secret_is_in_doc(object)) {
+            field_manager.writer.converter =
+                webhook_conversion_converter(writing, change->kind, true);
+        }
         err = field_manager_update(&tree, change->kind, &field_manager, change->old, object);
     }
     if (err != ERR_OK) {

@@ -55,7 +55,7 @@ struct writing_source {
     void (*on_chance_wanted)(void *data, void *base, size_t size); /* Fill in random bytes. */
     void *data;
     struct arena *arena;
-    /* Encrypts Secrets (secret.h). If NULL, they are stored as given. */
+    /* Encrypts objects at rest (secret.h). If NULL, they are stored as given. */
     const struct seal_key *seal;
     struct writing_external_ips external_ips;
     struct admission_caller caller;
@@ -65,6 +65,8 @@ struct writing_source {
      * version. */
     bool converts_to_storage;
     struct secret_keys secret_keys; /* Decrypts Secrets for policies; may be zeroed. */
+    /* Without those keys, decrypts all but Secrets for expressions; may be zeroed. */
+    struct secret_decrypter decrypter;
     /* Limits CEL and regex evaluation; the write fails with ERR_CANCELED if it stops. May be
      * NULL. */
     struct meter *meter;

@@ -99,8 +99,10 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     if (err != ERR_OK) {
         return err;
     }
-    if (writing->source.seal != NULL && secret_has(kind)) {
-        err = secret_close(writing->source.seal, operation->uid, &stored, arena, &stored);
+    if (writing->source.seal != NULL && secret_is_required(writing->source.view, kind) &&
+        !secret_is_public(&operation->key)) {
+        err = secret_close_any(kind->custom != NULL ? kind->custom->storage : kind,
+            writing->source.seal, operation->uid, &stored, arena, &stored);
     }
     if (err != ERR_OK) {
         return err;
@@ -134,11 +136,12 @@ enum err writing_put(struct writing *writing, const struct schema_kind *kind,
         .uid = before != NULL ? object_uid(before) : uid,
         .is_expecting = true,
         .expected_revision = before != NULL ? object_revision(before) : 0};
-    enum err err = set_payload(writing, kind, before, object, &operation);
+    enum err err;
 
     if (kind->is_namespaced) {
         operation.key.namespace = GET_TEXT(metadata, ObjectMeta.namespace);
     }
+    err = set_payload(writing, kind, before, object, &operation);
     return err == ERR_OK ? writing_add(writing, &operation) : err;
 }
 

@@ -3,10 +3,14 @@
  * and as a configuration file that is edited. */
 #include "agent/config/kubelet_flags.h"
 #include "agent/dns/dns_config.h"
+#include "api/identity/proxy_headers.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/doc_yaml.h"
 #include "base/text.h"
 #include "cli/setup/config_edit.h"
+#include "schema/config/plugin_config.h"
+#include "security/tls/tls_policy.h"
 #include "server/config/manifest_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
@@ -25,6 +29,32 @@ static void as_flags(struct tree *tree, struct bytes text)
             CHECK(cluster_config_read(tree_at(&doc, "spec"), &read, NULL) == ERR_OK);
             CHECK(cluster_config_is_equal(&read, &config));
         }
+    }
+}
+
+static void as_security_settings(struct tree *tree, struct bytes text)
+{
+    static const char *const plugins[] = {"PodSecurity", "PodNodeSelector", "EventRateLimit"};
+    const struct proxy_headers proxy = {.username = text, .extra_prefix = bytes_of_string("a")};
+    const struct http_head head = {.headers = {{text, text}}, .headers_count = 1};
+    struct cluster_settings settings = {0};
+    struct tls_policy policy;
+    struct doc config;
+
+    for (enum cluster_setting i = 0; i < SETTING_COUNT; i++) {
+        struct cluster_settings flags = {0};
+
+        flags.values[i] = text;
+        (void)!cluster_settings_override(&settings, &flags, NULL);
+    }
+    (void)!tls_policy_parse(false, text, &policy, NULL);
+    (void)proxy_headers_user(&proxy, &head, tree);
+    if (doc_yaml_decode(text, tree->arena, &config, NULL) != ERR_OK) {
+        return;
+    }
+    for (size_t i = 0; i < sizeof plugins / sizeof plugins[0]; i++) {
+        (void)!plugin_config_parse(
+            bytes_of_string(plugins[i]), &config, tree->arena, &settings, NULL);
     }
 }
 
@@ -74,6 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 
     tree_init(&tree, &arena);
     as_flags(&tree, text);
+    as_security_settings(&tree, text);
     as_kubelet_flags(&tree, text);
     as_dns_config(&tree, text);
     if (buffer_append(&out, base, size) == ERR_OK) {

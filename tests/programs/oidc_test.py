@@ -257,15 +257,15 @@ def the_configuration_is_reloaded(folder, first, second):
     flag = configure(folder, issuer(first))
     with serving(folder, flag) as server:
         expect(server.accepts(ann) and not server.accepts(bob), "one issuer")
-        configure(folder, issuer(second), anonymous={"enabled": False})
+        configure(folder, issuer(second), unknown={"enabled": False})
         wait_for("the failure is counted", lambda: server.metric(RELOADS % "failure") == 1)
         expect(server.metric("reckon_authentication_config_valid") == 0, "and shown")
-        expect('the key "anonymous" is not supported' in server.log(), server.log())
+        expect('the key "unknown" is not supported' in server.log(), server.log())
         expect(server.accepts(ann) and not server.accepts(bob), "nothing has changed")
         refused = subprocess.run(
             [server.reckon, "server", "--data", folder + "/refused", "--listen", "127.0.0.2:0",
              flag], capture_output=True, text=True, check=False, timeout=harness.PATIENCE_S)
-        expect(refused.returncode == 1 and "anonymous" in refused.stderr, refused)
+        expect(refused.returncode == 1 and "unknown" in refused.stderr, refused)
 
         wrong_ca = issuer(first)
         wrong_ca["issuer"]["certificateAuthority"] = second.ca_file.read_text()

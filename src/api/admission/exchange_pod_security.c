@@ -31,21 +31,21 @@ void exchange_advise_security(struct exchange *exchange)
     const struct doc *pod = exchange->route.namespace.size == 0 ? NULL : find_pod(exchange);
     struct doc *annotations = &exchange->admission.annotations;
     struct pod_security security;
-    struct doc namespace;
+    const struct admission_pod admission = {.view = exchange->view,
+        .namespace = exchange->route.namespace,
+        .user = exchange->actor.user};
     struct bytes text;
     struct tree tree = {.arena = &exchange->arena};
 
-    if (pod == NULL || exchange->view == NULL ||
-        admission_pod_namespace(exchange->view, exchange->route.namespace, &tree, &namespace) !=
-            ERR_OK) {
+    if (pod == NULL || exchange->view == NULL) {
         return;
     }
-    security = pod_security_of(&namespace, POD_SECURITY_WARN);
+    security = admission_pod_security(&tree, &admission, pod, POD_SECURITY_WARN);
     text = pod_security_evaluate(&tree, &security, pod);
     if (text.size > 0) {
         exchange_warn(exchange, text_format(&exchange->arena, "would violate %.*s", TEXT_OF(text)));
     }
-    security = pod_security_of(&namespace, POD_SECURITY_AUDIT);
+    security = admission_pod_security(&tree, &admission, pod, POD_SECURITY_AUDIT);
     text = pod_security_evaluate(&tree, &security, pod);
     if (text.size > 0) {
         *annotations = annotations->type == DOC_OBJECT ? *annotations : doc_object();

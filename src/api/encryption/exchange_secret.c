@@ -8,6 +8,7 @@
 #include "schema/builtin.h"
 #include "schema/proto_encode.h"
 #include "state/object_doc.h"
+#include "state/object_json.h"
 #include "writer/secret.h"
 
 enum { SCRATCH_MAX = 64 << 20, TEXT_MAX = 32 << 20 };
@@ -31,7 +32,7 @@ static enum err open_part(struct exchange *exchange, const struct object *object
     enum secret_part part, struct arena *arena, struct doc *doc)
 {
     struct secret_keys keys = exchange_secret_keys(exchange);
-    enum err err = secret_has(exchange->route.kind)
+    enum err err = secret_is_in_object(exchange->route.kind, object)
                        ? secret_open_part(&keys, part, object_uid(object), doc, arena, doc)
                        : ERR_OK;
 
@@ -50,7 +51,7 @@ enum err exchange_doc_of(struct exchange *exchange, const struct object *object,
 enum err exchange_unseal(
     struct exchange *exchange, const struct object *object, struct arena *arena, struct doc *doc)
 {
-    bool has_values = exchange->media.form == MEDIA_PLAIN ||
+    bool has_values = exchange->route.kind->custom != NULL || exchange->media.form == MEDIA_PLAIN ||
                       (exchange->media.form == MEDIA_TABLE &&
                           text_is(url_parameter(&exchange->url, "includeObject"), "Object"));
 
@@ -60,11 +61,19 @@ enum err exchange_unseal(
 enum err exchange_open_secret(
     struct exchange *exchange, const struct object *object, struct doc *out_doc)
 {
+    return exchange_open_object(exchange, builtin_kind(KIND_SECRET), object, out_doc);
+}
+
+enum err exchange_open_object(struct exchange *exchange, const struct schema_kind *kind,
+    const struct object *object, struct doc *out_doc)
+{
     struct secret_keys keys = exchange_secret_keys(exchange);
     struct arena *arena = &exchange->arena;
-    enum err err = object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, out_doc);
+    enum err err = object_doc_of(object, kind, 0, arena, out_doc);
 
-    return err == ERR_OK ? secret_open(&keys, object_uid(object), out_doc, arena, out_doc) : err;
+    return err == ERR_OK && secret_is_in_object(kind, object)
+               ? secret_open(&keys, object_uid(object), out_doc, arena, out_doc)
+               : err;
 }
 
 enum err exchange_expose(struct exchange *exchange, struct object *object)
@@ -76,7 +85,8 @@ enum err exchange_expose(struct exchange *exchange, struct object *object)
     struct doc doc;
     enum err err;
 
-    if (!secret_has(exchange->route.kind) || object_text(object, form).size > 0) {
+    if (exchange->route.kind->custom != NULL || object_text(object, form).size > 0 ||
+        !secret_is_in_object(exchange->route.kind, object)) {
         return ERR_OK;
     }
     err = exchange_doc_of(exchange, object, 0, &arena, &doc);
@@ -98,10 +108,23 @@ enum err exchange_expose(struct exchange *exchange, struct object *object)
     return object_text(object, form).size == 0 ? ERR_NO_MEMORY : ERR_OK;
 }
 
+static enum err decrypt_doc(
+    void *data, const struct object *object, struct arena *arena, struct doc *doc)
+{
+    return open_part(data, object, SECRET_ALL, arena, doc);
+}
+
+enum err exchange_append_typed(struct exchange *exchange, struct object *object, struct buffer *out)
+{
+    const struct object_json_filter filter = {.apply = decrypt_doc, .data = exchange};
+
+    return object_json_append_filtered(object, exchange->route.kind, &filter, out);
+}
+
 enum err exchange_find_encryption_key(struct exchange *exchange, const struct seal_key **out_key)
 {
     *out_key = NULL;
-    return secret_has(exchange->route.kind)
+    return secret_is_required(exchange->view, exchange->route.kind)
                ? seal_keys_current(&exchange->shared->seal_keys, exchange->view, out_key)
                : ERR_OK;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decrypts stored Secrets (writer/secret.h) for authorized readers. Objects of other kinds pass
+ * Decrypts stored objects (writer/secret.h) for authorized readers. Unencrypted objects pass
  * through unchanged.
  *
  * Owner    an exchange; only the files exchange*.c include this.
@@ -19,7 +19,7 @@ MUST_USE enum err exchange_doc_of(struct exchange *exchange, const struct object
     unsigned flags, struct arena *arena, struct doc *out_doc);
 
 /* Decrypt those parts of `doc`, the stored form of `object`, that the negotiated response includes.
- * Selectors and counts of values need no decryption. Fails like exchange_doc_of(). */
+ * Only the selectors and columns of custom resources need values. Fails like exchange_doc_of(). */
 MUST_USE enum err exchange_unseal(
     struct exchange *exchange, const struct object *object, struct arena *arena, struct doc *doc);
 
@@ -28,8 +28,16 @@ MUST_USE enum err exchange_unseal(
 MUST_USE enum err exchange_open_secret(
     struct exchange *exchange, const struct object *object, struct doc *out_doc);
 
-/* Put the decrypted JSON or protobuf of a Secret into the object's cache. Call this before reading
- * that cache. */
+/* The same for an object of `kind`. */
+MUST_USE enum err exchange_open_object(struct exchange *exchange, const struct schema_kind *kind,
+    const struct object *object, struct doc *out_doc);
+
+/* Like object_json_append_typed() with the route's kind, but decrypted. */
+MUST_USE enum err exchange_append_typed(
+    struct exchange *exchange, struct object *object, struct buffer *out);
+
+/* Put the decrypted JSON or protobuf of a built-in kind into the object's cache. Call this before
+ * reading that cache. */
 MUST_USE enum err exchange_expose(struct exchange *exchange, struct object *object);
 
 /* Find the key with which to encrypt an object of the route's kind. It is NULL if the kind has no

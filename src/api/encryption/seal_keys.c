@@ -305,3 +305,32 @@ enum err seal_keys_write(struct seal_keys *keys, const struct view *view, struct
     }
     return err;
 }
+
+/* -- The decrypter ----------------------------------------------------------------------------- */
+
+struct key_source {
+    struct seal_keys *keys;
+    const struct view *view;
+};
+
+static const struct seal_key *find_in_source(void *data, const uint8_t id[SEAL_ID_SIZE])
+{
+    const struct key_source *source = data;
+
+    return seal_keys_find(source->keys, source->view, id);
+}
+
+static enum err decrypt_object(const void *roots, const struct view *view,
+    const uint8_t uid[OBJECT_UID_SIZE], struct arena *arena, struct doc *object)
+{
+    AUTO(seal_keys_deinit) struct seal_keys cache = {.base = roots};
+    struct key_source source = {.keys = &cache, .view = view};
+
+    return secret_open(
+        &(struct secret_keys){.find = find_in_source, .data = &source}, uid, object, arena, object);
+}
+
+struct secret_decrypter seal_keys_decrypter(const struct seal_keys *roots)
+{
+    return (struct secret_decrypter){.open = decrypt_object, .data = roots};
+}

@@ -18,6 +18,7 @@
 #include "security/seal.h"
 #include "state/command.h"
 #include "state/view.h"
+#include "writer/secret.h"
 
 #define SEAL_KEYS_MAX 256
 #define SEAL_KEYS_ROOTS_MAX 4
@@ -59,6 +60,9 @@ const struct seal_key *seal_keys_open(
  * ERR_UNAVAILABLE if this server cannot decrypt the key. */
 MUST_USE enum err seal_keys_current(
     struct seal_keys *keys, const struct view *view, const struct seal_key **out_key);
+
+/* A decrypter with the root keys in `roots`, which must outlive it and not change. */
+struct secret_decrypter seal_keys_decrypter(const struct seal_keys *roots);
 
 /* -- Key objects ------------------------------------------------------------------------------- */
 

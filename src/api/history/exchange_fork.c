@@ -30,6 +30,8 @@ static enum err write_head(
 
     if (err == ERR_OK && choice->has_secrets) {
         err = seal_keys_write(&exchange->shared->seal_keys, exchange->view, &keys);
+    } else if (err == ERR_OK && fork_view_uses_key(exchange->view)) {
+        err = buffer_append(&keys, choice->key, sizeof choice->key);
     }
     stream.mark = buffer_bytes(&mark);
     stream.keys = buffer_bytes(&keys);
@@ -93,7 +95,9 @@ void exchange_fork(struct exchange *exchange)
         return;
     }
     *choice = (struct fork_choice){
-        .origin.cluster = cluster.size > 0 ? cluster : bytes_of_string(CLUSTER_DEFAULT)};
+        .origin.cluster = cluster.size > 0 ? cluster : bytes_of_string(CLUSTER_DEFAULT),
+        .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base)};
+    env_random(exchange->shared->env, choice->key, sizeof choice->key);
     (void)text_read_bool(url_parameter(&exchange->url, "secrets"), &choice->has_secrets);
     if (choice->has_secrets && !may_read_secrets(exchange)) {
         return;

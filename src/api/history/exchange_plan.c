@@ -313,9 +313,7 @@ static enum err read_fields(struct exchange *exchange, struct tree *tree, const 
     if (object == NULL) {
         return ERR_OK;
     }
-    err = kind->builtin == KIND_SECRET
-              ? exchange_open_secret(exchange, object, &document)
-              : object_doc_of(object, kind, 0, &exchange->arena, &document);
+    err = exchange_open_object(exchange, kind, object, &document);
     if (err == ERR_OK) {
         *out_fields = rollback_restorable_fields(tree, kind, &document);
     }

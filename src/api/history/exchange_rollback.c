@@ -241,6 +241,10 @@ void exchange_rollback_predict(struct exchange *exchange)
     err = rollback_simulation_create(rollback->now, writing->operations, writing->count,
         writing->source.now_ms, &rollback->simulation);
     memory_account_leave();
+    if (err == ERR_OK) {
+        rollback_simulation_set_decrypter(
+            rollback->simulation, seal_keys_decrypter(exchange->shared->seal_keys.base));
+    }
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
         return;

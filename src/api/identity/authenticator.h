@@ -32,6 +32,8 @@ struct authenticator {
     void (*verify)(struct authenticator *authenticator, struct authenticator_request *request);
     /* Whether the current configuration has this issuer. */
     bool (*has_issuer)(struct authenticator *authenticator, struct bytes issuer);
+    /* Whether it allows anonymous requests for this path. NULL: it does. */
+    bool (*allows_anonymous)(struct authenticator *authenticator, struct bytes path);
 };
 
 #endif

@@ -49,4 +49,13 @@ const struct doc *exchange_verified_user(const struct exchange *exchange, struct
 /* Why `token` was rejected; "" if it was not. */
 const char *exchange_token_rejection(const struct exchange *exchange, struct bytes token);
 
+/* Whether the client is a trusted authenticating proxy, and names a user. */
+bool exchange_has_proxy_user(struct exchange *exchange);
+
+/* Make that user the actor. False: the request has failed. */
+bool exchange_take_proxy_user(struct exchange *exchange);
+
+/* Whether a request that names no user may go on as system:anonymous. */
+bool exchange_allows_anonymous(const struct exchange *exchange);
+
 #endif

@@ -62,11 +62,16 @@ enum err exchange_list_item_write(
     struct doc doc;
     enum err err;
 
+    if (exchange->media.form == MEDIA_PLAIN && exchange->route.kind->custom != NULL) {
+        return exchange_append_typed(exchange, object, out);
+    }
     if (exchange->media.form == MEDIA_PLAIN) {
         err = exchange_expose(exchange, object);
         return err == ERR_OK ? object_json_append(object, exchange->route.kind, out) : err;
     }
-    if (exchange_list_item_form(exchange) == OBJECT_ROW) {
+    if (exchange_list_item_form(exchange) == OBJECT_ROW &&
+        (object_text(object, OBJECT_ROW).size > 0 ||
+            !secret_is_in_object(exchange->route.kind, object))) {
         return table_row_append(object, exchange->route.kind,
             (int64_t)(exchange_now_ms(exchange) / 1000), scratch, out);
     }

@@ -141,6 +141,9 @@ enum err exchange_neighbour_doc(struct exchange *exchange, const struct object *
     if (has_reduced_pods(exchange)) {
         return reduce_pod(object, arena, out_doc);
     }
+    if (exchange->route.kind->custom != NULL && !is_neighbour) { /* Selectors may test any value. */
+        return exchange_doc_of(exchange, object, flags, arena, out_doc);
+    }
     err = object_doc_of(object, exchange->route.kind,
         is_neighbour ? flags & OBJECT_DOC_TYPED : flags, arena, out_doc);
     return err == ERR_OK && is_neighbour ? reduce_node(exchange, arena, out_doc) : err;

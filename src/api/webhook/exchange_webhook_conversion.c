@@ -142,6 +142,7 @@ static void run(struct exchange *exchange, enum err result)
     struct webhook_conversion job = {.cache = &conversion->cache,
         .definition = exchange->custom.definition,
         .to = exchange->route.kind,
+        .keys = exchange_secret_keys(exchange),
         .arena = &arena};
 
     if (result == ERR_OK) {

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/access/access_flags.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "schema/schema.h"
+#include "security/pki.h"
+#include "server/data_dir.h"
+#include "server/remote/admission_config.h"
 
 static bool read_ttl(const char *text, const char *fallback, uint64_t *out_ms)
 {
@@ -12,6 +16,11 @@ static bool read_ttl(const char *text, const char *fallback, uint64_t *out_ms)
 static bool is_v1beta1(const char *version)
 {
     return version == NULL || strcmp(version, "v1") != 0;
+}
+
+static bool is_false(const char *choice)
+{
+    return choice != NULL && strcmp(choice, "false") == 0;
 }
 
 static bool has_empty_item(const char *list)
@@ -68,7 +77,8 @@ const char *access_flags_read(
     struct review_settings *access = &out_flags->webhooks[REVIEW_ACCESS];
 
     *out_flags = (struct api_access_flags){.audiences = arguments_list(&arguments->api_audiences),
-        .admission_config = arguments->admission_control_config_file};
+        .refuses_anonymous = is_false(arguments->anonymous_auth),
+        .has_short_tokens = is_false(arguments->extend_tokens)};
     *token = (struct review_settings){.path = arguments->token_webhook_config_file,
         .is_v1beta1 = is_v1beta1(arguments->token_webhook_version)};
     *access = (struct review_settings){.path = arguments->access_webhook_config_file,
@@ -92,9 +102,94 @@ const char *access_flags_read(
     if (out_flags->audiences != NULL && has_empty_item(out_flags->audiences)) {
         return "--api-audiences: an audience is empty";
     }
-    if (is_api_off && (token->path != NULL || access->path != NULL ||
-                          out_flags->audiences != NULL || out_flags->admission_config != NULL)) {
+    if (is_api_off &&
+        (token->path != NULL || access->path != NULL || out_flags->audiences != NULL ||
+            arguments->admission_control_config_file != NULL)) {
         return "--api-audiences and the flags for webhooks have no effect with --api off";
     }
     return read_kubelet_options(arguments, is_api_off, &out_flags->kubelets);
+}
+
+static enum err load_proxy(struct env *env, const struct arguments *arguments, struct arena *arena,
+    struct api_access_flags *flags, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer ca = {.size_max = PKI_PEM_SIZE_MAX};
+    const struct proxy_headers proxy = {.ca_file = arguments->proxy_ca_file,
+        .allowed_names = bytes_of_string(arguments->proxy_allowed_names.text),
+        .username = bytes_of_string(arguments->proxy_username_headers.text),
+        .uid = bytes_of_string(arguments->proxy_uid_headers.text),
+        .group = bytes_of_string(arguments->proxy_group_headers.text),
+        .extra_prefix = bytes_of_string(arguments->proxy_extra_prefix.text)};
+    size_t given = proxy.allowed_names.size + proxy.username.size + proxy.uid.size +
+                   proxy.group.size + proxy.extra_prefix.size;
+    enum err err;
+
+    if (proxy.ca_file == NULL && given == 0) {
+        return ERR_OK;
+    }
+    if (proxy.ca_file == NULL || proxy.username.size == 0) {
+        return error_set(error, ERR_INVALID,
+            "an authenticating proxy needs --requestheader-client-ca-file and "
+            "--requestheader-username-headers");
+    }
+    err = data_dir_read_path(env, proxy.ca_file, &ca, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    flags->proxy = proxy;
+    flags->proxy_ca = text_format(arena, "%.*s", TEXT_OF(buffer_bytes(&ca)));
+    return pki_has_certificate(flags->proxy_ca)
+               ? ERR_OK
+               : error_set(error, ERR_INVALID, "%s: expected certificates in PEM", proxy.ca_file);
+}
+
+/* The value of a cluster-wide flag, which may be NULL. `usual` is stored as the default. */
+static struct bytes setting_of(const char *value, const char *usual)
+{
+    return value == NULL ? bytes_of(NULL, 0)
+                         : bytes_of_string(strcmp(value, usual) == 0 ? "" : value);
+}
+
+static bool are_mounts(struct bytes list)
+{
+    struct bytes from, to;
+
+    while (text_next(&list, ',', &to)) {
+        if (!text_next(&to, '=', &from) || !text_begins(from, "/") || !text_begins(to, "/")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum err access_flags_load(struct env *env, const struct arguments *arguments, struct arena *arena,
+    struct api_access_flags *flags, struct cluster_settings *out_settings, struct error *error)
+{
+    const struct admission_config_file file = {.path = arguments->admission_control_config_file,
+        .mounts = arguments_list(&arguments->admission_control_config_mounts)};
+    const char *version = arguments->tls_min_version;
+    struct bytes *values = out_settings->values;
+    enum err err = tls_policy_parse(version != NULL && strcmp(version, "VersionTLS13") == 0,
+        bytes_of_string(arguments->tls_cipher_suites.text), &flags->tls, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (file.mounts != NULL && (file.path == NULL || !are_mounts(bytes_of_string(file.mounts)))) {
+        return error_set(error, ERR_INVALID,
+            "--admission-control-config-mounts needs --admission-control-config-file, and absolute "
+            "paths as FROM=TO");
+    }
+    *out_settings = (struct cluster_settings){0};
+    values[SETTING_ADMISSION_PLUGINS] =
+        setting_of(arguments_list(&arguments->enable_admission_plugins), "none");
+    values[SETTING_NOT_READY_SECONDS] = setting_of(arguments->not_ready_seconds, "300");
+    values[SETTING_UNREACHABLE_SECONDS] = setting_of(arguments->unreachable_seconds, "300");
+    values[SETTING_ENCRYPT_RESOURCES] =
+        setting_of(arguments_list(&arguments->encrypt_resources), "none");
+    if (file.path != NULL) {
+        err = admission_config_load(
+            env, file, arena, &flags->webhook_credentials, out_settings, error);
+    }
+    return err == ERR_OK ? load_proxy(env, arguments, arena, flags, error) : err;
 }

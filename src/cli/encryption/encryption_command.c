@@ -16,6 +16,15 @@ enum { POLL_MS = 200, BODY_MAX = 256 };
 
 /* -- List -------------------------------------------------------------------------------------- */
 
+static void print_counts(const struct seal_query *query, uint64_t secrets, uint64_t others)
+{
+    if (query->others > 0) {
+        printf("  %-7" PRIu64 "  %" PRIu64, secrets, others);
+    } else {
+        printf("  %" PRIu64, secrets);
+    }
+}
+
 enum exit_code run_seal_list(const struct arguments *arguments)
 {
     AUTO(console_close) struct console console = {0};
@@ -34,15 +43,18 @@ enum exit_code run_seal_list(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&console, "encryption list", &error);
     }
-    printf("%-16s  %-10s  %s\n", "KEY", "REVISION", "SECRETS");
+    printf("%-16s  %-10s  SECRETS%s\n", "KEY", "REVISION", query.others > 0 ? "  OTHERS" : "");
     for (unsigned i = 0; i < query.count; i++) {
         char name[SEAL_KEYS_NAME_MAX];
         seal_keys_name(query.keys[i].id, name);
-        printf("%s  %-10" PRIu64 "  %" PRIu64 "%s\n", name, query.keys[i].revision,
-            query.keys[i].secrets, query.keys[i].is_made ? "" : " (being created)");
+        printf("%s  %-10" PRIu64, name, query.keys[i].revision);
+        print_counts(&query, query.keys[i].secrets, query.keys[i].others);
+        printf("%s\n", query.keys[i].is_made ? "" : " (being created)");
     }
-    if (query.plain > 0) {
-        printf("%-16s  %-10s  %" PRIu64 "\n", "none", "", query.plain);
+    if (query.plain + query.plain_others > 0) {
+        printf("%-16s  %-10s", "none", "");
+        print_counts(&query, query.plain, query.plain_others);
+        printf("\n");
     }
     return EXIT_CODE_OK;
 }
@@ -91,7 +103,7 @@ static enum err pause_polling(struct console *console, struct error *error)
     return ERR_OK;
 }
 
-/* Wait until all Secrets are encrypted with key `id`. Fails after --timeout without progress. */
+/* Wait until all objects are encrypted with key `id`. Fails after --timeout without progress. */
 static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_SIZE],
     struct seal_query *query, struct error *error)
 {
@@ -112,21 +124,23 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
         }
         newest = seal_query_newest(query);
         if (newest != NULL && memcmp(newest->id, id, SEAL_ID_SIZE) == 0) {
-            if (newest->secrets == query->secrets) {
+            uint64_t count = newest->secrets + newest->others;
+
+            if (count == query->secrets + query->others) {
                 return ERR_OK;
             }
             if (progress.total == 0) {
-                progress_init(&progress, "encrypting", query->secrets);
+                progress_init(&progress, "encrypting", query->secrets + query->others);
             }
-            changed_ms = newest->secrets != done ? env_now_ms(console->env) : changed_ms;
-            done = newest->secrets;
+            changed_ms = count != done ? env_now_ms(console->env) : changed_ms;
+            done = count;
             progress_step(&progress, done);
         }
         if (env_now_ms(console->env) - changed_ms > console->timeout_ms) {
             return error_set(error, ERR_TIMEOUT,
                 "the leader continues in the background; %" PRIu64 " of %" PRIu64
-                " Secrets are re-encrypted so far, see reckon encryption list",
-                done, query->secrets);
+                " objects are re-encrypted so far, see reckon encryption list",
+                done, query->secrets + query->others);
         }
         err = pause_polling(console, error);
         if (err != ERR_OK) {
@@ -156,10 +170,12 @@ enum exit_code run_seal_rotate(const struct arguments *arguments)
         return console_fail(&console, "encryption rotate", &error);
     }
     seal_keys_name(id, name);
+    printf("%" PRIu64 " Secrets", query.secrets);
+    if (query.others > 0) {
+        printf(" and %" PRIu64 " other objects", query.others);
+    }
     printf(
-        "%" PRIu64
-        " Secrets are encrypted with key %s: save it to restore backups (reckon encryption key)\n",
-        query.secrets, name);
+        " are encrypted with key %s: save it to restore backups (reckon encryption key)\n", name);
     return EXIT_CODE_OK;
 }
 

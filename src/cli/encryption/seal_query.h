@@ -14,14 +14,16 @@ struct seal_query_key {
     uint8_t id[SEAL_ID_SIZE];
     uint64_t revision; /* The revision at which the key was created. */
     uint64_t secrets;  /* Secrets that use it; set by seal_query_secrets(). */
+    uint64_t others;   /* The same for ConfigMaps and custom resources. */
     bool is_made;      /* False while the key is requested but not yet generated. */
 };
 
 struct seal_query {
     struct seal_query_key keys[SEAL_KEYS_MAX]; /* The newest first. */
     unsigned count;
-    uint64_t secrets; /* The total number of Secrets. */
-    uint64_t plain;   /* Secrets that are not fully encrypted with a single key. */
+    uint64_t secrets;              /* The total number of Secrets. */
+    uint64_t plain;                /* Secrets that are not fully encrypted with a single key. */
+    uint64_t others, plain_others; /* The same for other objects that are or should be encrypted. */
 };
 
 /* List the cluster's keys. Unless `opened` is NULL, each key that it can decrypt is added to it. */
@@ -35,11 +37,11 @@ const struct seal_query_key *seal_query_newest(const struct seal_query *query);
  * --data. */
 void seal_query_open(struct console *console, struct seal_keys *out_keys);
 
-/* Count the Secrets that each key in `query` encrypts. */
+/* Count the objects that each key in `query` encrypts. */
 MUST_USE enum err seal_query_secrets(
     struct console *console, struct seal_query *query, struct error *error);
 
-/* The keys and the total number of Secrets, read from a state instead of a server. */
+/* The keys and the total numbers of objects, read from a state instead of a server. */
 MUST_USE enum err seal_query_view(
     const struct view *view, struct seal_query *out_query, struct error *error);
 

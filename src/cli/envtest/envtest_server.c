@@ -9,6 +9,7 @@
 #include "cli/local/hollow.h"
 #include "cli/server_command.h"
 #include "server/data_dir.h"
+#include "server/remote/admission_config.h"
 
 #define DISABLED "dns,servicelb,local-storage"
 
@@ -143,9 +144,7 @@ enum err envtest_serve(
         .api = backend_address(
             &server.arena, text_or(flags->bind_address, "127.0.0.1"), (int64_t)port),
         .token_auth_file = flags->token_auth_file,
-        .access = {.audiences = flags->audiences,
-            .admission_config = flags->admission_config,
-            .test_keys = &server.keys},
+        .access = {.audiences = flags->audiences, .test_keys = &server.keys},
         .service_cidr = flags->service_range,
         .cluster = {.issuers = text_or(flags->issuer, ""),
             .node_ports = text_or(flags->node_port_range, ""),
@@ -154,6 +153,12 @@ enum err envtest_serve(
                                                                      : DISABLED)},
         .is_api_only = flags->nodes == NULL,
         .journal_size = JOURNAL_SIZE};
+    if (flags->admission_config != NULL &&
+        admission_config_load(env, (struct admission_config_file){.path = flags->admission_config},
+            &server.arena, &server.options.access.webhook_credentials,
+            &server.options.cluster.settings, error) != ERR_OK) {
+        return error->code;
+    }
     if (env_timer_create(env, on_loop_started, &server, &server.timer) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }

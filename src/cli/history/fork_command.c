@@ -267,6 +267,7 @@ static enum err fork_stopped_server(
     AUTO(data_log_close) struct data_log source = {0};
     AUTO(view_release) struct view *view = NULL;
     AUTO(view_release) struct view *created = NULL;
+    AUTO(seal_keys_deinit) struct seal_keys roots = {0};
     struct forking *forking = data;
     const struct arguments *arguments = forking->arguments;
     struct fork_choice choice = {
@@ -275,6 +276,13 @@ static enum err fork_stopped_server(
 
     if (err == ERR_OK) {
         err = read_historical_state(&source, arguments, env_wall_ms(env), &choice, &view, error);
+    }
+    if (err == ERR_OK && !choice.has_secrets && fork_view_uses_key(view)) {
+        /* The root keys are needed only if an object is encrypted. */
+        (void)!seal_file_load(env, arguments->source, &roots, &(struct error){0});
+        choice.decrypter = seal_keys_decrypter(&roots);
+        env_random(env, choice.key, sizeof choice.key);
+        err = store_keys(env, dir, bytes_of(choice.key, sizeof choice.key), error);
     }
     if (err == ERR_OK) {
         err = fork_view_make(view, &choice, &created);

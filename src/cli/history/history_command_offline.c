@@ -18,8 +18,11 @@ enum err history_command_query_offline(const char *dir, const struct query_quest
     struct past_log log;
     AUTO(secret_reader_deinit) struct secret_reader reader = {0};
     AUTO(view_release) struct view *types = NULL;
-    struct history_query history_query = {
-        .log = &log, .flags = QUERY_ACTORS, .open = secret_reader_open, .data = &reader};
+    struct history_query history_query = {.log = &log,
+        .flags = QUERY_ACTORS,
+        .open = secret_reader_open,
+        .decrypt = secret_reader_decrypt,
+        .data = &reader};
     struct error ignored = {0};
     enum err err = env_posix_create(&env);
 

@@ -11,6 +11,7 @@
 #include "cli/data_log.h"
 #include "cli/history/console_log.h"
 #include "cli/progress.h"
+#include "server/seal_file.h"
 
 enum { LINE_MAX_SIZE = 512, TEXT_MAX = 1 << 20 };
 
@@ -110,16 +111,23 @@ static void on_reached(void *data, uint64_t index)
 }
 
 /* Verify the controller decisions in `log`, which spans `first` to `last`, and print the result. */
-static enum err run(const struct arguments *arguments, struct past_log log, uint64_t first,
-    uint64_t last, bool *out_is_same)
+static enum err run(struct env *env, const struct arguments *arguments, struct past_log log,
+    uint64_t first, uint64_t last, bool *out_is_same)
 {
     AUTO(decision_check_deinit) struct decision_check decision_check = {0};
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
+    AUTO(seal_keys_deinit) struct seal_keys roots = {0};
     struct tracker tracker = {0};
-    const struct decision_check_task task = {
-        .log = &log, .from = arguments->from, .on_reached = on_reached, .data = &tracker};
+    const struct decision_check_task task = {.log = &log,
+        .from = arguments->from,
+        .decrypter = seal_keys_decrypter(&roots),
+        .on_reached = on_reached,
+        .data = &tracker};
     enum err err;
 
+    if (arguments->data != NULL) { /* Only policies that read encrypted objects need the keys. */
+        (void)!seal_file_load(env, arguments->data, &roots, &(struct error){0});
+    }
     log.last_index = arguments->to != 0 && arguments->to < last ? arguments->to : last;
     progress_init(&tracker.progress, "replaying", log.last_index + 1 - first);
     err = decision_check_run(&task, &decision_check);
@@ -148,7 +156,7 @@ static enum exit_code verify_offline(const struct arguments *arguments)
         err = data_log_open(env, arguments->data, &data_log, &error);
     }
     if (err == ERR_OK) {
-        err = run(arguments, data_log_read_past(&data_log), data_log.stat.index_first,
+        err = run(env, arguments, data_log_read_past(&data_log), data_log.stat.index_first,
             data_log_last(&data_log), &is_same);
     }
     if (err != ERR_OK) {
@@ -171,7 +179,7 @@ static enum exit_code verify_live(const struct arguments *arguments)
         err = console_log_open(&console, &log, &error);
     }
     if (err == ERR_OK) {
-        err = run(arguments, log.log, log.first, log.log.last_index, &is_same);
+        err = run(console.env, arguments, log.log, log.first, log.log.last_index, &is_same);
     }
     if (err != ERR_OK) {
         if (error.code == ERR_OK) {

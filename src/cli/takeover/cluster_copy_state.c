@@ -14,6 +14,7 @@
 #include "schema/field/field.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/registry/type_registry.h"
 #include "state/view_config.h"
 #include "writer/writing.h"
 
@@ -97,26 +98,32 @@ static enum err add_key(
     return add(building, writing.operations[0].key, writing.operations[0].payload);
 }
 
-static enum err encrypt_secret(struct building *building, const struct object *secret)
+/* Encrypt the Secrets, and the resources that the settings name. */
+static enum err encrypt_all(struct building *building)
 {
+    AUTO(view_release) struct view *view = view_create(&building->map, NULL, NULL, &building->stat);
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
-    struct doc doc;
-    enum err err = object_doc_of(secret, builtin_kind(KIND_SECRET), 0, &building->arena, &doc);
+    struct object_map_cursor cursor;
+    const struct object *object;
 
-    if (err != ERR_OK) {
-        return err;
+    object_map_seek(&cursor, view_map(view), bytes_of_string(""));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct object_key key = lookup_key(object);
+        const struct schema_kind *kind = registry_kind_of(view, &key);
+        enum err err;
+
+        if (kind == NULL || !secret_is_required(view, kind) || secret_is_public(&key)) {
+            continue;
+        }
+        buffer_clear(&body);
+        err = secret_rekey(view, object, (struct secret_decrypter){0}, building->key, &body);
+        if (err != ERR_OK) {
+            return err;
+        }
+        object_unref(object_map_put(&building->map,
+            object_create(&(struct object_parts){object_key_encoded(object), object_uid(object),
+                object_created_revision(object), object_revision(object), buffer_bytes(&body)})));
     }
-    err = secret_close(building->key, object_uid(secret), &doc, &building->arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_doc_pack(&doc, &building->arena, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    object_unref(object_map_put(&building->map,
-        object_create(&(struct object_parts){object_key_encoded(secret), object_uid(secret),
-            object_created_revision(secret), object_revision(secret), buffer_bytes(&body)})));
     return ERR_OK;
 }
 
@@ -166,9 +173,10 @@ static enum err build(struct building *building, const struct view *view, struct
         arena_reset(&building->arena);
         if (text_is(lookup_key(object).resource, "services")) {
             err = reserve_ports(building, object);
-        } else if (root != NULL && text_is(lookup_key(object).resource, "secrets")) {
-            err = encrypt_secret(building, object);
         }
+    }
+    if (err == ERR_OK && root != NULL) {
+        err = encrypt_all(building);
     }
     object_map_seek(&cursor, &building->map, bytes_of_string(""));
     while ((object = object_map_next(&cursor)) != NULL) {

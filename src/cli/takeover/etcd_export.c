@@ -120,7 +120,7 @@ static void begin_resource(
     conversion->schema = kind->custom == NULL ? find_schema(&export->openapi, kind) : NULL;
     if (err != ERR_OK) {
         findings_add(export->findings, FINDING_BLOCKER,
-            "%s: add a valid aescbc or aesgcm provider to the EncryptionConfiguration",
+            "%s: add a valid aescbc, aesgcm or secretbox provider to the EncryptionConfiguration",
             kind->plural);
     } else if (conversion->encryption.is_fallback) {
         findings_add(export->findings, FINDING_LOSS,
@@ -128,6 +128,11 @@ static void begin_resource(
             "encryption provider",
             kind->plural,
             conversion->encryption.key.secret.size > 0 ? "with another key" : "unencrypted");
+    } else if (conversion->encryption.key.secret.size == 0 && !secret_has(kind) &&
+               secret_is_required(export->view, kind)) {
+        findings_add(export->findings, FINDING_LOSS,
+            "%s: stored unencrypted, unless you add them to the EncryptionConfiguration",
+            kind->plural);
     }
 }
 
@@ -153,7 +158,7 @@ static enum err convert(struct conversion *conversion, const struct object *obje
     enum err err = object_doc_of(
         object, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, &conversion->arena, &doc);
 
-    if (err == ERR_OK && secret_has(kind)) {
+    if (err == ERR_OK && secret_is_in_object(kind, object)) {
         err = secret_open(&keys, object_uid(object), &doc, &conversion->arena, &doc);
     }
     if (err != ERR_OK) {

@@ -115,14 +115,18 @@ static enum err choose_provider(
     const struct doc *providers, struct arena *arena, struct etcd_encryption *out_encryption)
 {
     for (uint32_t i = 0; i < array_count(providers); i++) {
-        const struct doc *gcm = tree_at(&providers->elements[i], "aesgcm.keys.0");
-        const struct doc *key =
-            gcm != NULL ? gcm : tree_at(&providers->elements[i], "aescbc.keys.0");
+        out_encryption->is_fallback = i > 0;
+        if (tree_at(&providers->elements[i], "identity") != NULL) {
+            return ERR_OK;
+        }
+        for (enum apiserver_provider provider = 0; provider < PROVIDERS; provider++) {
+            const struct doc *key =
+                tree_at(tree_at(&providers->elements[i], apiserver_providers[provider]), "keys.0");
 
-        if (key != NULL || tree_at(&providers->elements[i], "identity") != NULL) {
-            out_encryption->is_fallback = i > 0;
-            out_encryption->key.is_gcm = gcm != NULL;
-            return key != NULL ? read_key(key, arena, &out_encryption->key) : ERR_OK;
+            if (key != NULL) {
+                out_encryption->key.provider = provider;
+                return read_key(key, arena, &out_encryption->key);
+            }
         }
     }
     return ERR_UNSUPPORTED;

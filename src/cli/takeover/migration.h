@@ -203,4 +203,7 @@ MUST_USE enum err handback_predict(struct migration *migration, const struct doc
  * later. */
 MUST_USE enum err handback_log_end(struct migration *migration, const char **out_text);
 
+/* Report the security settings that the returning kube-apiserver would not have, as losses. */
+void handback_check_settings(struct migration *migration, const struct view *view);
+
 #endif

@@ -333,6 +333,7 @@ enum err handback_check(struct migration *migration)
             (view_stat(view)->revision / REVISION_STEP + 2) * REVISION_STEP));
     migration_set(migration, "suffix",
         migration_format(migration, "before-handback-%" PRIu64, env_wall_ms(migration->env)));
+    handback_check_settings(migration, view);
     migration_set(migration, "seeded", "");
     migration_set(migration, "logEnd", "");
     findings_add(&migration->findings, FINDING_DIFFERENCE,

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/kubernetes_version.h"
 #include "base/text.h"
+#include "cli/access/access_flags.h"
 #include "cli/recovery/initial_state.h"
 #include "cli/recovery/new_cluster.h"
 #include "cli/server_command.h"
@@ -21,7 +22,6 @@
 #include "schema/field/field.h"
 #include "server/config/config_keeper.h"
 #include "server/data_dir.h"
-#include "server/remote/admission_config.h"
 #include "server/seal_file.h"
 
 enum { MINOR_MIN = 34, MINOR_MAX = KUBERNETES_MINOR + 1 };
@@ -92,6 +92,8 @@ static enum err translate_flags(struct migration *migration)
     const struct static_pod *api = &migration->pods[COMPONENT_APISERVER];
     const char *path = static_pod_path(api, "tls-cert-file");
     struct tree *tree = &migration->findings.tree;
+    const struct flag_files files =
+        flag_translation_read_files(migration->env, migration->pods, &migration->arena);
     struct bytes certificate;
     struct doc settings;
     enum err err = migration_read(migration, path, &certificate);
@@ -102,8 +104,8 @@ static enum err translate_flags(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    settings = flag_translation_run(migration->pods, migration->arguments->ignore_flags.text,
-        buffer_bytes(&names), &migration->findings);
+    settings = flag_translation_run(migration->pods, &files,
+        migration->arguments->ignore_flags.text, buffer_bytes(&names), &migration->findings);
     tree_set(tree, &settings, "listen", doc_text(migration_get(migration, "listen")));
     tree_set(tree, &settings, "api",
         doc_text(migration_join_address(migration,
@@ -119,7 +121,7 @@ static enum err translate_flags(struct migration *migration)
 static enum err read_settings(struct migration *migration, struct buffer *out_config)
 {
     const struct doc *settings = tree_at(&migration->progress, "settings");
-    struct webhook_credentials credentials;
+    struct api_access_flags access = {0};
     struct arguments flags = {0};
     struct cluster_config_input cluster;
     enum err err = ERR_OK;
@@ -130,14 +132,14 @@ static enum err read_settings(struct migration *migration, struct buffer *out_co
             migration_format(migration, "%.*s", TEXT_OF(doc_bytes(&settings->members[i].value))),
             &migration->error);
     }
-    if (err == ERR_OK && flags.admission_control_config_file != NULL) {
-        err = admission_config_load(migration->env, flags.admission_control_config_file,
-            &migration->arena, &credentials, &migration->error);
+    cluster = server_command_cluster_flags(&flags);
+    if (err == ERR_OK) {
+        err = access_flags_load(migration->env, &flags, &migration->arena, &access,
+            &cluster.settings, &migration->error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    cluster = server_command_cluster_flags(&flags);
     return config_keeper_encode_initial(
         &cluster, flags.service_cidr, out_config, &migration->error);
 }

@@ -96,7 +96,11 @@ static struct bytes volume_path(const struct static_pod *pod, const struct doc *
 
 const char *static_pod_path(const struct static_pod *pod, const char *name)
 {
-    const char *path = static_pod_flag(pod, name, "");
+    return static_pod_host_path(pod, static_pod_flag(pod, name, ""));
+}
+
+const char *static_pod_host_path(const struct static_pod *pod, const char *path)
+{
     struct bytes found = {0};
     size_t longest = 0;
 

@@ -38,6 +38,9 @@ const char *static_pod_flag(const struct static_pod *pod, const char *name, cons
 /* Where the file that a flag names is on the host; "" if the flag is absent or no volume has it. */
 const char *static_pod_path(const struct static_pod *pod, const char *name);
 
+/* The same for a path in the container. */
+const char *static_pod_host_path(const struct static_pod *pod, const char *path);
+
 /* Set a flag in the manifest `pod->doc`. An allocation failure is recorded in pod->tree.err. */
 void static_pod_set(struct static_pod *pod, const char *name, const char *value);
 

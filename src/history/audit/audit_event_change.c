@@ -231,6 +231,13 @@ static void redact_secret(struct tree *tree, struct doc *secret)
     }
 }
 
+static void mask_encrypted(struct tree *tree, struct doc *object)
+{
+    if (tree->err == ERR_OK && secret_is_in_doc(object)) {
+        tree->err = secret_mask_all(object, doc_text(REDACTED), tree->arena);
+    }
+}
+
 /* Derive a request body that would have produced this change. The log stores only the result of a
  * request, not its body. */
 static enum err derive_request(struct tree *tree, const struct change *change,
@@ -293,6 +300,9 @@ static enum err add_objects(struct tree *tree, const struct change *change,
     if (secret_has(kind)) {
         redact_secret(tree, &draft->request_object);
         redact_secret(tree, &draft->response_object);
+    } else if (secret_is_optional(kind)) {
+        mask_encrypted(tree, &draft->request_object);
+        mask_encrypted(tree, &draft->response_object);
     }
     return tree->err;
 }

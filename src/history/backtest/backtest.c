@@ -187,7 +187,7 @@ static enum err open_object(
     if (object == NULL) {
         return ERR_OK;
     }
-    return secret_has(kind) && history_query->open != NULL
+    return secret_is_in_object(kind, object) && history_query->open != NULL
                ? history_query->open(history_query->data, kind, object, &state->scratch, out_doc)
                : object_doc_of(object, kind, 0, &state->scratch, out_doc);
 }
@@ -202,6 +202,7 @@ static enum err evaluate_request(struct run_state *state, struct view *before)
         .data = state,
         .arena = &state->scratch,
         .caller = backtest_request_caller(request),
+        .decrypter = state->history_query->decrypter,
         .report = &annotations};
     struct writing writing;
     enum err err = open_object(state, request->change->before, &request->old);

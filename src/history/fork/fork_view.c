@@ -7,6 +7,8 @@
 #include "schema/builtin.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/registry/type_registry.h"
+#include "state/view_config.h"
 #include "writer/secret.h"
 
 enum { ARENA_MAX = 64 << 20, BODY_MAX = 1024 };
@@ -67,6 +69,16 @@ static void drop_foreign(struct builder *builder, bool has_secrets)
 
 /* -- Secrets ----------------------------------------------------------------------------------- */
 
+static void replace_body(
+    struct builder *builder, const struct object *object, const struct buffer *body)
+{
+    put(builder, &(struct object_parts){.key = object_key_encoded(object),
+                     .uid = object_uid(object),
+                     .created_revision = object_created_revision(object),
+                     .revision = object_revision(object),
+                     .body = buffer_bytes(body)});
+}
+
 static enum err blank(struct builder *builder, const struct object *object, struct arena *arena)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
@@ -84,11 +96,7 @@ static enum err blank(struct builder *builder, const struct object *object, stru
     if (err != ERR_OK) {
         return err;
     }
-    put(builder, &(struct object_parts){.key = object_key_encoded(object),
-                     .uid = object_uid(object),
-                     .created_revision = object_created_revision(object),
-                     .revision = object_revision(object),
-                     .body = buffer_bytes(&body)});
+    replace_body(builder, object, &body);
     return ERR_OK;
 }
 
@@ -103,6 +111,35 @@ static enum err blank_secrets(struct builder *builder)
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         arena_reset(&arena);
         err = blank(builder, object, &arena);
+    }
+    return err;
+}
+
+static enum err rekey_others(struct builder *builder, const struct fork_choice *choice)
+{
+    AUTO(seal_key_destroy) struct seal_key *key = NULL;
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct object_map_cursor cursor;
+    const struct object *object;
+    enum err err = seal_key_create(choice->key, choice->key + SEAL_ID_SIZE, &key);
+
+    object_map_seek(&cursor, view_map(builder->from), bytes_of_string(""));
+    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+        const struct schema_kind *kind = NULL;
+        struct object_key name;
+
+        if (seal_is_in(object_body(object)) &&
+            object_key_decode(object_key_encoded(object), &name) == ERR_OK) {
+            kind = registry_kind_of(builder->from, &name);
+        }
+        if (kind == NULL || !secret_is_optional(kind)) {
+            continue;
+        }
+        buffer_clear(&body);
+        err = secret_rekey(builder->from, object, choice->decrypter, key, &body);
+        if (err == ERR_OK) {
+            replace_body(builder, object, &body);
+        }
     }
     return err;
 }
@@ -163,6 +200,9 @@ enum err fork_view_make(struct view *view, const struct fork_choice *choice, str
     object_map_ref(view_map(view), &builder.map);
     drop_foreign(&builder, choice->has_secrets);
     err = choice->has_secrets ? ERR_OK : blank_secrets(&builder);
+    if (err == ERR_OK && !choice->has_secrets && fork_view_uses_key(view)) {
+        err = rekey_others(&builder, choice);
+    }
     if (err == ERR_OK) {
         err = put_marks(&builder, &choice->origin);
     }
@@ -172,4 +212,12 @@ enum err fork_view_make(struct view *view, const struct fork_choice *choice, str
     }
     object_map_deinit(&builder.map);
     return err;
+}
+
+/* A cluster without a ClusterConfig has never encrypted anything but Secrets. */
+bool fork_view_uses_key(const struct view *view)
+{
+    const struct object_key key = view_config_key();
+
+    return view_get(view, &key) != NULL;
 }

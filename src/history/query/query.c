@@ -242,9 +242,16 @@ static enum err open_object(const struct history_query *history_query,
     const struct schema_kind *kind, const struct object *object, struct arena *arena,
     struct doc *out_doc)
 {
-    return history_query->open == NULL || kind->custom != NULL
-               ? object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, arena, out_doc)
-               : history_query->open(history_query->data, kind, object, arena, out_doc);
+    enum err err;
+
+    if (history_query->open != NULL && kind->custom == NULL) {
+        return history_query->open(history_query->data, kind, object, arena, out_doc);
+    }
+    err = object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, arena, out_doc);
+    if (err == ERR_OK) {
+        query_decrypt(history_query, kind, object, arena, out_doc);
+    }
+    return err;
 }
 
 /* Two versions of an object. A missing version is a null document. */
@@ -371,4 +378,13 @@ enum err query_describe(const struct history_query *history_query, struct tree *
     tree_set(tree, &item, "who", query_author(history_query, tree, change));
     *out_item = item;
     return err != ERR_OK ? err : tree->err;
+}
+
+void query_decrypt(const struct history_query *history_query, const struct schema_kind *kind,
+    const struct object *object, struct arena *arena, struct doc *doc)
+{
+    if (history_query->decrypt != NULL && kind->custom != NULL &&
+        secret_is_in_object(kind, object)) {
+        history_query->decrypt(history_query->data, object, arena, doc);
+    }
 }

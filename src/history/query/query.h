@@ -16,6 +16,7 @@
 
 #include "history/diff/diff.h"
 #include "history/replay/past.h"
+#include "writer/secret.h"
 
 enum query_flag {
     QUERY_SECRETS = 1, /* Show Secret values. */
@@ -35,6 +36,9 @@ struct history_query {
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);
+    struct secret_decrypter decrypter; /* For the parameters of policies; may be zeroed. */
+    /* Decrypt `doc`, a document of `object`, as far as there are keys; may be NULL. */
+    void (*decrypt)(void *data, const struct object *object, struct arena *arena, struct doc *doc);
     /* Whether the user may see this change; NULL: the user may see all. */
     bool (*is_allowed)(void *data, const struct past_change *change);
     void *data;
@@ -87,5 +91,9 @@ bool query_is_visible(const struct history_query *history_query, const struct pa
  */
 MUST_USE enum err query_describe(const struct history_query *history_query, struct tree *tree,
     struct arena *scratch, const struct past_change *change, struct doc *out_item);
+
+/* Decrypt `doc`, a document of `object`, if that is an encrypted custom resource. */
+void query_decrypt(const struct history_query *history_query, const struct schema_kind *kind,
+    const struct object *object, struct arena *arena, struct doc *doc);
 
 #endif

@@ -124,6 +124,7 @@ static void attribute_mutated(struct blame *blame, const struct past_change *cha
                             &object) != ERR_OK) {
         return;
     }
+    query_decrypt(blame->history_query, kind, change->after, scratch->arena, &object);
     for (uint32_t i = 0; i < changed->count; i++) {
         places_add(&paths, changed->fields[i].path, i);
     }
@@ -265,6 +266,7 @@ static enum err attribute_remaining(struct blame *blame)
     if (err != ERR_OK) {
         return err;
     }
+    query_decrypt(blame->history_query, kind, blame->object, tree->arena, &object);
     managers = GET(&object, Object.metadata.managedFields);
     for (uint32_t i = tree_count(managers);
          i > 0 && managers->type == DOC_ARRAY && blame->pending > 0; i--) {

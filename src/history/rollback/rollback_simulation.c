@@ -61,6 +61,7 @@ struct pending {
 
 struct rollback_simulation {
     struct state *state;
+    struct secret_decrypter decrypter;
     struct crew *crews[GROUPS];
     uint64_t clocks_ms[GROUPS];
     const struct reactor *frozen[CREW_REACTORS_MAX];
@@ -145,7 +146,13 @@ static void on_event(void *data, const struct reactor_event *event)
     }
 }
 
+static struct secret_decrypter decrypter_of(void *data)
+{
+    return ((struct rollback_simulation *)data)->decrypter;
+}
+
 static const struct crew_ops ops = {.propose = propose,
+    .decrypter = decrypter_of,
     .view = current_view,
     .now = monotonic_ms,
     .random = fill_random,
@@ -412,6 +419,12 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     *out_simulation = simulation;
     simulation = NULL;
     return ERR_OK;
+}
+
+void rollback_simulation_set_decrypter(
+    struct rollback_simulation *simulation, struct secret_decrypter decrypter)
+{
+    simulation->decrypter = decrypter;
 }
 
 void rollback_simulation_destroy(struct rollback_simulation **pointer)

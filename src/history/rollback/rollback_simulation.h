@@ -17,6 +17,7 @@
 
 #include "state/command.h"
 #include "state/view.h"
+#include "writer/secret.h"
 
 #define ROLLBACK_SIMULATION_RECONCILES_MAX 1000000u
 #define ROLLBACK_SIMULATION_BYTES_MAX (64 << 20)
@@ -43,6 +44,10 @@ extern const struct reactor rollback_simulation_node;
  * state_apply(). */
 MUST_USE enum err rollback_simulation_create(struct view *now, const struct operation *operations,
     uint32_t count, uint64_t now_ms, struct rollback_simulation **out_simulation);
+
+/* Let admission policies read encrypted objects. Call this before the first step. */
+void rollback_simulation_set_decrypter(
+    struct rollback_simulation *simulation, struct secret_decrypter decrypter);
 
 /* Free `*simulation`, which may be NULL, and set it to NULL. */
 void rollback_simulation_destroy(struct rollback_simulation **simulation);

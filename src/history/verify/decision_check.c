@@ -281,6 +281,7 @@ static enum err repeat_reconcile(
         .reaction = checker->reaction,
         .is_over_quota = look->trigger == ORIGIN_QUOTA,
         .webhook_cache = &cache,
+        .decrypter = checker->task->decrypter,
         .on_decided = on_decided,
         .on_command = on_command,
         .data = checker};

@@ -22,6 +22,7 @@
 
 #include "base/buffer.h"
 #include "history/replay/past_log.h"
+#include "writer/secret.h"
 
 #define DECISION_CHECK_AHEAD 65536u
 #define DECISION_CHECK_AHEAD_SIZE (64u << 20)
@@ -55,6 +56,7 @@ struct decision_check {
 struct decision_check_task {
     const struct past_log *log;
     uint64_t from; /* First entry whose decision is checked; earlier ones are only replayed. */
+    struct secret_decrypter decrypter;              /* For policies that read encrypted objects. */
     void (*on_reached)(void *data, uint64_t index); /* Reports progress; may be NULL. */
     void *data;
 };

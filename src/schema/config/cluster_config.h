@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/ip.h"
+#include "schema/config/cluster_setting.h"
 #include "schema/tree.h"
 
 #define CLUSTER_CONFIG_RESOURCE "clusterconfigs"
@@ -51,6 +52,7 @@ struct cluster_config_input {
     struct bytes cluster_cidr, domain, node_ports, disable;
     uint64_t node_mask, node_mask6;
     struct bytes issuers, jwks_uri;
+    struct cluster_settings settings; /* For cluster_settings_override(). */
 };
 
 /* The settings of a cluster that has no ClusterConfig object. */

@@ -8,8 +8,6 @@
 #include "schema/field/field.h"
 #include "schema/schema.h"
 
-#define PREFIX "pod-security.kubernetes.io/"
-
 /* -- Labels ------------------------------------------------------------------------------------ */
 
 static const char *const levels[] = {"privileged", "baseline", "restricted"};
@@ -50,22 +48,31 @@ static bool read_version(struct bytes text, uint32_t *out_minor)
     return true;
 }
 
-struct pod_security pod_security_of(const struct doc *namespace, enum pod_security_mode mode)
+struct pod_security pod_security_of(
+    const struct doc *namespace, struct bytes defaults, enum pod_security_mode mode)
 {
     const struct doc *labels = GET(namespace, Namespace.metadata.labels);
     struct pod_security security = {.minor = POD_SECURITY_LATEST};
     char key[64];
     const struct doc *value;
+    struct bytes item, name;
 
+    while (text_next(&defaults, ',', &item) && text_next(&item, '=', &name)) {
+        if (text_is(name, modes[mode])) {
+            (void)read_level(item, &security.level);
+        } else if (text_begins(name, modes[mode])) {
+            (void)read_version(item, &security.minor);
+        }
+    }
     if (labels == NULL) {
         return security;
     }
-    (void)snprintf(key, sizeof key, PREFIX "%s", modes[mode]);
+    (void)snprintf(key, sizeof key, POD_SECURITY_PREFIX "%s", modes[mode]);
     value = doc_get(labels, bytes_of_string(key));
     if (value != NULL && value->type == DOC_STRING) {
         (void)read_level(doc_bytes(value), &security.level);
     }
-    (void)snprintf(key, sizeof key, PREFIX "%s-version", modes[mode]);
+    (void)snprintf(key, sizeof key, POD_SECURITY_PREFIX "%s-version", modes[mode]);
     value = doc_get(labels, bytes_of_string(key));
     if (value != NULL && value->type == DOC_STRING) {
         (void)read_version(doc_bytes(value), &security.minor);
@@ -81,12 +88,12 @@ const char *pod_security_label_error(struct bytes key, struct bytes value)
     for (size_t i = 0; i < POD_SECURITY_MODES; i++) {
         char name[64];
 
-        (void)snprintf(name, sizeof name, PREFIX "%s", modes[i]);
+        (void)snprintf(name, sizeof name, POD_SECURITY_PREFIX "%s", modes[i]);
         if (text_is(key, name)) {
             return read_level(value, &level) ? NULL
                                              : "must be one of privileged, baseline, restricted";
         }
-        (void)snprintf(name, sizeof name, PREFIX "%s-version", modes[i]);
+        (void)snprintf(name, sizeof name, POD_SECURITY_PREFIX "%s-version", modes[i]);
         if (text_is(key, name)) {
             return read_version(value, &minor) ? NULL : "must be \"latest\" or \"v1.x\"";
         }

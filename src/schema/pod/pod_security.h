@@ -18,6 +18,7 @@ enum pod_security_level { POD_SECURITY_PRIVILEGED, POD_SECURITY_BASELINE, POD_SE
 
 enum pod_security_mode { POD_SECURITY_ENFORCE, POD_SECURITY_AUDIT, POD_SECURITY_WARN };
 
+#define POD_SECURITY_PREFIX "pod-security.kubernetes.io/"
 #define POD_SECURITY_MODES 3
 #define POD_SECURITY_LATEST UINT32_MAX
 
@@ -26,9 +27,11 @@ struct pod_security {
     uint32_t minor; /* The rules of Kubernetes 1.minor apply; or POD_SECURITY_LATEST. */
 };
 
-/* Read the policy from a namespace's labels. A missing label means privileged, and an invalid level
- * means restricted. */
-struct pod_security pod_security_of(const struct doc *namespace, enum pod_security_mode mode);
+/* Read the policy from a namespace's labels, or else from `defaults`, such as
+ * "enforce=baseline,enforce-version=v1.30". No level means privileged, and an invalid one
+ * restricted. */
+struct pod_security pod_security_of(
+    const struct doc *namespace, struct bytes defaults, enum pod_security_mode mode);
 
 /* Return the error for an invalid Pod Security label. Returns NULL if the value is valid or `key`
  * is another label. */

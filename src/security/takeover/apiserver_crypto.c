@@ -7,8 +7,11 @@
 #include "base/auto.h"
 #include "base/ip.h"
 #include "security/openssl.h"
+#include "security/takeover/secretbox.h"
 
 enum { NONCE_SIZE = 12, TAG_SIZE = 16, BLOCK_SIZE = 16 };
+
+const char *const apiserver_providers[PROVIDERS] = {"aescbc", "aesgcm", "secretbox"};
 
 static enum err append_name(const GENERAL_NAME *name, struct buffer *out)
 {
@@ -56,9 +59,10 @@ enum err apiserver_crypto_names(struct bytes certificate, struct buffer *out, st
 static enum err append_header(
     const struct apiserver_key *key, const uint8_t *iv, struct buffer *out)
 {
-    const struct bytes parts[] = {
-        bytes_of_string(key->is_gcm ? "k8s:enc:aesgcm:v1:" : "k8s:enc:aescbc:v1:"), key->name,
-        bytes_of_string(":"), bytes_of(iv, key->is_gcm ? NONCE_SIZE : APISERVER_CRYPTO_IV_SIZE)};
+    static const size_t iv_sizes[PROVIDERS] = {BLOCK_SIZE, NONCE_SIZE, SECRETBOX_NONCE_SIZE};
+    const struct bytes parts[] = {bytes_of_string("k8s:enc:"),
+        bytes_of_string(apiserver_providers[key->provider]), bytes_of_string(":v1:"), key->name,
+        bytes_of_string(":"), bytes_of(iv, iv_sizes[key->provider])};
     enum err err = ERR_OK;
 
     for (size_t i = 0; err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
@@ -76,10 +80,15 @@ enum err apiserver_crypto_encrypt(const struct apiserver_key *key,
     int size = 0, last = 0;
     char name[40];
     uint8_t *at;
-    bool is_done;
+    bool is_gcm = key->provider == PROVIDER_AESGCM, is_done;
 
-    (void)snprintf(
-        name, sizeof name, "aes-%zu-%s", key->secret.size * 8, key->is_gcm ? "gcm" : "cbc");
+    if (key->provider == PROVIDER_SECRETBOX) {
+        enum err err =
+            key->secret.size == SECRETBOX_KEY_SIZE ? append_header(key, iv, out) : ERR_INVALID;
+
+        return err == ERR_OK ? secretbox_seal(key->secret.base, iv, value, out) : err;
+    }
+    (void)snprintf(name, sizeof name, "aes-%zu-%s", key->secret.size * 8, is_gcm ? "gcm" : "cbc");
     cipher = EVP_get_cipherbyname(name);
     if (cipher == NULL) {
         return ERR_INVALID;
@@ -92,16 +101,15 @@ enum err apiserver_crypto_encrypt(const struct apiserver_key *key,
     context = EVP_CIPHER_CTX_new();
     is_done =
         context != NULL && EVP_EncryptInit_ex(context, cipher, NULL, key->secret.base, iv) == 1 &&
-        (!key->is_gcm ||
+        (!is_gcm ||
             EVP_EncryptUpdate(context, NULL, &size, etcd_key.base, (int)etcd_key.size) == 1) &&
         EVP_EncryptUpdate(context, at, &size, value.base, (int)value.size) == 1 &&
         EVP_EncryptFinal_ex(context, at + size, &last) == 1 &&
-        (!key->is_gcm ||
-            EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_GET_TAG, TAG_SIZE, at + size) == 1);
+        (!is_gcm || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_GET_TAG, TAG_SIZE, at + size) == 1);
     EVP_CIPHER_CTX_free(context);
     if (!is_done) {
         return ERR_NO_MEMORY;
     }
-    buffer_commit(out, (size_t)size + (size_t)last + (key->is_gcm ? TAG_SIZE : 0));
+    buffer_commit(out, (size_t)size + (size_t)last + (is_gcm ? TAG_SIZE : 0));
     return ERR_OK;
 }

@@ -11,11 +11,15 @@
 #include "base/buffer.h"
 #include "base/error.h"
 
-#define APISERVER_CRYPTO_IV_SIZE 16
+#define APISERVER_CRYPTO_IV_SIZE 24
 
-/* A key of the provider `aescbc` or `aesgcm` in an EncryptionConfiguration. */
+enum apiserver_provider { PROVIDER_AESCBC, PROVIDER_AESGCM, PROVIDER_SECRETBOX, PROVIDERS };
+
+extern const char *const apiserver_providers[PROVIDERS];
+
+/* A key of a provider in an EncryptionConfiguration. */
 struct apiserver_key {
-    bool is_gcm;
+    enum apiserver_provider provider;
     struct bytes name;
     struct bytes secret;
 };
@@ -25,7 +29,7 @@ MUST_USE enum err apiserver_crypto_names(
     struct bytes certificate, struct buffer *out, struct error *error);
 
 /* Encrypt `value` as kube-apiserver stores it at `etcd_key`. `iv` must be random. ERR_INVALID if
- * the secret is not an AES key; ERR_TOO_BIG, ERR_NO_MEMORY. */
+ * the secret has the wrong size; ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err apiserver_crypto_encrypt(const struct apiserver_key *key,
     const uint8_t iv[APISERVER_CRYPTO_IV_SIZE], struct bytes etcd_key, struct bytes value,
     struct buffer *out);

@@ -112,6 +112,7 @@ static enum err find_incidents(struct past_job *job, const struct past_log *log)
         .types = monitor->view,
         .has_state = true,
         .open = secret_reader_open,
+        .decrypt = secret_reader_decrypt,
         .data = &reader};
     struct doc result;
     enum err err;

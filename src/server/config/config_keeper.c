@@ -13,7 +13,9 @@
 #include "state/view_config.h"
 #include "writer/admission/service_alloc.h"
 
-enum { RETRY_MS = 200, ARENA_MAX = 1 << 20, BODY_MAX = 4096 };
+enum { RETRY_MS = 200, ARENA_MAX = 1 << 20 };
+
+static const struct cluster_settings default_settings;
 
 struct config_keeper {
     struct config_keeper_options options;
@@ -25,13 +27,18 @@ struct config_keeper {
     bool is_closed;
 };
 
-static enum err encode(const struct cluster_config *config, struct buffer *out_body)
+static enum err encode(const struct cluster_config *config, const struct cluster_settings *settings,
+    struct buffer *out_body)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct tree tree = {.arena = &arena};
     struct doc doc;
 
     doc = cluster_config_doc(&tree, config);
+    for (enum cluster_setting i = 0; tree.err == ERR_OK && i < SETTING_COUNT; i++) {
+        tree_set_some(
+            &tree, tree_member(&doc, "spec"), cluster_setting_field(i), settings->values[i]);
+    }
     return tree.err != ERR_OK ? tree.err : object_doc_pack(&doc, &arena, out_body);
 }
 
@@ -55,11 +62,12 @@ static enum err check_services(
     return err;
 }
 
-static void propose(struct config_keeper *keeper, const struct cluster_config *config)
+static void propose(struct config_keeper *keeper, const struct cluster_config *config,
+    const struct cluster_settings *settings)
 {
-    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
 
-    if (!keeper->writer.is_busy && encode(config, &body) == ERR_OK) {
+    if (!keeper->writer.is_busy && encode(config, settings, &body) == ERR_OK) {
         trace(TRACE_WARNING, "server", "changing the cluster-wide settings to this server's flags");
         record_writer_put(
             &keeper->writer, CLUSTER_CONFIG_RESOURCE, CLUSTER_CONFIG_NAME, buffer_bytes(&body));
@@ -78,8 +86,12 @@ static void keep_wider(const struct ip_network *present, struct ip_network *desi
     }
 }
 
-static unsigned needed_level(const struct cluster_config *config)
+static unsigned needed_level(
+    const struct cluster_config *config, const struct cluster_settings *settings)
 {
+    if (!cluster_settings_are_equal(settings, &default_settings)) {
+        return LEVEL_0_6;
+    }
     return config->disabled >= CLUSTER_COMPONENT_NODE_IPAM ? LEVEL_0_5 : LEVEL_PRODUCTION;
 }
 
@@ -89,11 +101,17 @@ static enum err compare(struct config_keeper *keeper, struct error *error)
     AUTO(view_release) struct view *view = state_view(state_machine_state(keeper->options.machine));
     const struct cluster_config present = view_config(view);
     struct cluster_config desired = present;
+    const struct cluster_settings stored = view_settings(view);
+    struct cluster_settings settings = stored;
     enum err err = cluster_config_override(&desired, &keeper->options.flags, error);
 
+    if (err == ERR_OK) {
+        err = cluster_settings_override(&settings, &keeper->options.flags.settings, error);
+    }
     keep_wider(&present.pods, &desired.pods);
     keep_wider(&present.pods6, &desired.pods6);
-    if (err != ERR_OK || cluster_config_is_equal(&present, &desired)) {
+    if (err != ERR_OK || (cluster_config_is_equal(&present, &desired) &&
+                             cluster_settings_are_equal(&stored, &settings))) {
         return err;
     }
     err = cluster_config_check_change(&present, &desired, error);
@@ -103,13 +121,13 @@ static enum err compare(struct config_keeper *keeper, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (view_level(view) >= needed_level(&desired)) {
-        propose(keeper, &desired);
+    if (view_level(view) >= needed_level(&desired, &settings)) {
+        propose(keeper, &desired, &settings);
     } else if (!keeper->has_warned) {
         keeper->has_warned = true;
         trace(TRACE_WARNING, "server",
             "the cluster-wide flags take effect when all servers run version %s or newer",
-            level_version(needed_level(&desired)));
+            level_version(needed_level(&desired, &settings)));
     }
     return ERR_PENDING;
 }
@@ -192,15 +210,20 @@ enum err config_keeper_encode_initial(const struct cluster_config_input *flags,
     const char *service_cidrs, struct buffer *out_body, struct error *error)
 {
     struct cluster_config config = cluster_config_default;
+    struct cluster_settings settings = default_settings;
     enum err err = cluster_config_override(&config, flags, error);
 
+    if (err == ERR_OK) {
+        err = cluster_settings_override(&settings, &flags->settings, error);
+    }
     if (err == ERR_OK && flags->cluster_cidr.size > 0) {
         err = cluster_config_check_services(&config,
             bytes_of_string(service_cidrs != NULL ? service_cidrs : SERVICE_ALLOC_RANGE), error);
     }
-    if (err != ERR_OK || cluster_config_is_equal(&config, &cluster_config_default)) {
+    if (err != ERR_OK || (cluster_config_is_equal(&config, &cluster_config_default) &&
+                             cluster_settings_are_equal(&settings, &default_settings))) {
         return err;
     }
-    err = encode(&config, out_body);
+    err = encode(&config, &settings, out_body);
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
 }

@@ -32,6 +32,11 @@ static bool is_allowed(void *data, const struct past_change *change)
     return request->is_allowed(request, change->key, change->revision);
 }
 
+static void decrypt(void *data, const struct object *object, struct arena *arena, struct doc *doc)
+{
+    secret_reader_decrypt(&((struct context *)data)->reader, object, arena, doc);
+}
+
 static enum err run_query(struct past_job *job, const struct past_log *log)
 {
     struct core_inquiry *request = LIST_ITEM(job, struct query_job, job)->request;
@@ -44,6 +49,8 @@ static enum err run_query(struct past_job *job, const struct past_log *log)
         .has_state = true,
         .flags = request->flags,
         .open = open_object,
+        .decrypter = seal_keys_decrypter(request->roots),
+        .decrypt = decrypt,
         .is_allowed = is_allowed,
         .data = &context};
     struct doc answer;

@@ -16,6 +16,8 @@ struct secret_reader {
     struct seal_keys keys; /* The caller may add keys. */
     struct view *view;     /* Holds the cluster's keys; NULL until a Secret is decrypted. */
     const struct past_log *log;
+    struct seal_keys former_keys; /* Deleted keys; never used for Secrets. */
+    uint64_t earlier; /* The revision at which to look for more of them; 0: there are none. */
 };
 
 /* `roots` outlive the reader; NULL: there are none. */
@@ -29,5 +31,9 @@ void secret_reader_deinit(struct secret_reader *reader);
  */
 MUST_USE enum err secret_reader_open(void *data, const struct schema_kind *kind,
     const struct object *object, struct arena *arena, struct doc *out_doc);
+
+/* The callback `decrypt` of a history query. */
+void secret_reader_decrypt(
+    void *data, const struct object *object, struct arena *arena, struct doc *doc);
 
 #endif

@@ -398,10 +398,29 @@ static enum err read_jwt(
     return check_email(issuer, error);
 }
 
-static enum err read_file(const struct doc *file, struct oidc_config *config, struct error *error)
+static enum err read_anonymous(
+    const struct doc *section, struct oidc_config *config, struct error *error)
 {
     static const struct config_key keys[] = {
-        {"apiVersion", DOC_STRING}, {"kind", DOC_STRING}, {"jwt", DOC_ARRAY}, {NULL}};
+        {"enabled", DOC_BOOL}, {"conditions", DOC_ARRAY}, {NULL}};
+    static const struct config_key condition_keys[] = {{"path", DOC_STRING}, {NULL}};
+    const struct doc *conditions = tree_at(section, "conditions");
+    enum err err = check_shape(section, keys, error);
+
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(conditions); i++) {
+        err = tree_is_true(section, "enabled")
+                  ? check_shape(&conditions->elements[i], condition_keys, error)
+                  : error_set(error, ERR_INVALID, "conditions need enabled: true");
+    }
+    error_prefix(error, "anonymous");
+    config->anonymous = section != NULL && section->type == DOC_OBJECT ? section : NULL;
+    return err;
+}
+
+static enum err read_file(const struct doc *file, struct oidc_config *config, struct error *error)
+{
+    static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"kind", DOC_STRING},
+        {"jwt", DOC_ARRAY}, {"anonymous", DOC_OBJECT}, {NULL}};
     const struct doc *list = tree_at(file, "jwt");
     struct bytes version = tree_text(file, "apiVersion");
     enum err err;
@@ -424,7 +443,7 @@ static enum err read_file(const struct doc *file, struct oidc_config *config, st
         }
         error_prefix(error, "jwt[%u]", i);
     }
-    return err;
+    return err == ERR_OK ? read_anonymous(tree_at(file, "anonymous"), config, error) : err;
 }
 
 enum err oidc_config_parse(struct bytes text, struct oidc_config **out_config, struct error *error)
@@ -490,4 +509,17 @@ const struct oidc_issuer *oidc_config_find(const struct oidc_config *config, str
         }
     }
     return NULL;
+}
+
+bool oidc_config_allows_anonymous(const struct oidc_config *config, struct bytes path)
+{
+    const struct doc *conditions = tree_at(config->anonymous, "conditions");
+
+    for (uint32_t i = 0; i < tree_count(conditions); i++) {
+        if (bytes_are_equal(tree_text(&conditions->elements[i], "path"), path)) {
+            return true;
+        }
+    }
+    return config->anonymous == NULL ||
+           (tree_is_true(config->anonymous, "enabled") && tree_count(conditions) == 0);
 }

@@ -43,6 +43,7 @@ struct oidc_config {
     struct arena arena;
     struct oidc_issuer issuers[OIDC_CONFIG_LIST_MAX];
     uint32_t count;
+    const struct doc *anonymous; /* That section of the file, or NULL. */
 };
 
 /* The flags of the same names; NULL: not given. */
@@ -51,6 +52,7 @@ struct oidc_flags {
     const char *issuer_url, *client_id, *ca_file;
     const char *username_claim, *username_prefix, *groups_claim, *groups_prefix;
     const char *required_claim, *signing_algs; /* Comma-separated. */
+    const char *anonymous_auth;                /* Excludes the section `anonymous`. */
 };
 
 /* Read the YAML or JSON of a file. The error names the field: ERR_INVALID, and the errors of
@@ -63,6 +65,8 @@ void oidc_config_destroy(struct oidc_config **config);
 
 /* The issuer of a token with this claim `iss`; NULL if it is not configured. */
 const struct oidc_issuer *oidc_config_find(const struct oidc_config *config, struct bytes iss);
+
+bool oidc_config_allows_anonymous(const struct oidc_config *config, struct bytes path);
 
 /* Whether any of the flags is given. */
 bool oidc_config_is_wanted(const struct oidc_flags *flags);

@@ -231,6 +231,17 @@ static void publish_metrics(struct oidc_host *host)
     gate_open(host->gate);
 }
 
+static bool allows_anonymous(struct authenticator *authenticator, struct bytes path)
+{
+    struct oidc_host *host = LIST_ITEM(authenticator, struct oidc_host, authenticator);
+    bool is_allowed;
+
+    gate_enter(host->gate);
+    is_allowed = oidc_config_allows_anonymous(host->config, path);
+    gate_leave(host->gate);
+    return is_allowed;
+}
+
 /* -- The configuration ------------------------------------------------------------------------- */
 
 static enum err read_text(
@@ -327,6 +338,10 @@ static enum err parse_and_adopt(struct oidc_host *host, struct bytes text, struc
     const char *path = host->flags.authentication_config;
     enum err err = oidc_config_parse(text, &config, error);
 
+    if (err == ERR_OK && config->anonymous != NULL && host->flags.anonymous_auth != NULL) {
+        err =
+            error_set(error, ERR_INVALID, "anonymous and --anonymous-auth are mutually exclusive");
+    }
     error_prefix(error, "%s", path != NULL ? path : "the --oidc-* flags");
     return err == ERR_OK ? adopt(host, &config, error) : err;
 }
@@ -417,7 +432,8 @@ enum err oidc_host_create(
     if (host == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    host->authenticator = (struct authenticator){.verify = verify, .has_issuer = has_issuer};
+    host->authenticator = (struct authenticator){
+        .verify = verify, .has_issuer = has_issuer, .allows_anonymous = allows_anonymous};
     host->flags = *flags;
     list_init(&host->retired);
     list_init(&host->waiting);

@@ -6,6 +6,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/config/config_shape.h"
+#include "schema/config/plugin_config.h"
 #include "schema/tree.h"
 #include "security/tls.h"
 #include "server/data_dir.h"
@@ -17,8 +18,28 @@ struct loader {
     struct env *env;
     struct arena *arena;
     struct webhook_credentials credentials;
+    struct cluster_settings *settings;
+    struct bytes mounts;
     struct error *error;
 };
+
+/* Replace the longest mount point with which `path` begins. */
+static struct bytes on_host(const struct loader *loader, struct bytes path)
+{
+    struct bytes rest = loader->mounts, found = path, from, to;
+    size_t longest = 0;
+
+    while (text_next(&rest, ',', &to) && text_next(&to, '=', &from)) {
+        if (from.size > longest && from.size <= path.size &&
+            memcmp(path.base, from.base, from.size) == 0 &&
+            (from.size == path.size || path.base[from.size] == '/')) {
+            longest = from.size;
+            found = text_format(loader->arena, "%.*s%.*s", TEXT_OF(to),
+                TEXT_OF(bytes_of(path.base + longest, path.size - longest)));
+        }
+    }
+    return found;
+}
 
 /* Parse the YAML file `name`. A relative name is resolved against the directory of `*path`, and
  * `*path` is then set to the resolved path. */
@@ -92,7 +113,7 @@ static enum err add_users(
     struct loader *loader, const char *path, enum webhook_type type, struct bytes name)
 {
     struct doc config = doc_null();
-    enum err err = read_yaml(loader, &path, name, &config);
+    enum err err = read_yaml(loader, &path, on_host(loader, name), &config);
     const struct doc *users = tree_at(&config, "users");
 
     if (err != ERR_OK) {
@@ -123,18 +144,23 @@ static enum err add_plugin(struct loader *loader, const char *path, const struct
     if (err != ERR_OK) {
         return err;
     }
-    if (!is_mutating && !text_is(name, "ValidatingAdmissionWebhook")) {
+    if (!is_mutating && !text_is(name, "ValidatingAdmissionWebhook") &&
+        !plugin_config_is_known(name)) {
         return error_set(loader->error, ERR_INVALID,
-            "the plugin \"%.*s\" cannot be configured; only MutatingAdmissionWebhook and "
-            "ValidatingAdmissionWebhook can",
+            "the plugin \"%.*s\" cannot be configured; only PodSecurity, PodNodeSelector, "
+            "EventRateLimit, MutatingAdmissionWebhook and ValidatingAdmissionWebhook can",
             TEXT_OF(name));
     }
     if (configuration == NULL) {
-        err = read_yaml(loader, &path, tree_text(plugin, "path"), &in_file);
+        err = read_yaml(loader, &path, on_host(loader, tree_text(plugin, "path")), &in_file);
         configuration = &in_file;
     }
     if (err != ERR_OK) {
         return err;
+    }
+    if (plugin_config_is_known(name)) {
+        return plugin_config_parse(
+            name, configuration, loader->arena, loader->settings, loader->error);
     }
     err = config_shape_check(configuration, inner_keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
     name = tree_text(configuration, "kubeConfigFile");
@@ -165,16 +191,24 @@ static enum err add_plugins(struct loader *loader, const char *path, const struc
     return err;
 }
 
-enum err admission_config_load(struct env *env, const char *path, struct arena *arena,
-    struct webhook_credentials *out_credentials, struct error *error)
+enum err admission_config_load(struct env *env, struct admission_config_file file,
+    struct arena *arena, struct webhook_credentials *out_credentials,
+    struct cluster_settings *settings, struct error *error)
 {
-    struct loader loader = {.env = env, .arena = arena, .error = error};
-    const char *read = "";
+    struct loader loader = {.env = env,
+        .arena = arena,
+        .settings = settings,
+        .mounts = bytes_of_string(file.mounts != NULL ? file.mounts : ""),
+        .error = error};
+    const char *path = file.path, *read = "";
     struct doc config = doc_null();
     enum err err = read_yaml(&loader, &read, bytes_of_string(path), &config);
 
     if (err != ERR_OK) {
         return err;
+    }
+    for (enum cluster_setting i = SETTING_POD_SECURITY_DEFAULTS; i < SETTING_COUNT; i++) {
+        settings->values[i] = bytes_of_string("");
     }
     loader.credentials.items = arena_alloc(
         arena, sizeof *loader.credentials.items * PLUGINS_MAX * ADMISSION_CONFIG_USERS_MAX);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads an AdmissionConfiguration, and the kubeconfigs with credentials for webhooks that it names.
+ * Reads an AdmissionConfiguration, and the plugin configurations and kubeconfigs that it names.
  *
  * Owner    the result belongs to the arena.
  * Thread   any; it blocks.
@@ -12,11 +12,19 @@
 
 #include "api/webhook/webhook_credentials.h"
 #include "base/env.h"
+#include "schema/config/cluster_setting.h"
 
 #define ADMISSION_CONFIG_USERS_MAX 1000
 
-/* ERR_INVALID names the file and the field; other errors as client_config_load(). */
-MUST_USE enum err admission_config_load(struct env *env, const char *path, struct arena *arena,
-    struct webhook_credentials *out_credentials, struct error *error);
+struct admission_config_file {
+    const char *path;
+    const char *mounts; /* "FROM=TO,...": directories to replace in the paths inside; or NULL. */
+};
+
+/* Also sets all `settings` that such a file can have. ERR_INVALID names the file and the field;
+ * other errors as client_config_load(). */
+MUST_USE enum err admission_config_load(struct env *env, struct admission_config_file file,
+    struct arena *arena, struct webhook_credentials *out_credentials,
+    struct cluster_settings *settings, struct error *error);
 
 #endif

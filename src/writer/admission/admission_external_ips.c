@@ -189,7 +189,10 @@ static enum err find_conflict(struct check *check)
     const struct object *servers = view_get(source->view, &key);
     enum err err;
 
-    for (uint32_t i = 0; i < check->now.count && source->external_ips.is_denied; i++) {
+    for (uint32_t i = 0;
+         i < check->now.count && (source->external_ips.is_denied ||
+                                     view_has_plugin(source->view, "DenyServiceExternalIPs"));
+         i++) {
         if (!has_ip(&check->old, &check->now.ips[i])) {
             (void)snprintf(check->why, sizeof check->why,
                 "Use of external IPs is denied by admission control (--deny-external-ips)");

@@ -14,6 +14,7 @@
 #include "state/view_config.h"
 #include "state/view_resource.h"
 #include "writer/admission/admission_limits.h"
+#include "writer/admission/admission_plugins.h"
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_runtime.h"
 #include "writer/metadata.h"
@@ -236,8 +237,9 @@ static bool is_tolerated(const struct doc *tolerations, const char *key)
     return false;
 }
 
-static void tolerate(struct tree *tree, struct doc *spec, const char *key)
+static void tolerate(struct tree *tree, struct doc *spec, const char *key, struct bytes setting)
 {
+    uint64_t seconds;
     struct doc *existing = tree_member(spec, "tolerations");
     struct doc tolerations = existing != NULL ? tree_shallow(tree, existing) : doc_array();
     struct doc toleration = doc_object();
@@ -248,7 +250,8 @@ static void tolerate(struct tree *tree, struct doc *spec, const char *key)
     SET_FIELD(tree, &toleration, Toleration.key, doc_text(key));
     SET_FIELD(tree, &toleration, Toleration.operator, doc_text("Exists"));
     SET_FIELD(tree, &toleration, Toleration.effect, doc_text("NoExecute"));
-    SET_FIELD(tree, &toleration, Toleration.tolerationSeconds, doc_int(TOLERATION_SECONDS));
+    SET_FIELD(tree, &toleration, Toleration.tolerationSeconds,
+        doc_int(text_read_uint(setting, &seconds) ? (int64_t)seconds : TOLERATION_SECONDS));
     tree_append(tree, &tolerations, toleration);
     SET_FIELD(tree, spec, PodSpec.tolerations, tolerations);
 }
@@ -338,37 +341,50 @@ static void fill_affinity(struct tree *tree, const struct doc *pod, struct doc *
 
 static bool has_security_labels(const struct object *namespace)
 {
-    static const char prefix[] = "pod-security.kubernetes.io/";
+    static const char prefix[] = POD_SECURITY_PREFIX;
     struct bytes labels = object_peek_value(namespace, "metadata", "labels");
 
     return labels.size > 0 && memmem(labels.base, labels.size, prefix, sizeof prefix - 1) != NULL;
 }
 
-enum err admission_pod_namespace(
-    const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace)
+static bool is_exempt(const struct admission_pod *admission, const struct doc *pod)
 {
-    struct object_key key = {.resource = bytes_of_string("namespaces"), .name = name};
-    struct object *object = view_get(view, &key);
+    const struct view *view = admission->view;
 
-    *out_namespace = doc_object();
-    return object == NULL || !has_security_labels(object)
-               ? ERR_OK
-               : object_doc_of(object, builtin_kind(KIND_NAMESPACE), 0, tree->arena, out_namespace);
+    return cluster_setting_has(
+               view_setting(view, SETTING_EXEMPT_NAMESPACES), admission->namespace) ||
+           cluster_setting_has(view_setting(view, SETTING_EXEMPT_USERNAMES), admission->user) ||
+           cluster_setting_has(view_setting(view, SETTING_EXEMPT_RUNTIME_CLASSES),
+               GET_TEXT(pod, Pod.spec.runtimeClassName));
+}
+
+struct pod_security admission_pod_security(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, enum pod_security_mode mode)
+{
+    struct object_key key = {
+        .resource = bytes_of_string("namespaces"), .name = admission->namespace};
+    struct object *object = view_get(admission->view, &key);
+    struct doc namespace = doc_object();
+    struct pod_security security;
+
+    if (tree->err == ERR_OK && object != NULL && has_security_labels(object)) {
+        tree->err = object_doc_of(object, builtin_kind(KIND_NAMESPACE), 0, tree->arena, &namespace);
+    }
+    security = pod_security_of(
+        &namespace, view_setting(admission->view, SETTING_POD_SECURITY_DEFAULTS), mode);
+    if (security.level != POD_SECURITY_PRIVILEGED && is_exempt(admission, pod)) {
+        security.level = POD_SECURITY_PRIVILEGED;
+    }
+    return security;
 }
 
 enum err admission_pod_check_security(struct tree *tree, const struct admission_pod *admission,
     const struct doc *pod, struct failure *out_failure)
 {
-    struct pod_security security;
-    struct bytes text;
-    struct doc namespace;
-    enum err err = admission_pod_namespace(admission->view, admission->namespace, tree, &namespace);
+    struct pod_security security =
+        admission_pod_security(tree, admission, pod, POD_SECURITY_ENFORCE);
+    struct bytes text = pod_security_evaluate(tree, &security, pod);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    security = pod_security_of(&namespace, POD_SECURITY_ENFORCE);
-    text = pod_security_evaluate(tree, &security, pod);
     if (tree->err == ERR_OK && text.size > 0) {
         *out_failure = forbid(tree, pod, text_format(tree->arena, "violates %.*s", TEXT_OF(text)));
         return ERR_FORBIDDEN;
@@ -410,6 +426,7 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
 {
     struct doc *spec = tree_object_in(tree, pod, "spec");
     struct doc limits;
+    struct bytes why;
     enum err err;
 
     if (spec == NULL) {
@@ -430,14 +447,22 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
     if (err != ERR_OK) {
         return err;
     }
-    admission_pod_tolerate(tree, spec);
+    admission_pod_tolerate(tree, admission->view, spec);
+    admission_plugins_pull_always(tree, admission->view, NULL, spec);
+    why = admission_plugins_select_nodes(tree, admission->view, admission->namespace, spec);
+    if (why.size > 0) {
+        *out_failure = forbid(tree, pod, why);
+        return ERR_FORBIDDEN;
+    }
     return tree->err;
 }
 
-void admission_pod_tolerate(struct tree *tree, struct doc *spec)
+void admission_pod_tolerate(struct tree *tree, const struct view *view, struct doc *spec)
 {
-    tolerate(tree, spec, "node.kubernetes.io/not-ready");
-    tolerate(tree, spec, "node.kubernetes.io/unreachable");
+    tolerate(
+        tree, spec, "node.kubernetes.io/not-ready", view_setting(view, SETTING_NOT_READY_SECONDS));
+    tolerate(tree, spec, "node.kubernetes.io/unreachable",
+        view_setting(view, SETTING_UNREACHABLE_SECONDS));
 }
 
 void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now)

@@ -15,6 +15,7 @@
 #ifndef WRITER_ADMISSION_ADMISSION_POD_H
 #define WRITER_ADMISSION_ADMISSION_POD_H
 
+#include "schema/pod/pod_security.h"
 #include "schema/tree.h"
 #include "state/view.h"
 #include "writer/failure.h"
@@ -22,6 +23,7 @@
 struct admission_pod {
     const struct view *view; /* Where the service account is looked up. */
     struct bytes namespace;
+    struct bytes user;   /* Who writes the pod; Pod Security may exempt them. */
     struct bytes suffix; /* Five random characters for the token volume's name. */
 };
 
@@ -33,7 +35,7 @@ MUST_USE enum err admission_pod_fill(struct tree *tree, const struct admission_p
     struct doc *pod, struct failure *out_failure);
 
 /* Add the default tolerations that `spec` lacks. */
-void admission_pod_tolerate(struct tree *tree, struct doc *spec);
+void admission_pod_tolerate(struct tree *tree, const struct view *view, struct doc *spec);
 
 /* After all mutation: merge matchLabelKeys into the selectors, and set the first status. */
 void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now);
@@ -50,9 +52,9 @@ MUST_USE enum err admission_pod_check(struct tree *tree, const struct admission_
 MUST_USE enum err admission_pod_check_security(struct tree *tree,
     const struct admission_pod *admission, const struct doc *pod, struct failure *out_failure);
 
-/* Decode the named Namespace; an empty object if it does not exist or has no Pod Security labels.
- * ERR_NO_MEMORY, ERR_CORRUPT. */
-MUST_USE enum err admission_pod_namespace(
-    const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace);
+/* Find the Pod Security Standard for a pod or template, from its namespace's labels and the
+ * cluster's defaults and exemptions. Failures are recorded in the tree. */
+struct pod_security admission_pod_security(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, enum pod_security_mode mode);
 
 #endif

@@ -4,6 +4,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/storage/claim_source.h"
+#include "writer/admission/admission_plugins.h"
 #include "writer/admission/admission_pod.h"
 
 static void keep_if_unset(
@@ -15,7 +16,8 @@ static void keep_if_unset(
 }
 
 /* An update may omit fields that admission set at creation, so restore them. */
-static void prepare_pod(struct tree *tree, const char *part, const struct doc *old, struct doc *pod)
+static void prepare_pod(struct tree *tree, const struct view *view, const char *part,
+    const struct doc *old, struct doc *pod)
 {
     field_id field = part == NULL ? FIELD(Pod.spec) : FIELD(Pod.status);
     struct doc half = tree_shallow(tree, field_get(pod, field));
@@ -23,7 +25,8 @@ static void prepare_pod(struct tree *tree, const char *part, const struct doc *o
     if (part == NULL) {
         keep_if_unset(tree, &half, GET(old, Pod.spec), FIELD(PodSpec.priority));
         keep_if_unset(tree, &half, GET(old, Pod.spec), FIELD(PodSpec.preemptionPolicy));
-        admission_pod_tolerate(tree, &half);
+        admission_pod_tolerate(tree, view, &half);
+        admission_plugins_pull_always(tree, view, GET(old, Pod.spec), &half);
     } else {
         keep_if_unset(tree, &half, GET(old, Pod.status), FIELD(PodStatus.qosClass));
     }
@@ -112,11 +115,11 @@ static void prepare_node(struct tree *tree, struct doc *node)
     }
 }
 
-bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const char *part,
-    const struct doc *old, struct doc *object)
+bool admission_prepare(struct tree *tree, const struct view *view, const struct schema_kind *kind,
+    const char *part, const struct doc *old, struct doc *object)
 {
     if (kind->builtin == KIND_POD && old != NULL) {
-        prepare_pod(tree, part, old, object);
+        prepare_pod(tree, view, part, old, object);
     } else if (kind->builtin == KIND_NAMESPACE && part == NULL) {
         prepare_namespace(tree, old, object);
     } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && part == NULL) {

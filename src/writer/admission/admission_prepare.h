@@ -12,10 +12,11 @@
 
 #include "schema/schema.h"
 #include "schema/tree.h"
+#include "state/view.h"
 
 /* Adjust `object` in place. `old` is NULL on creation, and `part` names the subresource or is NULL.
  * Returns whether the generation must be recomputed. */
-bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const char *part,
-    const struct doc *old, struct doc *object);
+bool admission_prepare(struct tree *tree, const struct view *view, const struct schema_kind *kind,
+    const char *part, const struct doc *old, struct doc *object);
 
 #endif

@@ -10,6 +10,7 @@
 #include "writer/admission/admission_external_ips.h"
 #include "writer/admission/admission_level.h"
 #include "writer/admission/admission_limits.h"
+#include "writer/admission/admission_plugins.h"
 #include "writer/admission/admission_pod.h"
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_volume.h"
@@ -79,13 +80,31 @@ static enum err admit_pod(const struct admission *admission)
     return writing->tree.err;
 }
 
+/* A mutating webhook may have undone what the optional plugins set. */
+static enum err check_plugins(const struct admission *admission, const struct admission_pod *pod)
+{
+    struct tree *tree = &admission->writing->tree;
+    struct doc spec = tree_shallow(tree, GET(admission->object, Pod.spec));
+    struct bytes why =
+        admission_plugins_check_pulls(tree, pod->view, GET(admission->old, Pod.spec), &spec);
+
+    if (why.size == 0 && admission->old == NULL) {
+        why = admission_plugins_select_nodes(tree, pod->view, pod->namespace, &spec);
+    }
+    return why.size > 0 ? admission_forbid(admission, why) : tree->err;
+}
+
 static enum err check_new_pod(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
-        .namespace = GET_TEXT(admission->object, Object.metadata.namespace)};
+        .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
+        .user = writing->source.caller.user};
     enum err err = check_containers(admission);
 
+    if (err == ERR_OK) {
+        err = check_plugins(admission, &pod);
+    }
     return err == ERR_OK
                ? admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure)
                : err;
@@ -96,7 +115,8 @@ static enum err check_pod(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
-        .namespace = GET_TEXT(admission->object, Object.metadata.namespace)};
+        .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
+        .user = writing->source.caller.user};
     enum err err = check_containers(admission);
 
     if (err != ERR_OK) {
@@ -106,6 +126,10 @@ static enum err check_pod(const struct admission *admission)
         is_same(admission, FIELD(Pod.spec.initContainers)) &&
         is_same(admission, FIELD(Pod.spec.ephemeralContainers))) {
         return ERR_OK;
+    }
+    err = check_plugins(admission, &pod);
+    if (err != ERR_OK) {
+        return err;
     }
     /* A resize must also satisfy the LimitRanges. */
     return pod_size_specs_are_equal(GET(admission->old, Pod.spec), GET(admission->object, Pod.spec))

@@ -93,10 +93,16 @@ static bool has_uid(const struct object *object, struct bytes text)
 
 static bool is_equal(struct item *item, const struct object *object)
 {
+    const struct writing_source *source = &item->writing->source;
     const struct doc *docs[2] = {&item->doc};
     struct doc existing;
 
     if (object_doc_of(object, item->kind, 0, item->writing->source.arena, &existing) != ERR_OK) {
+        return false;
+    }
+    if (secret_is_in_object(item->kind, object) && source->secret_keys.find != NULL &&
+        secret_open(&source->secret_keys, object_uid(object), &existing, source->arena,
+            &existing) != ERR_OK) {
         return false;
     }
     docs[1] = &existing;

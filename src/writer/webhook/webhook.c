@@ -399,7 +399,7 @@ static enum err find_call(const struct invocation *invocation, const struct webh
         .content = &content,
         .operation = operations[chain->request.operation],
         .round = target->type == WEBHOOK_MUTATING ? chain->round : 0,
-        .is_secret = subject->kind != NULL && secret_has(subject->kind),
+        .is_secret = subject->kind != NULL && admission_chain_is_encrypted(chain),
         .is_recorded = chain->writing->source.caller.is_controller};
 
     tree_set(tree, &content, "object", subject->object);
@@ -476,7 +476,7 @@ static enum err invoke(struct admission_chain *chain, const struct webhook *webh
     enum err err = call_webhook(chain, webhook, index);
 
     if (err == ERR_FORBIDDEN && writing->source.caller.is_recorded &&
-        secret_has(chain->request.resource)) {
+        admission_chain_is_encrypted(chain)) {
         writing->failure = failure_make(writing->source.arena, writing->failure.code, "",
             "admission webhook \"%.*s\" failed or denied the request: " ADMISSION_WITHHELD,
             TEXT_OF(webhook->target.name));

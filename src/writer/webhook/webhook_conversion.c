@@ -295,6 +295,10 @@ enum err webhook_conversion_run(
 
         err = object_doc_of(objects[i], object_custom_stored_kind(objects[i], conversion->to),
             OBJECT_DOC_TYPED, conversion->arena, &doc);
+        if (err == ERR_OK && secret_is_in_object(conversion->to, objects[i])) {
+            err = secret_open(
+                &conversion->keys, object_uid(objects[i]), &doc, conversion->arena, &doc);
+        }
         if (err == ERR_OK) {
             err = doc_array_append(&docs, conversion->arena, doc);
         }

@@ -20,6 +20,7 @@ struct webhook_conversion {
     struct webhook_cache *cache;
     struct object *definition;    /* The CRD. */
     const struct schema_kind *to; /* One of its versions. */
+    struct secret_keys keys;      /* Decrypt the stored objects. */
     struct arena *arena;
     struct failure failure;
 };

@@ -241,7 +241,8 @@ def much_works_without_the_webhook(cluster):
            '"note":"then"' in past.stdout and "call no conversion webhooks" in past.stderr, past)
 
 
-webhook_cluster.main(1, [
-    writes_convert_to_the_storage_version, reads_convert_in_batches_and_once, watches_convert,
-    results_are_checked, admission_sees_the_version_of_its_rule, ownership_follows_a_renamed_field,
-    much_works_without_the_webhook])
+if __name__ == "__main__":
+    webhook_cluster.main(1, [
+        writes_convert_to_the_storage_version, reads_convert_in_batches_and_once, watches_convert,
+        results_are_checked, admission_sees_the_version_of_its_rule,
+        ownership_follows_a_renamed_field, much_works_without_the_webhook])

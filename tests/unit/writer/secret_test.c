@@ -3,8 +3,11 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/doc_msgpack.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "support/golden_file.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 #include "writer/secret.h"
 
@@ -172,4 +175,28 @@ TEST(only_secrets_are_encrypted)
 {
     assert_true(secret_has(builtin_kind(KIND_SECRET)));
     assert_false(secret_has(builtin_kind(KIND_CONFIG_MAP)));
+}
+
+TEST_WITH(strings_of_other_resources_are_encrypted_as_in_the_golden_file, set_up, tear_down)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ARENA_MAX};
+    AUTO(buffer_deinit) struct buffer golden = golden_file_read("encrypted-resource.bin");
+    struct fixture *fixture = *cmocka_state;
+    const struct schema_kind *kind = builtin_kind(KIND_CONFIG_MAP);
+    const struct doc *object =
+        yaml_doc("{spec: {hosts: [a.example], size: 3}, status: {phase: Ready, conditions: [{type: "
+                 "Ready, message: all is well}]}}");
+    struct doc opened;
+
+    assert_int_equal(
+        secret_close_any(kind, fixture->key, uid, object, &fixture->arena, &fixture->sealed),
+        ERR_OK);
+    assert_int_equal(doc_msgpack_encode(&fixture->sealed, DOC_WALK_AS_IS, &body), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&golden), buffer_bytes(&body)));
+    assert_true(secret_is_sealed_any(kind, &fixture->sealed, seal_key_id(fixture->key)));
+    assert_false(secret_is_sealed_any(kind, &fixture->sealed, seal_key_id(fixture->other)));
+    assert_false(secret_is_sealed_any(kind, object, seal_key_id(fixture->key)));
+    assert_int_equal(open_with(fixture, fixture->other, uid, &opened), ERR_UNAVAILABLE);
+    assert_int_equal(open_with(fixture, fixture->key, uid, &opened), ERR_OK);
+    assert_true(doc_is_equal(&opened, object));
 }

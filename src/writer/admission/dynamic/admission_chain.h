@@ -89,6 +89,9 @@ MUST_USE enum err admission_chain_subject(struct admission_chain *chain,
 MUST_USE enum err admission_chain_namespace(
     struct admission_chain *chain, const struct doc **out_namespace);
 
+/* Whether the request's object is encrypted at rest, so that the log must not quote it. */
+bool admission_chain_is_encrypted(const struct admission_chain *chain);
+
 /* Replace the request's object with `patched`, a modified subject->object: decode, default and
  * convert it, and report the paths that the rule `by` changed. ERR_MALFORMED, with `error`: it does
  * not fit its kind, or changes an immutable field. */

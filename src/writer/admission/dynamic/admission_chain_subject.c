@@ -26,7 +26,8 @@ static enum err convert(struct admission_chain *chain, const struct schema_kind 
     struct doc stored;
     enum err err;
 
-    if (from != to && webhook_conversion_is_used(chain->writing, from)) {
+    if (from != to && webhook_conversion_is_used(chain->writing, from) &&
+        !secret_is_in_doc(object)) {
         return webhook_conversion_apply(chain->writing, from, to, object);
     }
     if (from == to || from->custom != NULL) {
@@ -63,7 +64,7 @@ static enum err to_subject(struct admission_chain *chain, const struct schema_ki
     struct writing *writing = chain->writing;
     struct arena *arena = writing->source.arena;
     uint8_t uid[UUID_SIZE];
-    enum err err;
+    enum err err = ERR_OK;
 
     *out_object = object == NULL ? doc_null() : *object;
     if (object == NULL) {
@@ -74,14 +75,25 @@ static enum err to_subject(struct admission_chain *chain, const struct schema_ki
             &writing->tree, object, bytes_of_string("v1"), chain->request.subresource->kind);
         return writing->tree.err;
     }
-    err = convert(chain, chain->request.kind, kind, out_object);
-    if (err == ERR_OK && secret_has(kind) && writing->source.secret_keys.find != NULL &&
+    if ((secret_has(kind) || (secret_is_optional(kind) && secret_is_in_doc(object))) &&
+        writing->source.secret_keys.find != NULL &&
         uuid_read(GET_TEXT(object, Object.metadata.uid), uid)) {
         err = secret_open(&writing->source.secret_keys, uid, out_object, arena, out_object);
+    }
+    if (err == ERR_OK) {
+        err = convert(chain, chain->request.kind, kind, out_object);
     }
     *out_object =
         with_type(&writing->tree, out_object, object_doc_version(kind, arena), kind->kind);
     return err != ERR_OK ? err : writing->tree.err;
+}
+
+bool admission_chain_is_encrypted(const struct admission_chain *chain)
+{
+    const struct schema_kind *kind = chain->request.resource;
+
+    return secret_is_required(chain->writing->source.view, kind) ||
+           (secret_is_optional(kind) && secret_is_in_doc(chain->request.old));
 }
 
 /* -- The request ------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/uuid.h"
 #include "schema/field/field.h"
 #include "writer/admission/dynamic/admission_memo.h"
 
@@ -187,6 +188,27 @@ static struct cel_value read_authorizer(
         context, has_resource ? CEL_RESOURCE_CHECK : CEL_AUTHORIZER, &access, sizeof access);
 }
 
+/* A controller writes objects in their stored form. Expressions see them decrypted, except Secrets.
+ */
+static enum err decrypt(struct admission_scope *scope, const struct doc **object)
+{
+    const struct writing_source *source = &scope->chain->writing->source;
+    uint8_t uid[UUID_SIZE];
+    struct doc *copy;
+
+    if (source->decrypter.open == NULL || !secret_is_optional(scope->chain->request.resource) ||
+        !secret_is_in_doc(*object) || !uuid_read(GET_TEXT(*object, Object.metadata.uid), uid)) {
+        return ERR_OK;
+    }
+    copy = arena_alloc(&scope->arena, sizeof *copy);
+    if (copy == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *copy = **object;
+    *object = copy;
+    return source->decrypter.open(source->decrypter.data, source->view, uid, &scope->arena, copy);
+}
+
 static struct cel_value read_variable(void *data, struct cel_context *context, size_t index)
 {
     struct admission_scope *scope = data;
@@ -203,6 +225,10 @@ static struct cel_value read_variable(void *data, struct cel_context *context, s
     }
     if (index == NAMESPACE && admission_chain_namespace(scope->chain, &docs[index]) != ERR_OK) {
         return cel_error("the namespace cannot be read");
+    }
+    if ((docs[index] == &subject->object || docs[index] == &subject->old) &&
+        decrypt(scope, &docs[index]) != ERR_OK) {
+        return cel_error("the object cannot be decrypted");
     }
     return docs[index] == NULL ? (struct cel_value){.kind = CEL_NULL}
                                : cel_value_of_doc(context, docs[index], cel_type_of(CEL_DYN));

@@ -38,7 +38,8 @@ static struct bytes name_of(const struct admission_chain *chain)
 
 bool admission_policy_sees_secret(const struct policy_call *call)
 {
-    return secret_has(call->chain->request.resource) ||
+    return admission_chain_is_encrypted(call->chain) ||
+           (call->params_object != NULL && seal_is_in(object_body(call->params_object))) ||
            TEXT_IS(call->policy->spec, ValidatingAdmissionPolicySpec.paramKind.kind, "Secret");
 }
 
@@ -125,11 +126,16 @@ static enum err run_with(
     struct doc params;
     enum err err = object_doc_of(object, kind, OBJECT_DOC_TYPED, &arena, &params);
 
-    if (err == ERR_OK && secret_has(kind)) {
-        if (source->secret_keys.find == NULL) {
+    if (err == ERR_OK && secret_is_in_object(kind, object)) {
+        if (source->secret_keys.find != NULL) {
+            err = secret_open(&source->secret_keys, object_uid(object), &params, &arena, &params);
+        } else if (secret_has(kind)) {
             return fail_setup(call, "a Secret cannot be the parameter for a write by a controller");
+        } else if (source->decrypter.open == NULL ||
+                   source->decrypter.open(source->decrypter.data, source->view, object_uid(object),
+                       &arena, &params) != ERR_OK) {
+            return fail_setup(call, "the parameter cannot be decrypted");
         }
-        err = secret_open(&source->secret_keys, object_uid(object), &params, &arena, &params);
     }
     call->params_object = object;
     call->params = &params;

@@ -51,6 +51,7 @@ TEST(the_first_matching_rule_chooses_the_encryption)
     assert_int_equal(choose("", "events", &chosen), ERR_OK);
     assert_true(chosen.key.secret.size == 0 && !chosen.is_fallback);
     assert_int_equal(choose("", "secrets", &chosen), ERR_OK);
-    assert_true(text_is(chosen.key.secret, "abc") && chosen.key.is_gcm && chosen.is_fallback);
+    assert_true(text_is(chosen.key.secret, "abc") && chosen.key.provider == PROVIDER_AESGCM &&
+                chosen.is_fallback);
     assert_int_equal(choose("apps", "deployments", &chosen), ERR_UNSUPPORTED);
 }

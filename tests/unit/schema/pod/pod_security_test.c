@@ -127,12 +127,13 @@ TEST(namespace_labels_select_the_policy)
                                                      "v1.30, pod-security.kubernetes.io/warn: x}}"),
                          &arena, &namespace, NULL),
         ERR_OK);
-    security = pod_security_of(&namespace, POD_SECURITY_ENFORCE);
+    security = pod_security_of(&namespace, bytes_of(NULL, 0), POD_SECURITY_ENFORCE);
     assert_int_equal(security.level, POD_SECURITY_BASELINE);
     assert_int_equal(security.minor, 30);
-    security = pod_security_of(&namespace, POD_SECURITY_AUDIT);
+    security = pod_security_of(&namespace, bytes_of(NULL, 0), POD_SECURITY_AUDIT);
     assert_int_equal(security.level, POD_SECURITY_PRIVILEGED);
-    assert_int_equal(pod_security_of(&namespace, POD_SECURITY_WARN).level, POD_SECURITY_RESTRICTED);
+    assert_int_equal(pod_security_of(&namespace, bytes_of(NULL, 0), POD_SECURITY_WARN).level,
+        POD_SECURITY_RESTRICTED);
 }
 
 static const char *complaint(const char *key, const char *value)

@@ -7,11 +7,12 @@
 #include "unit/unit.h"
 
 /* The expected values are from Python's cryptography package. */
-static void assert_encrypted(bool is_gcm, const char *header, const char *hex)
+static void assert_encrypted(enum apiserver_provider provider, const char *header, const char *hex)
 {
     AUTO(buffer_deinit) struct buffer out = {.size_max = 100};
-    struct apiserver_key key = {is_gcm, bytes_of_string("k"), bytes_of_string("0123456789abcdef")};
-    const uint8_t *iv = (const uint8_t *)"ABCDEFGHIJKLMNOP";
+    struct apiserver_key key = {
+        provider, bytes_of_string("k"), bytes_of_string("0123456789abcdef")};
+    const uint8_t *iv = (const uint8_t *)"ABCDEFGHIJKLMNOPQRSTUVWX";
     char text[201] = "";
 
     assert_int_equal(
@@ -27,10 +28,10 @@ static void assert_encrypted(bool is_gcm, const char *header, const char *hex)
 TEST(values_are_encrypted_in_the_stored_form)
 {
 
-    assert_encrypted(
-        false, "k8s:enc:aescbc:v1:k:ABCDEFGHIJKLMNOP", "14166ab487ead8bcb74ae5970831205d");
-    assert_encrypted(
-        true, "k8s:enc:aesgcm:v1:k:ABCDEFGHIJKL", "c88aa7d11c442deff898cd0190d95fed3aba");
+    assert_encrypted(PROVIDER_AESCBC, "k8s:enc:aescbc:v1:k:ABCDEFGHIJKLMNOP",
+        "14166ab487ead8bcb74ae5970831205d");
+    assert_encrypted(PROVIDER_AESGCM, "k8s:enc:aesgcm:v1:k:ABCDEFGHIJKL",
+        "c88aa7d11c442deff898cd0190d95fed3aba");
 }
 
 TEST(names_and_addresses_are_listed)

@@ -26,6 +26,8 @@ static int teardown(void **cmocka_state)
 }
 
 static struct webhook_credentials credentials;
+static struct cluster_settings settings;
+static const char *mounts;
 static struct error error;
 
 static enum err load(const char *plugins)
@@ -34,8 +36,10 @@ static enum err load(const char *plugins)
         text_format(yaml_doc_arena(), "{kind: AdmissionConfiguration, plugins: [%s]}", plugins);
 
     error = (struct error){0};
-    return admission_config_load(env, audit_rig_write(&rig, "admission", (const char *)text.base),
-        yaml_doc_arena(), &credentials, &error);
+    return admission_config_load(env,
+        (struct admission_config_file){
+            audit_rig_write(&rig, "admission", (const char *)text.base), mounts},
+        yaml_doc_arena(), &credentials, &settings, &error);
 }
 
 TEST_WITH(files_are_relative_to_those_that_name_them, setup, teardown)
@@ -54,11 +58,24 @@ TEST_WITH(files_are_relative_to_those_that_name_them, setup, teardown)
 
 TEST_WITH(unsupported_settings_are_refused, setup, teardown)
 {
-    assert_int_equal(load("{name: EventRateLimit, configuration: {}}"), ERR_INVALID);
-    assert_non_null(strstr(error.text, "\"EventRateLimit\" cannot be configured"));
+    assert_int_equal(load("{name: ResourceQuota, configuration: {}}"), ERR_INVALID);
+    assert_non_null(strstr(error.text, "\"ResourceQuota\" cannot be configured"));
     (void)audit_rig_write(&rig, "users", "users: [{name: a, user: {exec: {command: x}}}]");
     assert_int_equal(
         load("{name: MutatingAdmissionWebhook, configuration: {kubeConfigFile: users}}"),
         ERR_INVALID);
     assert_non_null(strstr(error.text, "exec"));
+}
+
+TEST_WITH(paths_in_a_container_are_found_on_the_host, setup, teardown)
+{
+    const char *path = audit_rig_write(&rig, "levels", "defaults: {warn: baseline}");
+
+    mounts = (const char *)text_format(yaml_doc_arena(), "/in/a=%.*s,/in=/none,/in/a/l=/none",
+        (int)(strrchr(path, '/') - path), path)
+                 .base;
+    assert_int_equal(load("{name: PodSecurity, path: /in/a/levels}"), ERR_OK);
+    assert_true(text_is(settings.values[SETTING_POD_SECURITY_DEFAULTS], "warn=baseline"));
+    assert_int_equal(load(""), ERR_OK);
+    assert_int_equal(settings.values[SETTING_POD_SECURITY_DEFAULTS].size, 0);
 }

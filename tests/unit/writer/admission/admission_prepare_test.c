@@ -16,7 +16,7 @@ static void check(enum builtin builtin, const char *before, const char *given, c
     object = validation_case_yaml(&arena, given);
     wanted = validation_case_yaml(&arena, expected);
     assert_true(admission_prepare(
-        &tree, builtin_kind(builtin), NULL, before == NULL ? NULL : &old, &object));
+        &tree, NULL, builtin_kind(builtin), NULL, before == NULL ? NULL : &old, &object));
     assert_true(doc_is_equal(&object, &wanted));
 }
 
