@@ -47,7 +47,8 @@ TEST(changed_missing_and_additional_objects_are_reported)
     copy.env = client.env;
     copy.client = client.client;
     assert_int_equal(cluster_copy_read(&copy, NULL, &error), ERR_OK);
-    comparison.expected = view = cluster_copy_view(&copy);
+    view = cluster_copy_view(&copy);
+    comparison.expected = view;
     assert_int_equal(comparison_lists(&comparison), ERR_OK);
     assert_int_equal(comparison_access(&comparison), ERR_OK);
     assert_int_equal(comparison.objects, copy.objects.count);
