@@ -461,6 +461,10 @@ static void look_at_service(struct advice *advice, const struct doc *service)
     if (!is_name && tree_text(spec, "externalName").size > 0) {
         say(advice, "spec.externalName is ignored when spec.type is not \"ExternalName\"");
     }
+    if (text_is(tree_text(spec, "trafficDistribution"), "PreferClose")) {
+        say(advice,
+            "spec.trafficDistribution: \"PreferClose\" is deprecated; use \"PreferSameZone\"");
+    }
 }
 
 /* -- Other kinds ------------------------------------------------------------------------------- */

@@ -27,7 +27,7 @@
   reckon: Keeps and validates them; Kubernetes drops them
   reason: reckon implements some of them, and dropping a field from a stored template would restart its pods
   match:
-  - '^\w+ \S+ \S+ .*(stopSignal|clusterTrustBundle|podCertificate|extendedResourceClaimStatus).* => '
+  - '^\w+ \S+ \S+ .*(stopSignal|schedulingGroup|clusterTrustBundle|podCertificate|extendedResourceClaimStatus).* => '
   - '^openapi \w+.stopSignal '
   - '^stores Pod/claims status .* => .status.extendedResourceClaimStatus'
   - '^\w+ StatefulSet/\S+ \S+ spec.updateStrategy\S*(maxUnavailable=|=.*maxUnavailable)'
@@ -143,3 +143,5 @@
   match: ['^causes Resource\S+ .* => \w+ \S+\[\d+\](\.(name|uid|deviceID))? FieldValueDuplicate$']
 - version: A PriorityClass's value is no longer marked as required
   match: ['^openapi PriorityClass.value => is not required']
+- version: PreferClose is deprecated
+  match: ['^warns Service/.* => adds .*PreferClose.* is deprecated']

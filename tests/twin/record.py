@@ -55,7 +55,7 @@ def merge(recording, old, new, pointer=""):
             or is_marked("numbers") and without_numbers(old) == without_numbers(new)
             or is_marked("unordered") and sorted(map(str, old)) == sorted(map(str, new))):
         return old
-    if pointer.endswith("/managedFields"):  # Their order depends on the clock.
+    if pointer.endswith("/metadata/managedFields"):  # Their order depends on the clock.
         places = {(one["manager"], one.get("subresource")): i for i, one in enumerate(old)}
         new.sort(key=lambda one: places.get((one["manager"], one.get("subresource")), len(old)))
     before = {key: member for key, _, member in members(old, pointer)}

@@ -102,6 +102,14 @@ static void a_device_class_with_an_extended_resource_gets_a_warning(void **cmock
         "a ResourceClaim\"]");
 }
 
+static void prefer_close_is_deprecated(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_advice("", "Service", "{\"spec\":{\"trafficDistribution\":\"PreferClose\"}}",
+        "[\"spec.trafficDistribution: \\\"PreferClose\\\" is deprecated; use "
+        "\\\"PreferSameZone\\\"\"]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +118,7 @@ int main(void)
         cmocka_unit_test(terms_without_a_selector_are_told),
         cmocka_unit_test(a_certificate_that_is_none_is_told),
         cmocka_unit_test(a_device_class_with_an_extended_resource_gets_a_warning),
+        cmocka_unit_test(prefer_close_is_deprecated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -477,6 +477,20 @@ static void check_completions(struct validation *validation)
     }
 }
 
+static struct doc without_amounts(struct tree *tree, const struct doc *list)
+{
+    struct doc containers = doc_array();
+
+    FOR_EACH (item, list) {
+        struct doc container = tree_shallow(tree, item);
+        const struct doc *claims = GET(&container, Container.resources.claims);
+
+        SET_FIELD(tree, &container, Container.resources, claims == NULL ? doc_null() : *claims);
+        tree_append(tree, &containers, container);
+    }
+    return containers;
+}
+
 /* Return the template without the fields that are mutable while a Job is suspended: scheduling
  * constraints, requests and limits, labels and annotations. */
 static struct doc without_mutable_fields(struct tree *tree, const struct doc *template)
@@ -486,22 +500,16 @@ static struct doc without_mutable_fields(struct tree *tree, const struct doc *te
     struct doc spec = tree_shallow(tree, GET(template, PodTemplateSpec.spec));
     struct doc metadata = tree_shallow(tree, GET(template, PodTemplateSpec.metadata));
     struct doc affinity = tree_shallow(tree, GET(template, PodTemplateSpec.spec.affinity));
-    struct doc containers = doc_array();
-    const struct doc *list = GET(&spec, PodSpec.containers);
 
     for (size_t i = 0; i < sizeof mutable_fields / sizeof mutable_fields[0]; i++) {
         (void)doc_object_remove(&spec, bytes_of_string(mutable_fields[i]));
     }
-    FOR_EACH (item, list) {
-        struct doc container = tree_shallow(tree, item);
-        const struct doc *claims = GET(&container, Container.resources.claims);
-
-        SET_FIELD(tree, &container, Container.resources, claims == NULL ? doc_null() : *claims);
-        tree_append(tree, &containers, container);
-    }
     (void)doc_object_remove(&affinity, bytes_of_string("nodeAffinity"));
     SET_FIELD(tree, &spec, PodSpec.affinity, affinity);
-    SET_FIELD(tree, &spec, PodSpec.containers, containers);
+    SET_FIELD(
+        tree, &spec, PodSpec.containers, without_amounts(tree, GET(&spec, PodSpec.containers)));
+    SET_FIELD(tree, &spec, PodSpec.initContainers,
+        without_amounts(tree, GET(&spec, PodSpec.initContainers)));
     SET_FIELD(tree, &copy, PodTemplateSpec.spec, spec);
     (void)doc_object_remove(&metadata, bytes_of_string("labels"));
     (void)doc_object_remove(&metadata, bytes_of_string("annotations"));

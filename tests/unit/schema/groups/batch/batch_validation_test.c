@@ -114,3 +114,27 @@ TEST(completions_of_an_indexed_job_change_with_its_parallelism)
         "", "\"completions\":5,\"parallelism\":5,", "spec.completions", "field is immutable");
     assert_change("", "\"completions\":1,\"parallelism\":5,\"suspend\":true,", NULL, NULL);
 }
+
+TEST(the_resources_of_init_containers_change_while_a_job_is_suspended)
+{
+    static const char *const lists[] = {"[{\"name\":\"i\",\"image\":\"d\"}]",
+        "[{\"name\":\"i\",\"image\":\"d\",\"resources\":{\"requests\":{\"cpu\":\"1\"}}}]"};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct tree tree = {.arena = &arena};
+    struct issues issues;
+    struct doc jobs[2];
+
+    for (unsigned is_running = 0; is_running < 2; is_running++) {
+        for (size_t i = 0; i < 2; i++) {
+            jobs[i] = make_job(is_running ? "" : "\"suspend\":true,", &arena);
+            tree_set(&tree,
+                tree_member(tree_member(tree_member(&jobs[i], "spec"), "template"), "spec"),
+                "initContainers", wire_vector_json(lists[i], &arena));
+            assert_int_equal(
+                schema_default(builtin_kind(KIND_JOB)->object, &jobs[i], &arena), ERR_OK);
+        }
+        issues_init(&issues, &arena);
+        schema_validate(builtin_kind(KIND_JOB), &jobs[1], &jobs[0], &issues);
+        assert_int_equal(issues.count, is_running);
+    }
+}
