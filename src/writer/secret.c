@@ -94,7 +94,9 @@ static void visit_value(
     }
     memcpy(place, visit->uid, OBJECT_UID_SIZE);
     memcpy(place + OBJECT_UID_SIZE, member, size);
-    memcpy(place + OBJECT_UID_SIZE + size, name.base, name.size);
+    if (name.size > 0) {
+        memcpy(place + OBJECT_UID_SIZE + size, name.base, name.size);
+    }
     visit->on_value(visit, bytes_of(place, OBJECT_UID_SIZE + size + name.size), value);
 }
 

@@ -135,7 +135,7 @@ bool cluster_setting_can_encrypt(struct bytes pattern)
         text_is(pattern, CLUSTER_SETTING_CUSTOM_RESOURCES)) {
         return true;
     }
-    if (!text_next(&group, '.', &resource) ||
+    if (!text_next(&group, '.', &resource) || group.size == 0 ||
         !(text_is(resource, "*") || syntax_is_right(SCHEMA_FORMAT_dns_label, resource)) ||
         !syntax_is_right(SCHEMA_FORMAT_dns_subdomain, group)) {
         return false;

@@ -100,7 +100,7 @@ static bool is_equal(struct item *item, const struct object *object)
     if (object_doc_of(object, item->kind, 0, item->writing->source.arena, &existing) != ERR_OK) {
         return false;
     }
-    if (secret_is_in_object(item->kind, object) && source->secret_keys.find != NULL &&
+    if (secret_is_optional(item->kind) && source->secret_keys.find != NULL &&
         secret_open(&source->secret_keys, object_uid(object), &existing, source->arena,
             &existing) != ERR_OK) {
         return false;

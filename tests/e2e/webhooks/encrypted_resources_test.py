@@ -28,7 +28,7 @@ OBJECTS = {"configmap/a": (MAPS + "/a", "data"), "vault/a": (path("Vault", "a"),
 def vault(name, note, **metadata):
     return resource("Vault", name, metadata, note=MARK + note, color=MARK + name, pool={"size": 1},
                     users=[{"name": "ann", "keys": [MARK, "", "abcd"]}],
-                    free={"k" * 2000: [[MARK]], "metadata": MARK},
+                    free={"k" * 2000: [[MARK]], "metadata": MARK, "": MARK},
                     inner={"apiVersion": "v1", "kind": "Pod", "metadata": {
                         "name": MARK + "x", "labels": {"a": "b"}, "finalizers": ["a.b/c"]}})
 
