@@ -124,6 +124,9 @@ enum err json_poster_post(struct json_poster *poster, struct json_post *post, st
     poster->why[0] = '\0';
     code = lib->curl_easy_perform(poster->curl);
     (void)lib->curl_easy_getinfo(poster->curl, CURLINFO_RESPONSE_CODE, &post->status);
+    (void)lib->curl_easy_getinfo(poster->curl, CURLINFO_RETRY_AFTER, &post->retry_after_s);
+    post->is_reset = code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR ||
+                     code == CURLE_GOT_NOTHING || code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM;
     if (code == CURLE_WRITE_ERROR) {
         return error_set(error, ERR_CONNECTION, "the response is too large");
     }

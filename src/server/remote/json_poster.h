@@ -35,6 +35,8 @@ struct json_post {
     const struct beacon *stop; /* Anything but 0 ends the request. */
     struct buffer *response;   /* NULL: discard the response's body. */
     long status;               /* Set by the call; 0 without a response. */
+    curl_off_t retry_after_s;  /* Likewise: the header Retry-After, or 0. */
+    bool is_reset;             /* Likewise: the connection broke during the request. */
 };
 
 /* `path` is a kubeconfig or just an http or https URL, and must outlive the poster. No connection

@@ -12,6 +12,7 @@
 #include "server/review/review_codec.h"
 
 enum { CACHE_SIZE = 4096, CACHED_SIZE_MAX = 20 << 10, WARNING_PAUSE_MS = 10000, MS_PER_S = 1000 };
+enum { FIRST_BACKOFF_MS = 500, TICK_MS = 100 };
 
 struct cached {
     uint8_t hash[SHA256_SIZE];
@@ -25,6 +26,12 @@ struct caller {
     struct env_worker *worker; /* Created when it is first needed. */
     struct json_poster poster;
     struct review_request *request; /* NULL: idle. */
+    struct list sharers;            /* Requests with the same token. They count as queued. */
+    struct env_timer *timer;
+    unsigned attempts;
+    bool is_temporary;       /* The last call's failure is worth a retry. */
+    uint64_t retry_after_ms; /* The pause that its response asked for. */
+    uint64_t backoff_ms, due_ms, end_ms;
 };
 
 struct webhook {
@@ -117,6 +124,10 @@ static enum err post_review(struct caller *caller)
         return err;
     }
     err = json_poster_post(&caller->poster, &post, &request->error);
+    caller->is_temporary = post.is_reset || post.status == 429 || post.status == 500 ||
+                           post.status == 503 || post.status == 504 ||
+                           (post.status > 500 && post.retry_after_s > 0);
+    caller->retry_after_ms = post.retry_after_s > 0 ? (uint64_t)post.retry_after_s * MS_PER_S : 0;
     if (err != ERR_OK) {
         return err;
     }
@@ -132,6 +143,7 @@ static void call(struct env_job *job)
 {
     struct caller *caller = LIST_ITEM(job, struct caller, job);
 
+    caller->is_temporary = false;
     if (post_review(caller) != ERR_OK) {
         json_poster_disconnect(&caller->poster);
     }
@@ -164,9 +176,28 @@ static bool start_call(struct caller *caller, struct review_request *request)
         (void)error_set(&request->error, ERR_NO_MEMORY, "cannot start a thread");
     } else {
         caller->request = request;
+        caller->attempts = 1;
+        caller->backoff_ms = FIRST_BACKOFF_MS;
+        caller->end_ms = env_now_ms(host->env) + (uint64_t)REVIEW_HOST_SECONDS * MS_PER_S;
         env_worker_submit(caller->worker, &caller->job);
     }
     return caller->request != NULL;
+}
+
+/* Let `request` wait for a running call with the same token, if there is one. */
+static bool share_call(struct webhook *webhook, struct review_request *request)
+{
+    for (unsigned i = 0; request->kind == REVIEW_TOKEN && i < REVIEW_HOST_CALLS_MAX; i++) {
+        struct caller *caller = &webhook->callers[i];
+
+        if (caller->request != NULL &&
+            memcmp(caller->request->hash, request->hash, SHA256_SIZE) == 0) {
+            list_push_back(&caller->sharers, &request->link);
+            webhook->queued++;
+            return true;
+        }
+    }
+    return false;
 }
 
 static void run_queue(struct webhook *webhook)
@@ -179,23 +210,67 @@ static void run_queue(struct webhook *webhook)
         struct review_request *request = LIST_ITEM(link, struct review_request, link);
 
         webhook->queued--;
-        if (!start_call(caller, request)) {
+        if (!share_call(webhook, request) && !start_call(caller, request)) {
             answer(webhook, request);
         }
+    }
+}
+
+static void finish_call(struct caller *caller)
+{
+    struct review_request *request = caller->request;
+    struct list *link;
+
+    caller->request = NULL;
+    if (request->error.code == ERR_OK) {
+        write_cache(caller->webhook, request);
+    }
+    while ((link = list_pop_front(&caller->sharers)) != NULL) {
+        struct review_request *sharer = LIST_ITEM(link, struct review_request, link);
+
+        sharer->error = request->error;
+        if (sharer->error.code == ERR_OK &&
+            doc_copy(&request->status, &sharer->arena, &sharer->status) != ERR_OK) {
+            (void)error_set(&sharer->error, ERR_NO_MEMORY, "out of memory");
+        }
+        caller->webhook->queued--;
+        answer(caller->webhook, sharer);
+    }
+    answer(caller->webhook, request);
+    run_queue(caller->webhook);
+}
+
+/* The pause before a retry passes in short ticks, so that it does not delay a shutdown. */
+static void on_tick(void *data)
+{
+    struct caller *caller = data;
+    struct review_host *host = caller->webhook->host;
+
+    if (beacon_see(&host->stop) != 0) {
+        finish_call(caller);
+    } else if (env_now_ms(host->env) < caller->due_ms) {
+        env_timer_start(caller->timer, TICK_MS, 0);
+    } else {
+        caller->attempts++;
+        caller->backoff_ms += caller->backoff_ms / 2;
+        caller->request->error = (struct error){0};
+        env_worker_submit(caller->worker, &caller->job);
     }
 }
 
 static void on_called(struct env_job *job)
 {
     struct caller *caller = LIST_ITEM(job, struct caller, job);
-    struct review_request *request = caller->request;
 
-    caller->request = NULL;
-    if (request->error.code == ERR_OK) {
-        write_cache(caller->webhook, request);
+    caller->due_ms =
+        env_now_ms(caller->webhook->host->env) +
+        (caller->retry_after_ms > caller->backoff_ms ? caller->retry_after_ms : caller->backoff_ms);
+    if (caller->is_temporary && caller->attempts < REVIEW_HOST_ATTEMPTS_MAX &&
+        caller->due_ms <= caller->end_ms) {
+        on_tick(caller);
+    } else {
+        finish_call(caller);
     }
-    answer(caller->webhook, request);
-    run_queue(caller->webhook);
 }
 
 static void on_request_arrived(struct env_job *job)
@@ -217,7 +292,7 @@ static void on_request_arrived(struct env_job *job)
     } else if (webhook->queued == REVIEW_HOST_QUEUE_MAX) {
         (void)error_set(&request->error, ERR_TOO_MANY, "too many requests are queued");
         answer(webhook, request);
-    } else {
+    } else if (!share_call(webhook, request)) {
         request->deadline_ms = env_now_ms(host->env) + (uint64_t)REVIEW_HOST_SECONDS * MS_PER_S;
         list_push_back(&webhook->queue, &request->link);
         webhook->queued++;
@@ -249,6 +324,10 @@ static enum err init_webhook(struct review_host *host, enum review_kind kind,
         struct caller *caller = &webhook->callers[i];
 
         *caller = (struct caller){.job = {.run = call, .on_done = on_called}, .webhook = webhook};
+        list_init(&caller->sharers);
+        if (env_timer_create(host->env, on_tick, caller, &caller->timer) != ERR_OK) {
+            return error_set(error, ERR_NO_MEMORY, "out of memory");
+        }
         err = json_poster_init(
             &caller->poster, host->env, settings->path, REVIEW_HOST_SECONDS, error);
     }
@@ -312,6 +391,7 @@ void review_host_destroy(struct review_host **pointer)
     for (unsigned kind = 0; kind < REVIEW_KINDS; kind++) {
         for (unsigned i = 0; i < REVIEW_HOST_CALLS_MAX; i++) {
             env_worker_destroy(&host->webhooks[kind].callers[i].worker);
+            env_timer_destroy(&host->webhooks[kind].callers[i].timer);
             json_poster_deinit(&host->webhooks[kind].callers[i].poster);
         }
     }

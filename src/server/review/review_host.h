@@ -4,10 +4,13 @@
  *
  *   request ──▶ cache ──▶ the webhook's queue ──▶ one of its threads ──▶ cache ──▶ answer
  *
+ * Requests with the token of a running call share its result.
+ *
  * Owner    create/destroy. It has a thread of its own.
  * Thread   the creator's; review_host_client() any.
  * Limit    for each webhook: REVIEW_HOST_CALLS_MAX calls at once, REVIEW_HOST_QUEUE_MAX requests
- *          that wait, and REVIEW_HOST_SECONDS for waiting and again for the call.
+ *          that wait, and REVIEW_HOST_SECONDS for waiting and again for each call. A temporary
+ *          failure is retried for that long, with at most REVIEW_HOST_ATTEMPTS_MAX calls.
  * Promise  failures are not cached. The cache holds hashes of tokens, never tokens.
  */
 #ifndef SERVER_REVIEW_REVIEW_HOST_H
@@ -17,6 +20,7 @@
 
 #define REVIEW_HOST_CALLS_MAX 16
 #define REVIEW_HOST_QUEUE_MAX 512
+#define REVIEW_HOST_ATTEMPTS_MAX 5
 #define REVIEW_HOST_SECONDS 10
 
 struct review_settings {

@@ -6,6 +6,7 @@
 """
 
 import base64
+import concurrent.futures
 import http.client
 import json
 import os
@@ -31,6 +32,7 @@ GRANTS = {("ann", "list", "configmaps"), ("ann", "patch", "configmaps"),
           ("ann", "impersonate", "users"), ("bob", "get", "namespaces"),
           ("ann", "create", "roles"), ("ann", "create", "rolebindings"),
           ("ann", "bind", "clusterroles")}
+FAILURES = []  # The status codes of the next calls.
 
 
 class Handler(webhook_server.Handler):
@@ -44,6 +46,9 @@ class Handler(webhook_server.Handler):
         spec = review["spec"]
         self.server.seen.append((self.path[1:], review["apiVersion"], spec))
         asked = spec.get("resourceAttributes", {})
+        if FAILURES:
+            self.send(FAILURES.pop(), b"{}", {"Retry-After": "1"})
+            return
         if self.path == "/token":
             status = TOKENS.get(spec["token"], {"error": "unknown here"})
         elif (spec["user"], asked.get("verb"), asked.get("resource")) in GRANTS:
@@ -81,6 +86,19 @@ def tokens_are_reviewed_once(cluster):
     expect(review_token(cluster, "vault", "x", "vault")["audiences"] == ["vault"], "its audience")
     expect(not review_token(cluster, "ann", "vault").get("authenticated"), "only the API's")
     expect("unknown here" in review_token(cluster, "other")["error"], "the webhook's error")
+
+
+def temporary_failures_are_retried(cluster):
+    TOKENS.update(shared=TOKENS["ann"], refused=TOKENS["ann"])
+    cluster.webhooks.seen.clear()
+    FAILURES.append(503)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        codes = set(pool.map(lambda _: ask(cluster, "shared", "GET", "/api")[0], range(8)))
+    expect(codes == {200} and len(cluster.webhooks.seen) == 2, (codes, cluster.webhooks.seen))
+    FAILURES.append(429)
+    expect(ask(cluster, "shared", "GET", "/api/v1/configmaps")[0] == 200, "an authorization")
+    FAILURES.append(400)
+    expect(ask(cluster, "refused", "GET", "/api")[0] == 401, "no retry of a lasting failure")
 
 
 def service_accounts_need_the_audience(cluster):
@@ -188,7 +206,7 @@ def main():
             "/api/v1/namespaces/default/serviceaccounts/default"))
         for case in (tokens_are_reviewed_once, service_accounts_need_the_audience,
                      the_webhook_decides_after_rbac, implied_permissions_are_asked_too,
-                     admission_webhooks_get_their_credentials):
+                     admission_webhooks_get_their_credentials, temporary_failures_are_retried):
             print(case.__name__, flush=True)
             case(cluster)
         cluster.processes[1].terminate()
