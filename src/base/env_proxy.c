@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/env_proxy.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/env_address.h"
@@ -19,7 +20,7 @@ static const char *variable(const char *name, const char *fallback)
 
 static const char *user_exceptions(void)
 {
-    return variable("no_proxy", variable("NO_PROXY", ""));
+    return variable("NO_PROXY", variable("no_proxy", ""));
 }
 
 static const char *own_api_server(void)
@@ -27,8 +28,8 @@ static const char *own_api_server(void)
     return variable("KUBERNETES_SERVICE_HOST", "");
 }
 
-/* "*.example.com" and ".example.com" are returned as "example.com". */
-static bool next_pattern(struct bytes *list, struct bytes *out_pattern)
+/* "*.example.com" and ".example.com" are returned as "example.com", and match only subdomains. */
+static bool next_pattern(struct bytes *list, struct bytes *out_pattern, bool *out_is_suffix)
 {
     struct bytes pattern;
 
@@ -39,30 +40,11 @@ static bool next_pattern(struct bytes *list, struct bytes *out_pattern)
         skipped = text_begins(pattern, "*.") ? 2 : (size_t)text_begins(pattern, ".");
         if (pattern.size > skipped) {
             *out_pattern = bytes_of(pattern.base + skipped, pattern.size - skipped);
+            *out_is_suffix = skipped > 0;
             return true;
         }
     }
     return false;
-}
-
-enum err env_proxy_exceptions(struct buffer *out)
-{
-    struct bytes list = bytes_of_string(user_exceptions()), pattern;
-    size_t start = out->size;
-    enum err err =
-        buffer_append_texts(out, (const char *[]){INTERNAL, ",", own_api_server(), NULL});
-
-    while (err == ERR_OK && next_pattern(&list, &pattern)) {
-        if (text_is(pattern, "*")) { /* libcurl accepts "*" only as the whole list. */
-            out->size = start;
-            return buffer_append(out, "*", sizeof "*");
-        }
-        err = buffer_append(out, ",", 1);
-        if (err == ERR_OK) {
-            err = buffer_append(out, pattern.base, pattern.size);
-        }
-    }
-    return err == ERR_OK ? buffer_append(out, "", 1) : err;
 }
 
 static bool is_in_domain(const char *name, struct bytes domain)
@@ -88,8 +70,12 @@ static bool matches(struct bytes pattern, const char *host)
 static bool is_listed(const char *patterns, const char *host, const char *address)
 {
     struct bytes list = bytes_of_string(patterns), pattern;
+    bool is_suffix;
 
-    while (next_pattern(&list, &pattern)) {
+    while (next_pattern(&list, &pattern, &is_suffix)) {
+        if (is_suffix && (text_is_alike(pattern, host) || text_is_alike(pattern, address))) {
+            continue;
+        }
         if (text_is(pattern, "*") || matches(pattern, host) || is_in_domain(address, pattern)) {
             return true;
         }
@@ -97,21 +83,75 @@ static bool is_listed(const char *patterns, const char *host, const char *addres
     return false;
 }
 
-const char *env_proxy_find(const char *address)
+static const char *proxy_of(bool is_secure)
 {
-    const char *url = variable("https_proxy", variable("HTTPS_PROXY", NULL));
-    char host[ENV_HOST_MAX];
+    return is_secure ? variable("HTTPS_PROXY", variable("https_proxy", NULL))
+                     : variable("HTTP_PROXY", variable("http_proxy", NULL));
+}
+
+static bool is_direct(const char *address, char host[ENV_HOST_MAX])
+{
     uint16_t port;
 
-    if (url == NULL || env_address_split(address, host, &port, NULL) != ERR_OK) {
-        return NULL;
+    if (env_address_split(address, host, &port, NULL) != ERR_OK) {
+        host[0] = '\0';
+        return true;
     }
     if (host[strlen(host) - 1] == '.') {
         host[strlen(host) - 1] = '\0';
     }
-    if (is_listed(INTERNAL, host, address) || is_listed(own_api_server(), host, address) ||
-        is_listed(user_exceptions(), host, address)) {
-        return NULL;
+    return is_listed(INTERNAL, host, address) || is_listed(own_api_server(), host, address) ||
+           is_listed(user_exceptions(), host, address);
+}
+
+/* Write the "host:port" of an http or https URL. Returns whether it is https. */
+static bool read_url(struct bytes url, char *out_address, size_t size)
+{
+    struct bytes scheme = {0}, authority = bytes_of_string("");
+    bool is_secure, has_port = false;
+
+    (void)text_next(&url, ':', &scheme);
+    is_secure = text_is_alike(scheme, "https");
+    for (size_t start = strlen("//"), i = start; i < url.size && strchr("/?#", url.base[i]) == NULL;
+         i++) {
+        start = url.base[i] == '@' ? i + 1 : start;
+        has_port = strchr("@]:", url.base[i]) != NULL ? url.base[i] == ':' : has_port;
+        authority = bytes_of(url.base + start, i + 1 - start);
     }
-    return url;
+    (void)snprintf(out_address, size, "%.*s%s", TEXT_OF(authority),
+        has_port    ? ""
+        : is_secure ? ":443"
+                    : ":80");
+    return is_secure;
+}
+
+enum err env_proxy_choose(struct bytes url, const char **out_proxy, struct buffer *out_exceptions)
+{
+    struct bytes list = bytes_of_string(user_exceptions()), pattern;
+    char address[ENV_HOST_MAX + sizeof "[]:65535"], host[ENV_HOST_MAX];
+    const char *proxy = proxy_of(read_url(url, address, sizeof address));
+    bool is_proxied = !is_direct(address, host) && proxy != NULL, is_suffix;
+    enum err err = buffer_append_texts(out_exceptions,
+        (const char *[]){INTERNAL, ",", own_api_server(), ",", is_proxied ? "" : host, NULL});
+
+    proxy = proxy != NULL ? proxy : proxy_of(true); /* For a redirect from http to https. */
+    while (err == ERR_OK && next_pattern(&list, &pattern, &is_suffix)) {
+        proxy = text_is(pattern, "*") ? NULL : proxy;
+        if (is_proxied && text_is_alike(pattern, host)) {
+            continue; /* libcurl has no pattern for only the subdomains. */
+        }
+        err = buffer_append(out_exceptions, ",", 1);
+        if (err == ERR_OK) {
+            err = buffer_append(out_exceptions, pattern.base, pattern.size);
+        }
+    }
+    *out_proxy = proxy != NULL ? proxy : "";
+    return err == ERR_OK ? buffer_append(out_exceptions, "", 1) : err;
+}
+
+const char *env_proxy_find(const char *address)
+{
+    char host[ENV_HOST_MAX];
+
+    return proxy_of(true) == NULL || is_direct(address, host) ? NULL : proxy_of(true);
 }

@@ -24,12 +24,14 @@ enum err libcurl_load(struct libcurl *out_lib, struct error *error)
                : err;
 }
 
-void libcurl_set_proxy_exceptions(const struct libcurl *lib, CURL *curl)
+void libcurl_set_proxy(const struct libcurl *lib, CURL *curl, struct bytes url)
 {
     AUTO(buffer_deinit) struct buffer list = {.size_max = ENV_PROXY_LIST_MAX};
+    const char *proxy;
 
-    /* If the list cannot be built, libcurl falls back to reading NO_PROXY itself. */
-    if (env_proxy_exceptions(&list) == ERR_OK) {
+    /* If the list cannot be built, libcurl falls back to reading the variables itself. */
+    if (env_proxy_choose(url, &proxy, &list) == ERR_OK) {
+        (void)lib->curl_easy_setopt(curl, CURLOPT_PROXY, proxy);
         (void)lib->curl_easy_setopt(curl, CURLOPT_NOPROXY, (const char *)list.base);
     }
 }

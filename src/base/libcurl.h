@@ -11,6 +11,7 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 
+#include "base/bytes.h"
 #include "base/err.h"
 #include "base/error.h"
 
@@ -24,8 +25,8 @@ struct libcurl {
  * if it is not installed, or ERR_NO_MEMORY. */
 MUST_USE enum err libcurl_load(struct libcurl *out_lib, struct error *error);
 
-/* Make a new or reset handle bypass the proxy for the hosts of env_proxy_exceptions(). */
-void libcurl_set_proxy_exceptions(const struct libcurl *lib, CURL *curl);
+/* Make a handle use the proxy that env_proxy_choose() gives for `url`. */
+void libcurl_set_proxy(const struct libcurl *lib, CURL *curl, struct bytes url);
 
 /* A CURLOPT_WRITEFUNCTION that appends to a struct buffer. With NULL it discards the data. */
 size_t libcurl_write_to_buffer(char *base, size_t size, size_t count, void *buffer);

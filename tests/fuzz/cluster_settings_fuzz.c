@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_yaml.h"
+#include "base/env_proxy.h"
 #include "base/text.h"
 #include "cli/setup/config_edit.h"
 #include "schema/config/plugin_config.h"
@@ -110,6 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     if (buffer_append(&out, base, size) == ERR_OK) {
         (void)!config_edit_set(&out, "data", "/var/lib/reckon");
     }
+    (void)!env_proxy_choose(text, &(const char *){NULL}, &out);
     (void)!manifest_file_read(text, &arena, &objects, NULL);
     (void)!manifest_file_read_loose(text, &arena, &objects, &(struct doc){.type = DOC_ARRAY}, NULL);
     for (uint32_t i = 0; i < objects.count; i++) {

@@ -239,7 +239,7 @@ static void prepare(struct registry *registry, const char *url, struct exchange 
     (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)set(curl, CURLOPT_XFERINFODATA, registry);
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
-    libcurl_set_proxy_exceptions(&registry->lib, curl);
+    libcurl_set_proxy(&registry->lib, curl, bytes_of_string(url));
     if (registry->options->endpoint != NULL) {
         use_tls(registry, &registry->options->endpoint->tls);
     }

@@ -20,7 +20,7 @@ enum err apply_input_download(const char *url, struct buffer *out, struct error 
     }
     curl = lib.curl_easy_init();
     (void)lib.curl_easy_setopt(curl, CURLOPT_URL, url);
-    libcurl_set_proxy_exceptions(&lib, curl);
+    libcurl_set_proxy(&lib, curl, bytes_of_string(url));
     (void)lib.curl_easy_setopt(curl, CURLOPT_USERAGENT, "reckon/" RECKON_VERSION);
     (void)lib.curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
     (void)lib.curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);

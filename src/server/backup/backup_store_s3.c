@@ -116,7 +116,7 @@ static void set_options(
         snprintf(text, sizeof text, "%s?%s", s3->bucket, request->query);
     }
     (void)set(curl, CURLOPT_URL, text);
-    libcurl_set_proxy_exceptions(&s3->lib, curl);
+    libcurl_set_proxy(&s3->lib, curl, bytes_of_string(text));
     snprintf(text, sizeof text, "%.*s", TEXT_OF(credentials->access_key));
     (void)set(curl, CURLOPT_USERNAME, text);
     snprintf(text, sizeof text, "%.*s", TEXT_OF(credentials->secret_key));

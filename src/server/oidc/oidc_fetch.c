@@ -40,7 +40,7 @@ static enum err get(const struct libcurl *lib, CURL *curl, struct bytes url, str
 
     buffer_clear(body);
     (void)lib->curl_easy_setopt(curl, CURLOPT_URL, (const char *)url.base);
-    libcurl_set_proxy_exceptions(lib, curl);
+    libcurl_set_proxy(lib, curl, url);
     (void)lib->curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
     (void)lib->curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
     code = lib->curl_easy_perform(curl);

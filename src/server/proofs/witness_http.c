@@ -13,7 +13,7 @@ static void prepare(const struct libcurl *lib, CURL *curl, const char *url, stru
     typeof(curl_easy_setopt) *set = lib->curl_easy_setopt;
 
     (void)set(curl, CURLOPT_URL, url);
-    libcurl_set_proxy_exceptions(lib, curl);
+    libcurl_set_proxy(lib, curl, bytes_of_string(url));
     (void)set(curl, CURLOPT_NOSIGNAL, 1L);
     (void)set(curl, CURLOPT_USERAGENT, "reckon/" RECKON_VERSION);
     (void)set(curl, CURLOPT_PROTOCOLS_STR, "http,https");

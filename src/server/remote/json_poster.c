@@ -65,7 +65,7 @@ static bool configure(
         (void)set(curl, CURLOPT_CAPATH, NULL); /* Do not also trust the system's CAs. */
     }
     if (config->proxy.size == 0) {
-        libcurl_set_proxy_exceptions(&poster->lib, curl);
+        libcurl_set_proxy(&poster->lib, curl, config->server);
     }
     return set_text(poster, CURLOPT_URL, config->server, arena) &&
            set_text(poster, CURLOPT_PROXY, config->proxy, arena) &&
