@@ -84,7 +84,7 @@ static void forward_errors(void *data)
         text.size <= run->forwarded) {
         return;
     }
-    (void)fwrite(text.base + run->forwarded, 1, text.size - run->forwarded, stderr);
+    (void)fprintf(stderr, "%.*s", TEXT_OF(buffer_rest(&text, run->forwarded, SIZE_MAX)));
     run->forwarded = text.size;
     for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &line);) {
         run->is_unreachable |= text_begins(line, "The connection to the server ") ||

@@ -203,7 +203,7 @@ enum err text_table_print(const struct text_table *table)
     enum err err = text_table_write_styled(table, terminal_style_of_stdout(), &text);
 
     if (err == ERR_OK && text.size > 0) {
-        (void)fwrite(text.base, 1, text.size, stdout);
+        (void)printf("%.*s", TEXT_OF(buffer_bytes(&text)));
     }
     return err;
 }
