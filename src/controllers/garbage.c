@@ -354,7 +354,7 @@ static enum err orphan(struct looking *looking, const struct object *dependent)
     struct doc doc;
     enum err err;
 
-    if (kind == NULL) {
+    if (kind == NULL || kind->is_independent) {
         return ERR_OK;
     }
     err = object_doc_of(dependent, kind, 0, looking->input->arena, &doc);
@@ -378,8 +378,10 @@ static enum err orphan_dependents(struct looking *looking)
     view_find(&walk, looking->input->view, INDEX_BY_OWNER, lookup_uid(looking->object));
     while (err == ERR_OK && looking->reaction->decisions_count < DEPENDENTS_MAX &&
            size <= REACTION_BATCH_SIZE_MAX && (dependent = index_walk_next(&walk)) != NULL) {
-        size += object_body(dependent).size;
+        uint32_t earlier = looking->reaction->decisions_count;
+
         err = orphan(looking, dependent);
+        size += looking->reaction->decisions_count > earlier ? object_body(dependent).size : 0;
     }
     if (err != ERR_OK || looking->reaction->decisions_count > 0) {
         return err;

@@ -133,6 +133,7 @@ static enum removal_outcome mark_namespace(
         return REMOVAL_PENDING;
     }
     set_time(tree, &metadata, options->now);
+    (void)set_propagation(tree, &metadata, options->propagation);
     tree_set(tree, &status, "phase", doc_text("Terminating"));
     *object = tree_shallow(tree, object);
     tree_set(tree, object, "metadata", metadata);

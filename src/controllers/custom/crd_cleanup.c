@@ -135,4 +135,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor crd_cleanup_reactor = {
-    .name = "crd-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "crd-controller", .version = 2, .on_change = on_change, .react = react};

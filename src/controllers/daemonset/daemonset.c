@@ -23,6 +23,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 
 #define FAILURES "reckon.dev/failures-before" /* Counts consecutive pod failures on a node. */
 
@@ -143,7 +144,10 @@ static enum err read_pods(struct round *round)
         int64_t at = pod_facts_available_at(&pod->facts, min_ready);
         struct bytes node = pod->facts.node;
 
-        if (node.size == 0) {
+        if (pod->facts.is_deleted && pod->facts.is_finished &&
+            object_peek_has(pod->object, "metadata", "finalizers")) {
+            node = bytes_of(NULL, 0); /* It has stopped, and must not delay its replacement. */
+        } else if (node.size == 0) {
             struct doc doc;
             enum err err = owned_pods_doc(pod, round->input->arena, &doc);
             if (err != ERR_OK) {
@@ -475,7 +479,7 @@ static enum err replace_old(struct round *round, int64_t unavailable_max)
 }
 
 /* Create new pods next to outdated ones, and delete each old pod once its replacement is
- * available. */
+ * available, or it is itself not ready. */
 static enum err surge(struct round *round, int64_t surge_max)
 {
     int64_t surging = 0;
@@ -484,7 +488,8 @@ static enum err surge(struct round *round, int64_t surge_max)
     for (uint32_t i = 0; i < round->nodes_count && err == ERR_OK; i++) {
         struct daemon_node *node = &round->nodes[i];
 
-        if (node->old != NULL && node->fresh != NULL && node->fresh->is_available) {
+        if (node->old != NULL && node->fresh != NULL &&
+            (node->fresh->is_available || !node->old->pod->facts.is_ready)) {
             err = delete_pod(round, node->old);
         } else {
             surging += node->old != NULL && node->fresh != NULL;
@@ -649,4 +654,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor daemonset_reactor = {
-    .name = "daemonset-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "daemonset-controller", .version = 4, .on_change = on_change, .react = react};

@@ -35,7 +35,7 @@ struct child {
     enum end end;
     bool is_manual; /* Created by `kubectl create job --from`. */
     bool is_deleting;
-    bool is_listed; /* In status.active, and not deleted by this reconcile. */
+    const struct doc *listed; /* Its entry in status.active, unless this reconcile deletes it. */
 };
 
 /* The state of one reconcile of a CronJob. */
@@ -155,7 +155,8 @@ static enum err find_children(struct visit *visit, const struct object *object)
  */
 static bool is_active(const struct child *child)
 {
-    return child->end == END_NONE && !child->is_manual && (!child->is_deleting || child->is_listed);
+    return child->end == END_NONE && !child->is_manual &&
+           (!child->is_deleting || child->listed != NULL);
 }
 
 /* -- Schedule times ---------------------------------------------------------------------------- */
@@ -206,7 +207,7 @@ static void record_event(
 
 static enum err delete_child(struct visit *visit, struct child *child)
 {
-    child->is_listed = false;
+    child->listed = NULL;
     if (child->is_deleting) {
         return ERR_OK;
     }
@@ -383,7 +384,7 @@ static void read_active(struct visit *visit)
         struct object_key key =
             lookup_key_in(KIND_JOB, visit->namespace, GET_TEXT(item, ObjectReference.name));
 
-        tree_set_bytes(&visit->tree, &names, key.name, doc_null());
+        tree_set_bytes(&visit->tree, &names, key.name, *item);
         if (view_get(visit->input->view, &key) == NULL) {
             record_event(visit, "MissingJob", false, "Active job went missing: ", key.name);
         }
@@ -391,9 +392,9 @@ static void read_active(struct visit *visit)
     for (uint32_t i = 0; i < visit->count; i++) {
         struct child *child = &visit->children[i];
 
-        child->is_listed = doc_get(&names, child->name) != NULL;
+        child->listed = doc_get(&names, child->name);
         visit->active += is_active(child);
-        if (child->end != END_NONE && child->is_listed) {
+        if (child->end != END_NONE && child->listed != NULL) {
             record_event(visit, "SawCompletedJob", false, "Saw completed job: ",
                 text_format(visit->input->arena, "%.*s, condition: %s", TEXT_OF(child->name),
                     child->end == END_COMPLETE ? "Complete" : "Failed"));
@@ -427,6 +428,9 @@ static enum err write_status(struct visit *visit)
                 doc_string(tree_text(GET(&child->doc, Job.metadata), named[j])));
         }
         SET_FIELD(tree, &reference, ObjectReference.apiVersion, doc_text("batch/v1"));
+        SET_OPTIONAL(tree, &reference, ObjectReference.resourceVersion,
+            child->listed != NULL ? GET(child->listed, ObjectReference.resourceVersion)
+                                  : GET(&child->doc, Job.metadata.resourceVersion));
         tree_append(tree, &active, reference);
     }
     if (active.count > 0) {

@@ -261,4 +261,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor job_reactor = {
-    .name = "job-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "job-controller", .version = 3, .on_change = on_change, .react = react};

@@ -67,7 +67,7 @@ void job_status_suspend(struct job_pass *pass)
     if (is_suspended != job_status_is(pass, "Suspended")) {
         set(pass, "Suspended", is_suspended, reason, message);
         record_event(pass, bytes_of_string(is_suspended ? "Suspended" : "Resumed"), message, false);
-        pass->started = is_suspended ? pass->started : doc_null();
+        pass->started = doc_null();
     }
     if (!is_suspended && pass->started.type == DOC_NULL) {
         pass->started = lookup_now(pass->input, &pass->tree);

@@ -192,9 +192,9 @@ static enum err sync_range(const struct reactor_input *input, struct reaction *o
     object_edit_remove_finalizer(&tree, &updated, FINALIZER);
     if (is_held) {
         object_edit_add_finalizer(&tree, &updated, FINALIZER);
+        SET_FIELD(
+            &tree, &updated, ServiceCIDR.status, make_status(input, &tree, &range, is_terminating));
     }
-    SET_FIELD(
-        &tree, &updated, ServiceCIDR.status, make_status(input, &tree, &range, is_terminating));
     if (err != ERR_OK || tree.err != ERR_OK || doc_is_equal(&range, &updated)) {
         return err != ERR_OK ? err : tree.err;
     }
@@ -202,6 +202,6 @@ static enum err sync_range(const struct reactor_input *input, struct reaction *o
 }
 
 const struct reactor service_range_reactor = {.name = "service-cidr-controller",
-    .version = 2,
+    .version = 3,
     .on_change = on_range_changed,
     .react = sync_range};

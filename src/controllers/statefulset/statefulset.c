@@ -402,7 +402,7 @@ static enum err roll(struct pass *pass)
         const struct member *member = &pass->members[i - 1];
 
         if (member->number >= pass->partition && member->number < pass->end && !member->is_new &&
-            !member->pod->facts.is_terminating && (!member->is_available || missing < most)) {
+            pod_facts_is_active(&member->pod->facts) && (!member->is_available || missing < most)) {
             missing += member->is_available;
             err = delete_member(pass, member, false);
         }
@@ -424,7 +424,7 @@ static enum err write_status(struct pass *pass)
 
     for (uint32_t i = 0; i < pass->owned.count; i++) {
         const struct member *member = &pass->members[i];
-        bool is_staying = !member->pod->facts.is_terminating;
+        bool is_staying = !member->pod->facts.is_deleted;
 
         replicas++;
         ready += member->pod->facts.is_ready && is_staying;

@@ -147,9 +147,6 @@ static enum err count_pod(struct tally *tally, const struct object *object)
         return ERR_OK;
     }
     pod_facts_read(object, &facts);
-    if (facts.is_finished) {
-        return ERR_OK;
-    }
     tally->pods++;
     if (pod_facts_is_active(&facts) && !keep_disrupted(tally, facts.name)) {
         tally->healthy += facts.is_ready;
@@ -312,4 +309,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor disruption_reactor = {
-    .name = "disruption-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "disruption-controller", .version = 5, .on_change = on_change, .react = react};

@@ -260,6 +260,7 @@ enum err crd_status_admit(const struct admission *admission)
     struct doc status =
         tree_shallow(&writing->tree, GET(admission->object, CustomResourceDefinition.status));
     bool is_established = condition_is_true(admission->old, "Established");
+    struct doc finalizer = doc_text(CRD_STATUS_FINALIZER);
 
     if (group.size > 0 && plural.size > 0 && registry_entry_is_reserved(group, plural)) {
         writing->failure = failure_forbidden(writing->source.arena, admission->kind,
@@ -275,6 +276,14 @@ enum err crd_status_admit(const struct admission *admission)
             .message = bytes_of_string(is_established ? "the initial names have been accepted"
                                                       : "not all names are accepted"),
             .is_true = is_established});
+    if (condition_is_true(admission->object, "Terminating") &&
+        writing->source.caller.is_controller &&
+        !tree_has(GET(admission->object, Object.metadata.finalizers), &finalizer)) {
+        set_condition(writing, &status,
+            (struct condition){.type = "Terminating",
+                .reason = "InstanceDeletionCompleted",
+                .message = bytes_of_string("removed all instances")});
+    }
     set_stored_versions(admission, &status);
     SET_FIELD(&writing->tree, admission->object, CustomResourceDefinition.status, status);
     return writing->tree.err;

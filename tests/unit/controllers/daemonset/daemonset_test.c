@@ -257,6 +257,23 @@ TEST_WITH(a_pod_that_ended_is_deleted_once, setup, teardown)
     assert_int_equal(count_staying(), 1);
 }
 
+TEST_WITH(a_finalizer_on_a_stopped_pod_does_not_delay_its_replacement, setup, teardown)
+{
+    struct tree tree = {.arena = &rig.arena};
+    struct doc pod, *metadata;
+
+    put_node("n1", "");
+    put_set("", "one");
+    run_pod("n1", "one");
+    pod = find_pod("n1", "one");
+    metadata = tree_object_in(&tree, &pod, "metadata");
+    tree_set(&tree, metadata, "deletionTimestamp", doc_text("2020-01-01T00:00:30Z"));
+    tree_set(&tree, metadata, "finalizers", tree_strings(&tree, (const char *[]){"a/b", NULL}));
+    set_status(pod, "{\"phase\":\"Succeeded\"}");
+    crew_rig_settle(&rig);
+    assert_int_equal(count_staying(), 1);
+}
+
 TEST_WITH(a_failure_to_create_pods_is_reported_until_it_clears, setup, teardown)
 {
     static const char why[] =

@@ -300,3 +300,19 @@ TEST_WITH(an_ordered_scale_down_waits_while_two_pods_are_unready, setup, teardow
     run_pod("db-0");
     assert_null(strstr(names(), "db-1"));
 }
+
+TEST_WITH(an_outdated_pod_that_fails_is_deleted_only_once, setup, teardown)
+{
+    struct tree tree = {.arena = &rig.arena};
+    struct doc pod;
+
+    put_set("replicas: 2, podManagementPolicy: Parallel", "one");
+    run_pod("db-0");
+    run_pod("db-1");
+    put_set("replicas: 2, podManagementPolicy: Parallel", "two");
+    pod = crew_rig_get(&rig, "pods", "db-0");
+    tree_set(&tree, tree_object_in(&tree, &pod, "status"), "phase", doc_text("Failed"));
+    crew_rig_put_doc(&rig, builtin_kind(KIND_POD), pod);
+    crew_rig_settle(&rig);
+    assert_string_equal(image_of("db-0"), "two");
+}

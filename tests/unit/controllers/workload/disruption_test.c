@@ -79,7 +79,7 @@ TEST_WITH(pods_above_min_available_may_be_evicted, setup, teardown)
     assert_status("0", "2", "2", "3");
 }
 
-TEST_WITH(pods_that_have_ended_do_not_count, setup, teardown)
+TEST_WITH(pods_that_have_ended_are_expected_but_not_healthy, setup, teardown)
 {
     put_budget("minAvailable: 1");
     put_pod(0, "True");
@@ -87,7 +87,7 @@ TEST_WITH(pods_that_have_ended_do_not_count, setup, teardown)
     crew_rig_put(&rig, "{apiVersion: v1, kind: Pod, metadata: {name: old, labels: {app: db}}, "
                        "spec: {containers: [{name: c, image: i}]}, status: {phase: Succeeded}}");
     crew_rig_settle(&rig);
-    assert_status("1", "2", "1", "2");
+    assert_status("1", "2", "1", "3");
 }
 
 TEST_WITH(missing_pods_count_against_the_desired_replicas, setup, teardown)
