@@ -16,5 +16,12 @@ foreach(name nodes rbac)
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
+add_executable(move_state move_state.c)
+target_link_libraries(move_state PRIVATE cli)
+add_test(NAME twin/sequences COMMAND ${Python3_EXECUTABLE} -B
+    ${CMAKE_CURRENT_SOURCE_DIR}/sequences_test.py $<TARGET_FILE:reckon> $<TARGET_FILE:move_state>)
+set_tests_properties(twin/sequences PROPERTIES LABELS programs ${waits} TIMEOUT 1800
+    SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+
 add_test(NAME twin/docs COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py)
 set_tests_properties(twin/docs PROPERTIES LABELS docs ${computes})

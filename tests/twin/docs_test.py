@@ -1,23 +1,34 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The table in docs/compatibility.md is that of intended.yaml. With --write, update it."""
+"""The tables in docs/compatibility.md come from the files intended.yaml. --write updates them."""
 
 import re
 import sys
 
+import yaml
+
 import compare
 
 PAGE = compare.HERE.parents[1] / "docs" / "compatibility.md"
-HEAD = "| case | reckon | reason |\n|---|---|---|\n"
+# The heading of each table's first column, and the source of its rows.
+TABLES = {"case": "intended.yaml", "situation": "sequences/intended.yaml"}
+
+
+def with_table(text, column, source):
+    head = "| %s | reckon | reason |\n|---|---|---|\n" % column
+    rows = "".join("| %(case)s | %(reckon)s | %(reason)s |\n" % entry
+                   for entry in yaml.safe_load((compare.HERE / source).read_bytes())
+                   if not {"version", "setup"} & set(entry))
+    text, count = re.subn(re.escape(head) + r"(\|.*\n)*", lambda _: head + rows, text)
+    if count != 1:
+        sys.exit("%s has no table for %s" % (PAGE, source))
+    return text
 
 
 def main():
-    rows = "".join("| %(case)s | %(reckon)s | %(reason)s |\n" % entry
-                   for entry in compare.intended() if "version" not in entry)
-    text = PAGE.read_text(encoding="utf-8")
-    wanted, count = re.subn(re.escape(HEAD) + r"(\|.*\n)*", lambda _: HEAD + rows, text)
-    if count != 1:
-        sys.exit("%s has no table of intended differences" % PAGE)
+    wanted = text = PAGE.read_text(encoding="utf-8")
+    for column, source in TABLES.items():
+        wanted = with_table(wanted, column, source)
     if sys.argv[1:] == ["--write"]:
         PAGE.write_text(wanted, encoding="utf-8")
     elif wanted != text:

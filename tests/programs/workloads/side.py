@@ -49,7 +49,8 @@ class Side:
 
     def ask(self, method, path, body=None, codes=(200, 201, 202), patch="strategic-merge-patch"):
         kind = patch + "+json" if method == "PATCH" else "json"
-        self.connection.request(method, path, body and json.dumps(body),
+        # kube-apiserver takes a change of white space in a raw field for a change of the field.
+        self.connection.request(method, path, body and json.dumps(body, separators=(",", ":")),
                                 {"Content-Type": "application/" + kind})
         response = self.connection.getresponse()
         text = response.read()

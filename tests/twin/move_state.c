@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Runs the copy step of a takeover or a handback for a control plane that kubeadm did not set up.
+ *
+ *   move_state takeover|handback DIR
+ *
+ * DIR/progress.json has what the earlier steps would have recorded, the addresses "etcd" and "api",
+ * and the texts "certificate" and "key" of a self-signed administrator. A handback also reads
+ * DIR/openapi.json.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/env_posix.h"
+#include "cli/takeover/migration.h"
+
+enum { ARENA_MAX = 1 << 30 };
+
+/* takeover_copy() without its rehearsal, which needs kubeadm's manifests. */
+static enum err copy_objects(struct migration *migration)
+{
+    struct etcd_keys keys;
+    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
+
+    if (err == ERR_OK) {
+        err = cluster_copy_read(&migration->copy, &keys, &migration->error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = takeover_create_data(migration, migration_get(migration, "dataDir"));
+    return err == ERR_OK ? migration_report(migration, FINDING_BLOCKER) : err;
+}
+
+static enum err take_over(struct migration *migration)
+{
+    static const uint8_t cluster_id[16] = {1};
+    const struct tls_options tls = {
+        .authority = bytes_of_string(migration_get(migration, "certificate")),
+        .certificate = bytes_of_string(migration_get(migration, "certificate")),
+        .key = bytes_of_string(migration_get(migration, "key")),
+        .host = "127.0.0.1",
+        .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS)};
+    enum err err = json_client_open(
+        &migration->api, migration->env, migration_get(migration, "api"), &tls, &migration->error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    migration->copy = (struct cluster_copy){
+        .env = migration->env, .client = migration->api.client, .findings = &migration->findings};
+    authority_init(&migration->authority, cluster_id);
+    migration_set(migration, "clusterID", migration->authority.cluster_name);
+    err = authority_make(migration->env, &migration->authority, &migration->error);
+    return err == ERR_OK ? copy_objects(migration) : err;
+}
+
+static enum err run(struct migration *migration, migration_fn copy)
+{
+    enum err err = migration_read_json(migration, "progress.json", &migration->progress);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = json_client_open(&migration->etcd, migration->env, migration_get(migration, "etcd"), NULL,
+        &migration->error);
+    return err == ERR_OK ? copy(migration) : err;
+}
+
+int main(int argc, char **argv)
+{
+    static const struct arguments arguments = {.yes = true};
+    struct migration migration = {
+        .arguments = &arguments, .arena = {.size_max = ARENA_MAX}, .name = "default"};
+    enum err err;
+
+    if (argc != 3) {
+        (void)fputs("usage: move_state takeover|handback DIR\n", stderr);
+        return EXIT_CODE_USAGE;
+    }
+    migration.dir = argv[2];
+    tree_init(&migration.findings.tree, &migration.arena);
+    err = env_posix_create(&migration.env);
+    if (err == ERR_OK) {
+        err = run(&migration, strcmp(argv[1], "takeover") == 0 ? take_over : handback_copy);
+    }
+    if (err != ERR_OK) {
+        (void)fprintf(stderr, "%s: %s: %s\n", argv[1], err_text(err), migration.error.text);
+    }
+    cluster_copy_deinit(&migration.copy);
+    json_client_close(&migration.api);
+    json_client_close(&migration.etcd);
+    authority_deinit(&migration.authority);
+    arena_deinit(&migration.arena);
+    env_posix_destroy(&migration.env);
+    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+}

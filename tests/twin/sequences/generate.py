@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes sequences of the steps in steps.py."""
+
+import client
+
+from sequences import objects
+
+MOVE = ["move"]
+POLICIES = ["Background", "Foreground", "Orphan", None]
+COMPANIONS = ["Service", "PodDisruptionBudget", "ResourceQuota", "Secret", "Widget", "ConfigMap",
+              "PersistentVolumeClaim", "PersistentVolume"]
+# Only tours have these. An APIService without a server blocks the deletion of all namespaces, a
+# ServiceCIDR changes the addresses of all Services, and a takeover refuses beta versions.
+DISRUPTIVE = {"APIService", "ServiceCIDR", *client.OLDER}
+# What controllers make of a kind.
+DEPENDENTS = {"Deployment": ["ReplicaSet/deployment"], "CronJob": ["Job/cronjob"],
+              "StatefulSet": ["PersistentVolumeClaim/data"], "Service": ["EndpointSlice/service"]}
+NODE_UPDATES = [{"unschedulable": True}, {"unschedulable": None}]
+REPORTS = [["Running", False], ["Running", True], ["Failed", False], ["Succeeded", False]]
+
+
+def target_of(kind):
+    return "%s/%s" % (kind, kind.lower())
+
+
+def policy_for(target, dice, policies):
+    """intended.yaml: Kubernetes ignores the policy for a CRD."""
+    return None if target.startswith("CustomResourceDefinition/") else dice.choice(policies)
+
+
+def tour(kind, dice):
+    """Make the garbage collector edit an object of this kind, as a dependent and as an owner."""
+    target, owner, dependent = target_of(kind), "ClusterRole/owner", "Secret/dependent"
+    return [["create", target, objects.OPTIONS.get(kind, [{}])[0]], ["create", owner],
+            ["own", target, owner, True], ["delete", owner, "Orphan"],
+            ["create", dependent], ["own", dependent, target, True], ["hold", target, True],
+            ["delete", target, policy_for(target, dice, ["Foreground", "Orphan"])],
+            ["hold", target, False]]
+
+
+def next_step(kinds, resources, dice):
+    """A step for one of `kinds`, of which the first is a workload."""
+    kind = dice.choice([kinds[0], dice.choice(kinds)])
+    target, index = target_of(kind), dice.randrange(6)
+    pods = "Pod/" + (kind.lower() if kind in objects.WORKLOADS else "")
+    related = dice.choice([target, target, pods, *DEPENDENTS.get(kind, [])])
+    # Owners come later in `kinds`: which object of a cycle goes first is a race.
+    owners = [target_of(one) for one in kinds[kinds.index(kind) + 1:]
+              if resources[kind]["namespaced"] or not resources[one]["namespaced"]]
+    choices = [
+        (3, ["delete", related, policy_for(related, dice, POLICIES), index]),
+        (2, ["hold", related, True]),
+        (1, ["update", target, {"metadata": {"annotations": {"note": str(index)}}}]),
+        (2, ["evict", pods, index]),
+        (3, ["report", pods, index, *dice.choice(REPORTS)]),
+        (0.5, ["update", pods, {"metadata": {"labels": {"app": "released"}}}]),
+        (0.5, ["update", "Node/node", {"spec": dice.choice(NODE_UPDATES)}]),
+        (3 * (kind in objects.SCALABLE), ["scale", target, dice.randrange(4)]),
+    ]
+    if owners:
+        choices.append((2, ["own", target, dice.choice(owners), dice.random() < 0.7]))
+    if kind in objects.UPDATES:
+        choices.append((5, ["update", target, {"spec": dice.choice(objects.UPDATES[kind])}]))
+    weights, steps = zip(*choices)
+    return dice.choices(steps, weights)[0]
+
+
+def sequence(workload, resources, length, moves, dice):
+    others = sorted(set(resources) - DISRUPTIVE)
+    kinds = list(dict.fromkeys([workload, *dice.sample(COMPANIONS, 3), dice.choice(others)]))
+    creations = {kind: ["create", target_of(kind), dice.choice(objects.OPTIONS.get(kind, [{}]))]
+                 for kind in dice.sample(kinds, len(kinds))}
+    steps = list(creations.values())
+    steps += [["miss", "CronJob/"]] * (workload == "CronJob")
+    later = []  # Steps that undo earlier ones.
+    while len(steps) < length:
+        step = later.pop(0) if later and dice.random() < 0.3 else next_step(kinds, resources, dice)
+        steps.append(step)
+        kind = step[1].partition("/")[0]
+        if step[0] == "hold" and step[2]:
+            later.append(["hold", step[1], False])
+        elif step[0] == "delete" and step[1] == target_of(kind):
+            later.append(creations[kind])
+    if dice.random() < 0.4:
+        steps.append(["delete", "Namespace/", dice.choice(POLICIES)])
+        steps += [step for step in later if step[0] == "hold"]
+    for _ in range(moves):
+        steps.insert(dice.randint(len(kinds), max(length - 2, len(kinds))), MOVE)
+    return steps

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+# The intended differences between the control planes, in the format of ../intended.yaml. `match` has
+# regular expressions for the lines that are not compared: "KIND/NAME PATH=VALUE", followed by
+# " (terminating)" or " (SyncFailed)" for such an object, or "KIND/NAME watch: EVENTS".
+# An entry with `setup` comes from how the test starts them, and has no row.
+- case: The `generation` of a Deployment's ReplicaSets and of EndpointSlices, and the annotation `last-change-trigger-time`
+  reckon: May differ
+  reason: They depend on how a controller batches and repeats its writes, also in Kubernetes
+  match:
+  - '^(EndpointSlice|ReplicaSet)/\S+-X \S+[gG]eneration='
+  - 'last-change-trigger-time'
+- case: An autoscaler's conditions
+  reckon: Adds `reckon.dev/ScalingHistory`, and has its own messages
+  reason: The history survives a change of the leader, and there is no metrics-server
+  match:
+  - '^HorizontalPodAutoscaler.*(\[reckon\.dev/|\.message=)'
+- case: A node's annotation `node.alpha.kubernetes.io/ttl`
+  reckon: Does not set it
+  reason: Agents, and kubelets by default, watch Secrets and ConfigMaps instead of caching them for a time
+  match:
+  - '^Node/\S+ \S+node.alpha.kubernetes.io/ttl='
+- case: A DaemonSet's annotation `deprecated.daemonset.template.generation`, and its pods' label `pod-template-generation`
+  reckon: Does not update the annotation, and sets the label to the revision number
+  reason: They serve API versions that no longer exist. A handback corrects the annotation
+  match:
+  - 'deprecated\.daemonset\.template\.generation=|pod-template-generation='
+- setup: The administrators have different certificates, and the peer has no priority and fairness or pod CIDRs
+  match:
+  - '^Node/\S+ \.spec\.podCIDR'
+  - '^CertificateSigningRequest/\S+ \.spec\.(extra|groups)'
+  - '^FlowSchema/\S+ \.status\.conditions\[Dangling\]'
+- case: A DaemonSet's pod that replaces a failed one
+  reckon: Adds the annotation `reckon.dev/failures-before`
+  reason: The back-off survives a change of the leader
+  match:
+  - '^Pod/\S+ \S+reckon.dev/failures-before='
+- case: The status of a terminating StatefulSet, Job or CronJob
+  reckon: Stops updating it, as both do for a DaemonSet
+  reason: In Kubernetes, the last counts depend on a race with the garbage collector
+  match:
+  - '^(StatefulSet|Job|CronJob)/\S+ \.(status|isUpdated).* \(terminating\)$'
+- case: A terminating namespace that still has pods
+  reckon: Has already deleted its workloads; Kubernetes deletes them after the pods
+  reason: Their controllers would keep trying to replace the pods
+- case: The conditions of a terminating namespace
+  reckon: Counts the objects with finalizers without naming the finalizers, and lists resources in another order
+  reason: The counts come from an index, so a large namespace is not read again after each deletion
+  match:
+  - '^Namespace/\S+ \.status\.conditions\[Namespace(Finalizers|Content)Remaining\]\.message='
+- case: Deleting a namespace or a CRD
+  reckon: Sets `deletionGracePeriodSeconds` to 0, and advances a CRD's `generation`
+  reason: Both do this for every other kind
+  match:
+  - '^(Namespace|CustomResourceDefinition)/\S+ \.metadata\.(deletionGracePeriodSeconds|generation)=.* \(terminating\)$'
+- case: Deleting a CRD in the foreground or with orphaning
+  reckon: Obeys the policy; Kubernetes ignores it
+  reason: Ignoring it would delete dependents that the client asked to keep
+- case: A PodDisruptionBudget that cannot find the scale of its pods' owners
+  reckon: Keeps counting healthy pods; Kubernetes leaves the last counts. Both allow no disruption
+  reason: The old counts are wrong
+  match:
+  - '^PodDisruptionBudget/\S+ \.status\.\S*(Healthy|Pods|Generation|message)=.* \(SyncFailed\)$'
+- case: A rolling update of a `Parallel` StatefulSet that has unavailable pods
+  reckon: Replaces those first, and obeys `maxUnavailable` (default 1); Kubernetes goes by ordinal alone
+  reason: Stopping a second pod can cost a database its quorum
+- version: Since 1.36, suspending a Job clears its start time
+  match:
+  - '^Job/\S+ \.status\.startTime='
