@@ -450,6 +450,10 @@ void checked_owner_references(
         check_owner_part(validation, owner, "kind", at);
         check_owner_part(validation, owner, "name", at);
         check_owner_part(validation, owner, "uid", at);
+        if (tree_is_word(tree_text(owner, "kind"), "Event") &&
+            tree_is_word(tree_text(owner, "apiVersion"), "v1")) {
+            issues_invalid(validation->issues, at, owner, "an Event cannot be an owner");
+        }
         controllers += tree_is_true(owner, "controller") ? 1 : 0;
     }
     if (controllers > 1) {
