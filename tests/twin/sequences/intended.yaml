@@ -39,6 +39,9 @@
   reason: In Kubernetes, the last counts depend on a race with the garbage collector
   match:
   - '^(StatefulSet|Job|CronJob)/\S+ \.(status|isUpdated).* \(terminating\)$'
+- case: The ControllerRevision of a StatefulSet that is deleted in the foreground
+  reckon: Leaves it deleted; Kubernetes creates it again
+  reason: It would only be collected again
 - case: A terminating namespace that still has pods
   reckon: Has already deleted its workloads; Kubernetes deletes them after the pods
   reason: Their controllers would keep trying to replace the pods

@@ -84,6 +84,11 @@ def visible(scope, namespace, targets):
         # intended.yaml: reckon deletes workloads before their pods, and Kubernetes afterwards.
         history = [event for event in history if event[1]["kind"] in ("Namespace", "Pod")]
         objects = [one for one in objects if one["kind"] == "Pod"] or objects
+    if any(one["kind"] == "StatefulSet" and is_terminating(one)
+           for one in objects + [event[1] for event in history]):
+        # intended.yaml: Kubernetes recreates the revision of a terminating StatefulSet.
+        history = [event for event in history if event[1]["kind"] != "ControllerRevision"]
+        objects = [one for one in objects if one["kind"] != "ControllerRevision"]
     return [*map(fields, objects), *milestones(history, targets)]
 
 
