@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/text.h"
 
-enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 60000, EVICTION_GRACE_MS = 1000 };
+enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 60000, EVICTION_GRACE_MS = 1000, FORCED_GRACE_S = 2 };
 
 #define TO(stage) (1u << POD_##stage)
 static const unsigned moves[POD_STAGES] = {
@@ -420,6 +420,10 @@ static uint64_t grace_ms(const struct step *step)
     const struct pod_spec *spec = step->spec;
     int64_t grace_s = spec->is_deleted ? spec->delete_grace_s : spec->grace_s;
 
+    /* As with the kubelet, a forced deletion leaves a moment to handle SIGTERM. */
+    if (grace_s == 0) {
+        grace_s = spec->grace_s < FORCED_GRACE_S ? spec->grace_s : FORCED_GRACE_S;
+    }
     return grace_s > 0 ? (uint64_t)grace_s * 1000 : 0;
 }
 

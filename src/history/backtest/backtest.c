@@ -12,6 +12,7 @@
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
 enum { SCRATCH_MAX = 256 << 20, PRUNED_MAX = 8 /* Pruned fields listed per message. */ };
@@ -257,7 +258,9 @@ static enum err on_change(
         return ERR_OK;
     }
     request.kind = registry_kind_of(before, &key);
-    if (request.kind == NULL) {
+    /* The second entry of an immediate pod deletion is no further request. */
+    if (request.kind == NULL || (request.kind->is_graceful && change.after == NULL &&
+                                    object_peek_is_removable(change.before))) {
         return ERR_OK;
     }
     if (secret_has(request.kind) && !(history_query->flags & QUERY_SECRETS)) {

@@ -186,6 +186,9 @@ static void a_grace_that_is_shortened_counts_from_then(void **cmocka_state)
     give(POD_INPUT_TICK, 0);
     spec.delete_grace_s = 0;
     give(POD_INPUT_TICK, 0);
+    assert_int_equal(signal_sent(), -1);
+    now_ms += 2000;
+    give(POD_INPUT_TICK, 0);
     assert_int_equal(signal_sent(), 9);
     end();
 }
