@@ -26,7 +26,7 @@ REGISTRY = ROUTER + ":5000"
 FLAGS = ["--node-label", "topology.kubernetes.io/zone=a", "--node-label", "disk=ssd",
          "--node-taint", "team=db:PreferNoSchedule", "--node-external-ip", "192.0.2.7",
          "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi",
-         "--eviction-hard", "memory.available<200Mi"]
+         "--eviction-hard", "memory.available<200Mi", "--cloud-provider", "external"]
 
 REGISTRIES = """
 mirrors:
@@ -110,6 +110,8 @@ def node_is_as_its_flags_say(here):
     assert node["metadata"]["labels"]["topology.kubernetes.io/zone"] == "a"
     assert node["metadata"]["labels"]["disk"] == "ssd"
     assert {"key": "team", "value": "db", "effect": "PreferNoSchedule"} in node["spec"]["taints"]
+    # This fails if the taint is missing. A cloud controller manager would remove it.
+    here.k("taint", "node", "node1", "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule-")
     here.k("get", "nodes", "-o", "wide", expect="192.0.2.7")
     assert status["allocatable"]["pods"] == "7"
     assert status["allocatable"]["cpu"] == "%dm" % (int(status["capacity"]["cpu"]) * 1000 - 250)
