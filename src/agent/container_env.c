@@ -168,7 +168,8 @@ static enum err resource_text(struct maker *maker, const struct doc *ref, const 
     struct quantity value, divisor = {.nanos = 1000000000};
     __int128 units;
 
-    if (volume_downward_resource(container, resource, maker->source->host, &value) != ERR_OK) {
+    if (volume_downward_resource(
+            maker->source->pod, container, resource, maker->source->host, &value) != ERR_OK) {
         return error_set(
             maker->error, ERR_INVALID, "unsupported resource: %.*s", TEXT_OF(resource));
     }

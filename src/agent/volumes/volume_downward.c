@@ -141,8 +141,8 @@ static const struct doc *find_container(const struct doc *pod, struct bytes name
     return NULL;
 }
 
-enum err volume_downward_resource(const struct doc *container, struct bytes resource,
-    const struct host_facts *host, struct quantity *out_value)
+enum err volume_downward_resource(const struct doc *pod, const struct doc *container,
+    struct bytes resource, const struct host_facts *host, struct quantity *out_value)
 {
     static const struct host_facts nothing;
     struct bytes name = resource;
@@ -156,6 +156,9 @@ enum err volume_downward_resource(const struct doc *container, struct bytes reso
     }
     is_limit = text_is(list, "limits");
     value = doc_get(doc_get(doc_lookup(container, "resources"), list), name);
+    if (value == NULL && is_limit) {
+        value = doc_get(doc_lookup(pod, "spec.resources.limits"), name);
+    }
     *out_value = (struct quantity){0};
     if (value != NULL && value->type == DOC_STRING) {
         return quantity_parse(doc_bytes(value), out_value);
@@ -181,7 +184,8 @@ static enum err append_resource(struct buffer *buffer, const struct doc *pod,
     char text[32];
     int size;
 
-    if (volume_downward_resource(find_container(pod, name), resource, host, &value) != ERR_OK) {
+    if (volume_downward_resource(pod, find_container(pod, name), resource, host, &value) !=
+        ERR_OK) {
         return error_set(error, ERR_UNSUPPORTED, "container %.*s has no resource \"%.*s\"",
             TEXT_OF(name), TEXT_OF(resource));
     }

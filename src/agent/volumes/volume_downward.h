@@ -22,7 +22,7 @@ MUST_USE enum err volume_downward_item(const struct doc *pod, const struct doc *
     struct error *error);
 
 /* The amount that a resourceFieldRef names ("limits.cpu") of this container, in the same way. */
-MUST_USE enum err volume_downward_resource(const struct doc *container, struct bytes resource,
-    const struct host_facts *host, struct quantity *out_value);
+MUST_USE enum err volume_downward_resource(const struct doc *pod, const struct doc *container,
+    struct bytes resource, const struct host_facts *host, struct quantity *out_value);
 
 #endif

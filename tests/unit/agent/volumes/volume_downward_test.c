@@ -96,6 +96,20 @@ static void resources_are_rounded_up_to_their_divisor(void **cmocka_state)
     assert_memory_equal(content.base, "64", 2);
 }
 
+static void the_limit_of_the_pod_comes_before_that_of_the_node(void **cmocka_state)
+{
+    static const char text[] = "{\"spec\":{\"resources\":{\"limits\":{\"memory\":\"64Mi\"}}}}";
+    struct doc pod, container = doc_object();
+    struct quantity value;
+    (void)cmocka_state;
+
+    assert_int_equal(doc_json_decode(bytes_of_string(text), &arena, &pod, &error), ERR_OK);
+    assert_int_equal(
+        volume_downward_resource(&pod, &container, bytes_of_string("limits.memory"), &host, &value),
+        ERR_OK);
+    assert_int_equal(quantity_units(&value), 64 << 20);
+}
+
 static void what_is_not_there_is_said(void **cmocka_state)
 {
     struct bytes content;
@@ -145,6 +159,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             resources_are_rounded_up_to_their_divisor, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_not_there_is_said, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_limit_of_the_pod_comes_before_that_of_the_node, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
