@@ -77,12 +77,32 @@ static void hash_request(
 {
     const struct webhook_target *target = request->target;
     uint8_t revision[sizeof(uint64_t)] = {0}, round = (uint8_t)request->round;
-    const struct bytes parts[] = {bytes_of(revision, sizeof revision),
-        bytes_of(object_uid(target->owner), OBJECT_UID_SIZE), bytes_of(&round, 1), target->name,
-        content};
+    const struct bytes parts[] = {
+        bytes_of(revision, sizeof revision), bytes_of(&round, 1), target->name, content};
 
     bytes_put_u64(revision, object_revision(target->owner));
     sha256_of_parts(parts, sizeof parts / sizeof parts[0], out_hash);
+}
+
+/* After a takeover, two configurations can share a revision and a webhook's name. The second one's
+ * call then gets another hash, which replaces `hash`. */
+static struct webhook_call *find_own_call(
+    const struct webhook_cache *cache, const struct object *owner, uint8_t hash[SHA256_SIZE])
+{
+    const struct bytes parts[] = {
+        bytes_of(hash, WEBHOOK_HASH_SIZE), bytes_of(object_uid(owner), OBJECT_UID_SIZE)};
+    struct webhook_call *first = find_call(cache, hash), *second;
+    uint8_t other[SHA256_SIZE];
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], other);
+    second = find_call(cache, other);
+    if (second == NULL &&
+        (first == NULL || first->target.owner == NULL ||
+            memcmp(object_uid(first->target.owner), object_uid(owner), OBJECT_UID_SIZE) == 0)) {
+        return first;
+    }
+    memcpy(hash, other, sizeof other);
+    return second;
 }
 
 static enum err open_call(struct webhook_cache *cache, const struct webhook_request *request,
@@ -121,7 +141,7 @@ enum err webhook_cache_find(struct webhook_cache *cache, const struct webhook_re
         return err;
     }
     hash_request(request, buffer_bytes(&content), hash);
-    call = find_call(cache, hash);
+    call = find_own_call(cache, request->target->owner, hash);
     if (call == NULL) {
         return open_call(cache, request, hash, &content);
     }

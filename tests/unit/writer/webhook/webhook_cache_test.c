@@ -34,3 +34,27 @@ TEST_WITH(
     (void)call_rig_open();
     assert_int_equal(call_rig.cache.open_count, 3);
 }
+
+TEST_WITH(configurations_with_one_revision_share_no_result, call_rig_setup, call_rig_teardown)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, body[] = {0x80};
+    struct webhook_target other = call_rig.target;
+    const struct webhook_call *found;
+
+    other.owner = object_create(&(struct object_parts){.key = bytes_of("\0r\0\0o", 5),
+        .uid = uid,
+        .created_revision = 7,
+        .revision = 7,
+        .body = bytes_of(body, sizeof body)});
+    webhook_cache_finish(
+        &call_rig.cache, call_rig_open(), WEBHOOK_ALLOWED, (struct bytes){0}, (struct bytes){0});
+    call_rig.request.target = &other;
+    webhook_cache_finish(
+        &call_rig.cache, call_rig_open(), WEBHOOK_DENIED, (struct bytes){0}, (struct bytes){0});
+    assert_int_equal(webhook_cache_find(&call_rig.cache, &call_rig.request, &found), ERR_OK);
+    assert_int_equal(found->outcome, WEBHOOK_DENIED);
+    call_rig.request.target = &call_rig.target;
+    assert_int_equal(webhook_cache_find(&call_rig.cache, &call_rig.request, &found), ERR_OK);
+    assert_int_equal(found->outcome, WEBHOOK_ALLOWED);
+    object_unref(other.owner);
+}
