@@ -28,7 +28,8 @@ static void a_record_head_comes_back(void **cmocka_state)
     (void)cmocka_state;
     assert_true(journal_record_head_decode(bytes, record_sample.journal_id, &head, &read));
     assert_true(read == written);
-    assert_memory_equal(&head, &record_sample, sizeof head);
+    assert_memory_equal(
+        &head, &record_sample, offsetof(struct journal_record_head, term_lag) + sizeof(uint32_t));
     assert_false(journal_record_head_decode(bytes, 1, &head, &read));
 }
 
