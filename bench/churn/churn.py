@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Memory, file descriptors and disk usage under steady churn.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

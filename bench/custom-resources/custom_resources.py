@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Custom resources in reckon and in kube-apiserver with etcd, one after the other.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

@@ -2,7 +2,7 @@
 """Times operations at a usual size and at ten times that, and fails if one takes more than
 13 times as long.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The same requests to reckon and to a Kubernetes control plane, one after the other.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The memory of a mirror of kube-apiserver. docs/reference/performance.md describes the method."""
+"""The memory of a mirror of kube-apiserver. README.md describes the method."""
 
 import argparse
 import concurrent.futures

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pod startup and node memory: reckon's agent, then the kubelet with containerd.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The time from a Deployment to its scheduled pod while another tenant sends expensive requests.
 
-docs/reference/performance.md describes the method.
+README.md describes the method.
 """
 
 import argparse

@@ -37,9 +37,10 @@ def broken_links(page):
 
 
 def main():
-    pages = sorted([*TOP.glob("*.md"), *(TOP / "docs").rglob("*.md")])
+    pages = sorted([*TOP.glob("*.md"), *TOP.glob("docs/**/*.md"), *TOP.glob("bench/**/*.md")])
     problems = [problem for page in pages for problem in broken_links(page)]
-    manual = "\n".join(heading for page in pages if "internals" not in page.relative_to(TOP).parts
+    manual = "\n".join(heading for page in pages
+                       if not {"internals", "bench"} & set(page.relative_to(TOP).parts)
                        for heading in headings(page)).lower()
     problems += ["no heading has %r" % term for term in SEARCH_TERMS if term.lower() not in manual]
     print("\n".join(problems) or "%d pages" % len(pages))
