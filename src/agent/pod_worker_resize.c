@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * In-place resize (resize/pod_resize.h). The pod's status is the record of its allocation: a new
- * agent takes the sizes from there and applies them again.
+ * agent takes the sizes from there and applies them again. An allocation that was not reported yet
+ * is decided again. Unlike the kubelet, the agent needs no checkpoint file, because it starts no
+ * pod before it has listed them.
  */
 #include "agent/pod_worker_impl.h"
 
