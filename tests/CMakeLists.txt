@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 find_library(CMOCKA_LIBRARY cmocka)
 
-# The system's interpreter has the modules of packages.txt, and starts much faster than a version
-# manager's wrapper.
-if(EXISTS /usr/bin/python3)
-    set(Python3_EXECUTABLE /usr/bin/python3)
-endif()
+# Scripts import from the package `tests`.
+set(Python3_EXECUTABLE ${PROJECT_SOURCE_DIR}/tools/python)
 
 # How ./check schedules a test (docs/internals/testing.md). A higher COST starts earlier. The
 # timeouts only end a test that hangs.

@@ -18,16 +18,13 @@ import threading
 import time
 from typing import TextIO
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-import agent  # noqa: E402
-import churn_load  # noqa: E402
-import servers  # noqa: E402
-from churn_load import CORE  # noqa: E402
-from harness import expect  # noqa: E402
-from servers import Json, Process, Server  # noqa: E402
+from bench.churn import churn_load
+from bench.churn.churn_load import CORE
+from bench.support import agent, servers
+from bench.support.servers import Json, Process, Server
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.harness import expect
 
 MIB = 1 << 20
 SAMPLE_S = 10
@@ -172,7 +169,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         out = stack.enter_context(open(options.out, "w", encoding="utf-8"))
         workers = {name: stack.enter_context(
-            subprocess.Popen([sys.executable, "-B", *sys.argv, "--worker", name]))
+            subprocess.Popen([*sys.orig_argv, "--worker", name]))
             for name in ([options.only] if options.only else CASES)}
         for worker in workers.values():
             stack.callback(worker.terminate)

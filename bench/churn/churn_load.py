@@ -5,10 +5,10 @@ import json
 import time
 from typing import Any
 
-import harness
-from harness import expect, resource
-from host.workload import IMAGE
-from servers import Json, Server
+from bench.support.servers import Json, Server
+from tests.e2e.host.workload import IMAGE
+from tests.programs import harness
+from tests.programs.harness import expect, resource
 
 CORE = "/api/v1/namespaces/default/"
 JOBS = "/apis/batch/v1/namespaces/default/jobs"

@@ -11,22 +11,18 @@ import copy
 import itertools
 import json
 import os
-import pathlib
 import re
 import socket
 import statistics
-import sys
 import tempfile
 import time
 from typing import Any, BinaryIO, Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-import sample_route  # noqa: E402
-from harness import DEFINITIONS, PATIENCE_S, expect  # noqa: E402
-from servers import Figure, Json, Server, reckon_server  # noqa: E402
+from bench.support import sample_route
+from bench.support.servers import Figure, Json, Server, reckon_server
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.harness import DEFINITIONS, PATIENCE_S, expect
 
 HAS_PUBLIC_CRDS = (harness.SHARED / "extend").exists()
 ROUTES = "/apis/%s/v1/namespaces/default/httproutes" % (

@@ -8,15 +8,12 @@ import pathlib
 import re
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/programs"))
-
-import harness  # noqa: E402
-from envtest_plane import Plane  # noqa: E402
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.envtest_plane import Plane
 
 
 def measure(assets: pathlib.Path) -> tuple[float, float]:

@@ -8,16 +8,13 @@ README.md describes the method.
 import argparse
 import collections
 import json
-import pathlib
 import sys
 from typing import TextIO
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-from growth_cases import CASES  # noqa: E402
-from growth_cluster import Run, Timing  # noqa: E402
+from bench.growth.growth_cases import CASES
+from bench.growth.growth_cluster import Run, Timing
+from tests import ROOT
+from tests.programs import harness
 
 FACTOR, RATIO_MAX = 10, 13
 SLOW = "incidents", "takeover"  # At any size.

@@ -5,11 +5,11 @@ import json
 import time
 from typing import Callable
 
-from growth_cluster import Cluster, Run, wait_until
-from growth_objects import (APPS, NAMESPACE, SHOP, applications, config_map, definition, names,
-                            owned_by, widget, workload)
-from growth_takeover import takeover
-from harness import DEFINITIONS, expect
+from bench.growth.growth_cluster import Cluster, Run, wait_until
+from bench.growth.growth_objects import (
+    APPS, NAMESPACE, SHOP, applications, config_map, definition, names, owned_by, widget, workload)
+from bench.growth.growth_takeover import takeover
+from tests.programs.harness import DEFINITIONS, expect
 
 GRACE_S = 10.5  # A pod must be unschedulable for this long to be an incident.
 QUERIES = 3  # Its cluster takes long to set up, so the incidents case repeats the query instead.

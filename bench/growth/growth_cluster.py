@@ -15,8 +15,8 @@ import types
 import urllib.parse
 from typing import Any, Callable, Iterator, NamedTuple
 
-from harness import PATIENCE_S, expect
-from servers import Json, Server
+from bench.support.servers import Json, Server
+from tests.programs.harness import PATIENCE_S, expect
 
 NODES = 20
 DOCUMENTS_MAX = 10000  # The limit of one `reckon apply`.

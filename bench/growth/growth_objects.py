@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The manifests of the growth benchmark. All namespaced objects are in "shop"."""
 
-from harness import deployment, resource
-from servers import Json
+from bench.support.servers import Json
+from tests.programs.harness import deployment, resource
 
 NAMESPACE = resource("v1", "Namespace", "shop")
 SHOP = "/api/v1/namespaces/shop"

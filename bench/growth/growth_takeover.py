@@ -13,11 +13,11 @@ import re
 import ssl
 import tempfile
 
-from growth_cluster import Run, command
-from growth_objects import (APPS, NAMESPACE, SHOP, config_map, labels, names, owned_by, service,
-                            workload)
-from harness import Kubernetes, expect, resource
-from servers import Json, Server
+from bench.growth.growth_cluster import Run, command
+from bench.growth.growth_objects import (
+    APPS, NAMESPACE, SHOP, config_map, labels, names, owned_by, service, workload)
+from bench.support.servers import Json, Server
+from tests.programs.harness import Kubernetes, expect, resource
 
 WRITERS, CHECKS = 4, 3
 

@@ -10,10 +10,7 @@ import sys
 import time
 from typing import Any, Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests",
-                                "history"))
-
-import world as world  # noqa: E402
+from tests.history import world as world
 
 NODES, NAMESPACES, APPLICATIONS, REPLICAS = 500, 200, 10, 15
 USERS, WORKERS = 50, 8

@@ -21,11 +21,10 @@ import types
 import urllib.parse
 from typing import Any, Callable, Dict, Iterator, List, TextIO, Tuple
 
-import busy_cluster
-from busy_cluster import world
-
-import browser  # Importing world has extended the search path.
-from browse_test import Page
+from bench.history import busy_cluster
+from bench.history.busy_cluster import world
+from tests.e2e import browser
+from tests.e2e.browse_test import Page
 
 RECKON = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release",
                       "reckon")

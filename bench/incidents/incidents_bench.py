@@ -17,10 +17,8 @@ import tempfile
 import time
 from typing import Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "history"))
-
-import busy_cluster  # noqa: E402
-from busy_cluster import world  # noqa: E402
+from bench.history import busy_cluster
+from bench.history.busy_cluster import world
 
 RECKON = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release",
                       "reckon")

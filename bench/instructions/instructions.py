@@ -16,16 +16,14 @@ import sys
 import tempfile
 from typing import Any, Callable, Iterator
 
+from bench.instructions.callgrind import Callgrind, Counts
+from bench.kubernetes import objects
+from bench.support.servers import Server, reckon_server
+from tests.programs import harness
+from tests.programs.harness import expect
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support"),
-                str(ROOT / "bench/kubernetes")]
-
-import harness  # noqa: E402
-import objects  # noqa: E402
-from callgrind import Callgrind, Counts  # noqa: E402
-from harness import expect  # noqa: E402
-from servers import Server, reckon_server  # noqa: E402
 
 BASELINE = HERE / "baseline.json"
 JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"

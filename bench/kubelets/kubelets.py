@@ -16,21 +16,17 @@ import base64
 import json
 import math
 import os
-import pathlib
 import resource
 import subprocess
-import sys
 import tempfile
 import time
 from typing import Any, Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / one) for one in ("tests/programs", "bench/support", "bench/kubernetes")]
-
-import harness  # noqa: E402
-import objects  # noqa: E402
-from harness import expect, server_group  # noqa: E402
-from servers import Figure, Json, Process, Server, cpu_seconds, resident_mib  # noqa: E402
+from bench.kubernetes import objects
+from bench.support.servers import Figure, Json, Process, Server, cpu_seconds, resident_mib
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.harness import expect, server_group
 
 SIMULATOR = ROOT / "build/bench/kubelets_simulator"
 SERVERS = 3

@@ -10,20 +10,16 @@ import collections
 import contextlib
 import json
 import os
-import pathlib
 import resource
 import subprocess
-import sys
 import tempfile
 from typing import Any, Iterator, TextIO
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-import objects  # noqa: E402
-from harness import expect  # noqa: E402
-from servers import Json, Process, Server, cpu_seconds, reckon_server, resident_mib  # noqa: E402
+from bench.kubernetes import objects
+from bench.support.servers import Json, Process, Server, cpu_seconds, reckon_server, resident_mib
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.harness import expect
 
 CLIENT = ROOT / "build/bench/kubernetes_client"
 JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"

@@ -6,16 +6,13 @@ import concurrent.futures
 import json
 import pathlib
 import re
-import sys
 import tempfile
 from typing import Any, Callable, TextIO
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/kubernetes")]
-
-import harness  # noqa: E402
-import objects  # noqa: E402
-from source import Mirror, Source  # noqa: E402
+from bench.kubernetes import objects
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.source import Mirror, Source
 
 SHOP = "/api/v1/namespaces/shop/"
 WRITERS = 4

@@ -12,11 +12,11 @@ import subprocess
 import tempfile
 from typing import Any, Callable, Iterator
 
-import agent
-import harness
-from host import workload
-from node_cgroups import NodeCgroups
-from servers import Server
+from bench.nodes.node_cgroups import NodeCgroups
+from bench.support import agent
+from bench.support.servers import Server
+from tests.e2e.host import workload
+from tests.programs import harness
 
 CONTAINERD = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"),
                           "unpacked/containerd/usr/bin")

@@ -6,7 +6,7 @@ import os
 import pathlib
 import signal
 
-from harness import wait_for
+from tests.programs.harness import wait_for
 
 ROOT = pathlib.Path("/sys/fs/cgroup")
 IS_V1 = (ROOT / "cpuacct").is_dir()

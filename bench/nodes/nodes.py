@@ -19,17 +19,14 @@ import sys
 import time
 from typing import Iterable, Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-import agent  # noqa: E402
-import kubelet  # noqa: E402
-import servers  # noqa: E402
-from harness import expect  # noqa: E402
-from host import workload  # noqa: E402
-from node_cgroups import NodeCgroups  # noqa: E402
-from servers import Figure, Json, Server  # noqa: E402
+from bench.nodes import kubelet
+from bench.nodes.node_cgroups import NodeCgroups
+from bench.support import agent, servers
+from bench.support.servers import Figure, Json, Server
+from tests import ROOT
+from tests.e2e.host import workload
+from tests.programs import harness
+from tests.programs.harness import expect
 
 PODS = "/api/v1/namespaces/default/pods"
 SHELL = b"sh\0-c\0trap exit TERM; sleep 86400 & wait\0"

@@ -8,9 +8,9 @@ import shutil
 import subprocess
 from typing import Any, Iterator, Sequence
 
-from harness import PATIENCE_S, expect, wait_for
-from host import workload
-from servers import Process, Server
+from bench.support.servers import Process, Server
+from tests.e2e.host import workload
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 ADDRESS = "10.213.0.1"
 NODE = "node1"

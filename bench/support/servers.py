@@ -13,7 +13,7 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator
 
-from harness import PATIENCE_S, expect, server_group
+from tests.programs.harness import PATIENCE_S, expect, server_group
 
 # A server is idle if it stays below this share of a core for this long.
 QUIET_S, QUIET_SHARE = 0.5, 0.1

@@ -7,20 +7,16 @@ docs/reference/performance.md describes the method.
 import argparse
 import concurrent.futures
 import json
-import pathlib
-import sys
 import time
 from typing import Any, TextIO
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/kubeadm"), str(ROOT / "bench/kubernetes")]
-
-import machines  # noqa: E402
-import objects  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from harness import expect  # noqa: E402
-from manifests import SHOP  # noqa: E402
-from observer import Observer  # noqa: E402
+from bench.kubernetes import objects
+from tests import ROOT
+from tests.kubeadm import machines
+from tests.kubeadm.cluster import Cluster
+from tests.kubeadm.manifests import SHOP
+from tests.kubeadm.observer import Observer
+from tests.programs.harness import expect
 
 WRITERS = 16
 MIX = ["pods"] * 3 + ["secrets"] * 2 + ["configmaps"] * 5

@@ -13,7 +13,6 @@ import itertools
 import json
 import multiprocessing
 import multiprocessing.connection
-import pathlib
 import random
 import socket
 import statistics
@@ -22,12 +21,10 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
-
-import harness  # noqa: E402
-from harness import DEFINITIONS, deployment, expect, resource  # noqa: E402
-from servers import Json, Server, reckon_server  # noqa: E402
+from bench.support.servers import Json, Server, reckon_server
+from tests import ROOT
+from tests.programs import harness
+from tests.programs.harness import DEFINITIONS, deployment, expect, resource
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1/"
 DEVICES = "/apis/resource.k8s.io/v1/"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The commands of the getting-started pages work as printed.
 
@@ -16,12 +16,10 @@ import subprocess
 import sys
 import tempfile
 
-import blocks
+from tests.docs import blocks
+from tests.e2e import machine
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests/e2e"))
-
-import machine  # noqa: E402
 
 TIMEOUT_S = 840
 PAGES = TOP / "docs/getting-started"

@@ -11,10 +11,9 @@ import shutil
 import subprocess
 import sys
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(TOP / "tests/e2e"))
+from tests.e2e import polling
 
-import polling  # noqa: E402
+TOP = pathlib.Path(__file__).resolve().parents[2]
 
 SYSTEM_PATH = "/usr/sbin:/sbin:/usr/bin:/bin"
 PATIENCE_S = 240
@@ -45,7 +44,7 @@ def enter():
     if os.environ.get("RECKON_INSIDE") is None:
         os.environ["RECKON_INSIDE"] = "yes"
         os.execvp("unshare", ["unshare", "--net", "--mount", "--pid", "--kill-child",
-                              "--mount-proc", sys.executable, *sys.argv])
+                              "--mount-proc", *sys.orig_argv])
 
 
 def ip(words):

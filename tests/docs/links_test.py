@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Links between pages lead to a file and a heading, and common search terms find a heading."""
 
@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-import blocks
+from tests.docs import blocks
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\]\(([^)#:\s]*)(?:#([^)\s]+))?\)")

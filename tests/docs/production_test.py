@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Three servers behind HAProxy, with single sign-on, an audit sink and a backup in S3.
 
@@ -13,17 +13,9 @@ import json
 import sys
 import tempfile
 
-import blocks
-import hosts
-import setup_test
-
-sys.path += [str(hosts.TOP / "tests/programs"), str(hosts.TOP / "tests/e2e/host")]
-
-import audit_sink  # noqa: E402
-import conda  # noqa: E402
-import oidc_provider  # noqa: E402
-import s3_server  # noqa: E402
-import workload  # noqa: E402
+from tests.docs import blocks, hosts, setup_test
+from tests.e2e.host import workload
+from tests.programs import audit_sink, conda, oidc_provider, s3_server
 
 BACKUP = hosts.TOP / "docs/operations/continuous-backup.md"
 OUTSIDE = "10.0.0.254"  # The address of the OIDC provider, the audit sink and S3.

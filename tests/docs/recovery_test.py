@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The recovery procedures of the manual, run as they are printed, on a cluster that was also
 installed as printed. Unpacking the blocks of a section fails if the section gains or loses one.
@@ -10,8 +10,7 @@ import re
 import sys
 import tempfile
 
-import blocks
-import hosts
+from tests.docs import blocks, hosts
 
 INSTALL = "docs/getting-started/manual-setup.md"
 AVAILABILITY = "docs/operations/high-availability.md"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon init and reckon join on four machines, and the API behind HAProxy on a fifth, as the
 manual describes them.
@@ -13,8 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-import blocks
-import hosts
+from tests.docs import blocks, hosts
 
 AVAILABILITY = hosts.TOP / "docs/operations/high-availability.md"
 ENDPOINT = "10.0.0.100"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Autoscaling and Prometheus metrics, with real containers and kubectl.
 
@@ -24,8 +24,7 @@ import time
 import urllib.error
 import urllib.request
 
-import machine
-import services_test
+from tests.e2e import machine, services_test
 
 GROUP = "external.metrics.k8s.io"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A continuous backup in a directory answers history queries that the server's retention no longer
 can, and survives a pause that is longer than that retention.
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 RETENTION = ("--retention-size", "1")

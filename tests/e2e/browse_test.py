@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The web UI in a real browser.
 
@@ -19,12 +19,11 @@ import tempfile
 import urllib.error
 import urllib.request
 
-import browser
-from history_test import DEPLOYMENT, Here, expect
-from kubectl_test import TIMEOUT_S, kubectls
+from tests.e2e import browser
+from tests.e2e.history_test import DEPLOYMENT, Here, expect
+from tests.e2e.kubectl_test import TIMEOUT_S, kubectls
 
 EVIL = '<img src=x onerror="document.title=1">'
-
 
 # Two versions of an object for the side-by-side diff. List elements are aligned by name.
 VERSIONS = [

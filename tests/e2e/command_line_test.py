@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Exit codes, the status verdict, and completion in a real bash.
 
@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from server_group import Group, enter, expect
+from tests.e2e.server_group import Group, enter, expect
 
 COMPLETE = """source <("$0" completion bash)
 COMP_WORDS=("$0" "$@") COMP_CWORD=$#; _reckon "$0"; echo "${COMPREPLY[@]}" """

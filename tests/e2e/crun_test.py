@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A node that has crun and no runc starts, probes, executes in and stops containers.
 
@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 
-import machine
+from tests.e2e import machine
 
 CGROUPS = "/sys/fs/cgroup"
 
@@ -40,7 +40,7 @@ def hide_runc():
     if os.environ.get("RECKON_CRUN_INSIDE") is None:
         machine.enter()
         os.environ["RECKON_CRUN_INSIDE"] = "yes"
-        os.execvp("unshare", ["unshare", "--mount", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--mount", *sys.orig_argv])
     while (runc := shutil.which("runc")) is not None:
         subprocess.run(["mount", "--bind", "/dev/null", runc], check=True)
     if os.path.ismount(CGROUPS + "/unified"):

@@ -11,7 +11,7 @@ import os
 import subprocess
 import threading
 
-import machine
+from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 DRIVER = "folders.example.com"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Clients and nodes whose packets vanish without a word, and who come back.
 
@@ -16,11 +16,8 @@ import sys
 import tempfile
 import time
 
-import desk
-import machine
-import polling
-import traces
-from streams_test import read_until
+from tests.e2e import desk, machine, polling, traces
+from tests.e2e.streams_test import read_until
 
 PODS = """
 apiVersion: v1

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Containers that see each other's processes: `kubectl debug` looks into a running pod, and a pod
 with shareProcessNamespace has one first process for all.
@@ -13,7 +13,7 @@ import json
 import sys
 import tempfile
 
-import machine
+from tests.e2e import machine
 
 PORT = 5000  # Of the registry, inside that namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT

@@ -9,7 +9,7 @@ import glob
 import re
 import subprocess
 
-import traces
+from tests.e2e import traces
 
 
 def links():

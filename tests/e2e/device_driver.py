@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A small device plugin and a small DRA driver, over the real gRPC library.
 
@@ -18,7 +18,7 @@ from concurrent import futures
 
 import grpc  # type: ignore
 
-from csi_driver import field, read
+from tests.e2e.csi_driver import field, read
 
 DRIVER = "gpu.example.com"
 ROOT, FOLDER = sys.argv[1:]

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Device plugins and DRA with real containers, while the agent and the leader are killed.
 
@@ -14,8 +14,8 @@ import subprocess
 import sys
 import tempfile
 
-import machine
-from csi_test import PYTHON, WAIT, WAITING, host, put, ready
+from tests.e2e import machine
+from tests.e2e.csi_test import PYTHON, WAIT, WAITING, host, put, ready
 
 GROUP = "resource.k8s.io/v1"
 DRIVER = "gpu.example.com"
@@ -63,6 +63,7 @@ def install(here):
         "containers": [container(
             command=["/bin/busybox", "chroot", "/machine", PYTHON, "-B", script,
                      "/var/lib/kubelet", here.folder],
+            env=[{"name": "PYTHONPATH", "value": machine.TOP}],
             securityContext={"privileged": True},
             volumeMounts=[{"name": "machine", "mountPath": "/machine"},
                           {"name": "kubelet", "mountPath": "/machine/var/lib/kubelet"},

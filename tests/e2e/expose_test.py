@@ -13,7 +13,7 @@ import subprocess
 import sys
 import urllib.request
 
-import machine
+from tests.e2e import machine
 
 NAME = "httpd-deploy1"
 SERVICES = "/api/v1/namespaces/default/services"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon fork`: an independent cluster that starts from another cluster's past state.
 
@@ -24,7 +24,7 @@ import sys
 import tempfile
 import threading
 
-import kubectl_test as here
+from tests.e2e import kubectl_test as here
 
 SECRETS = "/api/v1/secrets"
 NODES = 4

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Servers on file systems that fill up: the leader hands over, /readyz fails, reads keep working,
 servers start, and no acknowledged write is lost.
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from server_group import Group, enter, expect, wait_for
+from tests.e2e.server_group import Group, enter, expect, wait_for
 
 NAMES = ("c%d" % number for number in itertools.count())
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps/"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The kubectl history plugins against a real server.
 
@@ -15,8 +15,8 @@ import subprocess
 import sys
 import tempfile
 
-import polling
-from kubectl_test import TIMEOUT_S, Cluster, kubectls
+from tests.e2e import polling
+from tests.e2e.kubectl_test import TIMEOUT_S, Cluster, kubectls
 
 DEPLOYMENT = {
     "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon incidents` names the change that broke real containers, and its undo command works.
 
@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 
-import machine
+from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 SCRIPT = 'trap "exit 0" TERM; [ "$MODE $PASSWORD" = "fast good" ] || exit 3; sleep 9999 & wait'

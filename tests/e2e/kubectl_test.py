@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Unmodified kubectls against real servers.
 
@@ -18,8 +18,8 @@ import subprocess
 import sys
 import tempfile
 
-import polling
-from machine import TIMEOUT_S, await_leader, kubectls, kubectls_with_conda
+from tests.e2e import polling
+from tests.e2e.machine import TIMEOUT_S, await_leader, kubectls, kubectls_with_conda
 
 USERS = 'alice-token,alice,u1,"one,two"\nroot-token,root,u2,system:masters\n'
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A node that is lost, silent or dead: its pods are replaced on the other one, and gone when it
 comes back.
@@ -14,8 +14,7 @@ import signal
 import sys
 import tempfile
 
-import machine
-import traces
+from tests.e2e import machine, traces
 
 NAME = "deployment/httpd-deploy1"
 

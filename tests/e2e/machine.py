@@ -19,9 +19,9 @@ import sys
 import tempfile
 import urllib.request
 
-import polling
-import traces
-from fixtures import api_wait
+from tests.e2e import polling, traces
+from tests.e2e.fixtures import api_wait
+from tests.programs import conda
 
 TIMEOUT_S = 180
 WAIT = "--timeout=%ds" % TIMEOUT_S
@@ -45,7 +45,7 @@ def enter():
         sys.exit(77)
     if os.environ.get("RECKON_INSIDE") is None:
         os.environ["RECKON_INSIDE"] = "yes"
-        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--net", *sys.orig_argv])
     os.environ["PATH"] = path()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
@@ -65,8 +65,6 @@ def kubectls_with_conda():
     if shutil.which("micromamba") is None:
         print("not tested: micromamba is needed to install the newest kubectl")
         return kubectls()
-    sys.path.append(os.path.join(TOP, "tests/programs"))
-    import conda  # noqa: E402
     return sorted([*kubectls(), str(conda.install("kubectl") / "bin/kubectl")], key=version)
 
 

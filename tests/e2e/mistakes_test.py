@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """What a user reads who makes mistakes, and when a node or another client misbehaves.
 
@@ -17,7 +17,7 @@ import tempfile
 import threading
 import time
 
-import machine
+from tests.e2e import machine
 
 PORT = 5000  # Of the registry, inside that namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT

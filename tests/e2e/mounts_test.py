@@ -10,7 +10,7 @@ import json
 import os
 import subprocess
 
-import machine
+from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 WAITING = "trap exit TERM; while :; do sleep 1; done"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Cluster DNS from real containers: short and full Service names, headless Services, external
 names, reverse lookups, updates, and an agent restart while no server responds.
@@ -19,7 +19,7 @@ import sys
 import tempfile
 import threading
 
-import machine
+from tests.e2e import machine
 
 PORT = 5000  # The registry's port in the test's network namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT
@@ -212,7 +212,7 @@ def main():
         return 77
     if os.environ.get("RECKON_MOUNTS") is None:
         os.environ["RECKON_MOUNTS"] = "yes"
-        os.execvp("unshare", ["unshare", "--mount", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--mount", *sys.orig_argv])
     with tempfile.TemporaryDirectory(prefix="reckon-names-") as folder:
         cover_etc(folder)
         with open("/etc/resolv.conf", "w", encoding="utf-8") as file:

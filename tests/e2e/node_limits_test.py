@@ -6,8 +6,7 @@ beyond a limit, and those objects get Warning events.
 import json
 import os
 
-import machine
-import services_test
+from tests.e2e import machine, services_test
 
 
 def create(here, *objects):

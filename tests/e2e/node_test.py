@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A server and an agent, run as their systemd units run them. Log shippers can find pod logs, pods
 outlive the agent, and `reckon agent --down` leaves only the data.
@@ -14,9 +14,7 @@ import subprocess
 import sys
 import tempfile
 
-import machine
-import polling
-import traces
+from tests.e2e import machine, polling, traces
 
 ADDRESS = "10.213.0.1"
 SLEEP = "sleep 3617"  # No pod of another test runs this command.

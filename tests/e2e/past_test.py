@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Point-in-time reads with unmodified kubectl: `kubectl --server URL/at/WHEN` is read-only.
 
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-import kubectl_test as here
+from tests.e2e import kubectl_test as here
 
 
 class Reader:

@@ -7,8 +7,8 @@ import json
 import os
 import subprocess
 
-from csi_test import WAIT, WAITING, put, ready
-from devices_test import container, inside, restart_agent, same
+from tests.e2e.csi_test import WAIT, WAITING, put, ready
+from tests.e2e.devices_test import container, inside, restart_agent, same
 
 LIMITS = """cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes
 { cat cpu.max 2>/dev/null || cat cpu/cpu.cfs_quota_us; } | cut -d' ' -f1"""

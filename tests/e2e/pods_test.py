@@ -8,7 +8,7 @@ all containers of the pod.
 import json
 import os
 
-import machine
+from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 WAITING = "trap exit TERM; while :; do sleep 1; done"

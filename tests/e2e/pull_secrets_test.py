@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Pulls from a registry that requires authentication: which pods get an image, and which errors the
 others get.
@@ -14,7 +14,7 @@ import os
 import sys
 import tempfile
 
-import machine
+from tests.e2e import machine
 
 PORT = 5000  # The registry's port in the test's network namespace.
 HOST = "127.0.0.1:%d" % PORT

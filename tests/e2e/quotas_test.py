@@ -11,7 +11,7 @@ import json
 import os
 import subprocess
 
-import machine
+from tests.e2e import machine
 
 PODS = 7
 CLIENTS = 24

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """What the leader's reactors do for kubectl: ReplicaSets, ownership, namespaces, nodes.
 
@@ -15,8 +15,8 @@ import re
 import sys
 import tempfile
 
-import polling
-from kubectl_test import Cluster, Session, kubectls
+from tests.e2e import polling
+from tests.e2e.kubectl_test import Cluster, Session, kubectls
 
 SERVERS = 3
 PATIENCE_S = 180

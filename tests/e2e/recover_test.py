@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Three servers are killed under load. Whichever two of them survive, `reckon recover` on the one
 with the newer log yields every acknowledged write; so does a backup of its directory. It refuses to
@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 
-from server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 SERVERS = (1, 2, 3)
 WRITERS = 6

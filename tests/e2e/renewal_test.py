@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """With certificates that expire after two minutes, the server, node and kubeconfig renew theirs in
 time, without disturbing watches or containers. Then the cluster's CA is rotated.
@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 
-import machine
+from tests.e2e import machine
 
 PORT = 5000  # The registry's port in the test's network namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`kubectl rollback` and `kubectl undelete`, with real containers.
 
@@ -19,7 +19,7 @@ import sys
 import tempfile
 import time
 
-import machine
+from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 MANY = 1000

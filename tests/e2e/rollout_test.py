@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """kubectl rolls a Deployment out and back on a real server, with nodes on paper.
 
@@ -23,8 +23,7 @@ import sys
 import tempfile
 import threading
 
-import kubectl_test
-import polling
+from tests.e2e import kubectl_test, polling
 
 TIMEOUT_S = 120
 NODES = ("n1", "n2", "n3")

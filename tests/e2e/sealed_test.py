@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Encryption at rest: a Secret's value appears nowhere in a data directory.
 
@@ -16,8 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-import polling
-from kubectl_test import TIMEOUT_S, Cluster, kubectls
+from tests.e2e import polling
+from tests.e2e.kubectl_test import TIMEOUT_S, Cluster, kubectls
 
 VALUE = "the-hedgehog-sleeps-under-the-woodpile"
 CODED = base64.b64encode(VALUE.encode()).decode()

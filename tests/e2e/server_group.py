@@ -8,8 +8,7 @@ import ssl
 import subprocess
 import sys
 
-import machine
-import polling
+from tests.e2e import machine, polling
 
 PATIENCE_S = 180
 
@@ -21,7 +20,7 @@ def enter():
         sys.exit(77)
     if os.environ.get("RECKON_INSIDE") is None:
         os.environ["RECKON_INSIDE"] = "yes"
-        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--net", "--mount", *sys.orig_argv])
     os.environ["PATH"] = machine.path()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 

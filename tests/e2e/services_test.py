@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """IPv4 and IPv6 Services on two nodes with real containers, reached from pods, from nodes and
 through node ports. The nftables rules must match the API after agents are killed and after a node
@@ -20,8 +20,7 @@ import subprocess
 import sys
 import tempfile
 
-import machine
-import packet_filter
+from tests.e2e import machine, packet_filter
 
 NAME = "deployment/httpd-deploy1"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}

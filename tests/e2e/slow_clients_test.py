@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Clients that say nothing, say it slowly, or take nothing of what they asked for.
 
@@ -21,10 +21,8 @@ import tempfile
 import threading
 import time
 
-import desk
-import machine
-import traces
-from streams_test import read_until
+from tests.e2e import desk, machine, traces
+from tests.e2e.streams_test import read_until
 
 # More than all buffers on the way to a client have room for.
 POD = """

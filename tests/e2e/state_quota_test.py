@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A Deployment of 1,000,000 replicas with a large template stops at --max-state-size, is reported,
 survives a restart, and can be deleted. Pending RollbackDeadlines can still end.
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from server_group import Group, enter, expect, wait_for
+from tests.e2e.server_group import Group, enter, expect, wait_for
 
 QUOTA_MIB = 8
 ONE_ENTRY_MIB = 4

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Output of containers, commands in them and their ports, by every client that is there.
 
@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 
-import machine
+from tests.e2e import machine
 
 PODS = """
 apiVersion: v1

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The transcript of ./up: kubectl deploys, updates and rolls back real containers.
 
@@ -11,12 +11,11 @@ something is missing.
 """
 
 import json
-import os
 import sys
 import tempfile
 import threading
 
-import machine
+from tests.e2e import machine
 
 MANIFEST = machine.MANIFEST
 NAME = "deployment/httpd-deploy1"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon up` as a user starts, disturbs and ends it.
 
@@ -18,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 
-import traces
+from tests.e2e import traces
 
 TIMEOUT_S = 120
 
@@ -203,7 +203,7 @@ def main():
         return 77
     if os.environ.get("RECKON_INSIDE") is None:
         os.environ["RECKON_INSIDE"] = "yes"
-        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--net", *sys.orig_argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     reckon = os.path.realpath(sys.argv[1])
     network = traces.network()

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A cluster whose oldest log entries were removed by retention, as happens after 30 days.
 
@@ -14,8 +14,8 @@ import random
 import sys
 import tempfile
 
-import world
-from redaction_test import JOURNAL_MIB, PATH
+from tests.history import world
+from tests.history.redaction_test import JOURNAL_MIB, PATH
 
 PASSWORD = "older-than-the-log"
 RETENTION_MIB = 70

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Checks blame, why and diff against a record that the test keeps independently.
 
@@ -15,7 +15,7 @@ import random
 import sys
 import tempfile
 
-import world
+from tests.history import world
 
 USERS = ["user%02d" % number for number in range(50)]
 OBJECTS = 12  # Per kind.
@@ -27,7 +27,6 @@ KEYS = {"containers": ["name"], "env": ["name"], "volumes": ["name"], "volumeMou
 PATHS = {"ConfigMap": "/api/v1/namespaces/shop/configmaps",
          "Service": "/api/v1/namespaces/shop/services",
          "Deployment": "/apis/apps/v1/namespaces/shop/deployments"}
-
 
 # -- Fields ----------------------------------------------------------------------------------------
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Informers see every change exactly once, however often their server restarts.
 
@@ -17,8 +17,8 @@ import sys
 import tempfile
 import threading
 
-import world
-import polling
+from tests.e2e import polling
+from tests.history import world
 
 LABEL = "tier"
 NAMES = 40

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Every read gives the same result under /at, although /at reconstructs only part of the state.
 
@@ -13,8 +13,8 @@ import os
 import sys
 import tempfile
 
-import world
-from history_test import DEPLOYMENT
+from tests.e2e.history_test import DEPLOYMENT
+from tests.history import world
 
 TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 ALIVE = {"attach", "exec", "log", "portforward", "proxy"}

@@ -5,8 +5,8 @@ import base64
 import gzip
 import json
 
-import world  # Importing world adds tests/e2e to the search path.
-import polling
+from tests.e2e import polling
+from tests.history import world
 
 CORE = "/api/v1/namespaces/default/"
 APPS = "/apis/apps/v1/namespaces/default/"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A redacted value remains in no file on any server.
 
@@ -16,9 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-import leak_routes
-import world
-import polling
+from tests.e2e import polling
+from tests.history import leak_routes, world
 
 JOURNAL_MIB = 16  # The minimum journal size.
 PATH = "/api/v1/namespaces/default/configmaps"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """No route shows a tenant the objects of an earlier namespace of the same name.
 
@@ -19,9 +19,9 @@ import sys
 import tempfile
 import urllib.parse
 
-from world import TIMEOUT_S, Refused, start
-import polling  # After world, which extends the search path.
-from machine import TOP
+from tests.e2e import polling
+from tests.e2e.machine import TOP
+from tests.history.world import TIMEOUT_S, Refused, start
 
 MARKER = "only-for-the-first-owner"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"

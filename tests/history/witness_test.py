@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A witness (C2SP tlog-witness), implemented by the test, detects a rewritten log.
 
@@ -19,8 +19,8 @@ import sys
 import tempfile
 import threading
 
-import world
-import polling  # After world, which extends the search path.
+from tests.e2e import polling
+from tests.history import world
 
 
 def join(left, right):

@@ -7,13 +7,10 @@ import json
 import os
 import re
 import ssl
-import sys
 import time
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from kubectl_test import TIMEOUT_S, Cluster  # noqa: E402
+from tests.e2e.kubectl_test import TIMEOUT_S, Cluster
 
 IDLE_MAX_S = 10  # The server closes idle connections.
 PATCHES = {"json": "application/json-patch+json", "merge": "application/merge-patch+json",

@@ -7,12 +7,10 @@ import json
 import os
 import re
 
-import extension
-import manifests
-import rollouts
-from cluster import WAIT, wait_for
-from harness import expect, resource
-from manifests import SHOP, namespaced, pod_spec, workload
+from tests.kubeadm import extension, manifests, rollouts
+from tests.kubeadm.cluster import WAIT, wait_for
+from tests.kubeadm.manifests import SHOP, namespaced, pod_spec, workload
+from tests.programs.harness import expect, resource
 
 PASSWORD = "a-password-encrypted-at-rest"
 CLIENT = ("until wget -qO- web; do usleep 200000; done >/dev/null; while usleep 200000; do "

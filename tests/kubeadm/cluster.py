@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A cluster made by `kubeadm init` and `kubeadm join`, with Secrets encrypted at rest.
 
@@ -17,12 +17,11 @@ import ssl
 import subprocess
 import time
 
-import machines
-import hosts
-import machine
-import polling
-from harness import expect, has_condition
-from machines import PATIENCE_S
+from tests.docs import hosts
+from tests.e2e import machine, polling
+from tests.kubeadm import machines
+from tests.kubeadm.machines import PATIENCE_S
+from tests.programs.harness import expect, has_condition
 
 STARTED = time.monotonic()
 API_PORT = 6443

@@ -3,10 +3,9 @@
 
 import base64
 
-import machines
-import manifests
-from cluster import WAIT, wait_for
-from harness import expect, resource
+from tests.kubeadm import machines, manifests
+from tests.kubeadm.cluster import WAIT, wait_for
+from tests.programs.harness import expect, resource
 
 WIDGETS = "/apis/example.com/%s/namespaces/shop/widgets"
 SERVICE = {"namespace": "shop", "name": "extension"}

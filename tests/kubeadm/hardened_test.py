@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Takeover and handback of a cluster that is hardened as the CIS benchmark and kubespray advise.
 
@@ -12,10 +12,10 @@ import base64
 import ssl
 import sys
 
-import machines
-from cluster import ENCRYPTION, UNCHECKED, Cluster, announce
-from harness import expect
-from takeover_test import ETCDCTL
+from tests.kubeadm import machines
+from tests.kubeadm.cluster import ENCRYPTION, UNCHECKED, Cluster, announce
+from tests.kubeadm.takeover_test import ETCDCTL
+from tests.programs.harness import expect
 
 DEFAULT = "/api/v1/namespaces/default/"
 VAULTS = "/apis/example.com/v1/vaults"

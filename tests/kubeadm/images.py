@@ -14,8 +14,8 @@ import shutil
 import subprocess
 import tarfile
 
-import machine
-import sample_images
+from tests.e2e import machine
+from tools import sample_images
 
 PAUSE = "registry.k8s.io/pause:3.10.1"
 # A web server. The tags 1 and 2 respond with "v1" and "v2".

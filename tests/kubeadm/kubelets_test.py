@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Two kubelets as nodes of a reckon cluster, set up as docs/workloads/kubelets.md describes.
 
@@ -18,15 +18,12 @@ import urllib.request
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-import machines
-import blocks
-import extension
-import images
-import manifests
-import workloads_test
-from cluster import PATIENCE_S, WAIT, Cluster, announce, wait_for
-from harness import expect
-from manifests import SHOP
+from tests.docs import blocks
+from tests.e2e import workloads_test
+from tests.kubeadm import extension, images, machines, manifests
+from tests.kubeadm.cluster import PATIENCE_S, WAIT, Cluster, announce, wait_for
+from tests.kubeadm.manifests import SHOP
+from tests.programs.harness import expect
 
 PAGE = machines.TOP / "docs/workloads/kubelets.md"
 CLIENT_CERTIFICATE = "/var/lib/kubelet/pki/kubelet-client-current.pem"

@@ -17,14 +17,13 @@ import subprocess
 import sys
 import tempfile
 
+from tests.docs import hosts
+from tests.e2e import polling
+from tests.kubeadm import images
+from tests.programs import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[1]
-sys.path += [str(TOP / path) for path in ("tests/programs", "tests/docs", "tests/e2e", "tools")]
-
-import harness  # noqa: E402
-import hosts  # noqa: E402
-import images  # noqa: E402
-import polling  # noqa: E402
 
 ROUTER = "10.0.0.254"
 TIMEOUT_S = 600

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Objects in the namespace "shop"."""
 
-import harness
-import images
+from tests.kubeadm import images
+from tests.programs import harness
 
 SHOP = "/api/v1/namespaces/shop/"
 

@@ -8,8 +8,8 @@ import itertools
 import threading
 import time
 
-from cluster import NO_RESPONSE, wait_for
-from harness import expect
+from tests.kubeadm.cluster import NO_RESPONSE, wait_for
+from tests.programs.harness import expect
 
 PATH = "/api/v1/namespaces/default/configmaps"
 INTERVAL_S = 0.2

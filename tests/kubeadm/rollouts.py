@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """One workload of each kind, which the control planes update in turn."""
 
-from cluster import wait_for
-from harness import expect, has_condition
-from manifests import SHOP, namespaced, pod_spec, workload
+from tests.kubeadm.cluster import wait_for
+from tests.kubeadm.manifests import SHOP, namespaced, pod_spec, workload
+from tests.programs.harness import expect, has_condition
 
 PREFIX = "roll-"
 KINDS = "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Takes over a kubeadm cluster and hands it back, twice, with rollouts after each move.
 
@@ -13,14 +13,13 @@ import functools
 import re
 import subprocess
 
-import machines
-import blocks
-import images
-from application import PASSWORD, SHORT_LIVED, Application, expect_same
-from cluster import Cluster, announce
-from harness import expect
-from manifests import SHOP
-from observer import Observer
+from tests.docs import blocks
+from tests.kubeadm import images, machines
+from tests.kubeadm.application import PASSWORD, SHORT_LIVED, Application, expect_same
+from tests.kubeadm.cluster import Cluster, announce
+from tests.kubeadm.manifests import SHOP
+from tests.kubeadm.observer import Observer
+from tests.programs.harness import expect
 
 PAGE = machines.TOP / "docs/getting-started/takeover.md"
 TAKEOVER, HANDBACK = "reckon takeover", "reckon handback"

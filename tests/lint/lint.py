@@ -91,7 +91,8 @@ def check_types(program: str, root: pathlib.Path) -> bool:
     tools = [path for path in files if path.startswith("tools/") or path == "tests/lint/lint.py"]
     benchmarks = [path for path in files if path.startswith("bench/")]
     # Benchmarks import the tests' helpers, which have no annotations.
-    lenient = ["--ignore-missing-imports", "--no-warn-return-any"]
+    lenient = ["--ignore-missing-imports", "--no-warn-return-any", "--follow-imports=skip",
+               "--explicit-package-bases"]
     return all([not tools or run([program, "--strict", *tools], root),
                 not benchmarks or run([program, "--strict", *lenient, *benchmarks], root)])
 

@@ -12,9 +12,8 @@ import random
 import shutil
 import time
 
-import machine
-import polling
-from cluster import Invalid
+from tests.e2e import machine, polling
+from tests.outages.cluster import Invalid
 
 IMAGE = machine.image()[0]
 STABLE_S = 8  # Longer than a failure takes to reach the next caller.

@@ -7,7 +7,7 @@ import os
 import subprocess
 import threading
 
-import machine
+from tests.e2e import machine
 
 SHARED_NODES = 2
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios behind the published score. Tuning the analysis on them invalidates it."""
 
-from application import IMAGE, elapse, ingress_policy, manifest
-from scoring import scenario
+from tests.outages.application import IMAGE, elapse, ingress_policy, manifest
+from tests.outages.scoring import scenario
 
 
 @scenario("ITBench deleted-kubernetes-service")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Scores `reckon incidents` on outages of real pods, in a cluster of its own.
 
@@ -19,11 +19,9 @@ import pathlib
 import sys
 import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-
-import machine  # noqa: E402
-from cluster import SHARED_NODES, Cluster  # noqa: E402
-from scoring import Run, Scenario  # noqa: E402
+from tests.e2e import machine
+from tests.outages.cluster import SHARED_NODES, Cluster
+from tests.outages.scoring import Run, Scenario
 
 MEASURES = ("noticed", "named", "healed", "wrong", "wrong_certain")
 
@@ -43,8 +41,8 @@ def parse_arguments():
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
                         help="write all transcripts there, instead of printing those of failures")
     options = parser.parse_intermixed_args()
-    plans = {plan.name: plan for plan in vars(importlib.import_module(options.set)).values()
-             if isinstance(plan, Scenario)}
+    module = importlib.import_module("tests.outages." + options.set)
+    plans = {plan.name: plan for plan in vars(module).values() if isinstance(plan, Scenario)}
     if unknown := sorted(set(options.names) - set(plans)):
         parser.error("unknown scenario: " + ", ".join(unknown))
     return options, [plans[name] for name in options.names or plans]

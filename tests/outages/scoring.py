@@ -7,8 +7,8 @@ import subprocess
 import time
 import typing
 
-from application import Application, elapse
-from cluster import Invalid
+from tests.outages.application import Application, elapse
+from tests.outages.cluster import Invalid
 
 POLL_S = 8
 PATIENCE_S = 150  # The longest grace period of a symptom is 120 s.

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios on which the analysis is developed."""
 
-from application import IMAGE, elapse, ingress_policy, manifest, selector
-from scoring import scenario
+from tests.outages.application import IMAGE, elapse, ingress_policy, manifest, selector
+from tests.outages.scoring import scenario
 
 
 @scenario("SREGym internal_traffic_policy_local")

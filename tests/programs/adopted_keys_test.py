@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Clusters created with --pki-dir from keys that openssl made. kube-apiserver confirms key IDs."""
 
@@ -12,8 +12,8 @@ import tempfile
 
 import jwt
 
-import harness
-from harness import expect, server_group, wait_for
+from tests.programs import harness
+from tests.programs.harness import expect, server_group, wait_for
 
 DEFAULT = "/api/v1/namespaces/default"
 TRUST = "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Incidents reach a real Alertmanager, also across a failover, and are counted in the metrics."""
 
@@ -11,9 +11,9 @@ import sys
 import threading
 import urllib.request
 
-import harness
-import polling
-from harness import PATIENCE_S, expect
+from tests.e2e import polling
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect
 
 PODS = "/api/v1/namespaces/default/pods"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The manual's alert rules, checked by promtool and evaluated by Prometheus on a real cluster."""
 
@@ -10,9 +10,8 @@ import sys
 import urllib.parse
 import urllib.request
 
-import audit_sink
-import harness
-from harness import expect, wait_for
+from tests.programs import audit_sink, harness
+from tests.programs.harness import expect, wait_for
 
 RULES = harness.HERE.parents[1] / "docs/examples/prometheus-alerts.yaml"
 MONTH_S = 30 * 86400

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """No write is missing from the audit sinks after leader changes, outages and retention."""
 
@@ -17,9 +17,9 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from audit_sink import AuditSink
-from harness import expect, server_group, wait_for
+from tests.programs import harness
+from tests.programs.audit_sink import AuditSink
+from tests.programs.harness import expect, server_group, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy",

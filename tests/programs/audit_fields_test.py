@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon and kube-apiserver write the same audit events for the same requests and policy."""
 
@@ -11,8 +11,8 @@ import ssl
 import sys
 import tempfile
 
-import harness
-from harness import expect, resource, server_group, wait_for
+from tests.programs import harness
+from tests.programs.harness import expect, resource, server_group, wait_for
 
 TOKENS = "ann-token,ann,1001,system:masters\nbob-token,bob,1002,dev\n"
 POLICY = {

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Continuous backup to MinIO over TLS: three servers ship through throttling, an outage and a
 leader change, are destroyed, and are restored to the revision before a mistake.
@@ -18,10 +18,9 @@ import sys
 import tempfile
 import urllib.request
 
-import harness
-import s3_server
-from harness import PATIENCE_S, expect, wait_for
-from server_group import Group
+from tests.e2e.server_group import Group
+from tests.programs import harness, s3_server
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"

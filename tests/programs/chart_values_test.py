@@ -1,11 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The mirror's Helm chart obeys or refuses each value."""
 
 import subprocess
 
-import harness
-from harness import expect
+from tests.programs import harness
+from tests.programs.harness import expect
 
 DIGEST = "sha256:" + "a" * 64
 # The values, Helm's exit code, and a part of its output.

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon beside kube-apiserver, kube-controller-manager and kube-scheduler.
 
@@ -14,10 +14,10 @@ import re
 import subprocess
 import time
 
-import harness
-from harness import PATIENCE_S, expect
-from workloads.scenarios import SCENARIOS, Actor, workload
-from workloads.side import Side, normalize, now, path_of
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.workloads.scenarios import SCENARIOS, Actor, workload
+from tests.programs.workloads.side import Side, normalize, now, path_of
 
 # Fields that differ on purpose, or between Kubernetes 1.34 and 1.36.
 DIFFERENCES = re.compile("|".join([

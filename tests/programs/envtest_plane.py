@@ -11,8 +11,8 @@ import pathlib
 import shutil
 import subprocess
 
-import harness
-from harness import expect
+from tests.programs import harness
+from tests.programs.harness import expect
 
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
 DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {

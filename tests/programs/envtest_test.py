@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The directory of `reckon envtest`, run without root as envtest runs it."""
 
@@ -12,9 +12,9 @@ import tempfile
 import jwt
 from cryptography import x509
 
-import harness
-from envtest_plane import WIDGETS, Plane
-from harness import expect, wait_for
+from tests.programs import harness
+from tests.programs.envtest_plane import WIDGETS, Plane
+from tests.programs.harness import expect, wait_for
 
 NOBODY = 65534
 DEFAULT = "/api/v1/namespaces/default"

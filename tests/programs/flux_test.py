@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The manifests of `flux install --export` apply, and Flux's client works with their kinds."""
 
-import harness
-from harness import expect
+from tests.programs import harness
+from tests.programs.harness import expect
 
 
 def main():

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """While a webhook hangs for clients and for a controller, all other writes complete."""
 
@@ -6,9 +6,8 @@ import concurrent.futures
 import queue
 import threading
 
-import harness
-import webhooks
-from harness import PATIENCE_S, expect, wait_for
+from tests.programs import harness, webhooks
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 PODS = "/api/v1/namespaces/default/pods?labelSelector=webhook%3D"

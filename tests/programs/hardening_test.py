@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """With the same hardening flags, reckon and kube-apiserver give the same answers."""
 
@@ -13,8 +13,8 @@ import tempfile
 
 import jwt
 
-import harness
-from harness import expect, server_group, wait_for
+from tests.programs import harness
+from tests.programs.harness import expect, server_group, wait_for
 
 NAMESPACES = "/api/v1/namespaces"
 CONFIG = "apiserver.config.k8s.io/v1"

@@ -18,16 +18,13 @@ import subprocess
 import sys
 import tempfile
 
-import conda
+from tests.e2e import machine, server_group
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.programs import conda
 
 HERE = pathlib.Path(__file__).resolve().parent
 SHARED = HERE.parents[2] / "shared"
 PORTS = iter(range(20000, 30000))
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import machine  # noqa: E402
-import server_group  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 

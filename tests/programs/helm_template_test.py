@@ -1,12 +1,12 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon apply` takes the output of `helm template`, with a CRD and its object, atomically."""
 
 import os
 import sys
 
-import harness
-from harness import expect
+from tests.programs import harness
+from tests.programs.harness import expect
 
 WIDGET = "/apis/example.com/v1/namespaces/default/widgets/demo"
 

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Helm installs, upgrades, rolls back and uninstalls a chart with CustomResourceDefinitions."""
 
-import harness
-from harness import DEFINITIONS, expect, wait_for
+from tests.programs import harness
+from tests.programs.harness import DEFINITIONS, expect, wait_for
 
 WIDGET = "/apis/example.com/v1/namespaces/default/widgets/demo"
 

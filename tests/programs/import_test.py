@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon import copies from kube-apiserver, whose controllers and scheduler have run the workloads.
 
@@ -16,14 +16,13 @@ import threading
 import time
 import uuid
 
-import harness
-import source as sources
-import workloads.side
-from harness import expect, resource, wait_for
-from source import Client, Source, comparable, encode
-from throttling_front import ThrottlingFront
-from workloads.scenarios import workload
-from workloads.side import LEASES, NODES, now, path_of
+from tests.programs import harness, source as sources
+from tests.programs.harness import expect, resource, wait_for
+from tests.programs.source import Client, Source, comparable, encode
+from tests.programs.throttling_front import ThrottlingFront
+from tests.programs.workloads import side as workload_side
+from tests.programs.workloads.scenarios import workload
+from tests.programs.workloads.side import LEASES, NODES, now, path_of
 
 SHOP = "/api/v1/namespaces/shop/"
 WIDGETS = "/apis/example.com/v1/namespaces/shop/widgets"
@@ -42,7 +41,7 @@ exec %s "$@"
 """
 
 
-class Side(workloads.side.Side):
+class Side(workload_side.Side):
     """A cluster client whose connection may go idle while an import runs."""
 
     used = 0

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """k9s, in a terminal, shows a pod below /at that has been deleted since."""
 
@@ -11,8 +11,8 @@ import subprocess
 import termios
 import time
 
-import harness
-from harness import PATIENCE_S, expect
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect
 
 PODS = "/api/v1/namespaces/default/pods"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Compares `reckon incidents` on a cluster and on its mirror, in the scenarios of tests/outages.
 
@@ -13,15 +13,12 @@ import sys
 import tempfile
 import time
 
-from harness import machine
-from source import Client, Mirror
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "outages"))
-
-import tuning  # noqa: E402
-from application import Application, elapse  # noqa: E402
-from cluster import SHARED_NODES, Cluster, Invalid  # noqa: E402
-from scoring import Scenario, name_of  # noqa: E402
+from tests.outages import tuning
+from tests.outages.application import Application, elapse
+from tests.outages.cluster import SHARED_NODES, Cluster, Invalid
+from tests.outages.scoring import Scenario, name_of
+from tests.programs.harness import machine
+from tests.programs.source import Client, Mirror
 
 OBSERVE_S = 90
 JOBS = 8

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon mirror follows kube-apiserver and kube-controller-manager.
 
@@ -20,12 +20,9 @@ import tempfile
 import threading
 import time
 
-import audit_exports
-import harness
-import outbound_proxy
-import source as sources
-from harness import PATIENCE_S, expect, wait_for
-from source import Mirror, Source, by_name, encode, seconds
+from tests.programs import audit_exports, harness, outbound_proxy, source as sources
+from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.source import Mirror, Source, by_name, encode, seconds
 
 SHOP = "/api/v1/namespaces/shop/"
 APPS = "/apis/apps/v1/namespaces/shop/"

@@ -20,7 +20,7 @@ import subprocess
 import tempfile
 import urllib.parse
 
-import conda
+from tests.programs import conda
 
 SOURCE = pathlib.Path(__file__).resolve().parent / "oidc"
 CLIENTS = {"reckon": "RS256", "reckon-es256": "ES256", "reckon-ps256": "PS256"}

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """OpenID Connect against real providers. kube-apiserver checks the same tokens for comparison.
 
@@ -18,10 +18,10 @@ import sys
 import tempfile
 import time
 
-import harness
 import jwt
-import oidc_provider
-from harness import expect, server_group, wait_for
+
+from tests.programs import harness, oidc_provider
+from tests.programs.harness import expect, server_group, wait_for
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 RELOADS = 'apiserver_authentication_config_controller_automatic_reloads_total{status="%s"}'

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """OPA mutates and denies as an admission webhook."""
 
-import harness
-import webhooks
-from harness import expect, wait_for
+from tests.programs import harness, webhooks
+from tests.programs.harness import expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 CHECKED = {"checked": "yes"}

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """OpenTofu's kubernetes_manifest manages a ConfigMap, a definition and a custom object.
 
@@ -7,8 +7,8 @@ The plan is empty after each apply.
 
 import shutil
 
-import harness
-from harness import expect
+from tests.programs import harness
+from tests.programs.harness import expect
 
 WIDGET = "/apis/example.com/v1/namespaces/default/widgets/first"
 SETTINGS = "/api/v1/namespaces/default/configmaps/settings"

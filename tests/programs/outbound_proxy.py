@@ -12,9 +12,9 @@ import subprocess
 import threading
 import unittest.mock
 
-import harness
-from harness import PATIENCE_S, expect, wait_for
-from source import Mirror, encode
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.source import Mirror, encode
 
 OUTSIDE = "192.0.2.1"
 PROXY_SOURCE = "192.0.2.2"

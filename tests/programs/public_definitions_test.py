@@ -1,12 +1,12 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The CustomResourceDefinitions of real projects in ../shared/extend apply and are served.
 
 Gateway API's examples get the responses that Kubernetes gave, and its admission policy works.
 """
 
-import harness
-from harness import expect, wait_for
+from tests.programs import harness
+from tests.programs.harness import expect, wait_for
 
 
 def collection(definition, version):

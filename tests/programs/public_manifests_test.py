@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Each file of ../shared/manifests that Kubernetes accepts applies whole, client- and server-side.
 
@@ -8,8 +8,8 @@ No pods run here, so a file's webhooks are deleted after it, or they would block
 import re
 import subprocess
 
-import harness
-from harness import PATIENCE_S, expect
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect
 
 # The errors that are expected, by file. None of the files contains Rook's CRDs.
 REFUSED = {"rook-operator.yaml": 'no matches for kind .* "csi.ceph.io/v1"|ensure CRDs'}

@@ -23,7 +23,7 @@ import time
 import urllib.parse
 import xml.etree.ElementTree as ElementTree
 
-import conda
+from tests.programs import conda
 
 BUCKET = "backups"
 ACCESS_KEY = "tester"

@@ -1,13 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """An unmodified kube-scheduler runs as a second scheduler, with only the standard roles."""
 
 import json
 
-import harness
-from harness import expect, wait_for
-from workloads.scenarios import CLAIM, Actor
-from workloads.side import Side, path_of
+from tests.programs import harness
+from tests.programs.harness import expect, wait_for
+from tests.programs.workloads.scenarios import CLAIM, Actor
+from tests.programs.workloads.side import Side, path_of
 
 NAME = "my-scheduler"
 ACCOUNT = "--serviceaccount=kube-system:" + NAME

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """OPA injects a sidecar into 1,000 pods while leaders are killed, into each pod exactly once.
 
@@ -11,9 +11,8 @@ import json
 import re
 import threading
 
-import harness
-import webhooks
-from harness import PATIENCE_S, expect, wait_for
+from tests.programs import harness, webhooks
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 PODS = "/api/v1/namespaces/default/pods"
 LABELS = {"app": "meshed"}

@@ -12,8 +12,8 @@ import subprocess
 import sys
 import time
 
-import harness
-from harness import PATIENCE_S, expect, wait_for
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 IDLE_S = 30  # Servers close a connection that is idle for much longer.
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"

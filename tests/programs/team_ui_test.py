@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The web UI for a team: a real OpenID Connect provider, HAProxy for TLS, and Chromium."""
 
@@ -11,11 +11,9 @@ import sys
 import time
 import urllib.parse
 
-import harness
-import browser  # After harness, which extends the search path.
-import oidc_provider
-import polling
-from harness import PATIENCE_S, expect, wait_for
+from tests.e2e import browser, polling
+from tests.programs import harness, oidc_provider
+from tests.programs.harness import PATIENCE_S, expect, wait_for
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 LIFETIME_S = 20

@@ -6,7 +6,7 @@ import http.server
 import ssl
 import threading
 
-import harness
+from tests.programs import harness
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

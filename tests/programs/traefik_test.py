@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Traefik routes requests by an IngressRoute and by a Gateway API HTTPRoute.
 
@@ -12,8 +12,8 @@ import http.server
 import subprocess
 import threading
 
-import harness
-from harness import expect, resource, wait_for
+from tests.programs import harness
+from tests.programs.harness import expect, resource, wait_for
 
 GATEWAY_API = "gateway.networking.k8s.io"
 BACKEND = "192.0.2.1"  # An EndpointSlice cannot hold a loopback address.

@@ -9,7 +9,7 @@ import ssl
 import threading
 import urllib.request
 
-import harness
+from tests.programs import harness
 
 
 def configuration(kind, name, url, cert, resources, selector):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Runs the static binary without root in other root file systems: artifacts_test.py DIST [ROOT ...]
 
@@ -18,11 +18,10 @@ import sys
 import tarfile
 import tempfile
 
-import dist
-import harness
-import oidc_provider
-import sample_images
-from harness import PATIENCE_S, expect, wait_for
+from tests.programs import harness, oidc_provider
+from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.release import dist
+from tools import sample_images
 
 UNPACKED = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "unpacked")
 USER = "65532:65532"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Installs the chart and the image on a kubeadm cluster: chart_test.py DIST"""
 
@@ -10,13 +10,11 @@ import pathlib
 import subprocess
 import tempfile
 
-import dist
-import cluster as kubeadm
-import conda
-import machines
-import oidc_provider
-from cluster import WAIT, wait_for
-from harness import expect
+from tests.kubeadm import cluster as kubeadm, machines
+from tests.kubeadm.cluster import WAIT, wait_for
+from tests.programs import conda, oidc_provider
+from tests.programs.harness import expect
+from tests.release import dist
 
 IMAGE = "localhost/reckon"
 URL = "https://reckon.test"

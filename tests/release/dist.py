@@ -6,7 +6,6 @@ import subprocess
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(TOP / name) for name in ("tests/programs", "tests/kubeadm", "tools")]
 
 
 def artifact(pattern):

@@ -7,15 +7,15 @@ function that passes a parameter on to a lookup is a lookup itself. Fields of ot
 images, kubeconfigs, history results) are listed in other_fields.txt.
 """
 
+import json
 import pathlib
 import re
+import subprocess
 import sys
+import types
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-
-import schema_tables  # noqa: E402
-
+STRUCTURES = pathlib.Path(__file__).resolve().parents[2] / "tools/schema_structures.py"
 OTHER_FIELDS = "tests/tidy/other_fields.txt"
 
 
@@ -39,15 +39,14 @@ class Schema:
     """The structures of the tables."""
 
     def __init__(self, root: pathlib.Path) -> None:
-        tables = schema_tables.Tables()
         paths = sorted((root / "src/schema/groups").glob("*/*.def"))
-        for path in paths:
-            tables.read(path)
-        if paths:
-            tables.finish()
+        listing = json.loads(subprocess.check_output([sys.executable, STRUCTURES, *paths]))
+        structs = {name: [types.SimpleNamespace(**field) for field in fields]
+                   for name, fields in listing.items()}
         self.by_name: Dict[str, List[Any]] = {}
-        for struct in tables.structs.values():
-            for field in struct.fields:
+        for fields in structs.values():
+            for field in fields:
+                field.fields = structs[field.target] if field.target else []
                 self.by_name.setdefault(field.name, []).append(field)
 
     def has(self, keys: List[str]) -> bool:
@@ -66,7 +65,7 @@ def continues(field: Any, keys: List[str]) -> bool:
     if not keys or field.type == "ANY":
         return True
     return field.type == "OBJECT" and any(
-        inner.name == keys[0] and continues(inner, keys[1:]) for inner in field.target.fields)
+        inner.name == keys[0] and continues(inner, keys[1:]) for inner in field.fields)
 
 
 def arguments(source: Any, start: int) -> List[Tuple[int, int]]:

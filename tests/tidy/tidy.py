@@ -24,6 +24,7 @@ import tempfile
 
 import field_paths as field_lookups
 import flag_use
+import harness_use
 
 # What a module may include, beside itself. "x/y" allows the header y.h and those whose stem
 # begins with y_ (and, where x/y is a folder, what is in it).
@@ -683,6 +684,12 @@ def no_fixed_ports(tree):
         if source.parts[1] != "tidy":
             yield from source.findings(address, "the fixed port {}", source.text)
             yield from source.findings(call, "the fixed port {}", source.text)
+
+
+@rule
+def python_imports(tree):
+    """Tests and benchmarks import each other by their full names."""
+    return harness_use.check_imports(tree)
 
 
 @rule

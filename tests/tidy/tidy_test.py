@@ -3,12 +3,10 @@
 """Each rule of tidy.py is shown to fail: it must refuse a bad sample and accept a good tree."""
 
 import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import tidy  # noqa: E402 - found through the line above
+import tidy
 
 SPDX = "/* SPDX-License-Identifier: Apache-2.0 */\n"
 
@@ -233,6 +231,9 @@ BAD = [
     ("no-sleeps", "tests/e2e/new.py", "    time.sleep(1)\n", "time.sleep()"),
     ("no-fixed-ports", "tests/unit/base/new_test.c", 'x = "127.0.0.1:6443";\n', "port 6443"),
     ("no-fixed-ports", "tests/unit/base/new_test.c", "x = htons(80);\n", "port 80"),
+    ("python-imports", "bench/new/new.py", "sys.path.append(x)\n", "sys.path"),
+    ("python-imports", "tests/e2e/new.py", "from e2e import x\n", "e2e by its full name"),
+    ("python-imports", "bench/new/run", "#!/bin/python3\nimport tests\n", "the first line"),
     ("invariants", "src/log/new.c", "CHECK(x); /* I-99 */\n", "I-99 is not in"),
     ("invariants", "docs/internals/invariants.md", "- **I-01 One.**\n- **I-01 Two.**\n", "twice"),
     ("documents", "docs/new.md", "See [this](gone.md).\n", "no gone.md"),

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Field descriptions state the defaults and constraints of the schema tables."""
 
@@ -9,9 +9,8 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
-from schema_constraints import FORMATS, Constraints, describe  # noqa: E402 - needs the path
+from tests import ROOT
+from tools.schema_constraints import FORMATS, Constraints, describe
 
 TABLE = """order sample
 group sample v1 sample.v1

@@ -6,7 +6,7 @@ import http.client
 import json
 import urllib.parse
 
-import compare
+from tests.twin import compare
 
 NAMESPACE = "twin"
 APPLY = "application/apply-patch+yaml"

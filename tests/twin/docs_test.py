@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The tables in docs/compatibility.md come from the files intended.yaml. --write updates them."""
 
@@ -7,7 +7,7 @@ import sys
 
 import yaml
 
-import compare
+from tests.twin import compare
 
 PAGE = compare.HERE.parents[1] / "docs" / "compatibility.md"
 # The heading of each table's first column, and the source of its rows.

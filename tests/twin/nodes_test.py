@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Sends the same requests as a node to kube-apiserver and to reckon. Both must refuse the same.
 
@@ -6,17 +6,14 @@ usage: nodes_test.py RECKON
 """
 
 import base64
-import pathlib
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "programs"))
-
-import client  # noqa: E402
-import harness  # noqa: E402
-import server_group  # noqa: E402
-from server_group import expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.server_group import expect, wait_for
+from tests.programs import harness
+from tests.twin import client
 
 CORE = "/api/v1/namespaces/%s/" % client.NAMESPACE
 CLAIMS = "/apis/resource.k8s.io/v1/namespaces/%s/resourceclaims" % client.NAMESPACE

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Compares `who-can` on a mirror with kube-apiserver's SubjectAccessReviews.
 
@@ -13,11 +13,9 @@ import sys
 import tempfile
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "programs"))
-
-import harness  # noqa: E402
-from harness import expect, wait_for  # noqa: E402
-from source import RBAC, TOKENS, Client, Mirror, Source  # noqa: E402
+from tests.programs import harness
+from tests.programs.harness import expect, wait_for
+from tests.programs.source import RBAC, TOKENS, Client, Mirror, Source
 
 HERE, OTHER = "default", "kube-public"
 KINDS = ["ClusterRole", "Role", "ClusterRoleBinding", "RoleBinding"]

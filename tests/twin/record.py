@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Record kube-apiserver's responses to the requests in tests/golden/wire.
 
@@ -18,7 +18,7 @@ import ssl
 import tempfile
 import urllib.parse
 
-from twin_test import harness
+from tests.twin.twin_test import harness
 
 GOLDEN = harness.HERE.parent / "golden"
 ADMIN = {"Authorization": "Bearer <cluster-admin token>"}

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Runs the same sequences of changes on reckon and on Kubernetes' whole control plane.
 
@@ -9,13 +9,10 @@ import argparse
 import json
 import pathlib
 import random
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "programs"))
-
-import harness  # noqa: E402
-from sequences import generate, objects, runner  # noqa: E402
-from sequences.twins import Twins  # noqa: E402
+from tests.programs import harness
+from tests.twin.sequences import generate, objects, runner
+from tests.twin.sequences.twins import Twins
 
 
 def parse_options():

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Sends the same requests to kube-apiserver and to reckon, and compares the responses.
 
@@ -16,20 +16,14 @@ import hashlib
 import itertools
 import json
 import pathlib
-import sys
 import tempfile
 
 import yaml
 
-import cases
-import client
-import compare
-
-sys.path.insert(0, str(compare.HERE.parent / "programs"))
-
-import harness  # noqa: E402
-import server_group  # noqa: E402
-from server_group import expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.server_group import expect, wait_for
+from tests.programs import harness
+from tests.twin import cases, client, compare
 
 # Features that are off in the peer's version and on in the version that reckon implements.
 GATES = ["ContainerRestartRules", "DeploymentReplicaSetTerminatingReplicas", "EnvFiles",

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Upgrades a cluster with containers: tests/upgrade/nodes.py OLD NEW
 
@@ -7,7 +7,6 @@ server and must set up routes to the other node's pods. No container may restart
 """
 
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -15,8 +14,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-import machine  # noqa: E402
+from tests.e2e import machine
 
 EARLY_S = 10  # Under `reckon up`, a node shuts down if its first agent exits within this time.
 

@@ -3,8 +3,8 @@
 
 import subprocess
 
-import workload
-from guest import TIMEOUT_S
+from tests.e2e.host import workload
+from tests.vm.guest import TIMEOUT_S
 
 
 def kubectl(*words, check=True, data=None):

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """NFS volumes, for package_test.py. The guest runs the kernel's NFS server."""
 
-import workload
-from cluster import apply, field, inside, kubectl, wait_ready
-from guest import ADDRESS
+from tests.e2e.host import workload
+from tests.vm.cluster import apply, field, inside, kubectl, wait_ready
+from tests.vm.guest import ADDRESS
 
 EXPORT = "/srv/nfs"
 SHARE = {"server": ADDRESS, "path": EXPORT}

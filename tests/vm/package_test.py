@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The package on Debian 13's own kernel, with systemd, cgroup v2 and AppArmor.
 
@@ -16,12 +16,10 @@ import time
 import traceback
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "host"))
-
-import workload  # noqa: E402
-from cluster import apply, field, inside, kubectl, wait_ready  # noqa: E402
-from guest import ADDRESS, Guest  # noqa: E402
-from nfs_checks import check_nfs, check_nfs_after_reboot, check_nfs_outage  # noqa: E402
+from tests.e2e.host import workload
+from tests.vm.cluster import apply, field, inside, kubectl, wait_ready
+from tests.vm.guest import ADDRESS, Guest
+from tests.vm.nfs_checks import check_nfs, check_nfs_after_reboot, check_nfs_outage
 
 UNIT = "/reckon.slice/reckon-pods.service"
 EVENTS = "/srv/shared/events"

@@ -9,12 +9,9 @@ import subprocess
 import sys
 import tempfile
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), folder)
-                for folder in ("webhooks", "policies")]
-
-import policy_cluster  # noqa: E402
-import webhook_cluster  # noqa: E402
-from crd_cluster import expect, machine, server_group  # noqa: E402
+from tests.e2e.custom.crd_cluster import expect, machine, server_group
+from tests.e2e.policies import policy_cluster
+from tests.e2e.webhooks import webhook_cluster
 
 RBAC = "rbac.authorization.k8s.io"
 DEADLINES = "/apis/reckon.dev/v1/rollbackdeadlines"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon apply`: one entry, the checks of an ordinary server-side apply, dry runs and limits.
 
@@ -12,10 +12,10 @@ import json
 import os
 import pathlib
 
-from apply_cluster import binding, config_map, deployment, has, main, manifest, role
-from crd_cluster import definition, expect, resource, wait_for
-from policy_cluster import rule, validating
-from webhook_server import add_label, allow, deny
+from tests.e2e.apply.apply_cluster import binding, config_map, deployment, has, main, manifest, role
+from tests.e2e.custom.crd_cluster import definition, expect, resource, wait_for
+from tests.e2e.policies.policy_cluster import rule, validating
+from tests.e2e.webhooks.webhook_server import add_label, allow, deny
 
 
 def revision_of(cluster, path):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Automatic rollbacks of `reckon apply` on three servers.
 
@@ -13,11 +13,12 @@ import json
 import pathlib
 import re
 
-from apply_cluster import DEADLINES, binding, config_map, deployment, has, main, manifest, role
-from crd_cluster import CRDS, definition, expect, resource, wait_for
-from policy_cluster import rule, validating
-from webhook_cluster import CONFIGURATIONS, configuration
-from webhook_server import allow, deny
+from tests.e2e.apply.apply_cluster import (
+    DEADLINES, binding, config_map, deployment, has, main, manifest, role)
+from tests.e2e.custom.crd_cluster import CRDS, definition, expect, resource, wait_for
+from tests.e2e.policies.policy_cluster import rule, validating
+from tests.e2e.webhooks.webhook_cluster import CONFIGURATIONS, configuration
+from tests.e2e.webhooks.webhook_server import allow, deny
 
 CORE = "/api/v1/namespaces/%s/"
 GOLDEN = pathlib.Path(__file__).resolve().parents[2] / "golden/rollback-deadline-1-authority.json"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon apply` as a deployment step: pruning, custom resources' health, and kubectl's inputs.
 
@@ -12,8 +12,8 @@ import os
 import pathlib
 import threading
 
-from apply_cluster import binding, config_map, deployment, has, main, manifest, role
-from crd_cluster import definition, expect, path, resource, wait_for
+from tests.e2e.apply.apply_cluster import binding, config_map, deployment, has, main, manifest, role
+from tests.e2e.custom.crd_cluster import definition, expect, path, resource, wait_for
 
 os.environ["KUBECTL_APPLYSET"] = "true"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon audit who-can, images and changes.
 
@@ -7,14 +7,10 @@
 
 import csv
 import json
-import os
 import random
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../apply"))
-
-from apply_cluster import (RBAC, binding, config_map, expect, has, main, manifest,  # noqa: E402
-                           role, server_group)
+from tests.e2e.apply.apply_cluster import (
+    RBAC, binding, config_map, expect, has, main, manifest, role, server_group)
 
 USERS = {"u1", "u2", "u3"}
 OPERATOR = "system:serviceaccount:default:operator"

@@ -9,10 +9,7 @@ import sys
 import tempfile
 import urllib.parse
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import server_group  # noqa: E402
+from tests.e2e import machine, server_group
 
 expect = server_group.expect
 wait_for = server_group.wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Point-in-time reads, history queries, rollback and undelete of custom resources.
 
@@ -12,8 +12,8 @@ import http.client
 import json
 import os
 
-from crd_cluster import (CRDS, definition, expect, main, owned_by, path, resource, spec_fields,
-                         wait_for)
+from tests.e2e.custom.crd_cluster import (
+    CRDS, definition, expect, main, owned_by, path, resource, spec_fields, wait_for)
 
 OBJECTS = int(os.environ.get("RECKON_OBJECTS", "1200"))
 SECRETS = "/api/v1/namespaces/default/secrets"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Custom resources on three servers: routes, verbs, versions, and the controllers.
 
@@ -9,8 +9,8 @@ import copy
 import http.client
 import json
 
-from crd_cluster import (CRDS, definition, expect, main, owned_by, path, resource, spec_fields,
-                         wait_for)
+from tests.e2e.custom.crd_cluster import (
+    CRDS, definition, expect, main, owned_by, path, resource, spec_fields, wait_for)
 
 
 def conditions(crd):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The schemas of CRDs as kubectl sees them: validation and OpenAPI.
 
@@ -8,7 +8,7 @@
 import json
 import re
 
-from crd_cluster import CRDS, definition, expect, main, path, resource, spec_fields
+from tests.e2e.custom.crd_cluster import CRDS, definition, expect, main, path, resource, spec_fields
 
 
 def an_invalid_definition_or_object_is_refused(cluster):

@@ -8,7 +8,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from server_group import expect, wait_for
+from tests.e2e.server_group import expect, wait_for
 
 BLOCK = 4096
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"

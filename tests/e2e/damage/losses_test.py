@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The operations and accidents that could lose data without a word.
 
@@ -15,10 +15,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-import file_damage  # noqa: E402
-from server_group import PATIENCE_S, Group, enter, expect, wait_for  # noqa: E402
+from tests.e2e.damage import file_damage
+from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 ENTRIES = 18000  # More than the leader sends instead of a snapshot.
 WRITERS = 12

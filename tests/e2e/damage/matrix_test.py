@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Every kind of damage on every kind of file in a data directory.
 
@@ -14,10 +14,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-import file_damage  # noqa: E402
-from server_group import Group, enter, expect  # noqa: E402
+from tests.e2e.damage import file_damage
+from tests.e2e.server_group import Group, enter, expect
 
 STORE = ("archive", "journal", "volume", "watermark")
 KEYS = ("pki/ca.key", "pki/seal.keys")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A server and an agent on one machine: the agent follows the server from a loopback address to
 the package's settings, doctor tests the pod network, and a node shutdown stops pods in order.
@@ -17,11 +17,8 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import polling  # noqa: E402
-import workload  # noqa: E402
+from tests.e2e import machine, polling
+from tests.e2e.host import workload
 
 ADDRESS = "10.213.0.1"
 POD_CHECKS = ("pod to pod", "pod to svc", "pod to API", "pod DNS")

@@ -9,8 +9,8 @@ import pathlib
 import signal
 import subprocess
 
-import machine
-import workload
+from tests.e2e import machine
+from tests.e2e.host import workload
 
 
 def check_learning(here):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Authentication and authorization webhooks, --api-audiences, and credentials for webhooks.
 
@@ -14,13 +14,9 @@ import ssl
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                                "webhooks"))
-
-import webhook_cluster  # noqa: E402
-import server_group  # noqa: E402
-import webhook_server  # noqa: E402
-from server_group import expect  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.server_group import expect
+from tests.e2e.webhooks import webhook_cluster, webhook_server
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 REVIEWS = "/apis/%s.k8s.io/v1/%sreviews"

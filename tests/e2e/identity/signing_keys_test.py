@@ -1,10 +1,9 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Users' kubeconfigs, and the issuer and keys of service account tokens as PyJWT verifies them."""
 
 import base64
 import json
-import os
 import pathlib
 import ssl
 import subprocess
@@ -14,11 +13,8 @@ import urllib.request
 
 import jwt
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import server_group  # noqa: E402
-from server_group import expect, wait_for  # noqa: E402
+from tests.e2e import machine, server_group
+from tests.e2e.server_group import expect, wait_for
 
 DEFAULT = "https://kubernetes.default.svc"
 

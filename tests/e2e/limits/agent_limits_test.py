@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md that a node applies to all its pods and plugins together,
 on an agent whose memory is capped. limit_cases.py has the usage; these cases share one node.
@@ -15,12 +15,12 @@ from concurrent import futures
 
 import grpc
 
-from limit_cases import case, expect, long_case, reported, resource, selected
-import machine
-from csi_driver import field
-from memory_cap import MIB, cap
-from network_limits_test import addresses
-from node_limits_test import create, expect_warning
+from tests.e2e import machine
+from tests.e2e.csi_driver import field
+from tests.e2e.limits.limit_cases import case, expect, long_case, reported, resource, selected
+from tests.e2e.limits.memory_cap import MIB, cap
+from tests.e2e.limits.network_limits_test import addresses
+from tests.e2e.node_limits_test import create, expect_warning
 
 
 def pod(name, script="exec sleep 3600", containers=1, container=None, **spec):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The HTTP/2 and connection limits of docs/reference/limits.md, at the limit and at ten times the
 limit, on a server whose memory is capped.
@@ -12,7 +12,6 @@ import collections
 import contextlib
 import itertools
 import os
-import pathlib
 import resource
 import socket
 import ssl
@@ -21,10 +20,9 @@ import sys
 import tempfile
 import types
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import server_group  # noqa: E402
-from memory_cap import MIB, cap  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.limits.memory_cap import MIB, cap
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 
 API = ("127.0.0.1", 6443)
 MAPS = "/api/v1/namespaces/default/configmaps"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md that controllers and the scheduler apply, at the limit and
 at ten times the limit. The Nodes have no agents. limit_cases.py has the usage.
@@ -6,7 +6,7 @@ at ten times the limit. The Nodes have no agents. limit_cases.py has the usage.
 
 import ipaddress
 
-from limit_cases import CORE, case, expect, long_case, main, resource, wait_for
+from tests.e2e.limits.limit_cases import CORE, case, expect, long_case, main, resource, wait_for
 
 BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets/"
 SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md for redaction, rollback, apply, audit reports and
 incidents, at the limit and past it. limit_cases.py has the usage.
@@ -12,8 +12,9 @@ import pathlib
 import shlex
 import subprocess
 
-from limit_cases import CORE, PATIENCE_S, case, expect, long_case, main, resource, wait_for
-from memory_cap import MIB, capped, memory_cgroup
+from tests.e2e.limits.limit_cases import (
+    CORE, PATIENCE_S, case, expect, long_case, main, resource, wait_for)
+from tests.e2e.limits.memory_cap import MIB, capped, memory_cgroup
 
 RBAC = "rbac.authorization.k8s.io/v1"
 VALUE = "leaked-value-0123456789"

@@ -15,10 +15,9 @@ import sys
 import tempfile
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / one) for one in ("", "webhooks")]
-import server_group  # noqa: E402
-from memory_cap import MEMORY_MAX, cap  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.limits.memory_cap import MEMORY_MAX, cap
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 
 CORE = "/api/v1/namespaces/default/"
 CASES = []

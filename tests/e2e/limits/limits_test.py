@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md that a request or a flag can reach, on a server whose
 memory is capped. Each input is accepted at its limit. Ten times past it, the refusal names the
@@ -20,11 +20,10 @@ import subprocess
 import sys
 import tempfile
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / one) for one in ("", "webhooks")]
-import server_group  # noqa: E402
-import webhook_server  # noqa: E402
-from memory_cap import MIB, cap  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.limits.memory_cap import MIB, cap
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.webhooks import webhook_server
 
 CORE = "/api/v1/namespaces/default/"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1/"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The node networking limits of docs/reference/limits.md, on an agent whose memory is capped.
 
@@ -14,17 +14,14 @@ import contextlib
 import http.client
 import ipaddress
 import json
-import pathlib
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import machine  # noqa: E402
-import services_test  # noqa: E402
-from memory_cap import cap  # noqa: E402
-from node_limits_test import policy  # noqa: E402
-from server_group import expect  # noqa: E402
+from tests.e2e import machine, services_test
+from tests.e2e.limits.memory_cap import cap
+from tests.e2e.node_limits_test import policy
+from tests.e2e.server_group import expect
 
 POLICIES = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
 SERVICES = "/api/v1/namespaces/default/services"

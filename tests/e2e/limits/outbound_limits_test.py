@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md for the services that reckon calls or follows: audit
 webhooks, OpenID Connect providers, metrics adapters, S3, credential plugins and the source of a
@@ -20,12 +20,12 @@ import time
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from limit_cases import (CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource,
-                         wait_for)
-import machine
-import source_limits_test
-from memory_cap import MIB, capped
-from webhook_server import make_certificate
+from tests.e2e import machine
+from tests.e2e.limits import source_limits_test
+from tests.e2e.limits.limit_cases import (
+    CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource, wait_for)
+from tests.e2e.limits.memory_cap import MIB, capped
+from tests.e2e.webhooks.webhook_server import make_certificate
 
 
 @contextlib.contextmanager

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md that a node applies to one pod. At a limit, the pod runs.
 Ten times past it, a Warning event names the limit, and the node still starts other pods.
@@ -14,10 +14,9 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import machine  # noqa: E402
-from memory_cap import cap  # noqa: E402
-from node_limits_test import create, expect_warning  # noqa: E402
+from tests.e2e import machine
+from tests.e2e.limits.memory_cap import cap
+from tests.e2e.node_limits_test import create, expect_warning
 
 KEYS = 512  # The number of keys in the ConfigMap "keys".
 

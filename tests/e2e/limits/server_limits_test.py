@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md for a server's shared resources, manifests and admission,
 at the limit and at ten times the limit. limit_cases.py has the usage.
@@ -11,10 +11,10 @@ import resource as rlimit
 import socket
 import subprocess
 
-from limit_cases import (CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource,
-                         wait_for)
-import webhook_server
-from memory_cap import MIB
+from tests.e2e.limits.limit_cases import (
+    CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource, wait_for)
+from tests.e2e.limits.memory_cap import MIB
+from tests.e2e.webhooks import webhook_server
 
 API = ("127.0.0.1", 6443)
 CONNECTIONS_MAX = 3 * 8192
@@ -23,8 +23,8 @@ FLOW_CONTROL = "flowcontrol.apiserver.k8s.io/v1"
 RULE = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
         "resources": ["configmaps"]}
 
-
 # -- Manifests -------------------------------------------------------------------------------------
+
 
 def write_manifest(folder, name, size=0):
     folder.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The mirror, import and backup limits of docs/reference/limits.md, at the limit and at ten times
 the limit, with capped memory.
@@ -23,11 +23,10 @@ import tempfile
 import threading
 import uuid
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / one) for one in ("", "webhooks")]
-import server_group  # noqa: E402
-from memory_cap import MIB, cap, capped  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
-from webhook_server import make_certificate  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.limits.memory_cap import MIB, cap, capped
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.webhooks.webhook_server import make_certificate
 
 CORE = "/api/v1/namespaces/default/"
 POD_SPEC = {"schedulerName": "none", "containers": [{"name": "c", "image": "i"}]}

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """--pod-network cni with the CNI project's plugins: first with reckon's Service proxy, then with
 Kubernetes' kube-proxy from conda-forge.
@@ -16,13 +16,9 @@ import subprocess
 import sys
 import tempfile
 
-E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [E2E, os.path.join(os.path.dirname(E2E), "programs")]
-
-import conda  # noqa: E402
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
-import services_test  # noqa: E402
+from tests.e2e import machine, services_test
+from tests.e2e.network import routed_machine
+from tests.programs import conda
 
 NODES = (1, 2)
 RANGE = "10.96.0.0/12"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Connection tracking: UDP senders that keep their port, invalid TCP segments, half-closed
 connections, and other users of the port of cluster DNS.
@@ -8,17 +8,13 @@ connections, and other users of the port of cluster DNS.
 Exits 77 (ctest: skipped) if a prerequisite is missing.
 """
 
-import os
 import socket
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
-import services_test  # noqa: E402
+from tests.e2e import machine, services_test
+from tests.e2e.network import routed_machine
 
 HOST_PORT, NODE_PORT = 9126, 30126
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Under traffic, other programs destroy a node's links, routes, rules and sysctls at random. Each
 time the kernel returns to what the API says, and no connection gets past a NetworkPolicy.
@@ -20,11 +20,8 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
-import services_test  # noqa: E402
+from tests.e2e import machine, services_test
+from tests.e2e.network import routed_machine
 
 SYSCTLS = ["ipv4/ip_forward", "ipv4/conf/all/route_localnet", "ipv6/conf/all/forwarding"]
 BRIDGE_FILTER = "/proc/sys/net/bridge/bridge-nf-call-iptables"

@@ -11,13 +11,9 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import traces  # noqa: E402
+from tests.e2e import machine, traces
 
 RANGES = "10.96.0.0/12,fd00:10:96::/112"
 ROUTER = "172.30.1.1"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes in two subnets behind a router without pod routes: the tests of Services, DNS and
 policies, large packets, who may use the tunnel, and what a node reports when it is blocked.
@@ -9,17 +9,12 @@ Exits 77 (ctest: skipped) if a prerequisite is missing.
 """
 
 import itertools
-import os
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import machine  # noqa: E402
-import names_test  # noqa: E402
-import routed_machine  # noqa: E402
-import services_test  # noqa: E402
+from tests.e2e import machine, names_test, services_test
+from tests.e2e.network import routed_machine
 
 TUNNEL = "reckon-vxlan"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Validating and mutating admission policies, guards, and `reckon admission`, on three servers.
 
@@ -12,9 +12,10 @@ import json
 import subprocess
 import threading
 
-import policy_cluster
-from policy_cluster import (CORE, MAPS, POD_SPEC, PODS, RULES, SETS, crd_cluster, expect, mutating,
-                            named, replica_set, rule, validating, wait_for)
+from tests.e2e.policies import policy_cluster
+from tests.e2e.policies.policy_cluster import (
+    CORE, MAPS, PODS, POD_SPEC, RULES, SETS, crd_cluster, expect, mutating, named, replica_set,
+    rule, validating, wait_for)
 
 SUSPENSIONS = "/apis/reckon.dev/v1/admissionsuspensions"
 EVERYTHING = rule("*/*", "*", group="*", version="*")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon backtest` reports the same violations as the live policy does for the same writes.
 
@@ -12,9 +12,10 @@ import os
 import random
 import time
 
-import policy_cluster
-from policy_cluster import (CORE, MAPS, POD_SPEC, PODS, SETS, crd_cluster, expect, named,
-                            replica_set, rule, validating, wait_for)
+from tests.e2e.policies import policy_cluster
+from tests.e2e.policies.policy_cluster import (
+    CORE, MAPS, PODS, POD_SPEC, SETS, crd_cluster, expect, named, replica_set, rule, validating,
+    wait_for)
 
 WRITES, TEAMS = 10000, 8
 SEED = int(os.environ.get("RECKON_SEED", random.randrange(1 << 32)))

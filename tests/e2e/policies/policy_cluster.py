@@ -4,15 +4,11 @@
 import contextlib
 import http.client
 import json
-import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                                "custom"))
-
-import crd_cluster  # noqa: E402
-import server_group  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.custom import crd_cluster
 
 expect = server_group.expect
 wait_for = server_group.wait_for

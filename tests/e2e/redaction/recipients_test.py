@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The plan of `reckon redact` names the backups, audit sinks, forks and mirrors that received the
 value, and no others.
@@ -14,9 +14,8 @@ import sys
 import tempfile
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import server_group  # noqa: E402
-from server_group import PATIENCE_S, expect, wait_for  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 MIRROR = 9  # The mirror's server number in the group.

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Commands that read a stopped server's data directory block neither each other nor its start.
 
@@ -7,15 +7,12 @@
 
 import concurrent.futures
 import contextlib
-import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-from server_group import Group, enter, expect, wait_for  # noqa: E402
+from tests.e2e.server_group import Group, enter, expect, wait_for
 
 MORE_THAN_A_PIPE_HOLDS = 500_000
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A server that cannot start names the cause and exits with 1, while clients keep connecting to
 its ports, as the nodes of a running cluster do.
@@ -8,16 +8,13 @@ its ports, as the nodes of a running cluster do.
 
 import collections
 import contextlib
-import os
 import pathlib
 import socket
 import sys
 import tempfile
 import threading
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-from server_group import Group, enter, expect  # noqa: E402
+from tests.e2e.server_group import Group, enter, expect
 
 PORTS = (6443, 7420)  # The ports of a Group's servers, in the test's own network namespace.
 OPEN_CONNECTIONS = 30

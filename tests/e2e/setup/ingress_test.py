@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The manual's Traefik manifest, unchanged, routes HTTP and HTTPS by an Ingress.
 
@@ -17,14 +17,10 @@ import ssl
 import sys
 import tempfile
 
-E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [E2E, os.path.join(E2E, "network"), os.path.join(E2E, "..", "programs"),
-                os.path.join(E2E, "..", "..", "tools")]
-
-import conda  # noqa: E402
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
-import sample_images  # noqa: E402
+from tests.e2e import machine
+from tests.e2e.network import routed_machine
+from tests.programs import conda
+from tools import sample_images
 
 MANIFEST = os.path.join(machine.TOP, "docs/examples/traefik.yaml")
 HOST = "hello.example.org"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon accepts kubectl-style arguments, on a new cluster and with only a kubeconfig."""
 
@@ -9,10 +9,8 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import server_group  # noqa: E402
-from server_group import expect  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.server_group import expect
 
 
 def check(group, folder):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Commands work on a server that has just joined and is still receiving the log. reckon join relies
 on this: it creates the token for the machine's own node at once.
@@ -7,13 +7,10 @@ on this: it creates the token for the machine's own node at once.
 """
 
 import concurrent.futures
-import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-from server_group import Group, enter, expect  # noqa: E402
+from tests.e2e.server_group import Group, enter, expect
 
 COMMANDS = ((("token", "create"), "reckon1."),
             (("member", "add"), "reckon1."),

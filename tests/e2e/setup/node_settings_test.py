@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Node settings: image sources, and the fields of the Node object.
 
@@ -14,11 +14,8 @@ import subprocess
 import sys
 import tempfile
 
-E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [E2E, os.path.join(E2E, "network")]
-
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
+from tests.e2e import machine
+from tests.e2e.network import routed_machine
 
 ROUTER = routed_machine.ROUTER
 REGISTRY = ROUTER + ":5000"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The cluster-wide settings, --tls-san, --manifests, the DNS ConfigMap, and CoreDNS from
 conda-forge in place of the built-in DNS.
@@ -13,13 +13,9 @@ import subprocess
 import sys
 import tempfile
 
-E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [E2E, os.path.join(E2E, "network"), os.path.join(E2E, "..", "programs")]
-
-import conda  # noqa: E402
-import machine  # noqa: E402
-import routed_machine  # noqa: E402
-import services_test  # noqa: E402
+from tests.e2e import machine, services_test
+from tests.e2e.network import routed_machine
+from tests.programs import conda
 
 DOMAIN = "example.test"
 FLAGS = ["--cluster-cidr", "10.50.0.0/24", "--node-cidr-mask-size-ipv4", "25",

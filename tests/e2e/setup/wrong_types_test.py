@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A value of the wrong type anywhere in a write request never crashes the server.
 
@@ -8,13 +8,10 @@
 import collections
 import http.client
 import json
-import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-from server_group import PATIENCE_S, Group, enter, expect, wait_for  # noqa: E402
+from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 VALUES = (None, 1, "a", [None], {"a": None})
 WRITES = (("PUT", "json"), ("PATCH", "apply-patch+yaml"), ("PATCH", "merge-patch+json"),

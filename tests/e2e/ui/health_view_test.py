@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """The health view of `reckon ui`, in headless Chromium and with real containers.
 
@@ -14,12 +14,9 @@ import sys
 import tempfile
 import types
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-import browser  # noqa: E402
-import machine  # noqa: E402
-from browse_test import EVIL, Page, check_complaints  # noqa: E402
-from history_test import expect, expect_not  # noqa: E402
+from tests.e2e import browser, machine
+from tests.e2e.browse_test import EVIL, Page, check_complaints
+from tests.e2e.history_test import expect, expect_not
 
 DEPLOYMENT = "deployment/httpd-deploy1"
 WORKLOADS = 150

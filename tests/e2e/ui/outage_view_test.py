@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """`reckon ui` during an outage across services, in headless Chromium.
 
@@ -9,21 +9,16 @@ A release crashes db, and its callers fail. Exits with 77 without root, kubectl 
 
 import json
 import os
-import pathlib
 import sys
 import tempfile
 import types
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / name) for name in ("e2e", "outages")]
-
-import browser  # noqa: E402
-import machine  # noqa: E402
-import polling  # noqa: E402
-from application import Application  # noqa: E402
-from browse_test import EVIL, Page, check_complaints  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from health_view_test import every_size_and_colour_scheme_fits, save, text_of, wait_in  # noqa: E402
-from history_test import expect, expect_not  # noqa: E402
+from tests.e2e import browser, machine, polling
+from tests.e2e.browse_test import EVIL, Page, check_complaints
+from tests.e2e.history_test import expect, expect_not
+from tests.e2e.ui.health_view_test import every_size_and_colour_scheme_fits, save, text_of, wait_in
+from tests.outages.application import Application
+from tests.outages.cluster import Cluster
 
 
 def break_database(here, app):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Admission webhooks, for the requests of clients and the writes of controllers.
 
@@ -13,10 +13,10 @@ import socket
 import subprocess
 import threading
 
-import webhook_cluster
-from webhook_cluster import rule
-from server_group import expect, wait_for
-from webhook_server import add, add_label, allow, deny
+from tests.e2e.server_group import expect, wait_for
+from tests.e2e.webhooks import webhook_cluster
+from tests.e2e.webhooks.webhook_cluster import rule
+from tests.e2e.webhooks.webhook_server import add, add_label, allow, deny
 
 CORE = "/api/v1/namespaces/default/"
 MAPS, PODS, SECRETS = CORE + "configmaps", CORE + "pods", CORE + "secrets"

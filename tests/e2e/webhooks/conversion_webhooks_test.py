@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Conversion webhooks of custom resources: `spec.note` of v1 is `spec.text` of v2.
 
@@ -10,10 +10,10 @@ import http.client
 import json
 import subprocess
 
-import webhook_cluster
-from crd_cluster import CRDS, definition, owned_by, path, resource, spec_fields
-from server_group import expect, wait_for
-from webhook_server import add, allow
+from tests.e2e.custom.crd_cluster import CRDS, definition, owned_by, path, resource, spec_fields
+from tests.e2e.server_group import expect, wait_for
+from tests.e2e.webhooks import webhook_cluster
+from tests.e2e.webhooks.webhook_server import add, allow
 
 METADATA_ONLY = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """--encrypt-resources together with the features that read or copy objects.
 
@@ -11,12 +11,11 @@ import base64
 import json
 import pathlib
 
-import webhook_cluster
-import conversion_webhooks_test as conversion
-from crd_cluster import CRDS, definition, owned_by, path, resource, spec_fields
-from sealed_test import places
-from server_group import expect, wait_for
-from webhook_server import add_label
+from tests.e2e.custom.crd_cluster import CRDS, definition, owned_by, path, resource, spec_fields
+from tests.e2e.sealed_test import places
+from tests.e2e.server_group import expect, wait_for
+from tests.e2e.webhooks import conversion_webhooks_test as conversion, webhook_cluster
+from tests.e2e.webhooks.webhook_server import add_label
 
 MARK = "hedgehog-"
 CODED = base64.b64encode(MARK.encode()).decode()

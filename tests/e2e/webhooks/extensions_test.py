@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Extension API servers, and what controllers do when others write their objects too.
 
@@ -8,10 +8,9 @@
 import json
 import uuid
 
-import webhook_cluster
-import webhook_server
-from server_group import expect, wait_for
-from webhook_cluster import rule
+from tests.e2e.server_group import expect, wait_for
+from tests.e2e.webhooks import webhook_cluster, webhook_server
+from tests.e2e.webhooks.webhook_cluster import rule
 
 CORE = "/api/v1/namespaces/default/"
 API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"

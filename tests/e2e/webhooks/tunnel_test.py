@@ -8,9 +8,8 @@ import os
 import shutil
 import subprocess
 
-import machine
-import webhook_cluster
-import webhook_server
+from tests.e2e import machine
+from tests.e2e.webhooks import webhook_cluster, webhook_server
 
 SERVICE = {"namespace": "default", "name": "hook"}
 

@@ -3,16 +3,12 @@
 
 import contextlib
 import json
-import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                                "custom"))
-
-import crd_cluster  # noqa: E402
-import server_group  # noqa: E402
-import webhook_server  # noqa: E402
+from tests.e2e import server_group
+from tests.e2e.custom import crd_cluster
+from tests.e2e.webhooks import webhook_server
 
 CONFIGURATIONS = "/apis/admissionregistration.k8s.io/v1/%swebhookconfigurations"
 

@@ -6,7 +6,7 @@ yields ends a step: it maps "Kind path=value" to the number of lines of side.nor
 match it. `events` are reasons that must have been recorded at its end.
 """
 
-from workloads.side import now, path_of
+from tests.programs.workloads.side import now, path_of
 
 SCENARIOS = {}
 READY = 'Pod .status.conditions[Ready].status="True"'

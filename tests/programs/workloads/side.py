@@ -10,7 +10,7 @@ import http.client
 import json
 import re
 
-from harness import PATIENCE_S, expect
+from tests.programs.harness import PATIENCE_S, expect
 
 NODES = ["node1", "node2", "node3"]
 PATHS = {"Pod": "/api/v1/%spods", "Service": "/api/v1/%sservices",

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes sequences of the steps in steps.py."""
 
-import client
-
-from sequences import objects
+from tests.twin import client
+from tests.twin.sequences import objects
 
 MOVE = ["move"]
 POLICIES = ["Background", "Foreground", "Orphan", None]

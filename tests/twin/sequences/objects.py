@@ -8,12 +8,11 @@ here is made from its first object in ../seeds.
 import copy
 import zlib
 
-import compare
-from twin_test import load
-from workloads.scenarios import CLAIM
-from workloads.side import now
-
-from sequences.plane import LABEL
+from tests.programs.workloads.scenarios import CLAIM
+from tests.programs.workloads.side import now
+from tests.twin import compare
+from tests.twin.sequences.plane import LABEL
+from tests.twin.twin_test import load
 
 SEEDS = {seed["kind"]: seed for path in sorted(compare.HERE.glob("seeds/*.yaml"))
          for seed in reversed(load(path))}

@@ -8,11 +8,10 @@ import json
 import threading
 import time
 
-import client
-from harness import PATIENCE_S, expect, wait_for
-from workloads.side import Side, now
-
-from sequences import states
+from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.workloads.side import Side, now
+from tests.twin import client
+from tests.twin.sequences import states
 
 # A cluster-scoped object belongs to the sequence whose namespace this label names.
 LABEL = "sequence"

@@ -8,9 +8,9 @@ import itertools
 import json
 import time
 
-from sequences import objects, states
-from sequences.generate import MOVE
-from sequences.steps import Actor
+from tests.twin.sequences import objects, states
+from tests.twin.sequences.generate import MOVE
+from tests.twin.sequences.steps import Actor
 
 TICK_S = 0.5
 TICK_MAX_S = 0.8  # A longer tick counts only this much, so all waits get longer under load.

@@ -7,8 +7,9 @@ import pathlib
 import re
 
 import yaml
-from harness import has_condition
-from workloads.side import CHOSEN, flatten
+
+from tests.programs.harness import has_condition
+from tests.programs.workloads.side import CHOSEN, flatten
 
 INTENDED = yaml.safe_load(pathlib.Path(__file__).with_name("intended.yaml").read_bytes())
 IGNORED = re.compile("|".join(pattern for entry in INTENDED for pattern in entry.get("match", [])))

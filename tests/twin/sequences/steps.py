@@ -8,9 +8,8 @@ is a sequence too.
 
 import re
 
-from workloads.side import LEASES, now
-
-from sequences import objects, states
+from tests.programs.workloads.side import LEASES, now
+from tests.twin.sequences import objects, states
 
 FINALIZER = "example.com/hold"
 ANY_CODE = range(200, 600)

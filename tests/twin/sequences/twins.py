@@ -12,15 +12,14 @@ import tempfile
 import threading
 import time
 
-import compare
-import harness
-import server_group
-from harness import PATIENCE_S, expect
-from twin_test import PEER_FLAGS, load
-from workloads.scenarios import workload
-from workloads.side import LEASES, Side, now
-
-from sequences.plane import PROBE, Plane
+from tests.e2e import server_group
+from tests.programs import harness
+from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.workloads.scenarios import workload
+from tests.programs.workloads.side import LEASES, Side, now
+from tests.twin import compare
+from tests.twin.sequences.plane import PROBE, Plane
+from tests.twin.twin_test import PEER_FLAGS, load
 
 # Shorter periods of the loops that Kubernetes runs on a timer, and no client-side rate limit.
 MANAGER_FLAGS = ["--pvclaimbinder-sync-period=2s", "--node-monitor-period=2s",
