@@ -583,6 +583,13 @@ static bool is_host_process(const struct doc *holder, struct strings *values)
     return GET_BOOL(holder, Container.securityContext.windowsOptions.hostProcess);
 }
 
+/* Root in a user namespace has no privileges on the host, so some checks exempt such pods. */
+static bool is_relaxed(const struct review *review)
+{
+    return review->minor >= 35 && HAS(review->spec, PodSpec.hostUsers) &&
+           !GET_BOOL(review->spec, PodSpec.hostUsers);
+}
+
 /* The checks run in the order of Kubernetes' messages. With `is_restricted`, those that the
  * restricted level supersedes are skipped. */
 static void check_baseline(struct review *review, bool is_restricted)
@@ -597,8 +604,10 @@ static void check_baseline(struct review *review, bool is_restricted)
     check_hosts(review);
     check_containers(
         review, is_privileged, "privileged", "must not set securityContext.privileged=true");
-    check_containers(
-        review, has_other_proc, "procMount", "must not set securityContext.procMount to ");
+    if (is_restricted || !is_relaxed(review)) {
+        check_containers(
+            review, has_other_proc, "procMount", "must not set securityContext.procMount to ");
+    }
     check_se_linux(review);
     if (!is_restricted) {
         check_contexts(review, has_bad_seccomp, "seccompProfile",
@@ -741,10 +750,12 @@ static void check_restricted(struct review *review)
         check_all_capabilities(review);
     }
     check_volumes(review);
-    check_inherited(review, may_be_root, lacks_run_as_non_root, "runAsNonRoot != true",
-        "must not set securityContext.runAsNonRoot=false",
-        "must set securityContext.runAsNonRoot=true");
-    if (review->minor >= 23) {
+    if (!is_relaxed(review)) {
+        check_inherited(review, may_be_root, lacks_run_as_non_root, "runAsNonRoot != true",
+            "must not set securityContext.runAsNonRoot=false",
+            "must set securityContext.runAsNonRoot=true");
+    }
+    if (review->minor >= 23 && !is_relaxed(review)) {
         check_contexts(review, is_root, "runAsUser=0", "must not set runAsUser=0");
     }
     if (review->minor >= 19) {

@@ -152,3 +152,34 @@ TEST(invalid_labels_are_reported)
         "must be \"latest\" or \"v1.x\"");
     assert_non_null(complaint("pod-security.kubernetes.io/warn-version", "v1."));
 }
+
+#define AS_ROOT                                                                                    \
+    "securityContext: {runAsUser: 0, seccompProfile: {type: RuntimeDefault}}, containers: "        \
+    "[" GOOD_CONTAINER "]"
+#define ROOT_VIOLATIONS                                                                            \
+    "runAsNonRoot != true (pod or container \"c\" must set securityContext.runAsNonRoot=true), "   \
+    "runAsUser=0 (pod must not set runAsUser=0)"
+
+TEST(a_pod_in_a_user_namespace_may_run_as_root_since_1_35)
+{
+    assert_violations(POD_SECURITY_RESTRICTED, 35, "hostUsers: false, " AS_ROOT, "");
+    assert_violations(POD_SECURITY_RESTRICTED, 34, "hostUsers: false, " AS_ROOT,
+        "PodSecurity \"restricted:v1.34\": " ROOT_VIOLATIONS);
+    assert_violations(POD_SECURITY_RESTRICTED, 35, "hostUsers: true, " AS_ROOT,
+        "PodSecurity \"restricted:v1.35\": " ROOT_VIOLATIONS);
+    assert_violations(POD_SECURITY_RESTRICTED, 35, "hostUsers: null, " AS_ROOT,
+        "PodSecurity \"restricted:v1.35\": " ROOT_VIOLATIONS);
+}
+
+TEST(only_baseline_lets_a_pod_in_a_user_namespace_unmask_proc)
+{
+    static const char spec[] =
+        "hostUsers: false, securityContext: {seccompProfile: {type: RuntimeDefault}}, containers: "
+        "[{name: c, securityContext: {procMount: Unmasked, allowPrivilegeEscalation: false, "
+        "capabilities: {drop: [ALL]}}}]";
+
+    assert_violations(POD_SECURITY_BASELINE, 35, spec, "");
+    assert_violations(POD_SECURITY_RESTRICTED, 35, spec,
+        "PodSecurity \"restricted:v1.35\": procMount (container \"c\" must not set "
+        "securityContext.procMount to \"Unmasked\")");
+}
