@@ -53,10 +53,9 @@ def resizes(here):
         same(inside(here, "sized", LIMITS), "%d\n%d" % (memory << 20, cpu * 100))
     resize(here, "sized", {"requests": {"cpu": "100m"}}, code=1, expect="QOS Class")
 
-    resize(here, "sized", size("4000", "48Mi"))
-    here.until(lambda: resize_conditions(here, "sized") == [("PodResizePending", "Infeasible")],
-               "the resize is infeasible")
-    resize(here, "sized", size("200m", "48Mi"))
+    resize(here, "sized", size("4000", "48Mi"), code=1,
+           expect="allocatable resources: cpu, requested: 4000000")
+    resize(here, "sized", size("200m", "1Pi"), code=1, expect="allocatable resources: memory")
     expect_size(here, "sized", size("200m", "48Mi"))
 
     cpus = here.get("node", "node1")["status"]["allocatable"]["cpu"]

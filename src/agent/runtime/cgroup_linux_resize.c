@@ -73,7 +73,7 @@ static enum err check_usage(struct cgroup *cgroup, const char *path,
         return ERR_OK;
     }
     return error_set(error, ERR_BUSY,
-        "cannot decrease memory limits: the new limit of %s%s (%lld) is below current usage",
+        "cannot decrease memory limits: %s%s would have a memory limit (%lld) below current usage",
         limits->name[0] == '\0' ? "the pod" : "container ", limits->name,
         (long long)limits->memory_max);
 }

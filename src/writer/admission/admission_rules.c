@@ -22,6 +22,7 @@
 #include "writer/custom/custom_writing.h"
 #include "writer/device/device_admission.h"
 #include "writer/metadata.h"
+#include "writer/resize/resize_admission.h"
 #include "writer/webhook/webhook.h"
 
 static bool is_same(const struct admission *admission, field_id field)
@@ -131,11 +132,13 @@ static enum err check_pod(const struct admission *admission)
     if (err != ERR_OK) {
         return err;
     }
+    if (pod_size_specs_are_equal(GET(admission->old, Pod.spec), GET(admission->object, Pod.spec))) {
+        return admission_pod_check_security(
+            &writing->tree, &pod, admission->object, &writing->failure);
+    }
     /* A resize must also satisfy the LimitRanges. */
-    return pod_size_specs_are_equal(GET(admission->old, Pod.spec), GET(admission->object, Pod.spec))
-               ? admission_pod_check_security(
-                     &writing->tree, &pod, admission->object, &writing->failure)
-               : admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
+    err = admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
+    return err == ERR_OK ? resize_admission_check(admission) : err;
 }
 
 /* Check a claim against the LimitRanges of its namespace. */
