@@ -20,8 +20,10 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "schema/builtin.h"
 #include "state/command.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 enum { SALT_SIZE = 16, FIRST_BLOCK_SIZE = 2048 };
 
@@ -317,15 +319,29 @@ static void ask_authorizer(struct exchange *exchange)
     }
 }
 
+/* A kubelet may delete a mirror pod twice. A node may learn that a pod does not exist. */
+static bool deletes_missing_pod(struct exchange *exchange)
+{
+    const struct rbac_action action = exchange_action(exchange);
+
+    return exchange->route.kind == builtin_kind(KIND_POD) && text_is(action.verb, "delete") &&
+           action.subresource.size == 0 &&
+           view_get_named(exchange->view, "", "pods", action.namespace, action.name) == NULL;
+}
+
 static void authorize_node_again(struct exchange *exchange)
 {
     bool is_allowed =
         exchange->view != NULL && exchange_is_node_authorized(exchange, exchange->view);
+    bool is_missing = exchange->view != NULL && deletes_missing_pod(exchange);
 
     exchange->on_unread = NULL;
     view_release(&exchange->view);
     if (is_allowed) {
         dispatch(exchange);
+    } else if (is_missing) {
+        exchange_fail(exchange,
+            failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
     } else {
         ask_authorizer(exchange);
     }

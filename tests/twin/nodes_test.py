@@ -111,6 +111,7 @@ def requests(folder):
         yield "", "PATCH", path, {"metadata": {"annotations": {"a": "b"}}}
         yield "", "DELETE", path, None
         yield "", "POST", path + "/eviction", named(name, apiVersion="policy/v1", kind="Eviction")
+    yield "", "DELETE", CORE + "pods/missing", None
     yield "", "POST", CORE + "pods", pod("new", "one")
     yield "unbound", "POST", CORE + "serviceaccounts/default/token", {"spec": {}}
     for name in "one", "two":
