@@ -32,6 +32,7 @@ static void on_context_freed(
     (void)pointer;
     if (rules != NULL) {
         X509_STORE_free(((struct tls_rules *)rules)->acceptance.proxy_cas);
+        verified_chains_destroy(&((struct tls_rules *)rules)->acceptance.chains);
     }
     free(rules);
 }
@@ -291,6 +292,10 @@ static enum err set_rules(
     if (options->accepts == 0 || options->accepts >= TLS_ACCEPT(PKI_ROLE_COUNT)) {
         return error_set(
             error, ERR_INVALID, "the set of accepted roles is empty or contains an unknown role");
+    }
+    if (options->has_many_peers &&
+        verified_chains_create(&context->rules->acceptance.chains) != ERR_OK) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     context->rules->acceptance.roles = options->accepts;
     context->rules->acceptance.tells_refusal = options->tells_refusal;

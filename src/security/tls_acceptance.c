@@ -50,7 +50,7 @@ static bool verify_chain(
         X509_STORE_CTX_set0_trusted_stack(store, trusted);
     }
     X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); /* The CA may be an intermediate. */
-    is_verified = X509_verify_cert(store) == 1;
+    is_verified = verified_chains_verify(rules->chains, store);
     sk_X509_free(trusted);
     if (!is_verified) {
         error_set(refusal, ERR_UNAUTHORIZED, "certificate verify failed: %s",

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/error.h"
 #include "security/pki_identity.h"
+#include "security/tls/verified_chains.h"
 
 struct tls_acceptance {
     unsigned roles;     /* Bit n: a peer may have the role n. */
@@ -23,6 +24,7 @@ struct tls_acceptance {
     uint8_t fingerprint[PKI_FINGERPRINT_SIZE]; /* Of the authority to trust, where there is one. */
     char cluster_id[PKI_CLUSTER_ID_MAX + 1];   /* "" accepts any. */
     X509_STORE *proxy_cas;                     /* May be NULL. */
+    struct verified_chains *chains;            /* Of clients; may be NULL. */
 };
 
 /* Verify the chain in `store` up to an authority that `store` trusts, or to the one with the

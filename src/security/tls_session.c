@@ -191,6 +191,7 @@ static enum err start(
     ERR_clear_error();
     gate_enter(context->gate);
     rules = context->rules; /* The session's SSL_CTX keeps the rules alive. */
+    CHECK(is_server || rules->acceptance.chains == NULL); /* They were verified as clients. */
     takes_anonymous = (rules->acceptance.roles & TLS_ACCEPT(PKI_ROLE_ANONYMOUS)) != 0;
     session->ssl = SSL_new(context->ssl_ctx);
     gate_leave(context->gate);
