@@ -782,7 +782,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 9,
+    .version = 10,
     .on_change = on_change,
     .measure = measure,
     .react = react,

@@ -136,7 +136,9 @@ const char *volume_claim_mismatch(const struct volume_claim *claim, const struct
     if (quantity_compare(&size, &claim->size) < 0) {
         return "requested PV is too small";
     }
-    if (!bytes_are_equal(class == NULL ? bytes_of(NULL, 0) : doc_bytes(class), claim->class)) {
+    /* A volume that is reserved for the claim may have any class. */
+    if (!volume_claim_matches_reference(claim, GET(spec, PersistentVolumeSpec.claimRef)) &&
+        !bytes_are_equal(class == NULL ? bytes_of(NULL, 0) : doc_bytes(class), claim->class)) {
         return "storageClassName does not match";
     }
     if (!is_same_text(spec, claim->spec, FIELD(PersistentVolumeSpec.volumeMode))) {
@@ -206,7 +208,7 @@ static bool may_match(const struct object *object, const struct volume_claim *cl
 {
     struct bytes class = object_peek_text(object, "spec", "storageClassName");
 
-    return (bytes_are_equal(class, claim->class) ||
+    return (bytes_are_equal(class, claim->class) || object_peek_has(object, "spec", "claimRef") ||
                (class.size == 0 && object_peek_has(object, "metadata", "annotations"))) &&
            !text_is(object_peek_text(object, "status", "phase"), "Bound") &&
            !object_peek_has(object, "metadata", "deletionTimestamp") &&
@@ -239,8 +241,8 @@ static enum err add_offer(const struct object *object, const struct volume_claim
     offer->is_meant = holder != NULL && volume_claim_matches_reference(claim, holder);
     if ((holder != NULL && !offer->is_meant) ||
         volume_claim_mismatch(claim, &offer->volume) != NULL ||
-        !label_selector_matches(
-            &claim->asked, GET(&offer->volume, PersistentVolume.metadata.labels))) {
+        (!offer->is_meant && !label_selector_matches(&claim->asked,
+                                 GET(&offer->volume, PersistentVolume.metadata.labels)))) {
         return ERR_OK;
     }
     offer->size = size_of(GET(&offer->volume, PersistentVolume.spec.capacity));

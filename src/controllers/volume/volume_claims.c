@@ -167,6 +167,8 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     enum err err = tree->err;
 
     if (!volume_claim_is_local(&pass->claim) || requested == NULL ||
+        !bytes_are_equal(
+            GET_TEXT(volume, PersistentVolume.spec.storageClassName), pass->claim.class) ||
         !GET_BOOL(&pass->claim.of_class, StorageClass.allowVolumeExpansion) ||
         quantity_parse(tree_text(GET(&doc, PersistentVolumeClaim.status.capacity), "storage"),
             &has) != ERR_OK ||
@@ -353,4 +355,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_claims_reactor = {
-    .name = "persistent-volume-binder", .version = 3, .on_change = on_change, .react = react};
+    .name = "persistent-volume-binder", .version = 4, .on_change = on_change, .react = react};

@@ -114,3 +114,14 @@ TEST_WITH(a_pod_that_bypassed_the_scheduler_gets_a_volume_on_its_node, setup, te
     volume_rig_pod(&rig, "p", "data", ", nodeName: n1");
     volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Bound");
 }
+
+TEST_WITH(a_reserved_volume_is_bound_whatever_its_class, setup, teardown)
+{
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolume, metadata: {name: v}, spec: "
+                       "{accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: "
+                       "/v}, claimRef: {namespace: default, name: data}}}");
+    volume_rig_claim(&rig, "other", "local", "1Gi");
+    volume_rig_claim(&rig, "data", "local", "1Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "other", "spec.volumeName", "");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "spec.volumeName", "v");
+}
