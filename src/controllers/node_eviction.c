@@ -9,6 +9,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/node/pod_disruption.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/scheduler/taint.h"
@@ -20,6 +21,9 @@ enum { EVICTED_MAX = 500, MS_PER_S = 1000 };
 
 /* When a pod has to go. */
 enum { NEVER = INT32_MAX };
+
+static const struct pod_disruption eviction = {.reason = "DeletionByTaintManager",
+    .message = "Taint manager: deleting due to NoExecute taint"};
 
 static void touch_node(struct bytes name, struct reactor_touch *touch)
 {
@@ -42,7 +46,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
                                object_peek_value(after, "spec", "taints")))) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_POD &&
-               (before == NULL ||
+               (before == NULL || pod_disruption_is_marked(after, &eviction) ||
                    !bytes_are_equal(object_peek_value(before, "spec", "nodeName"),
                        object_peek_value(after, "spec", "nodeName")) ||
                    !bytes_are_equal(object_peek_value(before, "spec", "tolerations"),
@@ -140,6 +144,9 @@ static enum err judge(const struct reactor_input *input, const struct doc *taint
         }
         return ERR_OK;
     }
+    if (!pod_disruption_is_marked(object, &eviction)) {
+        return pod_disruption_mark(input, object, &eviction, reaction);
+    }
     err = object_doc_reference(object, input->arena, &pod);
     return err == ERR_OK ? evict(input, &key, pod, reaction) : err;
 }
@@ -173,4 +180,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_eviction_reactor = {
-    .name = "taint-eviction-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "taint-eviction-controller", .version = 3, .on_change = on_change, .react = react};

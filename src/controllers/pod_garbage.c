@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/node/pod_disruption.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -18,6 +19,19 @@
 #include "state/object_peek.h"
 
 enum { REMOVED_MAX = 500, QUARANTINE_MS = 40000 };
+
+static const struct pod_disruption node_deleted = {
+    .reason = "DeletionByPodGC", .message = "PodGC: node no longer exists", .is_failure = true};
+static const struct pod_disruption node_shut_down = {.is_failure = true};
+
+/* A finalizer keeps the pod, and its controller waits for a final phase that no node will set. */
+static bool needs_final_phase(const struct object *pod)
+{
+    struct bytes phase = object_peek_text(pod, "status", "phase");
+
+    return object_peek_has(pod, "metadata", "finalizers") && !text_is(phase, "Failed") &&
+           !text_is(phase, "Succeeded");
+}
 
 static bool is_out_of_service(const struct object *node)
 {
@@ -38,6 +52,11 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         reactor_hear(touch, change_key(change));
     } else if (kind->builtin == KIND_NODE && is_out_of_service(change->after)) {
         reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_POD && change->after != NULL && change->before != NULL &&
+               needs_final_phase(change->before) &&
+               pod_disruption_is_marked(change->after, &node_deleted)) {
+        key.name = object_peek_text(change->after, "spec", "nodeName");
+        lookup_touch(touch, &key);
     } else if (kind->builtin == KIND_POD && change->after != NULL &&
                object_peek_has(change->after, "metadata", "deletionTimestamp")) {
         const struct object *node;
@@ -122,10 +141,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         if (is_off && !object_peek_has(pod, "metadata", "deletionTimestamp")) {
             continue;
         }
-        err = remove_pod(input, pod, out_reaction);
+        err = needs_final_phase(pod) ? pod_disruption_mark(input, pod,
+                                           is_off ? &node_shut_down : &node_deleted, out_reaction)
+                                     : remove_pod(input, pod, out_reaction);
     }
     return err;
 }
 
 const struct reactor pod_garbage_reactor = {
-    .name = "pod-garbage-collector", .version = 4, .on_change = on_change, .react = react};
+    .name = "pod-garbage-collector", .version = 5, .on_change = on_change, .react = react};
