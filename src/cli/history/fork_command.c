@@ -351,5 +351,5 @@ enum exit_code run_fork(const struct arguments *arguments)
         fprintf(stderr, "reckon fork: %s\n", error.code != ERR_OK ? error.text : err_text(err));
     }
     pki_secret_deinit(&forking.text);
-    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_INVALID ? EXIT_CODE_USAGE : EXIT_CODE_FAILED;
+    return err == ERR_INVALID ? EXIT_CODE_USAGE : kubectl_call_exit_code(err);
 }

@@ -187,8 +187,10 @@ enum err text_table_write_styled(
     struct bytes rest = buffer_bytes(&table->text), line;
     enum err err = table->err;
 
-    style = has_titles(rest) ? style : (struct terminal_style){0};
-    for (bool is_first = true; err == ERR_OK && text_next(&rest, '\n', &line); is_first = false) {
+    /* A list of labels and values may hold commands to copy, which must stay on one line. */
+    style = has_titles(rest) || table->widths[2] > 0 ? style : (struct terminal_style){0};
+    for (bool is_first = has_titles(rest); err == ERR_OK && text_next(&rest, '\n', &line);
+         is_first = false) {
         struct layout layout = {.style = style, .out = out};
 
         write_line(table, line, is_first, &layout);

@@ -39,7 +39,7 @@ void text_table_end_line(struct text_table *table);
  * also if an earlier call on the table failed. */
 MUST_USE enum err text_table_write(const struct text_table *table, struct buffer *out);
 
-/* The same for a terminal. If the first line has titles in upper case, what does not fit continues
+/* The same for a terminal. With titles in upper case or three columns, what does not fit continues
  * on indented lines. Words and lines of a single cell are never broken, and nothing is cut off. */
 MUST_USE enum err text_table_write_styled(
     const struct text_table *table, struct terminal_style style, struct buffer *out);

@@ -85,3 +85,20 @@ TEST(a_terminal_gets_wrapped_lines_and_colour)
         assert_string_equal((const char *)written.base, cases[i].text);
     }
 }
+
+TEST(a_table_without_titles_is_wrapped_too)
+{
+    AUTO(text_table_deinit) struct text_table rows = {0};
+    AUTO(buffer_deinit) struct buffer written = {.size_max = 1024};
+
+    text_table_init(&rows);
+    text_table_format(&rows, "1");
+    text_table_format(&rows, "a");
+    text_table_format(&rows, "one two three four five six seven eight");
+    text_table_end_line(&rows);
+    assert_int_equal(
+        text_table_write_styled(&rows, (struct terminal_style){.columns = 38}, &written), ERR_OK);
+    assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
+    assert_string_equal(
+        (const char *)written.base, "1  a  one two three four five six\n      seven eight\n");
+}
