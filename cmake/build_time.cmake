@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+# Settings that shorten a first build.
+
+# These modules take most of a server's CPU time, so a quick build optimizes them as well.
+if(RECKON_QUICK)
+    target_compile_options(base PRIVATE -O1)
+    target_compile_options(state PRIVATE -O1)
+endif()
+
+# Without much optimization, parsing these headers is a third of the compiler's time. Clang does
+# not get them, and so finds a missing #include.
+if(NOT CMAKE_C_COMPILER_ID STREQUAL "GNU" OR RECKON_PROFILE)
+    return()
+endif()
+set(common_headers inttypes.h stdio.h stdlib.h string.h base/auto.h base/text.h schema/builtin.h
+    schema/field/field.h)
+foreach(module schema writer controllers history api agent server cli)
+    if(RECKON_QUICK OR NOT CMAKE_C_COMPILER_LAUNCHER)
+        list(TRANSFORM common_headers REPLACE ".+" "<\\0>" OUTPUT_VARIABLE headers)
+        target_precompile_headers(${module} PRIVATE ${headers})
+    elseif(RECKON_SANITIZE STREQUAL "thread")
+        # ccache cannot share precompiled headers between clones. One of its builds includes the
+        # plain headers instead, and so finds a name that collides with theirs.
+        list(TRANSFORM common_headers PREPEND --include= OUTPUT_VARIABLE options)
+        target_compile_options(${module} PRIVATE ${options})
+    endif()
+endforeach()
