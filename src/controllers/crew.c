@@ -7,19 +7,17 @@
 #include "base/check.h"
 #include "controllers/controller_user.h"
 #include "controllers/crew_impl.h"
-#include "state/fork.h"
 
 _Static_assert(SEEDED_RANDOM_SEED_SIZE == ORIGIN_SEED_SIZE, "an entry keeps the seed");
 _Static_assert(REACTOR_SILENT == ORIGIN_SILENT, "an entry keeps the silence");
 
 enum {
-    LOOKS_PER_TURN = 64, /* For each thread, as the next. */
+    LOOKS_PER_TURN = 64,
     /* Behind so many only reactors are asked that decide on little: what was decided waits for the
      * turn's end, and rollouts hold up nobody. */
     DECISIONS_PER_TURN = 512,
     LITTLE = 8,
     SIZE_FLYING_MAX = CREW_FLYING_BYTES_MAX,
-    JOBS_PER_THREAD = 4, /* Of a parallel batch. */
     BACKOFF_MIN_MS = 20,
     BACKOFF_MAX_MS = 30000,
     CROWDED_MS = 60000, /* Between two walks, while a reactor waits for very many things. */
@@ -234,17 +232,7 @@ static void wake_delayed(struct crew *crew, uint64_t now_ms)
     }
 }
 
-/* -- Batches ----------------------------------------------------------------------------------- */
-
-/* The progress of a turn. */
-struct turn {
-    struct crew *crew;
-    uint64_t now_ms;
-    uint32_t threads;
-    uint32_t jobs_count, jobs_max; /* Of the current batch. */
-    uint32_t looks;
-    uint32_t decisions;
-};
+/* -- Jobs -------------------------------------------------------------------------------------- */
 
 /* `is_late`: much was decided in this turn. */
 static struct task *next_task(struct crew *crew, bool is_late)
@@ -252,107 +240,35 @@ static struct task *next_task(struct crew *crew, bool is_late)
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[crew->next_station];
         crew->next_station = (crew->next_station + 1) % crew->stations_count;
-        if (!list_is_empty(&station->ready) && !station->is_memory_used &&
-            (!is_late || station->weight <= LITTLE)) {
+        if (!list_is_empty(&station->ready) && (!is_late || station->weight <= LITTLE)) {
             return LIST_ITEM(station->ready.next, struct task, link);
         }
     }
     return NULL;
 }
 
-/* Each reconcile is expected to decide as much as the last one of its controller. */
-static void add_reconciles(struct turn *turn)
-{
-    struct crew *crew = turn->crew;
-    uint32_t decisions = turn->decisions;
-    size_t size = crew->flying_bytes;
-
-    while (turn->jobs_count < turn->jobs_max && turn->looks < LOOKS_PER_TURN * turn->threads &&
-           has_room(crew) && size < SIZE_FLYING_MAX) {
-        struct task *task = next_task(crew, decisions >= DECISIONS_PER_TURN * turn->threads);
-
-        if (task == NULL) {
-            return;
-        }
-        crew_job_prepare(&crew->jobs[turn->jobs_count++], task, turn->now_ms);
-        task->station->is_memory_used = task->station->reactor->forget != NULL;
-        decisions += task->station->weight;
-        size += task->station->size;
-        turn->looks++;
-    }
-}
-
-/* Add the Events that are due, from station `first` on. Returns the station to go on with. */
-static uint32_t add_events(struct turn *turn, uint32_t first)
-{
-    struct crew *crew = turn->crew;
-    uint32_t i = first;
-
-    for (; i < crew->stations_count && turn->jobs_count < turn->jobs_max; i++) {
-        struct station *station = &crew->stations[i];
-
-        if (station->recording == NULL && has_room(crew) &&
-            recorder_due(station->recorder) <= turn->now_ms) {
-            crew_job_prepare_events(&crew->jobs[turn->jobs_count++], station, turn->now_ms);
-        }
-    }
-    return i;
-}
-
-static void run_job(void *data, uint32_t index, uint32_t thread)
-{
-    struct crew *crew = data;
-
-    CHECK(thread < crew->threads);
-    crew_job_run(&crew->jobs[index], &crew->workspaces[thread]);
-}
-
-static void run_batch(struct turn *turn)
-{
-    struct crew *crew = turn->crew;
-
-    if (turn->jobs_count == 1) {
-        run_job(crew, 0, 0);
-    } else if (turn->jobs_count > 1) {
-        crew->ops->run_parallel(crew->data, turn->jobs_count, run_job, crew);
-    }
-    for (uint32_t i = 0; i < turn->jobs_count; i++) {
-        struct crew_job *job = &crew->jobs[i];
-
-        crew_job_finish(job);
-        if (job->task != NULL) {
-            job->station->is_memory_used = false;
-            job->station->weight = job->reconcile.decisions_count;
-            job->station->size = job->size;
-            turn->decisions += job->station->weight;
-        }
-    }
-    turn->jobs_count = 0;
-}
-
-static uint32_t batch_size(uint32_t threads)
-{
-    return threads == 1 ? 1 : threads * JOBS_PER_THREAD;
-}
-
 /* Reconcile some of the keys that are ready, and record the Events that are due. */
 static void run_jobs(struct crew *crew, uint64_t now_ms)
 {
-    /* In a fork, each reconcile updates the state from which the next one's seed comes. */
-    uint32_t threads = crew->threads > 1 && view_is_fork(crew->seen, NULL) ? 1 : crew->threads;
-    struct turn turn = {
-        .crew = crew, .now_ms = now_ms, .threads = threads, .jobs_max = batch_size(threads)};
+    uint32_t decisions = 0;
 
-    if (threads > 1) {
-        (void)add_events(&turn, 0); /* Those of earlier turns, beside the first reconciles. */
-    }
-    for (add_reconciles(&turn); turn.jobs_count > 0; add_reconciles(&turn)) {
-        run_batch(&turn);
+    for (uint32_t i = 0; i < LOOKS_PER_TURN && has_room(crew); i++) {
+        struct task *task = next_task(crew, decisions >= DECISIONS_PER_TURN);
+
+        if (task == NULL) {
+            break;
+        }
+        task->station->weight = crew_job_reconcile(task, now_ms);
+        decisions += task->station->weight;
     }
     settle_landed(crew, crew->seen, now_ms);
-    for (uint32_t next = 0; next < crew->stations_count;) {
-        next = add_events(&turn, next);
-        run_batch(&turn);
+    for (uint32_t i = 0; i < crew->stations_count; i++) {
+        struct station *station = &crew->stations[i];
+
+        if (station->recording == NULL && has_room(crew) &&
+            recorder_due(station->recorder) <= now_ms) {
+            crew_job_record(station, now_ms);
+        }
     }
 }
 
@@ -395,14 +311,6 @@ static bool is_any_crowded(const struct crew *crew)
     return false;
 }
 
-static void collect_misses(struct crew *crew)
-{
-    for (uint32_t i = 0; i < crew->stations_count; i++) {
-        crew->has_missed = crew->has_missed || crew->stations[i].has_missed;
-        crew->stations[i].has_missed = false;
-    }
-}
-
 static void begin_walk(struct crew *crew)
 {
     crew->is_walking = true;
@@ -429,7 +337,6 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
     }
     run_jobs(crew, now_ms);
     next = next_due(crew);
-    collect_misses(crew);
     if (crew->has_missed && !crew->is_walking && !is_any_ready(crew)) {
         if (now_ms >= crew->walk_ms || !is_any_crowded(crew)) {
             begin_walk(crew);
@@ -480,7 +387,9 @@ enum err crew_create(const struct reactor *const *reactors, uint32_t count,
     crew->data = data;
     list_init(&crew->landing);
     list_init(&crew->flying);
-    err = crew_set_threads(crew, 1);
+    arena_init(&crew->arena, CREW_MEMORY_MAX);
+    crew->reaction = calloc(1, sizeof *crew->reaction);
+    err = crew->reaction != NULL ? ERR_OK : ERR_NO_MEMORY;
     for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
         err = make_station(crew, reactors[i]);
     }
@@ -489,30 +398,6 @@ enum err crew_create(const struct reactor *const *reactors, uint32_t count,
         return err;
     }
     *out_crew = crew;
-    return ERR_OK;
-}
-
-enum err crew_set_threads(struct crew *crew, uint32_t threads)
-{
-    struct crew_job *jobs;
-
-    CHECK(threads >= crew->threads);
-    CHECK(threads <= ENV_POOL_THREADS_MAX);
-    CHECK(threads == 1 || (crew->ops->run_parallel != NULL && crew->ops->on_event == NULL));
-    jobs = realloc(crew->jobs, batch_size(threads) * sizeof *jobs);
-    if (jobs == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    crew->jobs = jobs;
-    for (; crew->threads < threads; crew->threads++) {
-        struct crew_workspace *workspace = &crew->workspaces[crew->threads];
-
-        arena_init(&workspace->arena, CREW_MEMORY_MAX);
-        workspace->reaction = calloc(1, sizeof *workspace->reaction);
-        if (workspace->reaction == NULL) {
-            return ERR_NO_MEMORY;
-        }
-    }
     return ERR_OK;
 }
 
@@ -539,7 +424,6 @@ static void forget_tasks(struct station *station)
     }
     CHECK(list_is_empty(&station->ready));
     station->recording = NULL;
-    station->has_missed = false;
 }
 
 static void forget_memory(struct station *station)
@@ -583,10 +467,7 @@ void crew_destroy(struct crew **pointer)
         recorder_destroy(&crew->stations[i].recorder);
     }
     fork_random_deinit(&crew->fork_random);
-    for (uint32_t i = 0; i < crew->threads; i++) {
-        arena_deinit(&crew->workspaces[i].arena);
-        free(crew->workspaces[i].reaction);
-    }
-    free(crew->jobs);
+    arena_deinit(&crew->arena);
+    free(crew->reaction);
     free(crew);
 }

@@ -20,15 +20,12 @@
  * A task that needs webhooks is FLYING while they are called, and then runs again
  * (crew_webhooks.c). So is a task whose admission expressions take long (crew_evaluation.c).
  *
- * With crew_set_threads(), a turn reconciles batches of keys in parallel, and proposes the results
- * in the order of the queue (crew_job.c).
- *
  * Owner    create/destroy; destroyed after every proposal was answered.
  * Thread   one at a time, not the core thread: a turn takes as long as reactors think. What happens
  *          meanwhile waits in a crew_mail (crew_mail.h).
  * Limit    CREW_TASKS_MAX keys per reactor; beyond them the crew forgets which were touched and
  *          touches everything again once there is room, or once a minute. CREW_FLYING_MAX
- *          proposals and CREW_FLYING_BYTES_MAX bytes of them under way, plus one batch. While
+ *          proposals and CREW_FLYING_BYTES_MAX bytes of them under way, plus one job. While
  *          CREW_WEBHOOK_BYTES_MAX bytes of webhook calls are, tasks that need more back off.
  * Promise  a key whose decisions are under way is not looked at. Reactors take turns. What a
  *          reactor may have missed while this server did not lead is touched when it begins to.
@@ -36,7 +33,7 @@
 #ifndef CONTROLLERS_CREW_H
 #define CONTROLLERS_CREW_H
 
-#include "base/env_pool.h"
+#include "base/env.h"
 #include "controllers/reactor.h"
 #include "schema/tree.h"
 #include "writer/secret.h"
@@ -104,18 +101,11 @@ struct crew_ops {
         enum err err);
     /* A reconcile has an Event, also in a simulation, which records none. May be NULL. */
     void (*on_event)(void *data, const struct reactor_event *event);
-    /* As env_pool_run(). Only needed after crew_set_threads(). No other function of this table is
-     * called meanwhile. */
-    void (*run_parallel)(void *data, uint32_t count, env_pool_fn run, void *run_data);
 };
 
 /* `reactors` stay; at most CREW_REACTORS_MAX. ERR_NO_MEMORY. */
 MUST_USE enum err crew_create(const struct reactor *const *reactors, uint32_t count,
     const struct crew_ops *ops, void *data, struct crew **out_crew);
-
-/* Reconcile on the `threads` threads of ops->run_parallel(). Call it at most once, before the first
- * turn; ops->on_event must be NULL. ERR_NO_MEMORY. */
-MUST_USE enum err crew_set_threads(struct crew *crew, uint32_t threads);
 
 /* Leaves NULL; accepts NULL inside. */
 void crew_destroy(struct crew **crew);

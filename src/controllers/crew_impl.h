@@ -5,8 +5,7 @@
  * while it thinks.
  *
  * Owner    the crew; only the files crew*.c include this.
- * Thread   one at a time, except for crew_job_run() and crew_show(); a proposal's answer is
- *          written by who gives it.
+ * Thread   one at a time; a proposal's answer is written by who gives it.
  */
 #ifndef CONTROLLERS_CREW_IMPL_H
 #define CONTROLLERS_CREW_IMPL_H
@@ -34,14 +33,11 @@ enum task_phase { TASK_READY, TASK_FLYING, TASK_LANDING, TASK_DELAYED };
 struct station {
     struct crew *crew;
     const struct reactor *reactor;
-    void *memory;        /* The reactor's; NULL: nothing. */
-    struct map tasks;    /* By key. */
-    struct list ready;   /* Of struct task. */
-    struct heap alarms;  /* Of struct task, by the wall clock. */
-    bool has_missed;     /* A touch was lost; the next turn tells the crew. */
-    uint32_t weight;     /* Decisions of its last look. */
-    size_t size;         /* Bytes of that look's commands. */
-    bool is_memory_used; /* By a job of the batch that is being prepared. */
+    void *memory;       /* The reactor's; NULL: nothing. */
+    struct map tasks;   /* By key. */
+    struct list ready;  /* Of struct task. */
+    struct heap alarms; /* Of struct task, by the wall clock. */
+    uint32_t weight;    /* Decisions of its last look. */
     struct recorder *recorder;
     struct crew_proposal *recording; /* Events under way; NULL: none. */
     uint64_t record_at_ms;           /* Events wait until then after a failure; 0: no failure. */
@@ -130,12 +126,6 @@ struct crew_proposal {
     size_t size;             /* Of its body. */
 };
 
-/* The scratch memory of one thread. */
-struct crew_workspace {
-    struct arena arena;
-    struct reaction *reaction;
-};
-
 /* One reconcile, or the encoding of a controller's Events; see crew_job.c. */
 struct crew_job {
     struct station *station;
@@ -149,8 +139,7 @@ struct crew_job {
     struct reconcile reconcile;
     enum err result;
     struct note *warning; /* An Event about `result`; may be NULL. */
-    struct list outputs;  /* The commands of a reconcile, until they are proposed, */
-    size_t size;          /* and then their bytes. */
+    struct list outputs;  /* The commands of a reconcile, until they are proposed. */
     struct buffer events; /* The command that records Events. */
 };
 
@@ -171,10 +160,9 @@ struct crew {
     struct list flying;                /* Of struct crew_proposal. */
     uint32_t flying_count;
     size_t flying_bytes;
-    size_t calls_size; /* Of the webhook calls under way, which the two above leave out. */
-    uint32_t threads;
-    struct crew_workspace workspaces[ENV_POOL_THREADS_MAX];
-    struct crew_job *jobs;          /* The current batch. */
+    size_t calls_size;  /* Of the webhook calls under way, which the two above leave out. */
+    struct arena arena; /* The scratch memory of a job. */
+    struct reaction *reaction;
     struct view *heard;             /* In a turn: the newest state with what was heard, */
     struct view *seen;              /* and without it. */
     struct fork_random fork_random; /* In a fork. */
@@ -199,26 +187,14 @@ void crew_release_notes(
 /* Once no proposal of the task is under way, have it wait for the view to show their outcome. */
 void crew_land(struct task *task, uint64_t now_ms);
 
-/* The steps of a job, in a turn. Only crew_job_run() may run in parallel. */
-void crew_job_prepare(struct crew_job *job, struct task *task, uint64_t now_ms);
-void crew_job_prepare_events(struct crew_job *job, struct station *station, uint64_t now_ms);
-void crew_job_run(struct crew_job *job, struct crew_workspace *workspace);
-void crew_job_finish(struct crew_job *job);
+/* Reconcile the task's key, and propose the commands. Returns the number of decisions. */
+uint32_t crew_job_reconcile(struct task *task, uint64_t now_ms);
+
+/* Propose the controller's pending Events. */
+void crew_job_record(struct station *station, uint64_t now_ms);
 
 /* Have the task wait for its turn, whatever it waited for. */
 void crew_set_ready(struct task *task);
-
-/* The controllers first, first + step, ... that crew_show() shows changes to. */
-struct crew_audience {
-    const struct view *view; /* The newest. */
-    uint64_t at_ms;          /* Of ops->now(). */
-    uint32_t first, step;
-};
-
-/* crew_applied() for some controllers. It writes only to their stations and tasks, so calls for
- * different controllers may run in parallel. */
-void crew_show(struct crew *crew, const struct crew_audience *audience,
-    const struct change_list *changes, uint64_t index);
 
 /* Touch everything, some at a time: what is there shows as created. */
 void crew_walk(struct crew *crew, const struct view *view);
@@ -264,7 +240,7 @@ void crew_evaluation_destroy(struct crew_evaluation **evaluation);
 bool crew_is_objects_fault(enum err err, struct bytes refusal);
 
 /* The Event about such a failure, or a repeated one, of a reconcile, or of one of its decisions
- * (else NULL). The caller owns it. Returns NULL for other results. Any thread of a turn. */
+ * (else NULL). The caller owns it. Returns NULL for other results. */
 struct note *crew_warning(
     const struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
 

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A job is one reconcile, or the encoding of one controller's Events. It has three steps:
+ * A job is one reconcile, or the encoding of one controller's Events. A reconcile has three
+ * steps:
  *
- *   prepare   in queue order: take the key from the queue, and fix the time and the random seed
- *   run       in parallel: decide and encode, and keep the commands in the job
- *   finish    in queue order: propose the commands, report failures and call webhooks
- *
- * A running job writes only to itself, its task, its thread's workspace, and the memory or the
- * recorder of its controller, which no other job of the batch uses.
+ *   prepare   take the key from the queue, and fix the time and the random seed
+ *   run       decide and encode, and keep the commands in the job
+ *   finish    propose the commands, report failures and call webhooks
  */
 #include "controllers/crew_impl.h"
 
@@ -79,7 +77,7 @@ static void begin_anew(struct crew_job *job)
     task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
 }
 
-void crew_job_prepare(struct crew_job *job, struct task *task, uint64_t now_ms)
+static void prepare_reconcile(struct crew_job *job, struct task *task, uint64_t now_ms)
 {
     struct crew *crew = task->station->crew;
 
@@ -106,12 +104,6 @@ void crew_job_prepare(struct crew_job *job, struct task *task, uint64_t now_ms)
     } else {
         begin_anew(job);
     }
-}
-
-void crew_job_prepare_events(struct crew_job *job, struct station *station, uint64_t now_ms)
-{
-    begin_job(job, station, now_ms);
-    begin_look(job, ORIGIN_TIME, bytes_of_string("events"));
 }
 
 /* -- Run --------------------------------------------------------------------------------------- */
@@ -229,8 +221,6 @@ static void hold_notes(struct task *task, const struct reaction *reaction)
     }
 }
 
-/* This callback writes shared state in a fork or if ops->on_event is set. Jobs run sequentially in
- * those cases. */
 static void on_decided(void *data, const struct reaction *reaction)
 {
     struct crew_job *job = data;
@@ -265,12 +255,12 @@ static enum err measure(struct crew_job *job)
     return err;
 }
 
-static void run_reconcile(struct crew_job *job, struct crew_workspace *workspace)
+static void run_reconcile(struct crew_job *job)
 {
     struct reconcile *reconcile = &job->reconcile;
 
-    reconcile->input.arena = &workspace->arena;
-    reconcile->reaction = workspace->reaction;
+    reconcile->input.arena = &job->station->crew->arena;
+    reconcile->reaction = job->station->crew->reaction;
     reconcile->on_decided = on_decided;
     reconcile->on_command = on_command;
     if (job->run->view != NULL) {
@@ -279,7 +269,6 @@ static void run_reconcile(struct crew_job *job, struct crew_workspace *workspace
         job->result = measure(job);
         job->result = job->result == ERR_OK ? reconcile_run(reconcile) : job->result;
     }
-    /* Build the warning now, because the denial reason is in an arena that the next job reuses. */
     job->warning = crew_warning(job->task, NULL, job->result, reconcile->refusal.why);
 }
 
@@ -300,16 +289,6 @@ static void run_events(struct crew_job *job, struct arena *arena)
     buffer_init(&job->events, BODY_MAX);
     seeded_random_begin(&seeded_random, job->look.seed, 1);
     job->result = recorder_encode(job->station->recorder, &source, &job->events);
-}
-
-void crew_job_run(struct crew_job *job, struct crew_workspace *workspace)
-{
-    if (job->task != NULL) {
-        run_reconcile(job, workspace);
-    } else {
-        run_events(job, &workspace->arena);
-    }
-    arena_reset(&workspace->arena);
 }
 
 /* -- Finish ------------------------------------------------------------------------------------ */
@@ -356,7 +335,6 @@ static enum err propose_output(struct crew_job *job, struct output *output)
         proposal->first_place = output->first_place;
         proposal->place = output->place;
         task->flying++;
-        job->size += output->body.size;
         return ERR_OK;
     }
     task->is_failed = true;
@@ -446,13 +424,25 @@ static void finish_events(struct crew_job *job)
     buffer_deinit(&job->events);
 }
 
-void crew_job_finish(struct crew_job *job)
+uint32_t crew_job_reconcile(struct task *task, uint64_t now_ms)
 {
-    if (job->task != NULL) {
-        finish_reconcile(job);
-    } else {
-        finish_events(job);
-    }
-    CHECK(list_is_empty(&job->outputs));
-    buffer_deinit(&job->measured);
+    struct crew_job job;
+
+    prepare_reconcile(&job, task, now_ms);
+    run_reconcile(&job);
+    arena_reset(&job.station->crew->arena);
+    finish_reconcile(&job);
+    buffer_deinit(&job.measured);
+    return job.reconcile.decisions_count;
+}
+
+void crew_job_record(struct station *station, uint64_t now_ms)
+{
+    struct crew_job job;
+
+    begin_job(&job, station, now_ms);
+    begin_look(&job, ORIGIN_TIME, bytes_of_string("events"));
+    run_events(&job, &station->crew->arena);
+    arena_reset(&station->crew->arena);
+    finish_events(&job);
 }

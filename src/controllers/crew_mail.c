@@ -3,11 +3,8 @@
 
 #include <stdlib.h>
 
-#include "base/auto.h"
 #include "base/check.h"
 #include "controllers/crew_impl.h"
-
-enum { PARALLEL_CHANGES_MIN = 64 }; /* Fewer changes do not justify waking a thread. */
 
 /* A queued log entry with its changes, or a heartbeat of one object at `at_ms`. */
 struct update {
@@ -172,47 +169,9 @@ static void deliver_update(struct crew_letter *letter, struct crew *crew)
     destroy_update(update);
 }
 
-struct delivery {
-    struct crew *crew;
-    struct crew_audience all;
-    const struct list *entries;
-};
-
-/* Deliver all log entries, in order, to this thread's share of the controllers. */
-static void show_entries(void *data, uint32_t index, uint32_t thread)
-{
-    const struct delivery *delivery = data;
-    struct crew_audience audience = delivery->all;
-
-    (void)thread;
-    audience.first = index;
-    for (struct list *link = delivery->entries->next; link != delivery->entries;
-         link = link->next) {
-        struct update *update = LIST_ITEM(link, struct update, letter.link);
-        const struct change_list changes = {.items = update->changes, .count = update->count};
-
-        crew_show(delivery->crew, &audience, &changes, update->index);
-    }
-}
-
-static void deliver_in_parallel(struct list *entries, struct crew *crew)
-{
-    AUTO(view_release) struct view *view = crew->ops->view(crew->data);
-    struct delivery delivery = {.crew = crew,
-        .all = {.view = view, .at_ms = crew->ops->now(crew->data), .step = crew->threads},
-        .entries = entries};
-    struct list *link;
-
-    crew->ops->run_parallel(crew->data, crew->threads, show_entries, &delivery);
-    while ((link = list_pop_front(entries)) != NULL) {
-        destroy_update(LIST_ITEM(link, struct update, letter.link));
-    }
-}
-
 void crew_mail_deliver(struct crew_mail *mail, struct crew *crew)
 {
-    struct list entries, *link;
-    bool is_parallel;
+    struct list *link;
 
     if (mail->is_ended) {
         crew_end(crew);
@@ -220,22 +179,14 @@ void crew_mail_deliver(struct crew_mail *mail, struct crew *crew)
     if (mail->is_begun) {
         crew_begin(crew);
     }
-    is_parallel =
-        crew->is_leading && crew->threads > 1 && mail->changes_count >= PARALLEL_CHANGES_MIN;
-    list_init(&entries);
     while ((link = list_pop_front(&mail->letters)) != NULL) {
         struct crew_letter *letter = LIST_ITEM(link, struct crew_letter, link);
 
         if (letter->kind == CREW_LETTER_ANSWER) {
             deliver_answer(letter);
-        } else if (letter->kind == CREW_LETTER_ENTRY && is_parallel) {
-            list_push_back(&entries, link);
         } else {
             deliver_update(letter, crew);
         }
-    }
-    if (is_parallel) {
-        deliver_in_parallel(&entries, crew);
     }
     if (mail->is_lossy) {
         crew_miss(crew);

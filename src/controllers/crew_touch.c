@@ -64,7 +64,7 @@ static struct task *find_or_make(struct station *station, struct bytes key)
     if (task == NULL) {
         task = make_task(station, key);
     }
-    station->has_missed = station->has_missed || task == NULL;
+    station->crew->has_missed = station->crew->has_missed || task == NULL;
     return task;
 }
 
@@ -113,17 +113,17 @@ void reactor_touch_first(struct reactor_touch *touch, struct bytes key)
 
 /* -- Changes ----------------------------------------------------------------------------------- */
 
-static void show_change(struct crew *crew, const struct crew_audience *audience,
+static void show_change(struct crew *crew, const struct view *view, uint64_t at_ms,
     const struct change *change, const struct schema_kind *kind, uint64_t index)
 {
-    for (uint32_t i = audience->first; i < crew->stations_count; i += audience->step) {
+    for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[i];
-        struct reactor_touch touch = {.station = station, .index = index, .at_ms = audience->at_ms};
-        station->reactor->on_change(change, kind, audience->view, &touch);
+        struct reactor_touch touch = {.station = station, .index = index, .at_ms = at_ms};
+        station->reactor->on_change(change, kind, view, &touch);
     }
 }
 
-void crew_show(struct crew *crew, const struct crew_audience *audience,
+static void show_changes(struct crew *crew, const struct view *view, uint64_t at_ms,
     const struct change_list *changes, uint64_t index)
 {
     for (uint32_t i = 0; i < changes->count; i++) {
@@ -132,12 +132,12 @@ void crew_show(struct crew *crew, const struct crew_audience *audience,
         if (object_key_decode(change_key(&changes->items[i]), &key) != ERR_OK) {
             continue;
         }
-        kind = registry_kind_of(audience->view, &key);
+        kind = registry_kind_of(view, &key);
         if (kind != NULL && kind->builtin == KIND_REPLICA_SET && changes->items[i].after != NULL) {
             object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
         }
         if (kind != NULL) {
-            show_change(crew, audience, &changes->items[i], kind, index);
+            show_change(crew, view, at_ms, &changes->items[i], kind, index);
         }
     }
 }
@@ -150,9 +150,7 @@ void crew_applied(struct crew *crew, const struct change_list *changes, uint64_t
         return;
     }
     view = crew->ops->view(crew->data);
-    crew_show(crew,
-        &(struct crew_audience){.view = view, .at_ms = crew->ops->now(crew->data), .step = 1},
-        changes, index);
+    show_changes(crew, view, crew->ops->now(crew->data), changes, index);
 }
 
 void crew_miss(struct crew *crew)
@@ -179,7 +177,7 @@ void crew_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
 
 void crew_walk(struct crew *crew, const struct view *view)
 {
-    const struct crew_audience all = {.view = view, .at_ms = crew->ops->now(crew->data), .step = 1};
+    uint64_t at_ms = crew->ops->now(crew->data);
     struct object_map_cursor cursor;
     const struct schema_kind *kind = NULL;
     struct object_key last = {0};
@@ -208,7 +206,7 @@ void crew_walk(struct crew *crew, const struct view *view)
         last = key;
         if (kind != NULL) {
             change = (struct change){.revision = object_revision(object), .after = object};
-            show_change(crew, &all, &change, kind, 0);
+            show_change(crew, view, at_ms, &change, kind, 0);
         }
     }
 }

@@ -53,7 +53,6 @@ struct reactor_host {
     struct buffer proxy_ca;
     struct seal_keys roots;
     struct env_worker *worker;
-    struct env_pool *pool;        /* Used by the worker. */
     struct env_worker *evaluator; /* For slow admission expressions; NULL until the first one. */
     struct beacon stopped;        /* 1 once is_stopped; read by the evaluator. */
     struct env_timer *turn_timer;
@@ -271,11 +270,6 @@ static void on_look(void *data)
     host->thinking.look_ns = env_now_ns(host->options.env);
 }
 
-static void run_parallel(void *data, uint32_t count, env_pool_fn run, void *run_data)
-{
-    env_pool_run(((struct reactor_host *)data)->pool, count, run, run_data);
-}
-
 static const struct crew_ops crew_ops = {.propose = propose,
     .call_webhooks = call_webhooks,
     .evaluate = evaluate,
@@ -287,8 +281,7 @@ static const struct crew_ops crew_ops = {.propose = propose,
     .random = fill_random,
     .term = term_of,
     .on_look = on_look,
-    .on_failed = on_failed,
-    .run_parallel = run_parallel};
+    .on_failed = on_failed};
 
 /* How many pods wait for a node, and how many of them were told that none suits them: counted now
  * and then, and once more when all is quiet. */
@@ -666,13 +659,7 @@ enum err reactor_host_create(
         err = env_worker_create(options->env, "reactors", &host->worker);
     }
     if (err == ERR_OK) {
-        err = env_pool_create(options->env, "reactors", 0, &host->pool);
-    }
-    if (err == ERR_OK) {
         err = crew_create(reactors, count, &crew_ops, host, &host->crew);
-    }
-    if (err == ERR_OK) {
-        err = crew_set_threads(host->crew, env_pool_threads(host->pool));
     }
     if (err != ERR_OK) {
         reactor_host_destroy(&host);
@@ -728,7 +715,6 @@ void reactor_host_destroy(struct reactor_host **pointer)
     host->term = 0;
     env_worker_destroy(&host->worker);
     env_worker_destroy(&host->evaluator);
-    env_pool_destroy(&host->pool);
     if (host->crew != NULL) {
         settle(host);
     }

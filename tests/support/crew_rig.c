@@ -232,14 +232,6 @@ static void on_failed(
     rig->failures++;
 }
 
-static void run_parallel(void *data, uint32_t count, env_pool_fn run, void *run_data)
-{
-    struct crew_rig *rig = data;
-
-    rig->parallel_jobs += count;
-    env_pool_run(rig->pool, count, run, run_data);
-}
-
 static const struct crew_ops ops = {.propose = propose,
     .call_webhooks = call_webhooks,
     .evaluate = evaluate,
@@ -247,8 +239,7 @@ static const struct crew_ops ops = {.propose = propose,
     .root_certificate = root_certificate,
     .now = steady_ms,
     .random = fill_random,
-    .on_failed = on_failed,
-    .run_parallel = run_parallel};
+    .on_failed = on_failed};
 
 /* -- The log ----------------------------------------------------------------------------------- */
 
@@ -642,7 +633,6 @@ void crew_rig_deinit(struct crew_rig *rig)
     }
     crew_mail_deliver(&rig->mail, rig->crew);
     crew_destroy(&rig->crew);
-    env_pool_destroy(&rig->pool);
     change_list_deinit(&rig->changes);
     state_destroy(&rig->state);
     arena_deinit(&rig->arena);

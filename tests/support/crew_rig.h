@@ -26,9 +26,7 @@ struct crew_rig {
     struct state *state;
     struct change_list changes;
     struct crew *crew;
-    struct env_pool *pool;  /* For crew_set_threads(); set by the test, destroyed by the rig. */
-    uint32_t parallel_jobs; /* That were given to it. */
-    struct crew_mail mail;  /* What it is told with its next turn. */
+    struct crew_mail mail; /* What it is told with its next turn. */
     struct dice dice;
     uint64_t index;
     uint64_t now_ms;

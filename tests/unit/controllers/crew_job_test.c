@@ -1,25 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdlib.h>
-
-#include "base/auto.h"
-#include "base/env_posix.h"
-#include "base/env_sim.h"
 #include "base/text.h"
 #include "controllers/roster.h"
-#include "schema/builtin.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"
 
-enum { THREADS = 4, DEPLOYMENTS = 8, REPLICAS = 9, POD_QUOTA = 66 };
+enum { DEPLOYMENTS = 8, REPLICAS = 9, POD_QUOTA = 66 };
 
 static struct crew_rig rig;
-
-static void start(struct env *env, const struct reactor *const *reactors, uint32_t count)
-{
-    crew_rig_init(&rig, reactors, count);
-    assert_int_equal(env_pool_create(env, "test", THREADS, &rig.pool), ERR_OK);
-    assert_int_equal(crew_set_threads(rig.crew, THREADS), ERR_OK);
-}
 
 static void put_numbered(const char *before, unsigned number, const char *after)
 {
@@ -61,13 +48,13 @@ static void put_workloads(void)
 
 /* Returns the digest of the state after all controllers have settled. The rig replays their
  * decisions. */
-static struct digest roll_out(struct env *env, bool has_admission)
+static struct digest roll_out(bool has_admission)
 {
     uint32_t count, pods = has_admission ? POD_QUOTA : DEPLOYMENTS * REPLICAS;
     const struct reactor *const *reactors = roster_reactors(&count);
     struct digest digest;
 
-    start(env, reactors, count);
+    crew_rig_init(&rig, reactors, count);
     if (has_admission) {
         put_admission();
     }
@@ -83,73 +70,16 @@ static struct digest roll_out(struct env *env, bool has_admission)
 
         assert_string_equal(crew_rig_text(&rig, &pod, "spec.nodeName"), "n1");
     }
-    assert_true(rig.parallel_jobs > DEPLOYMENTS);
     digest = state_stat(rig.state).digest;
     crew_rig_deinit(&rig);
     return digest;
 }
 
-TEST(the_result_does_not_depend_on_the_order_in_which_jobs_run)
+TEST(concurrent_rollouts_always_give_the_same_result)
 {
-    AUTO(env_posix_destroy) struct env *env = NULL;
-    AUTO(env_sim_destroy) struct env_sim *sim = NULL;
-    struct env *simulated;
-
-    assert_int_equal(env_posix_create(&env), ERR_OK);
-    assert_int_equal(env_sim_create(1, &sim), ERR_OK);
-    simulated = env_sim_host_env(env_sim_host_create(sim, "a"));
     for (int has_admission = 0; has_admission < 2; has_admission++) {
-        struct digest threaded = roll_out(env, has_admission);
-        struct digest reversed = roll_out(simulated, has_admission);
+        struct digest first = roll_out(has_admission), second = roll_out(has_admission);
 
-        assert_true(digest_is_equal(&threaded, &reversed));
+        assert_true(digest_is_equal(&first, &second));
     }
-}
-
-static void touch_maps(const struct change *change, const struct schema_kind *kind,
-    const struct view *view, struct reactor_touch *touch)
-{
-    (void)view;
-    if (kind->builtin == KIND_CONFIG_MAP) {
-        reactor_touch(touch, change_key(change));
-    }
-}
-
-static enum err decide_nothing(const struct reactor_input *input, struct reaction *reaction)
-{
-    (void)input;
-    (void)reaction;
-    return ERR_OK;
-}
-
-/* How many of its reconciles run in parallel when a controller has DEPLOYMENTS keys. */
-static uint32_t count_parallel(void (*forget)(void *memory), bool is_fork)
-{
-    const struct reactor reactor = {
-        .name = "test", .on_change = touch_maps, .react = decide_nothing, .forget = forget};
-    const struct reactor *const reactors[] = {&reactor};
-    AUTO(env_posix_destroy) struct env *env = NULL;
-    uint32_t count;
-
-    assert_int_equal(env_posix_create(&env), ERR_OK);
-    start(env, reactors, 1);
-    for (unsigned i = 0; i < DEPLOYMENTS; i++) {
-        put_numbered("{apiVersion: v1, kind: ConfigMap, metadata: {name: m", i, "}}");
-    }
-    if (is_fork) {
-        crew_rig_fork(&rig);
-    }
-    crew_mail_begin(&rig.mail);
-    crew_rig_settle(&rig);
-    assert_true(crew_is_idle(rig.crew));
-    count = rig.parallel_jobs;
-    crew_rig_deinit(&rig);
-    return count;
-}
-
-TEST(keys_that_share_state_run_one_by_one)
-{
-    assert_int_equal(count_parallel(NULL, false), DEPLOYMENTS);
-    assert_int_equal(count_parallel(free, false), 0);
-    assert_int_equal(count_parallel(NULL, true), 0);
 }

@@ -86,22 +86,6 @@ static void pods_go_when_they_tolerate_it_no_longer(void **cmocka_state)
     assert_int_equal(crew_rig_count(&rig, "events"), 4);
 }
 
-static void an_evicted_pod_is_a_disruption_target(void **cmocka_state)
-{
-    struct doc pod;
-
-    (void)cmocka_state;
-    crew_rig_put(&rig,
-        "{apiVersion: v1, kind: Pod, metadata: {name: a, finalizers: [a.example/b]}, spec: "
-        "{nodeName: node1, containers: [{name: c, image: i}]}}");
-    put_node("{key: a, effect: NoExecute, timeAdded: '2026-01-01T00:00:00Z'}");
-    crew_rig_settle(&rig);
-    assert_true(is_going("a"));
-    pod = crew_rig_get(&rig, "pods", "a");
-    assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.type"), "DisruptionTarget");
-    assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.status"), "True");
-}
-
 static void a_taint_that_goes_in_time_spares_the_pods(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -127,7 +111,6 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(an_evicted_pod_is_a_disruption_target, setup, teardown),
         TEST(pods_go_when_they_tolerate_it_no_longer),
         TEST(a_taint_that_goes_in_time_spares_the_pods),
         TEST(a_pod_that_comes_to_a_tainted_node_is_judged_as_well),

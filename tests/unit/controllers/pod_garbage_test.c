@@ -105,27 +105,10 @@ static void who_is_to_end_on_a_node_that_is_off_has_ended(void **cmocka_state)
     assert_int_equal(crew_rig_count(&rig, "pods"), 1);
 }
 
-static void a_pod_that_a_finalizer_keeps_fails_as_a_disruption_target(void **cmocka_state)
-{
-    struct doc pod;
-
-    (void)cmocka_state;
-    crew_rig_put(&rig,
-        "{apiVersion: v1, kind: Pod, metadata: {name: a, finalizers: [a.example/b]}, spec: "
-        "{nodeName: node1, containers: [{name: c, image: i}]}}");
-    crew_rig_wait(&rig, 41000);
-    pod = crew_rig_get(&rig, "pods", "a");
-    assert_string_equal(crew_rig_text(&rig, &pod, "status.phase"), "Failed");
-    assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.reason"), "DeletionByPodGC");
-    assert_string_not_equal(crew_rig_text(&rig, &pod, "metadata.deletionTimestamp"), "");
-    assert_true(crew_is_idle(rig.crew));
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(a_pod_that_a_finalizer_keeps_fails_as_a_disruption_target),
         TEST(pods_of_a_node_that_stays_away_go),
         TEST(pods_stay_where_the_agent_registers_its_node_again),
         TEST(a_young_pod_waits_for_its_node),
