@@ -64,9 +64,8 @@ def simulate_node(server: Server) -> None:
     watch, number = server.connect(), 0
     revision = get(server, "/api/v1/nodes/" + NODE)["metadata"]["resourceVersion"]
     while True:
-        watch.request("GET", CORE + "pods?watch=true&timeoutSeconds=120&resourceVersion=%s"
-                      "&fieldSelector=spec.nodeName=%s" % (revision, NODE))
-        for event in map(json.loads, watch.getresponse()):
+        for event in watch.events(CORE + "pods?watch=true&timeoutSeconds=120&resourceVersion=%s"
+                                  "&fieldSelector=spec.nodeName=%s" % (revision, NODE)):
             expect(event["type"] != "ERROR", "the watch continues: %s" % event)
             metadata = event["object"]["metadata"]
             revision, path = metadata["resourceVersion"], CORE + "pods/" + metadata["name"]

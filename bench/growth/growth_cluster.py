@@ -7,16 +7,15 @@ import json
 import os
 import pathlib
 import resource
-import ssl
 import subprocess
 import tempfile
 import time
 import types
-import urllib.parse
 from typing import Any, Callable, Iterator, NamedTuple
 
 from bench.support.servers import Json, Server
 from tests.programs.harness import PATIENCE_S, expect
+from tests.support import daemon, https
 
 NODES = 20
 DOCUMENTS_MAX = 10000  # The limit of one `reckon apply`.
@@ -60,22 +59,11 @@ class Cluster(contextlib.ExitStack):
         self.folder = pathlib.Path(self.enter_context(
             tempfile.TemporaryDirectory(prefix="reckon-bench-")))
         self.data = str(self.folder / "server1")
-        self.kubeconfig = ""
-        process = subprocess.Popen(
-            [reckon, "simulate", "--data", self.folder, "--nodes", str(NODES), "--pods", "0"],
-            stdout=subprocess.PIPE, text=True)
+        process, self.kubeconfig = daemon.simulate(reckon, self.folder, NODES)
         self.callback(process.communicate)
         self.callback(process.terminate)
-        for line in process.stdout or []:
-            if line.startswith("ready: "):
-                self.kubeconfig = line.strip().partition("=")[2]
-            if "nodes are ready" in line:
-                break
-        expect(process.poll() is None, "reckon simulate starts")
-        tls = ssl.create_default_context(cafile=self.data + "/pki/ca.crt")
-        tls.load_cert_chain(self.data + "/pki/admin.crt", self.data + "/pki/admin.key")
-        url = pathlib.Path(self.kubeconfig).read_text().partition("https://")[2].split()[0]
-        port = urllib.parse.urlsplit("//" + url.strip('",')).port or 443
+        tls = https.admin_context(self.data)
+        port = int(https.Kubeconfig(self.kubeconfig).address.rpartition(":")[2])
         child = types.SimpleNamespace(pid=int(command("pgrep", "-P", str(process.pid))),
                                       args="reckon server")
         self.server = Server(types.SimpleNamespace(tls=tls, processes={1: child}), port, 1)

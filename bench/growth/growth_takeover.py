@@ -6,11 +6,9 @@ step does while the cluster accepts no writes.
 """
 
 import concurrent.futures
-import contextlib
 import json
 import pathlib
 import re
-import ssl
 import tempfile
 
 from bench.growth.growth_cluster import Run, command
@@ -18,6 +16,7 @@ from bench.growth.growth_objects import (
     APPS, NAMESPACE, SHOP, config_map, labels, names, owned_by, service, workload)
 from bench.support.servers import Json, Server
 from tests.programs.harness import Kubernetes, expect, resource
+from tests.support import https
 
 WRITERS, CHECKS = 4, 3
 
@@ -64,8 +63,7 @@ def start(plane: Kubernetes, folder: pathlib.Path) -> Server:
     (folder / "server.yaml").write_text("data: %s/data\n" % folder)
     command("openssl", "req", "-x509", "-key", str(plane.key), "-CA", str(pki / "ca.crt"), "-CAkey",
             str(pki / "ca.key"), "-subj", "/O=system:masters/CN=admin", "-out", str(plane.cert))
-    plane.tls = ssl.create_default_context(cafile=pki / "ca.crt")
-    plane.tls.load_cert_chain(plane.cert, plane.key)
+    plane.tls = https.context(pki / "ca.crt", plane.cert, plane.key)
     plane.wait_for_path("/readyz")
     return Server(plane, plane.ports["api"], "kube-apiserver", "etcd")
 
@@ -77,7 +75,7 @@ def populate(server: Server, share: list[str]) -> None:
         expect(code == 201, text)
         return json.loads(text)
 
-    with contextlib.closing(server.connect()) as connection:
+    with server.connect() as connection:
         for name in share:
             create(SHOP + "/configmaps", config_map(name))
             create(SHOP + "/services", service(name))

@@ -11,6 +11,7 @@ import time
 from typing import Any, Dict, List
 
 from tests.history import world as world
+from tests.support import daemon
 
 NODES, NAMESPACES, APPLICATIONS, REPLICAS = 500, 200, 10, 15
 USERS, WORKERS = 50, 8
@@ -37,18 +38,10 @@ class BusyCluster:
 
     def __init__(self, reckon: str, folder: str) -> None:
         self.reckon, self.folder = reckon, folder
-        self.kubeconfig = ""
-        self.process = subprocess.Popen(
-            [reckon, "simulate", "--data", folder, "--nodes", str(NODES), "--pods", "0"],
-            stdout=subprocess.PIPE, text=True)
+        self.process, self.kubeconfig = daemon.simulate(reckon, folder, NODES)
 
     def __enter__(self) -> "BusyCluster":
-        for line in self.process.stdout or []:
-            if line.startswith("ready: "):
-                self.kubeconfig = line.strip().partition("=")[2]
-            if "nodes are ready" in line:
-                return self
-        raise SystemExit("reckon simulate ended with %d" % self.process.wait())
+        return self
 
     def __exit__(self, *_: object) -> None:
         self.process.terminate()

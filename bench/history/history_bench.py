@@ -138,10 +138,8 @@ class Figures:
 
 def time_of(api: world.Api, path: str) -> float:
     begun = time.perf_counter()
-    api.line.request("GET", path)
-    answer = api.line.getresponse()
-    text = answer.read()
-    if answer.status != 200:
+    code, text = api.client.fetch("GET", path)
+    if code != 200:
         raise SystemExit("%s: %s" % (path, text.decode()))
     return (time.perf_counter() - begun) * 1000
 

@@ -45,11 +45,10 @@ def send(server: Server, method: str, path: str, body: Any = b"", content_type: 
 
     def operation(number: int) -> None:
         text = "%08d" % number
-        server.connection.request(method, path.replace(objects.ROUND, text),
-                                  data.replace(objects.ROUND.encode(), text.encode()), headers)
-        response = server.connection.getresponse()
-        reply = response.read()
-        expect(response.status // 100 == 2, "%s %s succeeds: %r" % (method, path, reply[:500]))
+        code, reply = server.connection.fetch(
+            method, path.replace(objects.ROUND, text),
+            data.replace(objects.ROUND.encode(), text.encode()), headers=headers)
+        expect(code // 100 == 2, "%s %s succeeds: %r" % (method, path, reply[:500]))
 
     return operation
 

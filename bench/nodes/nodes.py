@@ -68,9 +68,8 @@ def process_start_times(cgroups: NodeCgroups) -> list[float]:
 @contextlib.contextmanager
 def watch_pods(server: Server) -> Iterator[Iterator[Json]]:
     """Events from now on, starting with the pods that exist."""
-    with contextlib.closing(server.connect()) as connection:
-        connection.request("GET", PODS + "?watch=true&resourceVersion=0")
-        yield map(json.loads, connection.getresponse())
+    with server.connect() as client:
+        yield client.events(PODS + "?watch=true&resourceVersion=0")
 
 
 def running_times(events: Iterator[Json], count: int) -> list[float]:

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A server under measurement, reckon or Kubernetes. tests/programs must be on the module path."""
+"""A server under measurement, reckon or Kubernetes."""
 
 import concurrent.futures
 import contextlib
 import ctypes
-import http.client
-import json
 import pathlib
 import re
 import subprocess
@@ -13,13 +11,14 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator
 
-from tests.programs.harness import PATIENCE_S, expect, server_group
+from tests.e2e import server_group
+from tests.e2e.server_group import PATIENCE_S, expect
+from tests.support import https
 
 # A server is idle if it stays below this share of a core for this long.
 QUIET_S, QUIET_SHARE = 0.5, 0.1
 POLL_S = 0.02
 
-Connection = http.client.HTTPSConnection
 Figure = tuple[str, str, float, str]  # Case, metric, value, unit.
 Json = dict[str, Any]
 Process = subprocess.Popen[Any]
@@ -45,21 +44,14 @@ class Server:
         self.group, self.port, self.api, self.store = group, port, api, store
         self.connection = self.connect()
 
-    def connect(self) -> Connection:
-        return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.group.tls,
-                                           timeout=PATIENCE_S)
+    def connect(self) -> https.Client:
+        return https.Client(self.port, self.group.tls, headers={"Accept": https.JSON})
 
     def ask(self, method: str, path: str, body: Any = None,
-            connection: Connection | None = None) -> tuple[int, bytes]:
-        connection = connection or self.connection
+            connection: https.Client | None = None) -> tuple[int, bytes]:
         try:
-            connection.request(method, path, body and json.dumps(body), {
-                "Accept": "application/json", "Content-Type":
-                "application/merge-patch+json" if method == "PATCH" else "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read()
-        except (OSError, http.client.HTTPException) as error:
-            connection.close()
+            return (connection or self.connection).fetch(method, path, body)
+        except https.ERRORS as error:
             return 0, repr(error).encode()
 
     def must(self, method: str, path: str, body: Any = None) -> bytes:
@@ -68,7 +60,7 @@ class Server:
         return text
 
     def retry(self, method: str, path: str, body: Any = None,
-              connection: Connection | None = None) -> int:
+              connection: https.Client | None = None) -> int:
         """Repeat a request until it succeeds. Returns the number of failures."""
         end = time.monotonic() + PATIENCE_S
         failures = 0
@@ -83,7 +75,7 @@ class Server:
 
     def retry_all(self, requests: list[Any], connections: int) -> None:
         def work(share: list[Any]) -> None:
-            with contextlib.closing(self.connect()) as connection:
+            with self.connect() as connection:
                 for method, path, body in share:
                     self.retry(method, path, body, connection)
 

@@ -31,11 +31,8 @@ def populate(cluster: Any, count: int) -> None:
             for number in range(first, count, WRITERS):
                 plural = MIX[number % len(MIX)]
                 metadata = {"name": "checkout-%d" % number, "labels": objects.LABELS}
-                body = json.dumps({**bodies[plural], "metadata": metadata})
-                connection.request("POST", SHOP + plural, body,
-                                   {"Content-Type": "application/json"})
-                response = connection.getresponse()
-                expect(response.status == 201, response.read())
+                connection.ask("POST", SHOP + plural, {**bodies[plural], "metadata": metadata},
+                               codes=[201])
 
     cluster.create_namespace("shop")
     with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:

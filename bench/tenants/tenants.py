@@ -175,14 +175,11 @@ def send(server: Server, load: Load, connections: int,
     is_stopped = threading.Event()
 
     def work() -> None:
-        with contextlib.closing(server.connect()) as connection:
+        with server.connect() as client:
             while not is_stopped.is_set() and (requests := load.requests(next(rounds))):
                 for method, path, body in requests:
-                    connection.request(method, path, body and json.dumps(body), {
-                        "Content-Type": "application/json", "Impersonate-User": TENANT})
-                    response = connection.getresponse()
-                    response.read()
-                    codes[response.status] += 1
+                    code, _ = client.fetch(method, path, body, headers={"Impersonate-User": TENANT})
+                    codes[code] += 1
 
     threads = [threading.Thread(target=work) for _ in range(connections)]
     for thread in threads:
@@ -208,9 +205,8 @@ def deploy(server: Server, watch: http.client.HTTPResponse, name: str) -> float:
 
 
 def measure(server: Server, seconds: float) -> list[float]:
-    with contextlib.closing(server.connect()) as connection:
-        connection.request("GET", "/api/v1/namespaces/bystander/pods?watch=true")
-        watch = connection.getresponse()
+    with server.connect() as client:
+        watch = client.open("GET", "/api/v1/namespaces/bystander/pods?watch=true")
         end = time.monotonic() + seconds
         times = []
         while time.monotonic() < end:

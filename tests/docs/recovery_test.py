@@ -11,6 +11,7 @@ import sys
 import tempfile
 
 from tests.docs import blocks, hosts
+from tests.e2e.server_group import expect
 
 INSTALL = "docs/getting-started/manual-setup.md"
 AVAILABILITY = "docs/operations/high-availability.md"
@@ -21,11 +22,6 @@ DATA = "/var/lib/reckon/server"
 
 def commands(page, heading):
     return blocks.commands(hosts.TOP / page, heading)
-
-
-def expect(is_true, what):
-    if not is_true:
-        raise SystemExit("expected: " + what)
 
 
 def add_server(member, new, voters):

@@ -21,10 +21,9 @@ import sys
 import tempfile
 import threading
 import time
-import urllib.error
-import urllib.request
 
 from tests.e2e import machine, services_test
+from tests.support import https
 
 GROUP = "external.metrics.k8s.io"
 
@@ -217,26 +216,19 @@ def nodes_answer_who_may_read_them(here):
     token = here.k("create", "token", "prometheus", tells=False).strip()
     name = here.pods("app=web")[0]["spec"]["nodeName"]
     status = next(node for node in here.get("nodes") if node["metadata"]["name"] == name)["status"]
-    url = "https://%s:%d/metrics/cadvisor" % (
+    address = "%s:%d" % (
         next(item["address"] for item in status["addresses"] if item["type"] == "InternalIP"),
         status["daemonEndpoints"]["kubeletEndpoint"]["Port"])
     context = here.tls()
 
     def ask(headers):
-        plain = ssl.create_default_context(cadata=None)
-        plain.check_hostname = False
-        plain.verify_mode = ssl.CERT_NONE
-        try:
-            with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=60,
-                                        context=plain) as page:
-                return page.status
-        except urllib.error.HTTPError as error:
-            return error.code
+        with https.Client(address, https.unverified_context(), headers=headers) as client:
+            return client.fetch("GET", "/metrics/cadvisor")[0]
 
     def expect(headers, code):
         found = ask(headers)
         if found != code:
-            raise SystemExit("%s answers with %d, not %d" % (url, found, code))
+            raise SystemExit("%s answers with %d, not %d" % (address, found, code))
 
     bearer = {"Authorization": "Bearer " + token}
     expect({}, 401)
@@ -248,9 +240,10 @@ def nodes_answer_who_may_read_them(here):
            "--serviceaccount=default:prometheus", expect="created")
     here.until(lambda: ask(bearer) == 200, "the token may read the node's figures")
     context.check_hostname = False
-    with urllib.request.urlopen(url, timeout=60, context=context) as page:  # As administrator.
-        if b"container_cpu_usage_seconds_total{" not in page.read():
-            raise SystemExit("%s knows no container" % url)
+    with https.Client(address, context) as admin:
+        code, text = admin.request("GET", "/metrics/cadvisor")
+    if code != 200 or "container_cpu_usage_seconds_total{" not in text:
+        raise SystemExit("%s knows no container" % address)
 
 
 def what_was_measured_is_there_for_prometheus(here):

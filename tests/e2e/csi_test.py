@@ -5,13 +5,13 @@ The driver (csi_driver.py) uses the real gRPC library. The test simulates its si
 external-attacher, with kubectl.
 """
 
-import http.client
 import json
 import os
 import subprocess
 import threading
 
 from tests.e2e import machine
+from tests.support import https
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 DRIVER = "folders.example.com"
@@ -79,17 +79,13 @@ class Attacher(threading.Thread):
 
     def __init__(self, here):
         super().__init__(daemon=True)
-        self.host, _, self.port = here.api(1).rpartition(":")
-        self.tls = here.tls()
+        self.address, self.tls = here.api(1), here.tls()
         self.over = threading.Event()
         self.start()
 
     def request(self, method, name="", body=None):
-        line = http.client.HTTPSConnection(self.host, int(self.port), context=self.tls, timeout=30)
-        line.request(method, "/apis/storage.k8s.io/v1/volumeattachments" + name,
-                     json.dumps(body) if body else None,
-                     {"Content-Type": "application/merge-patch+json"})
-        return json.load(line.getresponse())
+        with https.Client(self.address, self.tls, timeout=30) as client:
+            return client.send(method, "/apis/storage.k8s.io/v1/volumeattachments" + name, body)[1]
 
     def run(self):
         while not self.over.wait(0.2):

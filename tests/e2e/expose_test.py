@@ -4,16 +4,13 @@ servers assign them and the leader is killed.
 """
 
 import concurrent.futures
-import http.client
-import json
 import re
-import socket
-import ssl
 import subprocess
 import sys
 import urllib.request
 
 from tests.e2e import machine
+from tests.support import https
 
 NAME = "httpd-deploy1"
 SERVICES = "/api/v1/namespaces/default/services"
@@ -40,7 +37,7 @@ def works_with_kubectl(here):
 # Connects from a pod's network to the API address in its environment, with each TLS server name.
 ASK = """
 import socket, ssl, sys
-context = ssl.create_default_context(cafile=sys.argv[1])
+context = ssl.create_default_context(cadata=sys.argv[1])
 for name in (sys.argv[2], "kubernetes", "kubernetes.default", "kubernetes.default.svc",
              "kubernetes.default.svc.cluster.local"):
     with socket.create_connection((sys.argv[2], int(sys.argv[3])), timeout=10) as line:
@@ -64,7 +61,7 @@ def pods_find_the_api(here):
     space = ["nsenter", "--mount", "--net", "--target", str(here.agent(int(node[4:]))), "nsenter",
              "--net=%s/%s/netns/%s" % (here.data, node, pod["metadata"]["uid"])]
     done = subprocess.run([*space, sys.executable, "-c", ASK,
-                           here.folder + "/certificate-authority-data", host, port],
+                           https.Kubeconfig(here.config).pem("certificate-authority"), host, port],
                           capture_output=True, text=True, check=False, timeout=machine.TIMEOUT_S)
     print(done.stdout + done.stderr, flush=True)
     if done.stdout.count("HTTP/1.1 ") != 5:
@@ -78,21 +75,16 @@ def create(here, context, number):
     turn = number
     while True:
         turn = turn % here.servers + 1
-        host, _, port = here.api(turn).rpartition(":")
-        line = http.client.HTTPSConnection(host, int(port), context=context, timeout=30)
-        try:
-            line.request("POST", SERVICES, json.dumps(body), {"Content-Type": "application/json"})
-            answer = line.getresponse()
-            text = answer.read().decode()
-        except (OSError, ssl.SSLError, socket.timeout, http.client.HTTPException):
-            continue
-        finally:
-            line.close()
+        with https.Client(here.api(turn), context, timeout=30) as client:
+            try:
+                code, text = client.request("POST", SERVICES, body)
+            except https.ERRORS:
+                continue
         # 409: an earlier attempt succeeded, but its response was lost.
-        if answer.status in (201, 409):
+        if code in (201, 409):
             return
-        if answer.status < 500 and answer.status != 429:
-            raise SystemExit("%d: %s" % (answer.status, text))
+        if code < 500 and code != 429:
+            raise SystemExit("%d: %s" % (code, text))
 
 
 def addresses_stay_different(here):

@@ -12,19 +12,17 @@ If FORKS is given, only that case runs. Exits 77 (ctest: skipped) without kubect
 import collections
 import concurrent.futures
 import datetime
-import http.client
-import json
 import os
 import re
 import shutil
 import socket
-import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 
 from tests.e2e import kubectl_test as here
+from tests.support import daemon, https
 
 SECRETS = "/api/v1/secrets"
 NODES = 4
@@ -39,25 +37,11 @@ class Place:
     def __init__(self, kubectl, data, config):
         self.kubectl = kubectl
         self.config = config
-        pki = os.path.join(data, "pki", "")
         with open(os.path.join(data, "api-address"), encoding="utf-8") as address:
-            self.host, _, self.port = address.read().strip().rpartition(":")
-        self.tls = ssl.create_default_context(cafile=pki + "ca.crt")
-        self.tls.load_cert_chain(pki + "admin.crt", pki + "admin.key")
-        self.line = None
+            self.client = https.Client(address.read().strip(), https.admin_context(data))
 
     def ask(self, method, path, body=None, code=200):
-        if self.line is None:
-            self.line = http.client.HTTPSConnection(self.host, int(self.port), context=self.tls,
-                                                    timeout=here.TIMEOUT_S)
-        self.line.request(method, path, None if body is None else json.dumps(body),
-                          {"Content-Type": "application/%sjson" % (
-                              "merge-patch+" if method == "PATCH" else "")})
-        answer = self.line.getresponse()
-        text = answer.read()
-        if answer.status != code:
-            raise SystemExit("%s %s: %d %s" % (method, path, answer.status, text.decode()))
-        return json.loads(text)
+        return self.client.ask(method, path, body, codes=[code])
 
     def get(self, path):
         return self.ask("GET", path)
@@ -116,17 +100,9 @@ class Fork:
         return done.stdout + done.stderr
 
     def start(self, kubectl):
-        with open(self.data + ".trace", "ab") as trace:
-            # pylint: disable=consider-using-with
-            self.server = subprocess.Popen(
-                [self.reckon, "server", "--data", self.data, "--api", "127.0.0.1:0"],
-                stdout=subprocess.PIPE, stderr=trace, text=True)
-        for line in self.server.stdout:
-            if line.startswith("API at "):
-                break
-        else:
-            with open(self.data + ".trace", encoding="utf-8") as trace:
-                raise SystemExit("the fork ended: %d\n%s" % (self.server.wait(), trace.read()))
+        self.server = daemon.start(
+            [self.reckon, "server", "--data", self.data, "--api", "127.0.0.1:0"],
+            self.data + ".trace")
         with open(self.config, "w", encoding="utf-8") as config:
             config.write(self.run("kubeconfig"))
         if "current-context: admin@fork-of-" not in self.run("kubeconfig"):

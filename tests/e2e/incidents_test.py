@@ -9,7 +9,6 @@ something is missing.
 """
 
 import base64
-import http.client
 import json
 import os
 import re
@@ -175,15 +174,13 @@ def the_cause_behind_an_operator_is_its_custom_resource(shop):
     shop.k("patch", "store", "main", "--type=merge", "-p", '{"spec":{"version":"typo"}}')
     # Act as an operator. kubectl is not used, because its requests count as a user's.
     uid = shop.here.get("store", "main", "-n", "shop")["metadata"]["uid"]
-    operator = http.client.HTTPSConnection(shop.here.api(1), context=shop.here.tls(),
-                                           timeout=machine.TIMEOUT_S)
-    operator.request("PATCH", "/apis/apps/v1/namespaces/shop/deployments/store", json.dumps({
+    operator = shop.here.connect()
+    operator.ask("PATCH", "/apis/apps/v1/namespaces/shop/deployments/store", {
         "metadata": {"ownerReferences": [
             {**store, "name": "main", "uid": uid, "controller": True}]},
         "spec": {"template": {"spec": {"containers": [
-            {"name": "main", "image": machine.image()[0] + ":typo"}]}}}}),
-        {"Content-Type": "application/strategic-merge-patch+json"})
-    operator.getresponse().read()
+            {"name": "main", "image": machine.image()[0] + ":typo"}]}}}},
+        media="application/strategic-merge-patch+json")
     text = shop.expect_incident("store", "ImagePull", "cause: +store/main: spec.version .* → typo")
     shop.shell(re.search(r"undo: +(.*)", text).group(1))
     if shop.here.get("store", "main", "-n", "shop")["spec"] != {"version": "1"}:

@@ -20,6 +20,7 @@ import tempfile
 
 from tests.e2e import polling
 from tests.e2e.machine import TIMEOUT_S, await_leader, kubectls, kubectls_with_conda
+from tests.support import daemon
 
 USERS = 'alice-token,alice,u1,"one,two"\nroot-token,root,u2,system:masters\n'
 
@@ -64,15 +65,8 @@ class Cluster:
         if number > 1:
             token = self.run("member", "add", "--data", self.data(1)).strip().split()[-1]
             flags += ["--join", token]
-        with open(os.path.join(self.folder, "trace%d" % number), "ab") as trace:
-            server = subprocess.Popen([self.reckon, "server", *flags], stdout=subprocess.PIPE,
-                                      stderr=trace, text=True)
-        self.servers[number] = server
-        for line in server.stdout:
-            if line.startswith("API at "):
-                break
-        else:
-            raise SystemExit("server %d ended: exit code %s" % (number, server.wait()))
+        self.servers[number] = daemon.start([self.reckon, "server", *flags],
+                                            os.path.join(self.folder, "trace%d" % number))
         with open(self.config(number), "w", encoding="utf-8") as config:
             config.write(self.run("kubeconfig", "--data", self.data(number)))
 

@@ -4,7 +4,6 @@
 The caller's network namespace stands for the machine; enter() gives the test one of its own.
 """
 
-import base64
 import functools
 import glob
 import http.client
@@ -13,15 +12,14 @@ import os
 import re
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
-import tempfile
 import urllib.request
 
 from tests.e2e import polling, traces
 from tests.e2e.fixtures import api_wait
 from tests.programs import conda
+from tests.support import daemon, https
 
 TIMEOUT_S = 180
 WAIT = "--timeout=%ds" % TIMEOUT_S
@@ -147,16 +145,10 @@ class Machine:
                  "--kubeconfig", self.config, *self.flags]
         if self.port is not None:
             flags += ["--registry", str(self.port)]
-        with open(os.path.join(self.folder, "up.trace"), "ab") as trace:
-            self.up = subprocess.Popen([self.reckon, "up", "--data", self.data, *flags],
-                                       stdout=subprocess.PIPE, stderr=trace, text=True)
-        for line in self.up.stdout:
-            print(line, end="")
-            self.text += line
-            if line.startswith("ready: "):
-                break
-        else:
-            raise SystemExit("reckon up ended: exit code %d" % self.up.wait())
+        self.up = daemon.start([self.reckon, "up", "--data", self.data, *flags],
+                               os.path.join(self.folder, "up.trace"), daemon.CLUSTER)
+        print(self.up.output, end="")
+        self.text += self.up.output
         if self.port is not None and self.registry is None:
             address = self.start_registry()
             subprocess.run([os.path.join(TOP, "tools/sample_images.py"), self.folder, address],
@@ -373,26 +365,18 @@ class Machine:
     # -- The API without kubectl -----------------------------------------------------------------
 
     def api_client(self):
-        text = traces.read(self.config).decode()
-        if text not in self.apis:
-            self.apis[text] = api_wait.Api(re.search(r'server: "?https://([^\s"]+)', text)[1],
-                                           self.tls())
-        return self.apis[text]
+        config = https.Kubeconfig(self.config)
+        if config.text not in self.apis:
+            self.apis[config.text] = api_wait.Api(config.address, config.context())
+        return self.apis[config.text]
 
     def tls(self):
         """How Python presents the administrator's certificate."""
-        with open(self.config, encoding="utf-8") as file:
-            text = file.read()
-        paths = {}
-        for name in ("certificate-authority-data", "client-certificate-data", "client-key-data"):
-            paths[name] = os.path.join(self.folder, name)
-            # Another thread may be reading the file.
-            with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as file:
-                file.write(base64.b64decode(re.search(name + r": (\S+)", text).group(1)))
-            os.replace(file.name, paths[name])
-        context = ssl.create_default_context(cafile=paths["certificate-authority-data"])
-        context.load_cert_chain(paths["client-certificate-data"], paths["client-key-data"])
-        return context
+        return https.Kubeconfig(self.config).context()
+
+    def connect(self, number=1):
+        """The administrator's client of that server."""
+        return https.Client(self.api(number), self.tls())
 
     def watch(self, target):
         """Every change from now on, over whatever server is there, without a gap: pairs of type
@@ -403,17 +387,15 @@ class Machine:
         while self.up is not None:
             number = number % self.servers + 1
             try:
-                host, _, port = self.api(number).rpartition(":")
-                line = http.client.HTTPSConnection(host, int(port), context=context, timeout=30)
+                line = https.Client(self.api(number), context, timeout=30)
                 if revision is None:
-                    line.request("GET", target)
-                    listed = json.load(line.getresponse())
+                    listed = line.send("GET", target)[1]
                     revision = listed["metadata"]["resourceVersion"]
                     for item in listed["items"]:
                         yield "ADDED", item
-                line.request("GET", "%s%swatch=true&allowWatchBookmarks=true&resourceVersion=%s" % (
-                    target, "&" if "?" in target else "?", revision))
-                answer = line.getresponse()
+                answer = line.open(
+                    "GET", "%s%swatch=true&allowWatchBookmarks=true&resourceVersion=%s" % (
+                        target, "&" if "?" in target else "?", revision))
                 for text in answer:
                     change = json.loads(text)
                     if change["type"] == "ERROR":

@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 from tests.e2e import machine, polling, traces
+from tests.support import daemon
 
 ADDRESS = "10.213.0.1"
 SLEEP = "sleep 3617"  # No pod of another test runs this command.
@@ -28,15 +29,11 @@ class Node:
         self.flags = ["--data", "node", "--name", "n1", "--address", ADDRESS, "--log-links",
                       folder + "/log", "--cgroup-parent", "reckon-" + os.path.basename(folder)]
         self.server = self.begin("server", "--data", "server", "--listen", ADDRESS + ":7420",
-                                 "--api", ADDRESS + ":6443", until="API at")
+                                 "--api", ADDRESS + ":6443", until=daemon.SERVER)
 
     def begin(self, *words, until):
-        process = subprocess.Popen([self.reckon, *words], cwd=self.folder, text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        for line in process.stdout:
-            if until in line:
-                return process
-        raise SystemExit("reckon %s ended with %d" % (" ".join(words), process.wait()))
+        return daemon.start([self.reckon, *words], "%s/%s.log" % (self.folder, words[0]), until,
+                            cwd=self.folder)
 
     def run(self, *words, code=0):
         done = subprocess.run([self.reckon, *words], cwd=self.folder, capture_output=True,
@@ -48,7 +45,7 @@ class Node:
 
     def join(self):
         token = self.run("token", "create", "--data", "server").strip()
-        self.agent = self.begin("agent", *self.flags, "--join", token, until="serves at")
+        self.agent = self.begin("agent", *self.flags, "--join", token, until=daemon.AGENT)
 
     @staticmethod
     def end(process):

@@ -10,7 +10,6 @@ running pods and the history for `kubectl rollout undo`. TEST selects cases. Exi
 skipped) if a prerequisite is missing.
 """
 
-import http.client
 import json
 import os
 import re
@@ -67,11 +66,8 @@ class Shop:
 
     def watch(self):
         """Start a watch on ConfigMaps, which delivers one event per line."""
-        connection = http.client.HTTPSConnection(self.here.api(1), context=self.here.tls(),
-                                                 timeout=machine.TIMEOUT_S)
-        connection.request("GET", "/api/v1/namespaces/shop/configmaps?watch=1&resourceVersion="
-                           + self.revision())
-        return connection.getresponse()
+        return self.here.connect().open(
+            "GET", "/api/v1/namespaces/shop/configmaps?watch=1&resourceVersion=" + self.revision())
 
     def uids(self):
         kinds = "namespaces,deployments,replicasets,configmaps,secrets"
@@ -199,16 +195,10 @@ def who_reads_it_is_restarted(shop):
 
 
 def many_objects_are_one_entry(shop):
-    connection = http.client.HTTPSConnection(shop.here.api(1), context=shop.here.tls(),
-                                             timeout=machine.TIMEOUT_S)
+    client = shop.here.connect()
 
     def ask(method, body=None):
-        connection.request(method, "/api/v1/namespaces/shop/configmaps",
-                           None if body is None else json.dumps(body),
-                           {"Content-Type": "application/json"})
-        response = connection.getresponse()
-        if (response.status, response.read() == b"") not in ((200, False), (201, False)):
-            raise SystemExit("%s: %d" % (method, response.status))
+        client.ask(method, "/api/v1/namespaces/shop/configmaps", body, codes=(200, 201))
 
     for number in range(MANY):
         ask("POST", {"apiVersion": "v1", "kind": "ConfigMap",

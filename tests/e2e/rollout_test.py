@@ -11,19 +11,18 @@ rolls out. Each command is run with every kubectl that is
 installed. Exits 77 (ctest: skipped) where there is none.
 """
 
-import base64
 import datetime
 import http.client
 import json
 import os
 import re
-import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 
 from tests.e2e import kubectl_test, polling
+from tests.support import https
 
 TIMEOUT_S = 120
 NODES = ("n1", "n2", "n3")
@@ -59,35 +58,20 @@ class Client:
         """Host and TLS context of a server."""
         if number in self.known:
             return self.known[number]
-        with open(self.cluster.config(number), encoding="utf-8") as text:
-            words = text.read()
-        parts = {}
-        for part in ("certificate-authority", "client-certificate", "client-key"):
-            data = re.search(part + r'-data"?:\s*"?([A-Za-z0-9+/=]+)', words).group(1)
-            parts[part] = os.path.join(self.cluster.folder, "%s%d" % (part, number))
-            with open(parts[part], "wb") as file:
-                file.write(base64.b64decode(data))
-        context = ssl.create_default_context(cafile=parts["certificate-authority"])
-        context.check_hostname = False
-        context.load_cert_chain(parts["client-certificate"], parts["client-key"])
-        host = re.search(r'server"?:\s*"?https://([^\s"]+)', words).group(1)
-        self.known[number] = (host, context)
+        config = https.Kubeconfig(self.cluster.config(number))
+        self.known[number] = (config.address, config.context())
         return self.known[number]
 
     def open(self):
         host, context = self.reach(min(self.cluster.servers))
-        return http.client.HTTPSConnection(host, context=context, timeout=TIMEOUT_S)
+        return https.Client(host, context, timeout=TIMEOUT_S)
 
     def request(self, method, path, body=None, kind="application/json"):
         """Again while no server can answer."""
         for _ in polling.attempts(TIMEOUT_S):
             try:
-                connection = self.open()
-                connection.request(method, path, None if body is None else json.dumps(body),
-                                   {"Content-Type": kind})
-                response = connection.getresponse()
-                status, text = response.status, response.read()
-                connection.close()
+                with self.open() as connection:
+                    status, text = connection.fetch(method, path, body, kind)
                 if status < 500:
                     return status, json.loads(text)
             except (OSError, http.client.HTTPException):
@@ -129,10 +113,9 @@ class Kubelets(threading.Thread):
         for pod in pods["items"]:
             self.act(pod)
         connection = self.client.open()
-        connection.request("GET", "/api/v1/pods?watch=1&resourceVersion="
-                           + pods["metadata"]["resourceVersion"])
-        for line in connection.getresponse():
-            self.see(json.loads(line))
+        for event in connection.events("/api/v1/pods?watch=1&resourceVersion="
+                                       + pods["metadata"]["resourceVersion"]):
+            self.see(event)
 
     def see(self, change):
         pod = change["object"]

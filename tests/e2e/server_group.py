@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Servers without nodes on the loopback addresses of a private network, and requests to them."""
 
-import http.client
 import json
 import os
-import ssl
 import subprocess
 import sys
 
 from tests.e2e import machine, polling
+from tests.support import daemon, https
 
 PATIENCE_S = 180
 
@@ -30,7 +29,7 @@ def wait_for(what, look):
     for _ in polling.attempts(PATIENCE_S):
         try:
             found = look()
-        except (OSError, http.client.HTTPException, subprocess.CalledProcessError):
+        except (*https.ERRORS, subprocess.CalledProcessError):
             found = None
         if found:
             return found
@@ -77,19 +76,15 @@ class Group:
     def try_start(self, number, *flags):
         """Whether the server serves. If not, it is exiting."""
         os.makedirs(os.path.dirname(self.data(number)), exist_ok=True)
-        with open("%s/%d.log" % (self.folder, number), "a", encoding="utf-8") as log:
-            process = subprocess.Popen(
-                [self.reckon, "server", "--data", self.data(number), "--listen",
-                 self.address(number), *self.flags, *flags],
-                stdout=subprocess.PIPE, stderr=log, text=True)
-        self.processes[number] = process
-        return any("API at" in line for line in process.stdout)
+        self.processes[number] = daemon.Daemon(
+            [self.reckon, "server", "--data", self.data(number), "--listen", self.address(number),
+             *self.flags, *flags], "%s/%d.log" % (self.folder, number))
+        return self.processes[number].becomes_ready()
 
     def begin(self, count):
         """Start a cluster of `count` voters."""
         self.start(1)
-        self.tls = ssl.create_default_context(cafile=self.data(1) + "/pki/ca.crt")
-        self.tls.load_cert_chain(self.data(1) + "/pki/admin.crt", self.data(1) + "/pki/admin.key")
+        self.tls = https.admin_context(self.data(1))
         with open(self.folder + "/kubeconfig", "w", encoding="utf-8") as file:
             file.write(self.run(1, "kubeconfig").stdout)
         for number in range(2, count + 1):
@@ -105,17 +100,15 @@ class Group:
         for number in numbers:
             self.processes.pop(number).wait()
 
+    def connect(self, number=1, token=None):
+        """A client of that server, for the administrator or for the token's user."""
+        tls = self.tls if token is None else https.anonymous_context(self.data(1))
+        return https.Client("127.0.0.%d:6443" % number, tls, token)
+
     def ask(self, number, method, path, body=None):
         """The status code and the text of the response."""
-        connection = http.client.HTTPSConnection("127.0.0.%d" % number, 6443, context=self.tls,
-                                                 timeout=PATIENCE_S)
-        try:
-            connection.request(method, path, body and json.dumps(body),
-                               {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-        finally:
-            connection.close()
+        with self.connect(number) as client:
+            return client.request(method, path, body)
 
     def create(self, number, name, size=1):
         """Create a ConfigMap with `size` bytes that do not compress well."""

@@ -9,8 +9,6 @@ half a minute. Exits 77 (ctest: skipped) where something is missing.
 """
 
 import glob
-import http.client
-import json
 import os
 import re
 import select
@@ -23,6 +21,7 @@ import time
 
 from tests.e2e import desk, machine, traces
 from tests.e2e.streams_test import read_until
+from tests.support import https
 
 # More than all buffers on the way to a client have room for.
 POD = """
@@ -169,15 +168,11 @@ def memory(here):
 
 
 def make_maps(here, context):
-    line = http.client.HTTPSConnection(*address(here), context=context, timeout=machine.TIMEOUT_S)
+    line = https.Client("%s:%d" % address(here), context)
     for number in range(MAPS_COUNT):
         body = {"metadata": {"name": "large-%d" % number, "labels": {"large": ""}},
                 "data": {"a": "a" * MAP_SIZE}}
-        line.request("POST", MAPS, json.dumps(body), {"Content-Type": "application/json"})
-        answer = line.getresponse()
-        if answer.status != 201:
-            raise SystemExit("%d: %s" % (answer.status, answer.read()))
-        answer.read()
+        line.ask("POST", MAPS, body, codes=[201])
     line.close()
 
 

@@ -19,6 +19,7 @@ import sys
 import tempfile
 
 from tests.e2e import traces
+from tests.support import daemon
 
 TIMEOUT_S = 120
 
@@ -29,8 +30,8 @@ class Up:
     def __init__(self, reckon, data, *flags):
         self.data = data
         self.text = ""
-        self.process = subprocess.Popen([reckon, "up", "--data", data, *flags], text=True,
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.process = daemon.Daemon([reckon, "up", "--data", data, *flags],
+                                     stderr=subprocess.STDOUT)
 
     def wait_for(self, pattern):
         """Read until a line matches; fails where it ends before."""

@@ -74,8 +74,7 @@ def wait_for(api, revision, is_wanted):
         found = as_of(api, revision)
         if found is not None and is_wanted(found):
             return
-        api.line.request("GET", PATH + "?watch=1&timeoutSeconds=1&labelSelector=nobody")
-        api.line.getresponse().read()
+        api.client.fetch("GET", PATH + "?watch=1&timeoutSeconds=1&labelSelector=nobody")
     raise SystemExit("as of revision %d it is %s" % (revision, found))
 
 

@@ -56,9 +56,7 @@ class Informer(threading.Thread):
         self.items = [change_of("ADDED", item["metadata"]) for item in answer["items"]]
 
     def ask(self, path):
-        line = self.api.connect()
-        line.request("GET", path)
-        answer = line.getresponse()
+        answer = self.api.connect().open("GET", path)
         if answer.status == 410:
             self.gone += 1
         if answer.status != 200:
@@ -126,15 +124,12 @@ class Writer(threading.Thread):
         body = {"metadata": {"name": name, "labels": {LABEL: self.dice.choice("xy")},
                              "annotations": {"turn": str(self.dice.randrange(1 << 30))}}}
         if turn == 0:
-            line.request("DELETE", path + "/" + name)
+            code, told = line.send("DELETE", path + "/" + name)
         elif turn < 3:
-            line.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
+            code, told = line.send("POST", path, body)
         else:
-            line.request("PATCH", path + "/" + name, json.dumps(body),
-                         {"Content-Type": world.PATCHES["merge"]})
-        answer = line.getresponse()
-        told = json.loads(answer.read())
-        if answer.status < 300 and turn > 0:
+            code, told = line.send("PATCH", path + "/" + name, body)
+        if code < 300 and turn > 0:
             self.done.append((kind, space, name, int(told["metadata"]["resourceVersion"])))
 
 
@@ -232,7 +227,7 @@ def run(options, folder):
 
 def finish(api, informers):
     """Make a final change that each informer sees, so that all pass a common revision."""
-    api.line = api.connect()
+    api.client = api.connect()
     for kind in ("configmaps", "secrets"):
         for space in "ab":
             path = "/api/v1/namespaces/%s/%s" % (space, kind)

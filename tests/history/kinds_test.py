@@ -8,7 +8,6 @@ For every resource that discovery names: its list in all namespaces and in one, 
 object with each subresource that can be read.
 """
 
-import json
 import os
 import sys
 import tempfile
@@ -32,14 +31,12 @@ def resources(api):
 
 
 def read(api, path, form):
-    api.line.request("GET", path, headers={"Accept": form})
-    answer = api.line.getresponse()
-    found = json.loads(answer.read())
+    code, found = api.client.send("GET", path, headers={"Accept": form})
     if form == TABLE:
         names = [column["name"] for column in found["columnDefinitions"]]
         return [([cell for name, cell in zip(names, row["cells"]) if name not in AGES],
                  len(row["cells"]), row["object"]) for row in found["rows"] or []]
-    return answer.status, found
+    return code, found
 
 
 def compare(api, path, form="application/json"):

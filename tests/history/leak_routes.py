@@ -62,9 +62,8 @@ def plant(api, value):
         "involvedObject": {"kind": "Pod", "name": "db-0", "namespace": "default"}})
     polling.until(lambda: len(api.get(CORE + "pods")["items"]) == 2, "pods exist", world.TIMEOUT_S)
     patch(api, CORE + "pods/db-0/status", {"status": {"message": "wrong password " + value}})
-    api.line.request("PATCH", CORE + "configmaps/settings", json.dumps({"data": {"size": "1"}}),
-                     {"Content-Type": world.PATCHES["merge"], "Reckon-Reason": "for " + value})
-    api.line.getresponse().read()
+    api.client.ask("PATCH", CORE + "configmaps/settings", {"data": {"size": "1"}},
+                   headers={"Reckon-Reason": "for " + value})
 
 
 def holders(api, value):
@@ -96,8 +95,8 @@ def remove(api, value):
 
 
 def watched(api, path, revision):
-    api.line.request("GET", "%s?watch=1&timeoutSeconds=1&resourceVersion=%d" % (path, revision))
-    return api.line.getresponse().read().decode()
+    return api.client.request(
+        "GET", "%s?watch=1&timeoutSeconds=1&resourceVersion=%d" % (path, revision))[1]
 
 
 def answers(cluster, number, first, last):

@@ -32,12 +32,8 @@ PRESENT_ONLY = {"apply", "confirm", "deadline", "import", "mirror", "server"}
 
 def request(api, user, path, body=None):
     """The response to `user` (None: the administrator), not yet read."""
-    line = api.connect()
-    headers = {"Content-Type": "application/json"}
-    if user is not None:
-        headers["Impersonate-User"] = user
-    line.request("GET" if body is None else "POST", path, body and json.dumps(body), headers)
-    return line.getresponse()
+    return api.connect().open("GET" if body is None else "POST", path, body,
+                              headers={"Impersonate-User": user})
 
 
 def find_kinds(api):

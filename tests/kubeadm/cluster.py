@@ -13,7 +13,6 @@ import json
 import os
 import re
 import signal
-import ssl
 import subprocess
 import time
 
@@ -22,6 +21,7 @@ from tests.e2e import machine, polling
 from tests.kubeadm import machines
 from tests.kubeadm.machines import PATIENCE_S
 from tests.programs.harness import expect, has_condition
+from tests.support import https
 
 STARTED = time.monotonic()
 API_PORT = 6443
@@ -138,13 +138,10 @@ class Cluster(machines.Network):
         """Use the administrator's kubeconfig as it is now for all later requests."""
         text = self.first.path("/etc/kubernetes/admin.conf").read_text()
         (self.folder / "kubeconfig").write_text(text)
-        for name, data in re.findall(r"(\S+)-data: (\S+)", text):
-            (self.folder / name).write_bytes(base64.b64decode(data))
-        self.tls = self.anonymous_tls()
-        self.tls.load_cert_chain(self.folder / "client-certificate", self.folder / "client-key")
+        self.tls = https.Kubeconfig(self.folder / "kubeconfig").context()
 
     def anonymous_tls(self):
-        return ssl.create_default_context(cafile=self.folder / "certificate-authority")
+        return https.Kubeconfig(self.folder / "kubeconfig").anonymous_context()
 
     def configure_dns(self):
         self.k("-n", "kube-system", "patch", "configmap/coredns", "-p",
@@ -177,23 +174,17 @@ class Cluster(machines.Network):
     def revision(self):
         return self.ask("GET", "/api/v1/namespaces")[1]["metadata"]["resourceVersion"]
 
-    def connect(self, tls=None, address=None, timeout=PATIENCE_S):
-        return contextlib.closing(http.client.HTTPSConnection(
-            address or self.endpoint, API_PORT, context=tls or self.tls, timeout=timeout))
+    def connect(self, tls=None, address=None, token=None, timeout=PATIENCE_S):
+        tls = self.anonymous_tls() if token else tls or self.tls
+        return https.Client("%s:%d" % (address or self.endpoint, API_PORT), tls, token,
+                            timeout=timeout)
 
     def ask(self, method, path, body=None, token=None, **options):
         """The status code, and the response, decoded if it is JSON."""
-        headers = {"Content-Type": "application/" + (
-            "merge-patch+json" if method == "PATCH" else "json")}
-        if token:
-            headers["Authorization"] = "Bearer " + token
-            options["tls"] = self.anonymous_tls()
-        with self.connect(**options) as connection:
-            connection.request(method, path, body and json.dumps(body), headers)
-            response = connection.getresponse()
-            text = response.read().decode()
-        is_json = "json" in response.getheader("Content-Type", "")
-        return response.status, json.loads(text) if is_json else text
+        with self.connect(token=token, **options) as client:
+            code, text = client.request(method, path, body)
+        is_json = "json" in client.response.getheader("Content-Type", "")
+        return code, json.loads(text) if is_json else text
 
     def wait_for_code(self, code, *request, **options):
         """Repeat a request until it gets this status code. Returns the response."""

@@ -109,10 +109,12 @@ def expect_hardened(cluster, names):
     tls.load_cert_chain(*(cluster.first.path("/etc/kubernetes/pki/front-proxy-client." + ending)
                           for ending in ("crt", "key")))
     tls.maximum_version = ssl.TLSVersion.TLSv1_2
-    with cluster.connect(tls) as connection:
-        connection.request("GET", DEFAULT + "pods", headers={"X-Remote-User": "ann"})
-        expect(connection.sock.cipher()[0] == "ECDHE-RSA-AES128-GCM-SHA256", "the cipher suite")
-        expect(rb'User \"ann\" cannot' in connection.getresponse().read(), "the proxy's user")
+    with cluster.connect(tls) as client:
+        client.connection.connect()
+        cipher = client.connection.sock.cipher()[0]
+        expect(cipher == "ECDHE-RSA-AES128-GCM-SHA256", "the cipher suite")
+        _, text = client.request("GET", DEFAULT + "pods", headers={"X-Remote-User": "ann"})
+        expect(r'User \"ann\" cannot' in text, "the proxy's user")
     pod = {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "a", "image": "a:1"}]}}
     spec = cluster.wait_for_code(201, "POST", DEFAULT + "pods?dryRun=All", pod)["spec"]
     expect(spec["containers"][0]["imagePullPolicy"] == "Always" and

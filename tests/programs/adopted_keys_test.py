@@ -14,6 +14,7 @@ import jwt
 
 from tests.programs import harness
 from tests.programs.harness import expect, server_group, wait_for
+from tests.support import https
 
 DEFAULT = "/api/v1/namespaces/default"
 TRUST = "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication"
@@ -49,9 +50,8 @@ def make_keys(pki, ca_type, account_type, is_intermediate):
 
 
 def use(group, pki, name):
-    group.tls = ssl.create_default_context(cafile=pki / "ca.crt")
+    group.tls = https.context(pki / "ca.crt", pki / (name + ".crt"), pki / (name + ".key"))
     group.tls.verify_flags = ssl.VERIFY_X509_PARTIAL_CHAIN
-    group.tls.load_cert_chain(pki / (name + ".crt"), pki / (name + ".key"))
 
 
 def ask(group, path, body=None, number=2):

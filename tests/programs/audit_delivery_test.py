@@ -5,9 +5,7 @@
 import base64
 import collections
 import concurrent.futures
-import contextlib
 import hashlib
-import http.client
 import json
 import os
 import pathlib
@@ -169,16 +167,13 @@ def churn(group):
     """Write enough for a historical snapshot (16 MiB) and a Raft snapshot (8,192 entries), after
     which retention could drop the entries before. Returns the revisions."""
     def update(name, size, count):
-        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=group.tls)
-        with contextlib.closing(connection):
+        with group.connect() as client:
             for _ in range(count):
-                connection.request(
+                written = client.ask(
                     "PATCH", "%s/%s?fieldManager=test" % (CONFIGMAPS, name),
-                    json.dumps(harness.resource("v1", "ConfigMap", name,
-                                                data={"a": os.urandom(size).hex()})),
-                    {"Content-Type": "application/apply-patch+yaml"})
-                revisions.append(
-                    int(json.load(connection.getresponse())["metadata"]["resourceVersion"]))
+                    harness.resource("v1", "ConfigMap", name, data={"a": os.urandom(size).hex()}),
+                    media="application/apply-patch+yaml")
+                revisions.append(int(written["metadata"]["resourceVersion"]))
 
     revisions = []
     before = group.status(1)["appliedIndex"]

@@ -3,16 +3,15 @@
 """reckon and kube-apiserver write the same audit events for the same requests and policy."""
 
 import contextlib
-import http.client
 import json
 import pathlib
 import re
-import ssl
 import sys
 import tempfile
 
 from tests.programs import harness
 from tests.programs.harness import expect, resource, server_group, wait_for
+from tests.support import https
 
 TOKENS = "ann-token,ann,1001,system:masters\nbob-token,bob,1002,dev\n"
 POLICY = {
@@ -89,13 +88,9 @@ UUID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 
 
 def send(port, method, uri, body, headers):
-    tls = ssl.create_default_context()
-    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-    with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, context=tls)) as peer:
-        peer.request(method, uri, body and json.dumps(body), {
-            "Authorization": "Bearer ann-token", "User-Agent": "test/1",
-            "Content-Type": "application/json", **headers})
-        return peer.getresponse().status
+    with https.Client(port, https.unverified_context(), "ann-token",
+                      {"User-Agent": "test/1"}) as client:
+        return client.open(method, uri, body, https.JSON, headers).status
 
 
 def collect(port, log, is_served):

@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """With the same hardening flags, reckon and kube-apiserver give the same answers."""
 
-import contextlib
-import http.client
 import json
 import pathlib
 import ssl
@@ -15,6 +13,7 @@ import jwt
 
 from tests.programs import harness
 from tests.programs.harness import expect, server_group, wait_for
+from tests.support import https
 
 NAMESPACES = "/api/v1/namespaces"
 CONFIG = "apiserver.config.k8s.io/v1"
@@ -65,8 +64,7 @@ def make_flags(folder):
 
 
 def client_tls(certificate=None, cipher=None):
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    tls = https.unverified_context()
     if certificate:
         tls.load_cert_chain("%s.crt" % certificate, "%s.key" % certificate)
     if cipher:
@@ -81,13 +79,9 @@ class Api:
 
     def ask(self, path, body=None, tls=None, headers=None):
         """The status code, the body and the warnings. The code is None if TLS fails."""
-        with contextlib.closing(http.client.HTTPSConnection(
-                "127.0.0.1", self.port, context=tls or self.admin,
-                timeout=harness.PATIENCE_S)) as connection:
+        with https.Client(self.port, tls or self.admin, headers=headers) as client:
             try:
-                connection.request("POST" if body else "GET", path, body and json.dumps(body),
-                                   {"Content-Type": "application/json", **(headers or {})})
-                response = connection.getresponse()
+                response = client.open("POST" if body else "GET", path, body)
             except (ssl.SSLError, ConnectionError):
                 return None, None, None
             text = response.read()

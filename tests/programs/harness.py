@@ -6,14 +6,12 @@ kube-apiserver, which shows whether the test itself is right.
 """
 
 import contextlib
-import http.client
 import json
 import lzma
 import os
 import pathlib
 import re
 import socket
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -21,6 +19,7 @@ import tempfile
 from tests.e2e import machine, server_group
 from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 from tests.programs import conda
+from tests.support import https
 
 HERE = pathlib.Path(__file__).resolve().parent
 SHARED = HERE.parents[2] / "shared"
@@ -98,8 +97,7 @@ class Kubernetes:
         self.processes = {}
         self.ports = {name: free_port() for name in ("api", "etcd", "peer")}
         self.cert, self.key = certificate(folder, "/O=system:masters/CN=admin")
-        self.tls = ssl.create_default_context(cafile=self.cert)
-        self.tls.load_cert_chain(self.cert, self.key)
+        self.tls = https.context(self.cert, self.cert, self.key)
         pathlib.Path(folder, "kubeconfig").write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "admin",
             "contexts": [{"name": "admin", "context": {"cluster": "peer", "user": "admin"}}],
@@ -163,14 +161,12 @@ class Kubernetes:
 
         wait_for(path + " is served", is_served)
 
+    def connect(self):
+        return https.Client(self.ports["api"], self.tls)
+
     def ask(self, _number, method, path, body=None):
-        connection = http.client.HTTPSConnection("127.0.0.1", self.ports["api"], context=self.tls,
-                                                 timeout=PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request(method, path, body and json.dumps(body),
-                               {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
+        with self.connect() as client:
+            return client.request(method, path, body)
 
 
 class Cluster(contextlib.ExitStack):

@@ -7,22 +7,19 @@ The kubelets are the stand-in of workloads/side.py.
 
 import base64
 import contextlib
-import http.client
 import json
 import os
-import ssl
 import sys
 import threading
-import time
 import uuid
 
 from tests.programs import harness, source as sources
 from tests.programs.harness import expect, resource, wait_for
-from tests.programs.source import Client, Source, comparable, encode
+from tests.programs.source import Source, comparable, encode
 from tests.programs.throttling_front import ThrottlingFront
-from tests.programs.workloads import side as workload_side
 from tests.programs.workloads.scenarios import workload
-from tests.programs.workloads.side import LEASES, NODES, now, path_of
+from tests.programs.workloads.side import LEASES, NODES, Side, now, path_of
+from tests.support import https
 
 SHOP = "/api/v1/namespaces/shop/"
 WIDGETS = "/apis/example.com/v1/namespaces/shop/widgets"
@@ -39,18 +36,6 @@ if [ -f "$last" ] && ! grep -q '"dryRun":true' "$last"; then
 fi
 exec %s "$@"
 """
-
-
-class Side(workload_side.Side):
-    """A cluster client whose connection may go idle while an import runs."""
-
-    used = 0
-
-    def ask(self, *words, **options):
-        if time.monotonic() - self.used > sources.IDLE_S:
-            self.connection.close()
-        self.used = time.monotonic()
-        return super().ask(*words, **options)
 
 
 def named(name, **fields):
@@ -75,7 +60,7 @@ def pod_template(image, **fields):
 def add_nodes(side, client):
     """Add nodes and keep them ready for the whole test."""
     def renew():
-        with contextlib.suppress(OSError, http.client.HTTPException):
+        with contextlib.suppress(*https.ERRORS):
             while not threading.Event().wait(5):
                 for name in NODES:
                     client.request("PATCH", LEASES + "/" + name,
@@ -262,8 +247,7 @@ def check_cluster(cluster, run, ours):
 def check_identity(cluster, ours):
     """Only a cluster administrator may choose a UID, and never one that is in use."""
     token = ours.ask("GET", SHOP + "secrets/token")["data"]["token"]
-    user = Client(6443, ssl.create_default_context(cafile=cluster.group.data(1) + "/pki/ca.crt"),
-                  base64.b64decode(token).decode())
+    user = cluster.group.connect(token=base64.b64decode(token).decode())
     cluster.kubectl("create", "clusterrole", "poster", "--verb=post",
                     "--non-resource-url=/record/*")
     for role in ("admin", "poster"):
@@ -295,7 +279,7 @@ def main():
         fill_shop(source, theirs)
         fill_other(theirs)
         source.kill("kube-controller-manager", "kube-scheduler")
-        add_nodes(ours, Client(6443, cluster.group.tls))
+        add_nodes(ours, cluster.group.connect())
         reader = source.kubeconfig("reader", {"token": sources.TOKENS["reader"]})
 
         def run(*words, **options):

@@ -18,7 +18,8 @@ from tests.outages.application import Application, elapse
 from tests.outages.cluster import SHARED_NODES, Cluster, Invalid
 from tests.outages.scoring import Scenario, name_of
 from tests.programs.harness import machine
-from tests.programs.source import Client, Mirror
+from tests.programs.source import Mirror
+from tests.support import https
 
 OBSERVE_S = 90
 JOBS = 8
@@ -31,7 +32,7 @@ def causes(client, namespace):
 
 
 def compare(cluster, mirror, plan):
-    app, client = Application(cluster, plan.name), Client(mirror.port, mirror.tls)
+    app, client = Application(cluster, plan.name), https.Client(mirror.port, mirror.tls)
     try:
         plan.inject(app)
         app.make_harmless_changes()

@@ -8,7 +8,6 @@ MOMENTS is how many states of the source, outside of gaps, are compared with the
 """
 
 import contextlib
-import http.client
 import json
 import os
 import pathlib
@@ -23,6 +22,7 @@ import time
 from tests.programs import audit_exports, harness, outbound_proxy, source as sources
 from tests.programs.harness import PATIENCE_S, expect, wait_for
 from tests.programs.source import Mirror, Source, by_name, encode, seconds
+from tests.support import https
 
 SHOP = "/api/v1/namespaces/shop/"
 APPS = "/apis/apps/v1/namespaces/shop/"
@@ -461,7 +461,7 @@ def churn(source, stop, seed):
             (WIDGETS, widget(name, size=dice.randrange(100))),
             (SHOP + "services", {"spec": {"ports": [{"port": dice.randrange(1, 100)}]}})])
         body["metadata"] = {"name": name}
-        with contextlib.suppress(OSError, http.client.HTTPException):
+        with contextlib.suppress(*https.ERRORS):
             if dice.randrange(12) == 0:
                 web = harness.deployment("web", dice.randrange(4), {"app": "web"})
                 web["spec"]["template"]["spec"]["containers"][0]["image"] += str(dice.randrange(3))
@@ -521,7 +521,7 @@ def check_moments(source, mirror, count):
 
     def sample(until):
         while not until():
-            with contextlib.suppress(OSError, http.client.HTTPException):
+            with contextlib.suppress(*https.ERRORS):
                 moments.extend(filter(None, [take_moment(admin, next(numbers))]))
             stop.wait(0.02)
 
@@ -546,7 +546,7 @@ def check_moments(source, mirror, count):
                 lambda clock: int(clock["data"]["n"]) >= moments[-1][0])
     expect(compare_moments(mirror, moments) >= count, "%d moments outside of gaps" % count)
     mirror.client.get("/at/%s%sconfigmaps" % (mirror.wait_for_sync()["gaps"][-1]["from"], SHOP))
-    expect("is in a gap" in mirror.client.warning, "a warning for a time in a gap")
+    expect("is in a gap" in " ".join(mirror.client.warnings()), "a warning for a time in a gap")
 
 
 def check_proofs_and_fork(mirror, folder):

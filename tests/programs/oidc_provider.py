@@ -10,17 +10,16 @@
 import base64
 import fcntl
 import hashlib
-import http.client
 import json
 import os
 import pathlib
 import shutil
-import ssl
 import subprocess
 import tempfile
 import urllib.parse
 
 from tests.programs import conda
+from tests.support import https
 
 SOURCE = pathlib.Path(__file__).resolve().parent / "oidc"
 CLIENTS = {"reckon": "RS256", "reckon-es256": "ES256", "reckon-ps256": "PS256"}
@@ -114,19 +113,14 @@ class Provider:
 
     def request(self, cookies, url, form=None):
         """The Location and the body of the response."""
-        connection = http.client.HTTPSConnection(
-            self.host, self.port, context=ssl.create_default_context(cafile=self.ca_file))
-        try:
-            connection.request("POST" if form else "GET", url.removeprefix(self.issuer),
-                               form and urllib.parse.urlencode(form),
-                               {"Content-Type": "application/x-www-form-urlencoded",
-                                "Cookie": "; ".join(map("=".join, cookies.items()))})
-            response = connection.getresponse()
+        with https.Client("%s:%d" % (self.host, self.port), https.context(self.ca_file)) as client:
+            response = client.open("POST" if form else "GET", url.removeprefix(self.issuer),
+                                   urllib.parse.urlencode(form).encode() if form else None,
+                                   "application/x-www-form-urlencoded",
+                                   {"Cookie": "; ".join(map("=".join, cookies.items()))})
             cookies.update(header.split(";")[0].split("=", 1)
                            for header in response.headers.get_all("Set-Cookie", []))
             return response.getheader("Location"), response.read().decode()
-        finally:
-            connection.close()
 
     def add_account(self, subject, **claims):
         """`claims` may have email, email_verified, groups, team, and the tokens' lifetime in s."""

@@ -7,12 +7,10 @@
 
 import concurrent.futures
 import contextlib
-import http.client
 import json
 import os
 import pathlib
 import signal
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -29,14 +27,8 @@ RELOADS = 'apiserver_authentication_config_controller_automatic_reloads_total{st
 
 class Server(server_group.Group):
     def as_user(self, token, method, path, body=None, **headers):
-        tls = ssl.create_default_context(cafile=self.data(1) + "/pki/ca.crt")
-        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=tls, timeout=60)
-        with contextlib.closing(connection):
-            connection.request(method, path, body and json.dumps(body), {
-                "Content-Type": "application/json", "Authorization": "Bearer " + token, **headers})
-            response = connection.getresponse()
-            response.read()
-            return response.status
+        with self.connect(token=token) as client:
+            return client.fetch(method, path, body, headers=headers)[0]
 
     def accepts(self, token):
         code = self.as_user(token, "GET", "/api")

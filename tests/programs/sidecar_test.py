@@ -6,8 +6,6 @@ With OPA stopped, every server then replays the controllers' decisions from its 
 """
 
 import contextlib
-import http.client
-import json
 import re
 import threading
 
@@ -80,12 +78,9 @@ def check_no_surplus(cluster, since):
     """No pod was created beyond those that exist."""
     cluster.create(PODS, harness.resource("v1", "Pod", "last", spec={
         "containers": [{"name": "app", "image": "app.example/app:1"}]}))
-    connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=cluster.group.tls,
-                                             timeout=PATIENCE_S)
-    with contextlib.closing(connection):
-        connection.request("GET", "%s?watch=true&resourceVersion=%s" % (PODS, since))
+    with cluster.group.connect() as client:
         added = 0
-        for event in map(json.loads, connection.getresponse()):
+        for event in client.events("%s?watch=true&resourceVersion=%s" % (PODS, since)):
             expect(event["type"] in ("ADDED", "MODIFIED"), "no such event: %s" % event)
             if event["object"]["metadata"]["name"] == "last":
                 break

@@ -3,19 +3,16 @@
 
 import base64
 import datetime
-import http.client
 import json
 import os
 import pathlib
-import ssl
 import subprocess
 import sys
-import time
 
 from tests.programs import harness
 from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.support import daemon, https
 
-IDLE_S = 30  # Servers close a connection that is idle for much longer.
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"
 TOKENS = {user: user + "-token" for user in ("reader", "ann", "bob", "viewer")}
 WIDGETS = harness.resource(
@@ -30,39 +27,6 @@ POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["Req
                     {"level": "None", "verbs": ["get", "list", "watch"]},
                     {"level": "RequestResponse", "resources": [{"resources": ["secrets"]}]},
                     {"level": "Metadata"}]}
-
-
-class Client:
-    """Requests over one connection, which is opened again after a failure."""
-
-    def __init__(self, port, tls, token=None):
-        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls,
-                                                      timeout=PATIENCE_S)
-        self.headers = {"Authorization": "Bearer " + token} if token else {}
-        self.warning, self.used = None, time.monotonic()
-
-    def request(self, method, path, body=None):
-        kind = "merge-patch+json" if method == "PATCH" else "json"
-        if time.monotonic() - self.used > IDLE_S:
-            self.connection.close()
-        self.used = time.monotonic()
-        try:
-            self.connection.request(method, path, body and json.dumps(body),
-                                    {"Content-Type": "application/" + kind, **self.headers})
-            response = self.connection.getresponse()
-            self.warning = response.getheader("Warning")
-            return response.status, response.read().decode()
-        except (OSError, http.client.HTTPException):
-            self.connection.close()
-            raise
-
-    def ask(self, method, path, body=None):
-        code, text = self.request(method, path, body)
-        expect(code < 300, "%s %s succeeds: %s" % (method, path, text[:2000]))
-        return json.loads(text)
-
-    def get(self, path):
-        return self.ask("GET", path)
 
 
 class Source(harness.Kubernetes):
@@ -97,8 +61,8 @@ class Source(harness.Kubernetes):
                         revision], check=True, capture_output=True)
 
     def client(self, user=None):
-        tls = ssl.create_default_context(cafile=self.cert) if user else self.tls
-        return Client(self.ports["api"], tls, TOKENS.get(user))
+        tls = https.context(self.cert) if user else self.tls
+        return https.Client(self.ports["api"], tls, TOKENS.get(user))
 
     def bind(self, name, users, rules):
         admin = self.client()
@@ -156,13 +120,9 @@ class Mirror:
             subprocess.run(["tail", "-n", "150", "%s.log" % self.data], check=False)
 
     def start(self):
-        with open("%s.log" % self.data, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, stderr=log)
-        if not any(b"API at" in line for line in self.process.stdout):
-            raise SystemExit(pathlib.Path("%s.log" % self.data).read_text())
-        tls = ssl.create_default_context(cafile=self.data / "pki/ca.crt")
-        tls.load_cert_chain(self.data / "pki/admin.crt", self.data / "pki/admin.key")
-        self.tls, self.client = tls, Client(self.port, tls)
+        self.process = daemon.start(self.command, "%s.log" % self.data)
+        self.tls = https.admin_context(self.data)
+        self.client = https.Client(self.port, self.tls)
 
     def kill(self):
         self.process.kill()

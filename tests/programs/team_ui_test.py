@@ -2,11 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The web UI for a team: a real OpenID Connect provider, HAProxy for TLS, and Chromium."""
 
-import contextlib
-import http.client
 import json
 import os
-import ssl
 import sys
 import time
 import urllib.parse
@@ -14,6 +11,7 @@ import urllib.parse
 from tests.e2e import browser, polling
 from tests.programs import harness, oidc_provider
 from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.support import https
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 LIFETIME_S = 20
@@ -26,14 +24,11 @@ class Visitor:
         self.site, self.cookies = site, {}
 
     def ask(self, path, body=None, **headers):
-        connection = http.client.HTTPSConnection("127.0.0.1", self.site.port, context=self.site.tls,
-                                                 timeout=PATIENCE_S)
-        with contextlib.closing(connection):
-            connection.request("GET" if body is None else "POST", path.removeprefix(self.site.url),
-                               None if body is None else json.dumps(body), {
-                                   "Cookie": "; ".join(map("=".join, self.cookies.items())),
-                                   "Origin": self.site.url, **headers})
-            response = connection.getresponse()
+        with https.Client(self.site.port, self.site.tls) as client:
+            response = client.open(
+                "GET" if body is None else "POST", path.removeprefix(self.site.url), body,
+                headers={"Cookie": "; ".join(map("=".join, self.cookies.items())),
+                         "Origin": self.site.url, "Content-Type": None, **headers})
             for cookie in response.headers.get_all("Set-Cookie", []):
                 expect(cookie.endswith("; HttpOnly; SameSite=Lax; Secure"), cookie)
                 self.cookies.update([cookie.split(";")[0].split("=")])
@@ -66,7 +61,7 @@ class Site:
         cluster.group.flags = self.provider.flags
         cert, key = harness.certificate(cluster.folder)
         (cluster.folder / "ui.pem").write_text(cert.read_text() + key.read_text())
-        self.tls = ssl.create_default_context(cafile=cert)
+        self.tls = https.context(cert)
 
     def start(self):
         cluster, address = self.cluster, "127.0.0.1:%d" % harness.free_port()

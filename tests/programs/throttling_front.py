@@ -33,7 +33,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class ThrottlingFront(http.server.ThreadingHTTPServer):
-    """`connect()` returns a source.Client of the API server."""
+    """`connect()` returns an https.Client of the API server."""
 
     def __init__(self, folder, connect):
         super().__init__(("127.0.0.1", 0), Handler)

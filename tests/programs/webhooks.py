@@ -7,9 +7,9 @@ import json
 import re
 import ssl
 import threading
-import urllib.request
 
 from tests.programs import harness
+from tests.support import https
 
 
 def configuration(kind, name, url, cert, resources, selector):
@@ -34,13 +34,15 @@ class Opa:
             "opa", "run", "--server", "--skip-version-check", "--log-level=error",
             "--addr", self.url, "--tls-cert-file", self.cert, "--tls-private-key-file", key,
             harness.HERE / "admission.rego")
-        self.tls = ssl.create_default_context(cafile=self.cert)
+        self.tls = https.context(self.cert)
         harness.wait_for("OPA is healthy", lambda: self.get("/health"))
 
     def get(self, path):
-        with urllib.request.urlopen(self.url + path, context=self.tls,
-                                    timeout=harness.PATIENCE_S) as response:
-            return response.read().decode()
+        with https.Client(self.url.removeprefix("https://"), self.tls) as client:
+            code, text = client.request("GET", path)
+        if code != 200:
+            raise OSError("OPA answers %s with %d" % (path, code))
+        return text
 
     def calls(self):
         """How many reviews it has answered."""

@@ -8,6 +8,14 @@ import sys
 IMPORT = re.compile(r"^ *(?:import (\w+)[\w.]*(?: as \w+)?(?: +#.*)?$|from (\w+)[\w.]* import )",
                     re.MULTILINE)
 INTERPRETER = "#!/usr/bin/env tools/python"
+OWN_CLIENT = re.compile(r"\b(HTTPSConnection|HTTPSHandler|PROTOCOL_TLS_CLIENT|"
+                        r"urlopen(?=\([^\n]*context=(?!ssl\._))|"
+                        r"create_default_context(?!\(ssl\.Purpose\.CLIENT_AUTH))\b")
+OWN_SERVER = re.compile(
+    r'("API at|\bPopen(?=\([^\])]*"(?:server|mirror|up|simulate)",\s*(?:"--(?:data|kubec)|\*)))')
+# These send malformed or partial requests, or test the TLS handshake from another namespace.
+WIRE_TESTS = {"tests/e2e/expose_test.py", "tests/e2e/limits/limits_test.py",
+              "tests/e2e/slow_clients_test.py", "tests/twin/record.py"}
 
 
 def python_sources(tree):
@@ -32,3 +40,16 @@ def check_imports(tree):
             elif (name in ("tests", "bench", "tools") and source.text.startswith("#!")
                   and source.lines[0] != INTERPRETER):
                 yield source.finding(line, "this import needs the first line " + INTERPRETER)
+
+
+def check_harness(tree):
+    for source in python_sources(tree):
+        if source.parts[0] == "tools" or source.path.startswith(("tests/support", "tests/outages")):
+            continue
+        yield from source.findings(OWN_SERVER, "{}: use tests/support/daemon.py", source.text)
+        if source.path in WIRE_TESTS:
+            continue
+        yield from source.findings(OWN_CLIENT, "{}: use tests/support/https.py", source.text)
+        if "HTTPConnection" not in source.text:  # Plain HTTP, to pods and other programs.
+            yield from source.findings(re.compile(r"\.(getresponse)\("),
+                                       "{}: use the methods of https.Client", source.text)

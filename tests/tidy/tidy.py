@@ -693,6 +693,12 @@ def python_imports(tree):
 
 
 @rule
+def one_harness(tree):
+    """Tests and benchmarks start servers and send HTTPS requests through tests/support."""
+    return harness_use.check_harness(tree)
+
+
+@rule
 def line_width(tree):
     """100 columns, no tab, no space at the end of a line."""
     for source in tree.files((".c", ".h", ".def", ".py", ".sh", ".md", ".cmake")):

@@ -2,10 +2,10 @@
 """Sends the cases of one seed object to one server. All but the object's creation are dry runs."""
 
 import contextlib
-import http.client
 import json
 import urllib.parse
 
+from tests.support import https
 from tests.twin import compare
 
 NAMESPACE = "twin"
@@ -22,7 +22,7 @@ def root_of(api_version):
 
 class Server:
     def __init__(self, port, tls, is_peer):
-        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls, timeout=180)
+        self.client = https.Client(port, tls, headers={"Accept": https.JSON, "User-Agent": "twin"})
         self.is_peer, self.headers = is_peer, {}
         self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
         self.ask("POST", "/api/v1/namespaces/%s/serviceaccounts" % NAMESPACE,
@@ -30,19 +30,14 @@ class Server:
 
     def ask(self, method, path, body=None, media="application/json"):
         """The status code, the warnings and the decoded body."""
-        data = None if body is None else json.dumps(body, separators=(",", ":")).encode()
         try:
-            self.connection.request(method, path, data, {
-                "Accept": "application/json", "Content-Type": media, "User-Agent": "twin",
-                **self.headers})
-            response = self.connection.getresponse()
-            text = response.read().decode(errors="replace")
-        except (OSError, http.client.HTTPException) as error:
-            self.connection.close()
+            code, data = self.client.fetch(method, path, body, media, self.headers)
+        except https.ERRORS as error:
             if not self.is_peer:
                 raise
             return 599, [], {"message": "kube-apiserver closed the connection: %r" % error}
-        return (response.status, response.headers.get_all("Warning") or [],
+        text = data.decode(errors="replace")
+        return (code, self.client.warnings(),
                 json.loads(text) if text.startswith("{") else {"message": text})
 
     def resources(self, api_version):

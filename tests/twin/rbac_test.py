@@ -15,7 +15,8 @@ import urllib.parse
 
 from tests.programs import harness
 from tests.programs.harness import expect, wait_for
-from tests.programs.source import RBAC, TOKENS, Client, Mirror, Source
+from tests.programs.source import RBAC, TOKENS, Mirror, Source
+from tests.support import https
 
 HERE, OTHER = "default", "kube-public"
 KINDS = ["ClusterRole", "Role", "ClusterRoleBinding", "RoleBinding"]
@@ -178,7 +179,7 @@ def check_refused_bindings(source, mirror):
         return " ".join(one["message"] for one in found if one["reason"] == "mirror")
 
     admin, path = source.client(), "/api/v1/namespaces/%s/configmaps/marker" % HERE
-    user = Client(mirror.port, mirror.tls)
+    user = https.Client(mirror.port, mirror.tls)
     user.headers["Impersonate-User"] = "marker"
     expect(user.request("GET", path)[0] == 404 and not warnings(), "access while in sync")
     mirror.stop()
@@ -189,7 +190,7 @@ def check_refused_bindings(source, mirror):
         ".rbac." in name for name in status.get("refused", [])) == len(KINDS))["rbacStaleSince"]
     mirror.stop()
     mirror.start()
-    user.connection.close()
+    user.close()
     code, text = user.request("GET", path)
     expect(code == 403 and "cannot follow the roles" in text, (code, text))
     expect("in sync" not in mirror.run("mirror", "status"), "the status says so")
@@ -198,7 +199,7 @@ def check_refused_bindings(source, mirror):
     allow_reader(["*"])
     mirror.start()
     status = mirror.wait("it follows again", "/record/mirror", lambda one: "refused" not in one)
-    user.connection.close()
+    user.close()
     expect(user.request("GET", path)[0] == 404, "access is back")
     expect(status["gaps"][-1]["from"] <= since, "the period is a gap")
     expect("may have missed" in warnings(**{"from": since}), "a report of the period says so")

@@ -10,14 +10,13 @@ tests/golden/wire-between.json has the writes that they would make.
 import argparse
 import base64
 import contextlib
-import http.client
 import json
 import pathlib
 import re
-import ssl
 import tempfile
 import urllib.parse
 
+from tests.support import https
 from tests.twin.twin_test import harness
 
 GOLDEN = harness.HERE.parent / "golden"
@@ -96,7 +95,7 @@ def decode(response, data, is_watch):
 
 class Recorder:
     def __init__(self, peer):
-        self.port, self.tls = peer.ports["api"], ssl.create_default_context(cafile=peer.cert)
+        self.port, self.tls = peer.ports["api"], https.context(peer.cert)
         self.revisions, self.names = {}, {}  # The recordings' values, and this server's.
 
     def translate(self, text):
@@ -126,8 +125,7 @@ class Recorder:
                    for name, value in headers.items()}
         if headers.pop("If-None-Match", None):
             headers["If-None-Match"] = self.send(method, path, headers)["headers"].get("Etag", "")
-        with contextlib.closing(http.client.HTTPSConnection(
-                "127.0.0.1", self.port, context=self.tls, timeout=120)) as connection:
+        with contextlib.closing(https.Client(self.port, self.tls).connection) as connection:
             with contextlib.suppress(BrokenPipeError):  # A body may be refused before its end.
                 connection.request(method, self.translate(path), data or None, headers)
             response = connection.getresponse()

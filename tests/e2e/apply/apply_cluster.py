@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures for the `reckon apply` tests: servers without nodes, users, and manifests."""
 
-import contextlib
-import http.client
 import json
 import os
 import subprocess
@@ -67,11 +65,10 @@ class Cluster(webhook_cluster.Cluster, policy_cluster.Cluster):
     def watch(self, collection, is_wanted, server=1):
         """The first version of an object of the collection for which `is_wanted` holds."""
         def look():
-            with contextlib.closing(self.connect(server)) as connection:
-                connection.request("GET", collection + "?watch=true")
-                response = connection.getresponse()
+            with self.connect(server) as client:
+                response = client.open("GET", collection + "?watch=true")
                 objects = (json.loads(line)["object"] for line in response
-                           if response.status == http.client.OK)
+                           if response.status == 200)
                 return next((one for one in objects if one["kind"] != "Status" and is_wanted(one)),
                             None)
 

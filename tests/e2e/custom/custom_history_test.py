@@ -8,7 +8,6 @@ RECKON_OBJECTS sets how many objects one undelete restores.
 """
 
 import concurrent.futures
-import http.client
 import json
 import os
 
@@ -81,12 +80,10 @@ def an_object_and_its_schema_are_rolled_back(cluster):
 
 def a_crd_returns_with_all_objects_in_one_entry(cluster):
     def create(numbers):
-        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=cluster.tls)
-        for number in numbers:
-            connection.request("POST", path("Many"), json.dumps(resource("Many", "n%d" % number)))
-            response = connection.getresponse()
-            text = response.read()
-            expect(response.status == 201, text)
+        with cluster.connect() as client:
+            for number in numbers:
+                client.ask("POST", path("Many"), resource("Many", "n%d" % number), codes=[201],
+                           headers={"Content-Type": None})
 
     def state():
         return {one["metadata"]["uid"]: (one["spec"], one.get("status"))

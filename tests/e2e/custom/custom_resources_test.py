@@ -6,7 +6,6 @@
 """
 
 import copy
-import http.client
 import json
 
 from tests.e2e.custom.crd_cluster import (
@@ -59,9 +58,7 @@ def reads_follow_the_present_schema(cluster):
     cluster.call("POST", CRDS, definition("Drift"))
     cluster.call("POST", path("Drift"), resource("Drift", "a", note="old"))
     expect(cluster.call("GET", path("Drift"))["items"][0]["spec"]["note"] == "old", "the note")
-    watch = http.client.HTTPSConnection("127.0.0.2", 6443, context=cluster.tls, timeout=180)
-    watch.request("GET", path("Drift") + "?watch=1")
-    events = watch.getresponse()
+    events = cluster.connect(2).open("GET", path("Drift") + "?watch=1")
     expect(json.loads(events.readline())["type"] == "ADDED", "the first event")
     cluster.edit(CRDS + "/drifts.example.com", change)
     expect(events.read() == b"", "the watch ends, so that its client gets the new schema")

@@ -6,8 +6,6 @@
 """
 
 import concurrent.futures
-import http.client
-import json
 import os
 import shutil
 import subprocess
@@ -123,13 +121,10 @@ def check_cluster(group):
 
 def write_versions(group, name):
     file_damage.write(group, 1, name)
-    connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=group.tls)
-    for version in range(ENTRIES // WRITERS):
-        body = json.dumps({"metadata": {"name": name}, "data": {"a": str(version)}})
-        connection.request("PUT", file_damage.CONFIGMAPS + "/" + name, body,
-                           {"Content-Type": "application/json"})
-        response = connection.getresponse()
-        expect(response.read() and response.status == 200, "the write succeeds")
+    with group.connect() as client:
+        for version in range(ENTRIES // WRITERS):
+            client.ask("PUT", file_damage.CONFIGMAPS + "/" + name,
+                       {"metadata": {"name": name}, "data": {"a": str(version)}}, codes=[200])
 
 
 def check_replacement(group):

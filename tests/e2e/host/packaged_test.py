@@ -19,6 +19,7 @@ import tempfile
 
 from tests.e2e import machine, polling
 from tests.e2e.host import workload
+from tests.support import daemon
 
 ADDRESS = "10.213.0.1"
 POD_CHECKS = ("pod to pod", "pod to svc", "pod to API", "pod DNS")
@@ -43,10 +44,9 @@ class Host:
 
     def start(self, name, *flags):
         config = "%s/packaging/%s.yaml" % (machine.TOP, name)
-        self.daemons[name] = process = subprocess.Popen(
-            [self.reckon, name, "--config", config, "--data", name, *flags], text=True,
-            stdout=subprocess.PIPE)
-        assert any("API at" in line or "serves at" in line for line in process.stdout)
+        self.daemons[name] = daemon.start(
+            [self.reckon, name, "--config", config, "--data", name, *flags],
+            ready=daemon.SERVER if name == "server" else daemon.AGENT)
 
     def stop(self, name):
         process = self.daemons.pop(name, None)

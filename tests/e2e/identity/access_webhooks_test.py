@@ -7,7 +7,6 @@
 
 import base64
 import concurrent.futures
-import http.client
 import json
 import os
 import ssl
@@ -56,14 +55,10 @@ class Handler(webhook_server.Handler):
 
 
 def ask(cluster, token, method, path, body=None, **headers):
-    tls = ssl.create_default_context(cafile=cluster.data(1) + "/pki/ca.crt")
-    connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=tls, timeout=60)
     kind = "apply-patch+yaml" if method == "PATCH" else "json"
-    connection.request(method, path, body and json.dumps(body), {
-        "Authorization": "Bearer " + token, "Content-Type": "application/" + kind,
-        **{key.replace("_", "-"): value for key, value in headers.items()}})
-    response = connection.getresponse()
-    return response.status, json.loads(response.read())
+    with cluster.connect(token=token) as client:
+        return client.send(method, path, body, "application/" + kind,
+                           {key.replace("_", "-"): value for key, value in headers.items()})
 
 
 def review_token(cluster, token, *audiences):

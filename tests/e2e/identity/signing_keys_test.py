@@ -5,16 +5,15 @@
 import base64
 import json
 import pathlib
-import ssl
 import subprocess
 import sys
 import tempfile
-import urllib.request
 
 import jwt
 
 from tests.e2e import machine, server_group
 from tests.e2e.server_group import expect, wait_for
+from tests.support import https
 
 DEFAULT = "https://kubernetes.default.svc"
 
@@ -25,11 +24,9 @@ def api_of(group, number):
 
 def fetch(group, url):
     """Fetch `url` anonymously."""
-    tls = ssl.create_default_context(cafile=group.data(1) + "/pki/ca.crt")
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
-                                         urllib.request.HTTPSHandler(context=tls))
-    with opener.open(url) as response:
-        return json.load(response)
+    address, _, path = url.removeprefix("https://").partition("/")
+    with https.Client(address, https.anonymous_context(group.data(1))) as client:
+        return client.get("/" + path)
 
 
 def published(group):

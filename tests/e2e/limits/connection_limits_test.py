@@ -23,6 +23,7 @@ import types
 from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap
 from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.support import https
 
 API = ("127.0.0.1", 6443)
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -40,9 +41,7 @@ class Client:
     """
 
     def __init__(self, group):
-        pki = group.data(1) + "/pki/"
-        context = ssl.create_default_context(cafile=pki + "ca.crt")
-        context.load_cert_chain(pki + "admin.crt", pki + "admin.key")
+        context = https.admin_context(group.data(1))
         context.set_alpn_protocols(["h2"])
         self.socket = context.wrap_socket(socket.create_connection(API, PATIENCE_S),
                                           server_hostname=API[0])

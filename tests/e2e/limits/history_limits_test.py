@@ -12,9 +12,9 @@ import pathlib
 import shlex
 import subprocess
 
-from tests.e2e.limits.limit_cases import (
-    CORE, PATIENCE_S, case, expect, long_case, main, resource, wait_for)
+from tests.e2e.limits.limit_cases import CORE, case, expect, long_case, main, resource, wait_for
 from tests.e2e.limits.memory_cap import MIB, capped, memory_cgroup
+from tests.e2e.server_group import PATIENCE_S
 
 RBAC = "rbac.authorization.k8s.io/v1"
 VALUE = "leaked-value-0123456789"

@@ -8,8 +8,6 @@ if WORD selects it. WORD selects the cases whose name contains it.
 """
 
 import contextlib
-import http.client
-import json
 import pathlib
 import sys
 import tempfile
@@ -17,7 +15,7 @@ import time
 
 from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MEMORY_MAX, cap
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import expect, wait_for
 
 CORE = "/api/v1/namespaces/default/"
 CASES = []
@@ -51,23 +49,14 @@ class Server(server_group.Group):
         cap(self.processes[1].pid, memory)
         wait_for("pods can be created",
                  lambda: self.ask(1, "GET", CORE + "serviceaccounts/default")[0] == 200)
-        self.connection = self.connect()
-
-    def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls, timeout=PATIENCE_S)
+        self.client = self.connect()
 
     def send(self, method, path, body=None):
         """The status code and the decoded response. Requests share one connection."""
-        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        self.connection.request(method, path, body and json.dumps(body, separators=(",", ":")),
-                                {"Content-Type": kind})
-        self.response = self.connection.getresponse()
-        return self.response.status, json.load(self.response)
+        return self.client.send(method, path, body)
 
     def must(self, method, path, body=None):
-        code, result = self.send(method, path, body)
-        expect(code < 300, "%s %s succeeds: %.500s" % (method, path, result))
-        return result
+        return self.client.ask(method, path, body)
 
     def refused(self, code, text, method, path, body=None):
         actual, result = self.send(method, path, body)

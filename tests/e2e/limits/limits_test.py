@@ -11,7 +11,6 @@ RECKON is a build without sanitizers. WORD selects the cases whose name contains
 
 import base64
 import contextlib
-import http.client
 import itertools
 import json
 import pathlib
@@ -24,6 +23,7 @@ from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap
 from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 from tests.e2e.webhooks import webhook_server
+from tests.support import daemon
 
 CORE = "/api/v1/namespaces/default/"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1/"
@@ -49,8 +49,7 @@ def send(method, path, body=None, kind="application/json", headers=()):
     """Send a request. Return the error message, or None on success."""
     if body is not None and not isinstance(body, bytes):
         body = json.dumps(body, separators=(",", ":")).encode()
-    with contextlib.closing(http.client.HTTPSConnection(
-            "127.0.0.1", 6443, context=GROUP.tls, timeout=PATIENCE_S)) as connection:
+    with contextlib.closing(GROUP.connect().connection) as connection:
         connection.putrequest(method, path)
         for name, value in (("Content-Type", kind), ("Content-Length", len(body or b"")), *headers):
             connection.putheader(name, value)
@@ -497,11 +496,10 @@ def try_flag(flag, text, *more):
     """The message with which a server refuses to start with this file."""
     with tempfile.TemporaryDirectory(dir=GROUP.folder) as folder:
         pathlib.Path(folder, "file").write_text(text, encoding="utf-8")
-        with subprocess.Popen(
+        with daemon.Daemon(
                 [GROUP.reckon, "server", "--data", folder + "/data", "--listen", GROUP.address(2),
-                 flag, folder + "/file", *more], cwd=folder, stdout=subprocess.PIPE,
-                stderr=subprocess.PIPE, text=True) as server:
-            has_started = any("API at" in line for line in server.stdout)
+                 flag, folder + "/file", *more], cwd=folder, stderr=subprocess.PIPE) as server:
+            has_started = server.becomes_ready()
             server.kill()
             return None if has_started else server.stderr.read()
 

@@ -11,9 +11,7 @@ WORD selects the cases whose name contains it.
 """
 
 import contextlib
-import http.client
 import ipaddress
-import json
 import subprocess
 import sys
 import tempfile
@@ -22,6 +20,7 @@ from tests.e2e import machine, services_test
 from tests.e2e.limits.memory_cap import cap
 from tests.e2e.node_limits_test import policy
 from tests.e2e.server_group import expect
+from tests.support import https
 
 POLICIES = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
 SERVICES = "/api/v1/namespaces/default/services"
@@ -40,15 +39,8 @@ class Node:
         self.server = server["status"]["podIP"]
 
     def send(self, method, path, body=None):
-        with contextlib.closing(http.client.HTTPSConnection(
-                self.here.api(1), context=self.tls, timeout=machine.TIMEOUT_S)) as connection:
-            connection.request(method, path, body and json.dumps(body, separators=(",", ":")),
-                               {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            result = json.load(response)
-        if response.status >= 300:
-            raise SystemExit("%s %s: %.500s" % (method, path, result))
-        return result
+        with https.Client(self.here.api(1), self.tls) as client:
+            return client.ask(method, path, body)
 
     @contextlib.contextmanager
     def created(self, path, body):

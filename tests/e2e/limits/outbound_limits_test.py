@@ -23,9 +23,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from tests.e2e import machine
 from tests.e2e.limits import source_limits_test
 from tests.e2e.limits.limit_cases import (
-    CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource, wait_for)
+    CORE, case, expect, lasting, long_case, main, resource, wait_for)
 from tests.e2e.limits.memory_cap import MIB, capped
+from tests.e2e.server_group import PATIENCE_S
 from tests.e2e.webhooks.webhook_server import make_certificate
+from tests.support import daemon
 
 
 @contextlib.contextmanager
@@ -376,10 +378,9 @@ def queue_of_a_mirror(server):
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g", "none", disk], check=True)
     with contextlib.ExitStack() as stack:
         stack.callback(subprocess.run, ["umount", disk], check=True)
-        log = stack.enter_context(log_path.open("wb"))
-        mirror = stack.enter_context(subprocess.Popen(capped(
+        mirror = stack.enter_context(daemon.Daemon(capped(
             server.reckon, "mirror", "--kubeconfig", server.folder + "/kubeconfig", "--data", data),
-            stdout=log, stderr=log))
+            log_path))
         stack.callback(mirror.kill)
         wait_for("the mirror is in sync", lambda: "staleSince" not in status())
         resize_disk(shutil.disk_usage(disk).used)

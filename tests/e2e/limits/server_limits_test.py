@@ -12,8 +12,9 @@ import socket
 import subprocess
 
 from tests.e2e.limits.limit_cases import (
-    CORE, PATIENCE_S, case, expect, lasting, long_case, main, resource, wait_for)
+    CORE, case, expect, lasting, long_case, main, resource, wait_for)
 from tests.e2e.limits.memory_cap import MIB
+from tests.e2e.server_group import PATIENCE_S
 from tests.e2e.webhooks import webhook_server
 
 API = ("127.0.0.1", 6443)
@@ -134,7 +135,7 @@ def memory_for_responses(server):
         buffered = next((count for count in range(250) if request() == 429), 250)
         expect(100 <= buffered < 250, "512 MiB are buffered, not %d responses" % buffered)
         server.refused(429, "512 MiB", "GET", path)
-        expect(server.response.getheader("Retry-After"), "the client may retry")
+        expect(server.client.response.getheader("Retry-After"), "the client may retry")
         expect({request() for _ in range(2000)} <= {200, 429}, "all requests are answered")
         expect(server.ask(1, "GET", "/readyz")[0] == 200, "health checks are served")
     wait_for("the memory is released", lambda: server.send("GET", path)[0] == 200)
@@ -212,7 +213,7 @@ def warnings_of_a_response(server):
     def received(*texts):
         warnings[:] = texts
         server.must(*hooked_map())
-        return [one.split('"')[1] for one in server.response.headers.get_all("Warning")]
+        return [one.split('"')[1] for one in server.client.response.headers.get_all("Warning")]
 
     warnings = []
     server.launch()

@@ -27,6 +27,7 @@ from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap, capped
 from tests.e2e.server_group import PATIENCE_S, expect, wait_for
 from tests.e2e.webhooks.webhook_server import make_certificate
+from tests.support import daemon, https
 
 CORE = "/api/v1/namespaces/default/"
 POD_SPEC = {"schedulerName": "none", "containers": [{"name": "c", "image": "i"}]}
@@ -124,14 +125,10 @@ def mirror_of(group, objects):
     with source(group, objects) as config, \
             server_group.Group(group.reckon, tempfile.mkdtemp(dir=group.folder)) as mirror:
         os.makedirs(mirror.data(MIRROR), 0o700)
-        with open(mirror.folder + "/mirror.log", "wb") as log:
-            mirror.processes[MIRROR] = subprocess.Popen(capped(
-                group.reckon, "mirror", "--kubeconfig", config, "--data", mirror.data(MIRROR),
-                "--api", "127.0.0.%d:6443" % MIRROR), stdout=log, stderr=log)
-        wait_for("the mirror has started", lambda: mirror.run(MIRROR, "kubeconfig"))
-        pki = mirror.data(MIRROR) + "/pki/"
-        mirror.tls = ssl.create_default_context(cafile=pki + "ca.crt")
-        mirror.tls.load_cert_chain(pki + "admin.crt", pki + "admin.key")
+        mirror.processes[MIRROR] = daemon.start(capped(
+            group.reckon, "mirror", "--kubeconfig", config, "--data", mirror.data(MIRROR),
+            "--api", "127.0.0.%d:6443" % MIRROR), mirror.folder + "/mirror.log")
+        mirror.tls = https.admin_context(mirror.data(MIRROR))
         yield mirror, wait_for("the mirror is in sync", status_in_sync).get("problems", [])
 
 

@@ -14,6 +14,7 @@ import subprocess
 import threading
 
 from tests.e2e import machine, traces
+from tests.support import daemon
 
 RANGES = "10.96.0.0/12,fd00:10:96::/112"
 ROUTER = "172.30.1.1"
@@ -103,11 +104,7 @@ class RoutedMachine(machine.Machine):
 
     def start_server(self, *flags):
         self.stop_server()
-        with open(self.server(1) + ".trace", "ab") as trace:
-            self.up = subprocess.Popen(self.server_command(*flags), stdout=subprocess.PIPE,
-                                       stderr=trace, text=True)
-        if not self.up.stdout.readline():
-            raise SystemExit("the server ended with %d" % self.up.wait())
+        self.up = daemon.start(self.server_command(*flags), self.server(1) + ".trace")
 
     def stop_server(self):
         if self.up is not None:

@@ -6,7 +6,6 @@
 """
 
 import concurrent.futures
-import contextlib
 import itertools
 import json
 import subprocess
@@ -172,7 +171,7 @@ def no_write_slips_past_a_new_rule(cluster):
 
     def write(server):
         revisions = []
-        with contextlib.closing(cluster.connect(server)) as connection:
+        with cluster.connect(server) as connection:
             for number in itertools.takewhile(lambda _: not done.is_set(), itertools.count()):
                 code, made, _ = cluster.send("POST", MAPS, {"metadata": {
                     "generateName": "race-%d-" % number}}, connection=connection)

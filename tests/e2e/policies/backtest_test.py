@@ -6,7 +6,6 @@
 """
 
 import concurrent.futures
-import contextlib
 import json
 import os
 import random
@@ -45,7 +44,7 @@ def write_as_team(cluster, team):
     order."""
     dice, refusals, names = random.Random(SEED + team), [], set()
     namespace = "/api/v1/namespaces/team-%d" % team
-    with contextlib.closing(cluster.connect()) as connection:
+    with cluster.connect() as connection:
         for number in range(WRITES // TEAMS):
             if number % 50 == 0:
                 cluster.send("PATCH", namespace + "/configmaps/limit",

@@ -2,7 +2,6 @@
 """Fixtures for the admission policy tests: a cluster without nodes, policies and bindings."""
 
 import contextlib
-import http.client
 import json
 import sys
 import tempfile
@@ -65,20 +64,11 @@ def collection(rule_object):
 
 
 class Cluster(crd_cluster.Cluster):
-    def connect(self, server=1):
-        return http.client.HTTPSConnection("127.0.0.%d" % server, 6443, context=self.tls,
-                                           timeout=server_group.PATIENCE_S)
-
     def send(self, method, where, body=None, user=None, connection=None):
         """The status, the decoded response and its warnings."""
-        headers = {"Content-Type": "application/merge-patch+json" if method == "PATCH"
-                   else "application/json", **({"Impersonate-User": user} if user else {})}
-        with contextlib.ExitStack() as stack:
-            connection = connection or stack.enter_context(contextlib.closing(self.connect()))
-            connection.request(method, where, body and json.dumps(body), headers)
-            response = connection.getresponse()
-            return (response.status, json.loads(response.read()),
-                    response.headers.get_all("Warning", []))
+        with contextlib.nullcontext(connection) if connection else self.connect() as client:
+            code, result = client.send(method, where, body, headers={"Impersonate-User": user})
+            return code, result, client.warnings()
 
     @contextlib.contextmanager
     def rules(self, *objects):

@@ -16,6 +16,7 @@ import threading
 
 from tests.e2e import server_group
 from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.support import daemon
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 MIRROR = 9  # The mirror's server number in the group.
@@ -105,10 +106,9 @@ def the_backup_and_the_audit_webhook_are_named(group):
 def a_mirror_and_its_source_name_each_other(group):
     plant(group, "fourth-value")
     pathlib.Path(group.data(MIRROR)).parent.mkdir()
-    with open(group.folder + "/mirror.log", "w", encoding="utf-8") as log:
-        group.processes[MIRROR] = subprocess.Popen(
-            [group.reckon, "mirror", "--kubeconfig", group.folder + "/kubeconfig", "--data",
-             group.data(MIRROR)], stdout=log, stderr=log)
+    group.processes[MIRROR] = daemon.Daemon(
+        [group.reckon, "mirror", "--kubeconfig", group.folder + "/kubeconfig", "--data",
+         group.data(MIRROR)], group.folder + "/mirror.log")
     wait_for("the mirror has the value", lambda: "fourth-value" in group.run(
         MIRROR, "object", "get", "/configmaps/default/leak").stdout)
     remove(group)

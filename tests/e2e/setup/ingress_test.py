@@ -13,13 +13,13 @@ import json
 import os
 import re
 import socket
-import ssl
 import sys
 import tempfile
 
 from tests.e2e import machine
 from tests.e2e.network import routed_machine
 from tests.programs import conda
+from tests.support import https
 from tools import sample_images
 
 MANIFEST = os.path.join(machine.TOP, "docs/examples/traefik.yaml")
@@ -57,7 +57,7 @@ def fetch(folder, host, port):
             stream = stack.enter_context(
                 socket.create_connection((routed_machine.address_of(1), port), timeout=10))
             if port == 443:
-                context = ssl.create_default_context(cafile=folder + "/tls.crt")
+                context = https.context(folder + "/tls.crt")
                 stream = stack.enter_context(context.wrap_socket(stream, server_hostname=host))
             stream.sendall(b"GET / HTTP/1.0\r\nHost: %s\r\n\r\n" % host.encode())
             return stack.enter_context(stream.makefile()).read()

@@ -6,12 +6,12 @@
 """
 
 import collections
-import http.client
 import json
 import sys
 import tempfile
 
-from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import Group, enter, expect, wait_for
+from tests.support import https
 
 VALUES = (None, 1, "a", [None], {"a": None})
 WRITES = (("PUT", "json"), ("PATCH", "apply-patch+yaml"), ("PATCH", "merge-patch+json"),
@@ -47,20 +47,17 @@ def variants(value, depth):
 
 
 def send_variants(group, path, document, writes):
-    connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=group.tls,
-                                             timeout=PATIENCE_S)
+    client = group.connect()
     codes = collections.Counter()
     for body in map(json.dumps, variants(document, DEPTH)):
         for method, media in writes:
             try:
-                connection.request(method, path + "?dryRun=All&fieldManager=test", body.encode(),
-                                   {"Content-Type": "application/" + media})
-                response = connection.getresponse()
-                response.read()
-            except (OSError, http.client.HTTPException) as error:
+                code, _ = client.fetch(method, path + "?dryRun=All&fieldManager=test",
+                                       body.encode(), "application/" + media)
+            except https.ERRORS as error:
                 raise SystemExit("%r after %s %s as %s: %s" % (error, method, path, media, body))
-            codes[response.status] += 1
-    connection.close()
+            codes[code] += 1
+    client.close()
     print(path, dict(codes), flush=True)
     expect(codes[200] + codes[201] and codes[400], "some requests succeed and some are refused")
 

@@ -6,7 +6,6 @@
 """
 
 import copy
-import http.client
 import json
 import subprocess
 
@@ -62,9 +61,7 @@ def sizes(cluster, kind):
 
 
 def open_get(cluster, where, accept="application/json"):
-    connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=cluster.tls, timeout=180)
-    connection.request("GET", where, headers={"Accept": accept})
-    return connection.getresponse()
+    return cluster.connect().open("GET", where, headers={"Accept": accept})
 
 
 def writes_convert_to_the_storage_version(cluster):

@@ -6,11 +6,11 @@ Real kubelets would need a container runtime. The stand-in reports what a pod's 
 """
 
 import datetime
-import http.client
 import json
 import re
 
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import expect
+from tests.support import https
 
 NODES = ["node1", "node2", "node3"]
 PATHS = {"Pod": "/api/v1/%spods", "Service": "/api/v1/%sservices",
@@ -43,18 +43,13 @@ def path_of(kind, namespace, name=""):
 class Side:
     def __init__(self, name, port, tls):
         self.name = name
-        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls,
-                                                      timeout=PATIENCE_S)
+        self.client = https.Client(port, tls)
         self.addresses = 0
 
     def ask(self, method, path, body=None, codes=(200, 201, 202), patch="strategic-merge-patch"):
         kind = patch + "+json" if method == "PATCH" else "json"
-        # kube-apiserver takes a change of white space in a raw field for a change of the field.
-        self.connection.request(method, path, body and json.dumps(body, separators=(",", ":")),
-                                {"Content-Type": "application/" + kind})
-        response = self.connection.getresponse()
-        text = response.read()
-        expect(response.status in codes,
+        code, text = self.client.fetch(method, path, body, "application/" + kind)
+        expect(code in codes,
                "%s answers %s %s with %s: %s" % (self.name, method, path, codes, text))
         return json.loads(text)
 

@@ -10,6 +10,7 @@ import time
 
 from tests.programs.harness import PATIENCE_S, expect, wait_for
 from tests.programs.workloads.side import Side, now
+from tests.support import https
 from tests.twin import client
 from tests.twin.sequences import states
 
@@ -41,7 +42,7 @@ class Plane(Side):
             self.revisions[kind] = int(listed["metadata"]["resourceVersion"])
             for one in listed["items"]:
                 self.store(kind, "LISTED", one)
-            connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls)
+            connection = https.Client(port, tls, timeout=None)
             threading.Thread(target=self.watch, args=(connection, path, kind, inbox),
                              daemon=True).start()
 
@@ -72,9 +73,8 @@ class Plane(Side):
         revision = self.revisions[kind]
         with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
             while True:
-                connection.request(
+                response = connection.open(
                     "GET", "%s?watch=1&timeoutSeconds=86400&resourceVersion=%s" % (path, revision))
-                response = connection.getresponse()
                 if response.status != 200:
                     inbox.put((self, kind, {"type": "ERROR", "object": response.read()}))
                     return
