@@ -9,19 +9,23 @@ types runs mypy on tools and benchmarks. Exits 1 if there is a finding, and 77 (
 without the linter.
 
 The static analyzer explores the paths of a function until a budget is spent. The most recently
-changed sources get its full default budget, and with --long all do.
+changed sources get its full default budget, and with --long all do. A source that has passed is
+analyzed again only if one of its inputs has changed.
 """
 
 import argparse
 import concurrent.futures
+import contextlib
+import hashlib
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
 import sys
-from typing import List, Optional
+from typing import Dict, List, Optional, Tuple
 
 FOLDERS = ["src", "tests", "bench", "tools"]
 SKIPPED = 77
@@ -32,6 +36,55 @@ RECENT_SOURCES = 40
 # The default is 225,000 nodes per function, which takes six times as long.
 SHORT_ANALYSIS = ["--extra-arg=" + one
                   for one in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
+CACHE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "lint")
+SYSTEM_HEADERS = ("/usr/include", "/usr/local/include")
+INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(?:[<"]([^>"]+))?', re.MULTILINE)
+
+
+class Inputs:
+    """Hashes all that a result of clang-tidy depends on, except for the clone's location."""
+
+    def __init__(self, program: str, root: pathlib.Path) -> None:
+        self.root = root.resolve()
+        self.scanned: Dict[Tuple[str, ...], Tuple[str, List[str]]] = {}
+        installed = [program, *(os.path.join(folder, name) for top in SYSTEM_HEADERS
+                                for folder, _, names in os.walk(top) for name in names)]
+        settings = [root / ".clang-tidy", *(
+            path for folder in FOLDERS for path in sorted((root / folder).rglob(".clang-tidy")))]
+        self.common = self.digest(
+            [(path, os.path.getmtime(path)) for path in sorted(installed) if os.path.exists(path)],
+            [(path.resolve(), path.read_bytes()) for path in settings])
+
+    def digest(self, *values: object) -> str:
+        return hashlib.sha256(repr(values).replace(str(self.root), "").encode()).hexdigest()
+
+    def scan(self, path: str, folders: List[str]) -> Tuple[str, List[str]]:
+        """The file's hash, and all files that its #include lines can mean, whatever #if says."""
+        key = (path, *folders)
+        if key not in self.scanned:
+            text = pathlib.Path(path).read_text(encoding="latin-1")
+            names = INCLUDE.findall(text)
+            found = [os.path.normpath(os.path.join(folder, name))
+                     for name in names for folder in (os.path.dirname(path), *folders)]
+            # An #include of a macro could mean any file, so the hash must never match.
+            self.scanned[key] = (self.digest(path, text if all(names) else os.urandom(16)),
+                                 list(filter(os.path.isfile, found)))
+        return self.scanned[key]
+
+    def of(self, source: str, arguments: List[str]) -> str:
+        line = "\0" + "\0".join(arguments)
+        folders = [os.path.join(self.root, one)
+                   for one in re.findall("\0-(?:I|isystem|iquote|idirafter)\0?([^\0]+)", line)
+                   if not one.startswith(SYSTEM_HEADERS)]
+        forced = [os.path.join(folder, name) for name in re.findall("\0-include\0([^\0]+)", line)
+                  for folder in (str(self.root), *folders)]
+        pending = [str(self.root / source), *filter(os.path.isfile, forced)]
+        hashes: Dict[str, str] = {}
+        while pending:
+            if (path := pending.pop()) not in hashes:
+                hashes[path], included = self.scan(path, folders)
+                pending += included
+        return self.digest(self.common, arguments, sorted(hashes.values()))
 
 
 def new_files(root: pathlib.Path, ending: str) -> List[str]:
@@ -77,13 +130,27 @@ def lint_c(program: str, root: pathlib.Path, build: pathlib.Path, is_long: bool)
     files = [path for path in new_files(root, ".c") if path in flags]
     full = files if is_long else recently_changed(root, files)
     print("%d new sources, %d of them with the analyzer's full budget" % (len(files), len(full)))
+    inputs, unchanged = Inputs(program, root), []
 
     def check(path: str) -> bool:
         budget = [] if path in full else SHORT_ANALYSIS
-        return run([program, "--quiet", *budget, path, "--", *flags[path]], root)
+        arguments = ["--quiet", *budget, path, "--", *flags[path]]
+        digest, record = inputs.of(path, arguments), CACHE / ("short" if budget else "full") / path
+        with contextlib.suppress(OSError):
+            if record.read_text(encoding="ascii") == digest:
+                unchanged.append(path)
+                return True
+        if not run([program, *arguments], root):
+            return False
+        with contextlib.suppress(OSError):  # Only root may write to the default directory.
+            record.parent.mkdir(parents=True, exist_ok=True)
+            record.write_text(digest, encoding="ascii")
+        return True
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        return all(list(pool.map(check, files)))
+        results = list(pool.map(check, files))
+    print("%d had already passed with the same inputs" % len(unchanged))
+    return all(results)
 
 
 def check_types(program: str, root: pathlib.Path) -> bool:
