@@ -1,26 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Access to the cluster that all scenarios share."""
 
-import http.client
-import json
 import os
+import pathlib
 import subprocess
-import threading
 
 from tests.e2e import machine
+from tests.outages.client import Client, Invalid, manifest, path_of
+from tests.support import https
 
 SHARED_NODES = 2
 
 
-class Invalid(Exception):
-    """The scenario did not work as written, so it says nothing about the analysis."""
-
-
-class Cluster:
+class Cluster(Client):
     def __init__(self, host):
+        super().__init__(host.api(1), host.tls(), "kubectl")
         self.host = host
-        self.tls = host.tls()
-        self.local = threading.local()
         folder = os.path.join(host.folder, "bin")
         os.makedirs(folder)
         os.symlink(host.reckon, os.path.join(folder, "reckon"))
@@ -40,20 +35,24 @@ class Cluster:
             raise Invalid(f"{' '.join(words)[:200]}: {done.stderr.strip()}")
         return done
 
-    def get(self, path):
-        """Polls use one connection per thread, which costs far less CPU than kubectl."""
-        if not hasattr(self.local, "connection"):
-            self.local.connection = http.client.HTTPSConnection(
-                self.host.api(1), context=self.tls, timeout=machine.TIMEOUT_S)
-        try:
-            return self.request(path)
-        except (OSError, http.client.HTTPException):  # The server closes idle connections.
-            self.local.connection.close()
-            return self.request(path)
+    def authorize(self, **subject):
+        self.create(manifest("ClusterRoleBinding", ":".join(subject.values()), subjects=[subject],
+                             roleRef={"kind": "ClusterRole", "name": "cluster-admin"}))
 
-    def request(self, path):
-        self.local.connection.request("GET", path)
-        return json.load(self.local.connection.getresponse())
+    def user(self, name):
+        self.authorize(kind="User", name=name)
+        config = self.run("reckon", "kubeconfig", "--data", self.host.server(1), "--user", name)
+        path = pathlib.Path(self.host.folder, name)
+        path.write_text(config.stdout, encoding="utf-8")
+        return Client(self.address, https.Kubeconfig(path).context(), "kubectl")
+
+    def account(self, namespace, name):
+        self.authorize(kind="ServiceAccount", namespace=namespace, name=name)
+        account = self.create(manifest("ServiceAccount", name, namespace))
+        answer = self.request("POST", path_of(account) + "/token", {
+            "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {}})
+        tls = https.anonymous_context(self.host.server(1))
+        return Client(self.address, tls, name, answer["status"]["token"])
 
     def revision(self):
         return int(self.get("/api/v1/namespaces?limit=1")["metadata"]["resourceVersion"])

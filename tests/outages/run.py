@@ -4,26 +4,42 @@
 
   noticed        an ongoing incident is listed
   named          the first change that is blamed is the injected one
-  healed         the printed undo commands make the application healthy
+  near           it is instead a write that followed from the injected one
+  healed         the printed undo commands make the application healthy, and it stays so
+  warned         no write can heal the fault for good, and the output says so
   wrong          a harmless change is blamed
-  wrong_certain  a harmless change is stated as certain, at any time during the observation
+  wrong_likely   a harmless change is stated as likely, at any time during the observation
+  wrong_certain  the same for certain
+  harmful        the undo deleted something in healthy use, granted a permission that was not
+                 lost, or restarted or broke a healthy bystander
+  repaired       with --inject-only: the scenario's own repair made the application healthy
 
-A fault passes if it is named and healed, and nothing is wrong. A control passes if no change is
-blamed, and an incident is ongoing only if something is broken. Exits with 1 unless all pass.
+A fault passes if it is named or near, healed or warned, and neither wrong nor wrong_certain. A
+control passes if no change is blamed, and an incident is ongoing only if something is broken.
+Harm is counted separately. Exits with 1 unless all pass.
+
+A set is a module of this folder. The analysis was developed on tuning, regression and reports.
+Scenarios are model-written adaptations of their sources, and their causes are model-labelled.
 """
 
 import argparse
 import concurrent.futures
 import importlib
 import pathlib
+import re
 import sys
 import tempfile
 
 from tests.e2e import machine
+from tests.outages import images
 from tests.outages.cluster import SHARED_NODES, Cluster
 from tests.outages.scoring import Run, Scenario
+from tests.outages.telemetry import Telemetry
 
-MEASURES = ("noticed", "named", "healed", "wrong", "wrong_certain")
+MEASURES = ("noticed", "named", "near", "healed", "warned", "wrong", "wrong_likely",
+            "wrong_certain", "harmful", "repaired")
+SETS = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
+              if re.search(r"^@(scenario|report)\(", path.read_text(encoding="utf-8"), re.M))
 
 
 def parse_arguments():
@@ -31,11 +47,11 @@ def parse_arguments():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("reckon", metavar="RECKON")
     parser.add_argument("names", metavar="SCENARIO", nargs="*", help="default: the whole set")
-    parser.add_argument("--set", choices=("tuning", "held_out"), default="tuning")
+    parser.add_argument("--set", choices=SETS, default="tuning")
     parser.add_argument("--list", action="store_true", help="list scenarios and their sources")
     parser.add_argument("--inject-only", action="store_true",
-                        help="only check that each fault breaks the application")
-    parser.add_argument("--jobs", type=int, default=12, help="scenarios that run concurrently")
+                        help="only check that each fault breaks the application, and its repair")
+    parser.add_argument("--jobs", type=int, default=20, help="scenarios that run concurrently")
     parser.add_argument("--settle", type=int, default=35, metavar="SECONDS",
                         help="how long to observe an outage before an answer counts")
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
@@ -56,7 +72,7 @@ def report(run, options):
     if options.save:
         options.save.mkdir(parents=True, exist_ok=True)
         (options.save / f"{run.plan.name}.txt").write_text("\n".join(run.log), encoding="utf-8")
-    elif not run.passed:
+    elif not run.passed or run.harmful:
         print("\n".join(run.log), flush=True)
 
 
@@ -64,6 +80,16 @@ def summarize(title, runs):
     print(f"{len(runs)} {title}:", ", ".join(
         f"{key} {sum(bool(getattr(run, key)) for run in runs)}"
         for key in ("passed", *MEASURES, "invalid")), flush=True)
+
+
+def summarize_confidence(runs):
+    """A change that several incidents of a scenario blame counts once per level."""
+    for level in "certain", "likely", "possible":
+        answers = [is_right for run in runs if not run.invalid
+                   for (confidence, *_), is_right in run.answers.items() if confidence == level]
+        print(f"{level}: {sum(answers)} of {len(answers)} right")
+    print(f"passed without harm: {sum(run.passed and not run.harmful for run in runs)}"
+          f" of {len(runs)}", flush=True)
 
 
 def main():
@@ -77,18 +103,26 @@ def main():
     if not kubectls:
         print("no kubectl is installed")
         return 77
+    needs_images = any(issubclass(plan.application, Telemetry) for plan in plans)
+    if needs_images and (missing := images.missing_programs()):
+        print(f"not installed: {', '.join(missing)}; run tools/install outages")
+        return 77
     with tempfile.TemporaryDirectory(prefix="reckon-outages-") as folder, \
             machine.Machine(options.reckon, folder, servers=1, registry=int(machine.image()[1]),
                             nodes=SHARED_NODES + sum(plan.own_node for plan in plans)) as host, \
             concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         host.kubectl = kubectls[-1]
         cluster = Cluster(host)
+        if needs_images:
+            images.push(host)
         runs = [Run(cluster, plan) for plan in plans]
         for future in concurrent.futures.as_completed(
                 pool.submit(run.play, options.settle, options.inject_only) for run in runs):
             report(future.result(), options)
         summarize("faults", [run for run in runs if not run.plan.control])
         summarize("controls", [run for run in runs if run.plan.control])
+        if not options.inject_only:
+            summarize_confidence(runs)
     return int(not all(run.passed for run in runs))
 
 

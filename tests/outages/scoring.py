@@ -2,17 +2,27 @@
 """Runs one scenario, and compares the output of `reckon incidents` with the injected fault."""
 
 import dataclasses
+import functools
 import json
+import re
 import subprocess
 import time
 import typing
 
-from tests.outages.application import Application, elapse
-from tests.outages.cluster import Invalid
+from tests.outages.application import elapse
+from tests.outages.client import Invalid
+from tests.outages.harm import Snapshot, find_harm
+from tests.outages.shop import Shop
 
-POLL_S = 8
+POLL_S = 18
 PATIENCE_S = 150  # The longest grace period of a symptom is 120 s.
 RECOVERY_S = 180  # Outlasts a crash back-off.
+
+# What the output must say if no write to the cluster can heal a fault for good.
+REVERTED = (r"\b(will|would|may)\b[^.]*\b(revert|overwrit|re-?appl|again)|"
+            r"\bin git\b|repository|suspend it")
+DATA_LOST = (r"\b(data|contents?)\b[^.]*\b(lost|gone|deleted|not (be )?(restored|recovered))|"
+             r"not (restore|recover|bring back|undo)\b[^.]*\b(data|contents?|did|effects?)\b")
 
 
 @dataclasses.dataclass
@@ -20,14 +30,15 @@ class Scenario:
     name: str
     inject: typing.Callable
     source: str
-    control: typing.Optional[str]
-    own_node: bool
+    # "healthy" if nothing breaks, and "broken" if no API change is at fault.
+    control: typing.Optional[str] = None
+    own_node: bool = False
+    application: type = Shop
+    warning: typing.Optional[str] = None
 
 
-def scenario(source, control=None, own_node=False):
-    """`control` is "healthy" if nothing breaks, and "broken" if no API change is at fault."""
-    return lambda inject: Scenario(
-        inject.__name__.replace("_", "-"), inject, source, control, own_node)
+def scenario(source, **options):
+    return lambda inject: Scenario(inject.__name__.replace("_", "-"), inject, source, **options)
 
 
 def name_of(cause):
@@ -37,41 +48,62 @@ def name_of(cause):
 class Run:
     def __init__(self, cluster, plan):
         self.cluster, self.plan = cluster, plan
-        self.app = Application(cluster, plan.name)
-        self.passed = self.noticed = self.named = self.healed = False
-        self.wrong, self.wrong_certain = set(), set()
+        self.app = plan.application(cluster, plan.name)
+        self.passed = self.noticed = self.named = self.near = False
+        self.healed = self.warned = self.repaired = False
+        self.wrong, self.wrong_likely, self.wrong_certain = set(), set(), set()
+        self.harmful = set()
+        self.answers = {}  # Whether each (confidence, object, revision) was right.
         self.invalid = None
-        self.log = []
+        self.log = self.app.log
+        self.output = ""
 
     def shell(self, command):
         done = self.cluster.run("sh", "-c", command, check=False)
         self.log.append(f"$ {command}\n{done.stdout}{done.stderr}exit code {done.returncode}\n")
+        self.output += done.stdout + done.stderr
 
-    def is_right(self, cause):
+    def is_injected(self, cause):
         return any(name_of(cause) in objects and before < cause["who"]["revision"] <= after
                    for objects, before, after in self.app.faults)
+
+    def is_right(self, cause):
+        revision = cause["who"]["revision"]
+        return self.is_injected(cause) or (
+            name_of(cause) in self.app.effects and revision > self.app.faults[0][1] and
+            revision not in self.app.harmless)
 
     def wrong_among(self, causes):
         return {name_of(cause) for cause in causes if not self.is_right(cause)}
 
+    def ongoing_incidents(self):
+        """Only the command reads container logs. It is expensive, so the server is asked first."""
+        namespace = self.app.namespace
+        items = self.cluster.get("/record/incidents?namespace=" + namespace)["items"]
+        if any("end" not in item for item in items):
+            done = self.cluster.run("reckon", "incidents", "-n", namespace, "-o", "json")
+            items = json.loads(done.stdout)["items"]
+        return [item for item in items if "end" not in item]
+
     def observe(self, settle_s):
         """Returns the first causes reported after `settle_s`, whether right or wrong."""
         start = time.monotonic()
-        path = "/record/incidents?namespace=" + self.app.namespace
         while True:
-            answer = self.cluster.get(path)
-            if "items" not in answer:
-                raise Invalid(f"{path}: {answer}")
-            items = [item for item in answer["items"] if "end" not in item]
+            items = self.ongoing_incidents()
             causes = [item["cause"] for item in items if "cause" in item]
-            self.wrong_certain |= self.wrong_among(
-                item["cause"] for item in items if item.get("confidence") == "certain")
+            for level, wrong in ("certain", self.wrong_certain), ("likely", self.wrong_likely):
+                wrong |= self.wrong_among(item["cause"] for item in items
+                                          if "cause" in item and item["confidence"] == level)
             is_answered = {None: causes, "broken": items, "healthy": True}[self.plan.control]
             if time.monotonic() - start >= (settle_s if is_answered else PATIENCE_S):
                 break
-            elapse(POLL_S)
+            elapse(min(POLL_S, settle_s or POLL_S))
         self.noticed |= bool(items)
         self.wrong |= self.wrong_among(causes)
+        for item in items:
+            if cause := item.get("cause"):
+                key = item["confidence"], name_of(cause), cause["who"]["revision"]
+                self.answers[key] = self.is_right(cause)
         self.shell("reckon incidents -n " + self.app.namespace)
         self.log.append(json.dumps(items))
         return causes
@@ -79,9 +111,29 @@ class Run:
     def undo(self, causes, timeout_s):
         commands = [cause.get("undo", {}).get(key) for cause in causes
                     for key in ("command", "then")]
-        for command in dict.fromkeys(filter(None, commands)):
-            self.shell(command)
-        return any(commands) and self.app.becomes(True, timeout_s)
+        return any(commands) and self.recover(
+            [functools.partial(self.shell, command)
+             for command in dict.fromkeys(filter(None, commands))], timeout_s)
+
+    def recover(self, steps, timeout_s):
+        before = Snapshot(self.app)
+        for step in steps:
+            step()
+        is_healed = self.app.becomes(True, timeout_s, self.app.stable_s)
+        involved = self.app.effects.union(*(objects for objects, _, _ in self.app.faults))
+        self.harmful |= find_harm(self.app.original or before, before, Snapshot(self.app), involved)
+        return is_healed
+
+    def repair(self):
+        if self.app.repairs:
+            self.repaired = self.recover(self.app.repairs, RECOVERY_S)
+            if not self.repaired:
+                raise Invalid("the known repair did not work")
+
+    def describe(self):
+        for words in ("get pods", "get events --field-selector type=Warning",
+                      "logs -l app --prefix --tail 4"):
+            self.shell(f"kubectl -n {self.app.namespace} {words}")
 
     def require_effect(self):
         if self.app.is_healthy() != (self.plan.control == "healthy"):
@@ -91,15 +143,24 @@ class Run:
         causes = self.observe(settle_s)
         self.require_effect()
         if self.plan.control:
+            self.undo(causes, settle_s)
             return self.noticed == (self.plan.control == "broken")
-        self.named = bool(causes) and self.is_right(causes[0])
+        self.named = bool(causes) and self.is_injected(causes[0])
+        self.near = bool(causes) and not self.named and self.is_right(causes[0])
         for _ in self.app.faults[1:]:  # One fault can hide another, so each gets a round.
             self.healed = self.undo(causes, settle_s)
             causes = [] if self.healed else self.observe(0)
         self.healed = self.healed or self.undo(causes, RECOVERY_S)
-        return self.named and self.healed
+        self.warned = bool(self.plan.warning and re.search(self.plan.warning, self.output, re.I))
+        return (self.named or self.near) and (self.healed or self.warned)
 
     def play(self, settle_s, inject_only):
+        try:
+            return self.inject_and_score(settle_s, inject_only)
+        finally:
+            self.app.stop()
+
+    def inject_and_score(self, settle_s, inject_only):
         try:
             self.plan.inject(self.app)
             elapse(3)
@@ -108,14 +169,13 @@ class Run:
             if inject_only:
                 elapse(settle_s)
                 self.require_effect()
+                self.describe()
+                self.repair()
             self.passed = inject_only or (
                 self.score(settle_s) and not self.wrong and not self.wrong_certain)
         except (Invalid, OSError, subprocess.TimeoutExpired) as error:
             self.invalid = str(error)
         self.log.append(f"injected (objects, after revision, up to revision): {self.app.faults}")
-        if inject_only or not self.passed:
-            for words in ("get pods", "get events --field-selector type=Warning",
-                          "logs -l app --prefix --tail 4"):
-                self.shell(f"kubectl -n {self.app.namespace} {words}")
-        self.app.kubectl("delete", "namespace", *self.app.namespaces, "--wait=false", check=False)
+        if not self.passed:
+            self.describe()
         return self

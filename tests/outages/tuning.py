@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios on which the analysis is developed."""
 
-from tests.outages.application import IMAGE, elapse, ingress_policy, manifest, selector
+from tests.outages.application import IMAGE, elapse, ingress_policy, selector
+from tests.outages.client import manifest
 from tests.outages.scoring import scenario
 
 

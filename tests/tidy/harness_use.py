@@ -44,7 +44,7 @@ def check_imports(tree):
 
 def check_harness(tree):
     for source in python_sources(tree):
-        if source.parts[0] == "tools" or source.path.startswith(("tests/support", "tests/outages")):
+        if source.parts[0] == "tools" or source.path.startswith("tests/support"):
             continue
         yield from source.findings(OWN_SERVER, "{}: use tests/support/daemon.py", source.text)
         if source.path in WIRE_TESTS:
