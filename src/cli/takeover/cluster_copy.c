@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "cli/takeover/etcd_layout.h"
+#include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
@@ -18,6 +19,7 @@
 #include "state/level.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 #include "writer/admission/admission_rules.h"
 #include "writer/validation/ratchet.h"
 
@@ -320,11 +322,66 @@ static enum err read_changes(struct reading *reading, const struct object_key *a
     return err;
 }
 
+static bool has_count(struct reading *reading, uint64_t count)
+{
+    struct json_client *client = reading->copy->known.client;
+    struct bytes path = api_resource_path(&reading->resource, VIEW_NO_NAMESPACE, &reading->arena);
+
+    path = text_format(&reading->arena, "%.*s?limit=1", TEXT_OF(path));
+    return path.size > 0 && json_client_call(client, (const char *)path.base, NULL) == ERR_OK &&
+           GET_INT(&client->response, ObjectList.metadata.remainingItemCount) == (int64_t)count - 1;
+}
+
+/* A changed CRD can change how all of its objects are served. */
+static bool has_known_schema(struct reading *reading)
+{
+    const struct object *crd = view_get_named(reading->copy->known.view, "apiextensions.k8s.io",
+        "customresourcedefinitions", VIEW_NO_NAMESPACE,
+        api_resource_name(&reading->resource, &reading->arena));
+
+    return !is_custom(reading) ||
+           (crd != NULL && object_revision(crd) <= reading->copy->known.revision);
+}
+
+static enum err read_unknown(struct reading *reading, const struct object_key *all)
+{
+    struct cluster_copy *copy = reading->copy;
+    struct view_list known;
+    struct object *object;
+    uint64_t count = 0, newer = 0;
+    enum err err = view_list_resource(
+        &known, copy->known.view, all->group, all->resource, VIEW_ALL_NAMESPACES);
+
+    while (err == ERR_OK && (object = view_list_next(&known)) != NULL) {
+        count++;
+        newer += object_revision(object) > copy->known.revision;
+    }
+    if ((newer + 1) * REQUEST_COST > count || !has_known_schema(reading) ||
+        !has_count(reading, count)) {
+        return list(reading, all);
+    }
+    err = view_list_resource(
+        &known, copy->known.view, all->group, all->resource, VIEW_ALL_NAMESPACES);
+    while (err == ERR_OK && (object = view_list_next(&known)) != NULL) {
+        const struct object_key key = lookup_key(object);
+
+        if (object_revision(object) > copy->known.revision) {
+            err = list(reading, &key);
+        } else {
+            object_unref(object_map_put(&copy->objects, object_ref(object)));
+        }
+    }
+    return err;
+}
+
 static enum err read_resource(struct reading *reading, const struct api_resource *resource)
 {
     const struct object_key all = {.group = resource->group, .resource = resource->plural};
 
     reading->resource = *resource;
+    if (reading->copy->known.revision > 0) {
+        return read_unknown(reading, &all);
+    }
     return reading->previous.count > 0 && reading->keys != NULL ? read_changes(reading, &all)
                                                                 : list(reading, &all);
 }

@@ -23,6 +23,13 @@ struct cluster_copy {
     struct object_map objects; /* Secrets are not encrypted. */
     uint64_t revision;
     uint64_t first_revision; /* Without keys: no list was older than this. */
+    /* Optional, without keys: the server is known to have the objects of `view` up to `revision`.
+     * If it reports the same count for a resource, only the newer ones are fetched. */
+    struct {
+        const struct view *view;
+        uint64_t revision;
+        struct json_client *client;
+    } known;
 };
 
 /* Whether an unknown field may be dropped: newer versions add an empty status to some kinds. */

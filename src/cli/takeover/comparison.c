@@ -231,8 +231,10 @@ enum err comparison_lists(struct comparison *comparison)
 {
     struct json_client *target = comparison->target;
     AUTO(cluster_copy_deinit)
-    struct cluster_copy listed = {
-        .env = target->env, .client = target->client, .findings = comparison->findings};
+    struct cluster_copy listed = {.env = target->env,
+        .client = target->client,
+        .findings = comparison->findings,
+        .known = {comparison->expected, comparison->compared_revision, target}};
     enum err err = cluster_copy_read(&listed, comparison->keys, target->error);
 
     if (err != ERR_OK) {

@@ -17,6 +17,8 @@ struct comparison {
     struct json_client *source, *target;
     const char *target_name;
     uint64_t revision; /* The target has written objects with a higher revision itself. */
+    /* Objects up to this revision passed an earlier comparison, and may only be counted. */
+    uint64_t compared_revision;
     /* The keys of the target's etcd, or NULL. With them, an object may be missing if its key is. */
     struct etcd_keys *keys;
     enum finding severity;  /* Of a changed field or decision. Anything missing is a blocker. */

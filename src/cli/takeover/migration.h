@@ -63,6 +63,7 @@ struct migration {
     struct authority authority; /* kubeadm's keys. */
     struct json_client etcd, api;
     struct cluster_copy copy;
+    uint64_t rehearsed_revision; /* Of the copy that this process last rehearsed with, or 0. */
     /* Set during a rehearsal. */
     struct json_client rehearsal_api;
     struct rehearsal *rehearsal;

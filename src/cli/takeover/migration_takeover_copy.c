@@ -241,14 +241,8 @@ static enum err check_etcd(struct migration *migration)
 
 static enum err read_objects(struct migration *migration)
 {
-    AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
-    AUTO(buffer_deinit) struct buffer proxy_ca = {.size_max = PKI_PEM_SIZE_MAX};
-    AUTO(view_release) struct view *view = NULL;
     struct etcd_keys keys;
-    enum err err;
-
-    block(migration, read_settings(migration, &config));
-    err = etcd_list(&migration->etcd, &migration->arena, &keys);
+    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
     if (err != ERR_OK) {
         return err;
     }
@@ -258,6 +252,17 @@ static enum err read_objects(struct migration *migration)
     }
     printf("  %" PRIu64 " objects at revision %" PRIu64 "\n", migration->copy.objects.count,
         keys.revision);
+    return ERR_OK;
+}
+
+static enum err check_objects(struct migration *migration)
+{
+    AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer proxy_ca = {.size_max = PKI_PEM_SIZE_MAX};
+    AUTO(view_release) struct view *view = NULL;
+    enum err err;
+
+    block(migration, read_settings(migration, &config));
     err = cluster_copy_state(&migration->copy, buffer_bytes(&config), NULL, &view);
     if (err != ERR_OK) {
         return err;
@@ -351,7 +356,7 @@ static enum err rehearse(struct migration *migration)
 enum err takeover_check(struct migration *migration)
 {
     static const migration_fn parts[] = {read_server_config, translate_flags, check_version,
-        check_etcd, read_objects, prepare_handback, list_consequences, rehearse};
+        check_etcd, read_objects, check_objects, prepare_handback, list_consequences, rehearse};
     enum err err =
         env_dir_list(migration->env, migration->manifests, on_manifest_listed, migration);
 
@@ -437,6 +442,9 @@ enum err takeover_copy(struct migration *migration)
     }
     migration_set(migration, "etcdRevision",
         migration_format(migration, "%" PRIu64, migration->copy.revision));
-    block(migration, takeover_rehearse(migration, create_final_data));
+    block(migration, create_final_data(migration));
+    if (migration->findings.lines[FINDING_BLOCKER].count == 0) {
+        block(migration, takeover_rehearse(migration, check_objects));
+    }
     return migration_report(migration, FINDING_BLOCKER);
 }

@@ -115,6 +115,38 @@ static enum err check_ready(struct migration *migration)
     return err == ERR_OK ? json_client_call(&migration->rehearsal_api, "/readyz", NULL) : err;
 }
 
+struct copying {
+    struct env *env;
+    bool has_succeeded;
+};
+
+static void on_copied(void *data, int exit_code, int signal)
+{
+    struct copying *copying = data;
+
+    copying->has_succeeded = exit_code == 0 && signal == 0;
+    env_posix_stop(copying->env);
+}
+
+static enum err copy_final_data(struct migration *migration)
+{
+    AUTO(env_process_destroy) struct env_process *process = NULL;
+    const char *from = migration_get(migration, "dataDir"), *to = path_of(migration, "/data");
+    const char *const args[] = {"cp", "-Rp", from, to, NULL};
+    const struct env_process_options options = {.path = "cp", .args = args, .stdio = {-1, -1, 2}};
+    struct copying copying = {.env = migration->env};
+    enum err err = env_process_spawn(
+        migration->env, &options, on_copied, &copying, &process, &migration->error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    env_posix_run(migration->env);
+    return copying.has_succeeded
+               ? ERR_OK
+               : error_set(&migration->error, ERR_IO, "cannot copy %s to %s", from, to);
+}
+
 static enum err start(struct rehearsal *rehearsal)
 {
     struct migration *migration = rehearsal->migration;
@@ -123,7 +155,8 @@ static enum err start(struct rehearsal *rehearsal)
     if (err != ERR_OK) {
         return err;
     }
-    err = takeover_create_data(migration, path_of(migration, "/data"));
+    err = migration->step > 0 ? copy_final_data(migration)
+                              : takeover_create_data(migration, path_of(migration, "/data"));
     if (err != ERR_OK) {
         return err;
     }
@@ -138,6 +171,7 @@ static enum err run(struct rehearsal *rehearsal, migration_fn meanwhile)
     struct comparison comparison = {.expected = view,
         .target_name = "reckon",
         .revision = migration->copy.revision,
+        .compared_revision = migration->rehearsed_revision,
         .severity = FINDING_BLOCKER,
         .asks_only_granted =
             tree_at(&migration->progress, "settings.authorization-webhook-config-file") != NULL,
@@ -153,6 +187,7 @@ static enum err run(struct rehearsal *rehearsal, migration_fn meanwhile)
     if (err == ERR_OK) {
         err = migration_compare(migration, &comparison);
     }
+    migration->rehearsed_revision = err == ERR_OK ? migration->copy.revision : 0;
     return rehearsal->has_exited ? report_exit(migration) : err;
 }
 

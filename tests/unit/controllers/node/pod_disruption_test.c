@@ -16,9 +16,9 @@ static void assert_deleted(const char *node, const char *phase, const char *reas
     if (node != NULL) {
         crew_rig_put(&rig, node);
     }
-    crew_rig_put(
-        &rig, "{apiVersion: v1, kind: Pod, metadata: {name: a, finalizers: [a.example/b]}, spec: "
-              "{nodeName: node1, containers: [{name: c, image: i}]}, status: {phase: Running}}");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Pod, metadata: {name: a, finalizers: [a.example/b]}, spec: "
+        "{nodeName: node1, containers: [{name: c, image: i}]}, status: {phase: Running}}");
     crew_rig_wait(&rig, 41000);
     pod = crew_rig_get(&rig, "pods", "a");
     assert_string_equal(crew_rig_text(&rig, &pod, "status.phase"), phase);
