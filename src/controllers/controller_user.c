@@ -3,47 +3,40 @@
 
 #include <stdio.h>
 
-/* Controllers that have no service account in Kubernetes. */
-static const struct {
-    const char *controller, *user, *group;
-} others[] = {
-    {"crd-controller", "", NULL}, /* No user: exempt from admission, like the API server. */
-    {"default-scheduler", "system:kube-scheduler", NULL},
-    {"tokens-controller", "system:kube-controller-manager", NULL},
-    {"flowcontrol-controller", "system:apiserver", "system:masters"},
-    {"available-controller", "system:apiserver", "system:masters"},
-    {"extension-trust-publisher", "system:apiserver", "system:masters"},
-    {"kubernetes-service-controller", "system:apiserver", "system:masters"},
-    {"service-ip-repair-controller", "system:apiserver", "system:masters"},
-};
+#include "base/text.h"
+#include "controllers/roster.h"
 
-struct admission_caller controller_user_init(struct controller_user *user, const char *name)
+#define ACCOUNT_PREFIX "system:serviceaccount:kube-system:"
+
+struct admission_caller controller_user_of(
+    struct controller_user *user, const struct reactor *reactor)
 {
-    struct admission_caller caller = {
-        .groups = user->groups, .groups_count = 3, .is_controller = true};
+    struct admission_caller caller = {.groups = user->groups, .is_controller = true};
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (strcmp(name, others[i].controller) == 0) {
-            caller.user = bytes_of_string(others[i].user);
-            caller.groups_count = others[i].group != NULL ? 2 : 1;
-            user->groups[0] = bytes_of_string("system:authenticated");
-            user->groups[1] = bytes_of_string(others[i].group != NULL ? others[i].group : "");
-            return caller;
-        }
+    if (reactor->user == NULL) {
+        (void)snprintf(user->name, sizeof user->name, ACCOUNT_PREFIX "%s", reactor->name);
     }
-    (void)snprintf(user->name, sizeof user->name, "system:serviceaccount:kube-system:%s",
-        strcmp(name, "daemonset-controller") == 0 ? "daemon-set-controller" : name);
-    user->groups[0] = bytes_of_string("system:serviceaccounts");
-    user->groups[1] = bytes_of_string("system:serviceaccounts:kube-system");
-    user->groups[2] = bytes_of_string("system:authenticated");
-    caller.user = bytes_of_string(user->name);
+    caller.user = bytes_of_string(reactor->user != NULL ? reactor->user : user->name);
+    if (text_begins(caller.user, ACCOUNT_PREFIX)) {
+        user->groups[caller.groups_count++] = bytes_of_string("system:serviceaccounts");
+        user->groups[caller.groups_count++] = bytes_of_string("system:serviceaccounts:kube-system");
+    }
+    user->groups[caller.groups_count++] = bytes_of_string("system:authenticated");
+    if (text_is(caller.user, REACTOR_API_SERVER_USER)) {
+        user->groups[caller.groups_count++] = bytes_of_string("system:masters");
+    }
     return caller;
 }
 
-const char *controller_user_component(const char *name)
+struct admission_caller controller_user_init(struct controller_user *user, const char *name)
 {
-    if (strcmp(name, "disruption-controller") == 0) {
-        return "controllermanager";
+    uint32_t count;
+    const struct reactor *const *all = roster_reactors(&count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (strcmp(name, all[i]->name) == 0) {
+            return controller_user_of(user, all[i]);
+        }
     }
-    return strcmp(name, "persistent-volume-binder") == 0 ? "persistentvolume-controller" : name;
+    return controller_user_of(user, &(struct reactor){.name = name});
 }

@@ -18,10 +18,13 @@ struct controller_user {
     struct bytes groups[3];
 };
 
-/* The caller for the controller `name`; it points into `user`. */
-struct admission_caller controller_user_init(struct controller_user *user, const char *name);
+struct reactor;
 
-/* Return the source component of the controller's events, which may differ from its user name. */
-const char *controller_user_component(const char *name);
+/* The caller for a controller; it points into `user`. */
+struct admission_caller controller_user_of(
+    struct controller_user *user, const struct reactor *reactor);
+
+/* The same for a name from the log, whose controller may no longer exist. */
+struct admission_caller controller_user_init(struct controller_user *user, const char *name);
 
 #endif

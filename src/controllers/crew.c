@@ -5,7 +5,6 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "controllers/controller_user.h"
 #include "controllers/crew_impl.h"
 
 _Static_assert(SEEDED_RANDOM_SEED_SIZE == ORIGIN_SEED_SIZE, "an entry keeps the seed");
@@ -370,7 +369,8 @@ static enum err make_station(struct crew *crew, const struct reactor *reactor)
     list_init(&station->ready);
     map_init(&station->tasks, seed, CREW_TASKS_MAX);
     crew->stations_count++;
-    return recorder_create(controller_user_component(reactor->name), seed, &station->recorder);
+    return recorder_create(
+        reactor->component != NULL ? reactor->component : reactor->name, seed, &station->recorder);
 }
 
 enum err crew_create(const struct reactor *const *reactors, uint32_t count,

@@ -57,5 +57,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reaction_decide(out_reaction, DECISION_DELETE, object_doc_kind(&key), event);
 }
 
-const struct reactor event_expiry_reactor = {
-    .name = "event-ttl-controller", .version = 1, .on_change = on_change, .react = react};
+const struct reactor event_expiry_reactor = {.name = "event-ttl-controller",
+    .version = 1,
+    .simulation = REACTOR_SKIPPED,
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

@@ -482,5 +482,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return has_finalizer(&looking.doc, FOREGROUND) ? wait_for_dependents(&looking) : ERR_OK;
 }
 
-const struct reactor garbage_reactor = {
-    .name = "generic-garbage-collector", .version = 4, .on_change = on_change, .react = react};
+const struct reactor garbage_reactor = {.name = "generic-garbage-collector",
+    .version = 4,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

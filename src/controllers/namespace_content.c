@@ -355,5 +355,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         out_reaction, DECISION_UPDATE, builtin_kind(KIND_NAMESPACE), emptying.namespace);
 }
 
-const struct reactor namespace_content_reactor = {
-    .name = "namespace-controller", .version = 4, .on_change = on_change, .react = react};
+const struct reactor namespace_content_reactor = {.name = "namespace-controller",
+    .version = 4,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

@@ -159,6 +159,7 @@ static enum err make_certificate(const struct reactor_input *input, struct react
 
 const struct reactor root_certificate_reactor = {.name = "root-ca-cert-publisher",
     .version = 2,
+    .simulation = REACTOR_SKIPPED,
     .on_change = on_certificate_change,
     .measure = measure_certificate,
     .react = make_certificate};

@@ -374,6 +374,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor node_health_reactor = {.name = "node-controller",
     .version = 3,
+    .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .on_heard = on_heard,
     .react = react};

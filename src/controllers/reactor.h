@@ -12,8 +12,7 @@
  * lose.
  *
  * Owner    reactors are constants; input and reaction belong to the crew.
- * Thread   the crew's: a reactor may think for long, and touches nothing but its input. Its keys
- *          are reconciled in parallel unless it has forget().
+ * Thread   the crew's: a reactor may think for long, and touches nothing but its input.
  * Promise  react() is a function of its input: the same view, key, time and chance give the same
  *          decisions.
  */
@@ -111,9 +110,29 @@ struct reaction {
     uint64_t again_ms; /* Look at the key again at this wall-clock time; 0: when it is touched. */
 };
 
+/* How the simulation behind a rollback plan runs a controller. Each group has its own clock. */
+enum reactor_simulation {
+    /* With a stopped clock, because schedules and TTLs would fire regardless of the plan. */
+    REACTOR_FROZEN,
+    /* With a clock that jumps ahead, for a controller that only waits for time to pass. */
+    REACTOR_JUMPING,
+    /* After all others, which is the worst case if its timing is unpredictable. */
+    REACTOR_LATE,
+    /* Not at all: it needs heartbeats, or only maintains objects that a plan does not list. */
+    REACTOR_SKIPPED
+};
+
+#define REACTOR_API_SERVER_USER "system:apiserver"
+
 struct reactor {
     const char *name; /* Its service identity: "replicaset-controller". */
     uint32_t version; /* Named in the causes of its entries; counts up when decisions change. */
+    /* Its user in admission and audit events, as in Kubernetes. NULL: the service account `name` in
+     * kube-system. "": none, which exempts it from admission. */
+    const char *user;
+    const char *component; /* The source of its events; NULL: `name`. */
+    enum reactor_simulation simulation;
+    bool is_api_server; /* Part of kube-apiserver's work, so it also runs in `reckon envtest`. */
     /* Touch what `change` makes worth looking at. `kind` is that of the object (in its stored
      * version). Called with before == NULL for everything there is when a server begins to lead. */
     void (*on_change)(const struct change *change, const struct schema_kind *kind,

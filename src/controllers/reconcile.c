@@ -24,7 +24,7 @@ static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t cou
         .on_chance_wanted = on_chance_wanted,
         .data = &reconcile->seeded_random,
         .arena = reconcile->input.arena,
-        .caller = controller_user_init(&user, reconcile->reactor->name),
+        .caller = controller_user_of(&user, reconcile->reactor),
         .report = &reconcile->report,
         .webhook_cache = reconcile->webhook_cache,
         .decrypter = reconcile->decrypter,

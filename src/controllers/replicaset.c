@@ -378,5 +378,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return replicaset_keep(input, builtin_kind(KIND_REPLICA_SET), out_reaction);
 }
 
-const struct reactor replicaset_reactor = {
-    .name = "replicaset-controller", .version = 2, .on_change = on_change, .react = react};
+const struct reactor replicaset_reactor = {.name = "replicaset-controller",
+    .version = 2,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

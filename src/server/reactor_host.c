@@ -610,14 +610,17 @@ void reactor_host_follow(struct reactor_host *host)
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-static const struct reactor *const *api_controllers(uint32_t *out_count)
+static uint32_t select_controllers(bool is_api_only, const struct reactor **out_reactors)
 {
-    static const struct reactor *const reactors[] = {&api_endpoint_reactor, &crd_cleanup_reactor,
-        &event_expiry_reactor, &extension_trust_reactor, &flowcontrol_reactor,
-        &registration_reactor, &service_ip_gc_reactor, &suspension_expiry_reactor};
+    uint32_t count, selected = 0;
+    const struct reactor *const *all = roster_reactors(&count);
 
-    *out_count = sizeof reactors / sizeof reactors[0];
-    return reactors;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_api_only || all[i]->is_api_server) {
+            out_reactors[selected++] = all[i];
+        }
+    }
+    return selected;
 }
 
 enum err reactor_host_create(
@@ -625,9 +628,8 @@ enum err reactor_host_create(
 {
     struct reactor_host *host = calloc(1, sizeof *host);
     uint8_t seed[SIPHASH_KEY_SIZE];
-    uint32_t count;
-    const struct reactor *const *reactors =
-        options->is_api_only ? api_controllers(&count) : roster_reactors(&count);
+    const struct reactor *reactors[CREW_REACTORS_MAX];
+    uint32_t count = select_controllers(options->is_api_only, reactors);
     enum err err;
 
     if (host == NULL) {

@@ -64,5 +64,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return err;
 }
 
-const struct reactor resource_quota_reactor = {
-    .name = "resourcequota-controller", .version = 1, .on_change = on_change, .react = react};
+const struct reactor resource_quota_reactor = {.name = "resourcequota-controller",
+    .version = 1,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

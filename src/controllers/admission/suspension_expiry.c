@@ -36,5 +36,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reaction_delete(out_reaction, KIND_ADMISSION_SUSPENSION, suspension);
 }
 
-const struct reactor suspension_expiry_reactor = {
-    .name = "admission-suspension-cleaner", .version = 1, .on_change = on_change, .react = react};
+const struct reactor suspension_expiry_reactor = {.name = "admission-suspension-cleaner",
+    .version = 1,
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

@@ -131,6 +131,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor extension_trust_reactor = {.name = "extension-trust-publisher",
     .version = 1,
+    .user = REACTOR_API_SERVER_USER,
+    .is_api_server = true,
     .on_change = on_change,
     .measure = measure,
     .react = react};

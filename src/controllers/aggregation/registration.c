@@ -182,5 +182,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reaction_update(out_reaction, &tree, KIND_API_SERVICE, after);
 }
 
-const struct reactor registration_reactor = {
-    .name = "available-controller", .version = 2, .on_change = on_change, .react = react};
+const struct reactor registration_reactor = {.name = "available-controller",
+    .version = 2,
+    .user = REACTOR_API_SERVER_USER,
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

@@ -76,5 +76,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reaction_delete(out_reaction, KIND_SECRET, secret);
 }
 
-const struct reactor account_secret_reactor = {
-    .name = "tokens-controller", .version = 1, .on_change = on_change, .react = react};
+const struct reactor account_secret_reactor = {.name = "tokens-controller",
+    .version = 1,
+    .user = "system:kube-controller-manager",
+    .on_change = on_change,
+    .react = react};

@@ -60,5 +60,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor signing_expiry_reactor = {.name = "certificatesigningrequest-cleaner",
     .version = 1,
+    .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -134,5 +134,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reaction_update(out_reaction, &tree, KIND_CUSTOM_RESOURCE_DEFINITION, doc);
 }
 
-const struct reactor crd_cleanup_reactor = {
-    .name = "crd-controller", .version = 2, .on_change = on_change, .react = react};
+const struct reactor crd_cleanup_reactor = {.name = "crd-controller",
+    .version = 2,
+    .user = "",
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

@@ -653,5 +653,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reconcile(&round, object);
 }
 
-const struct reactor daemonset_reactor = {
-    .name = "daemonset-controller", .version = 4, .on_change = on_change, .react = react};
+const struct reactor daemonset_reactor = {.name = "daemonset-controller",
+    .version = 4,
+    .user = "system:serviceaccount:kube-system:daemon-set-controller",
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

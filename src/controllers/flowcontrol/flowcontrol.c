@@ -134,5 +134,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
                                              : write_status(input, &tree, out_reaction);
 }
 
-const struct reactor flowcontrol_reactor = {
-    .name = "flowcontrol-controller", .version = 1, .on_change = on_change, .react = react};
+const struct reactor flowcontrol_reactor = {.name = "flowcontrol-controller",
+    .version = 1,
+    .user = REACTOR_API_SERVER_USER,
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

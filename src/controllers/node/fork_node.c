@@ -93,5 +93,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return update_status(input, object, &pod, true, out_reaction);
 }
 
-const struct reactor fork_node_reactor = {
-    .name = "fork-node", .version = 2, .on_change = on_change, .react = react};
+const struct reactor fork_node_reactor = {.name = "fork-node",
+    .version = 2,
+    .simulation = REACTOR_SKIPPED,
+    .on_change = on_change,
+    .react = react};

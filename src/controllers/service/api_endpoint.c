@@ -332,5 +332,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return delete_unused_slices(input, &servers, out_reaction);
 }
 
-const struct reactor api_endpoint_reactor = {
-    .name = "kubernetes-service-controller", .version = 2, .on_change = on_change, .react = react};
+const struct reactor api_endpoint_reactor = {.name = "kubernetes-service-controller",
+    .version = 2,
+    .user = REACTOR_API_SERVER_USER,
+    .simulation = REACTOR_SKIPPED,
+    .is_api_server = true,
+    .on_change = on_change,
+    .react = react};

@@ -181,5 +181,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return endpoint_object_decide(&set, out_reaction);
 }
 
-const struct reactor endpoint_reactor = {
-    .name = "endpointslice-controller", .version = 4, .on_change = on_change, .react = react};
+const struct reactor endpoint_reactor = {.name = "endpointslice-controller",
+    .version = 4,
+    .simulation = REACTOR_SKIPPED,
+    .on_change = on_change,
+    .react = react};

@@ -236,5 +236,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor endpoint_mirror_reactor = {.name = "endpointslicemirroring-controller",
     .version = 1,
+    .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -80,6 +80,8 @@ static enum err release_address(const struct reactor_input *input, struct reacti
 
 const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
     .version = 2,
+    .user = REACTOR_API_SERVER_USER,
+    .is_api_server = true,
     .on_change = on_service_changed,
     .react = release_address};
 

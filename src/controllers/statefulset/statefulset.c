@@ -583,5 +583,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return reconcile(&pass, object);
 }
 
-const struct reactor statefulset_reactor = {
-    .name = "statefulset-controller", .version = 6, .on_change = on_change, .react = react};
+const struct reactor statefulset_reactor = {.name = "statefulset-controller",
+    .version = 6,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

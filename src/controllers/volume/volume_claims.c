@@ -354,5 +354,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
                                                     : find_volume(&pass);
 }
 
-const struct reactor volume_claims_reactor = {
-    .name = "persistent-volume-binder", .version = 4, .on_change = on_change, .react = react};
+const struct reactor volume_claims_reactor = {.name = "persistent-volume-binder",
+    .version = 4,
+    .component = "persistentvolume-controller",
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

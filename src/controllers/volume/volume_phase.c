@@ -180,5 +180,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
                : reaction_decide(out_reaction, DECISION_UPDATE, kind, doc);
 }
 
-const struct reactor volume_phase_reactor = {
-    .name = "persistent-volume-controller", .version = 1, .on_change = on_change, .react = react};
+const struct reactor volume_phase_reactor = {.name = "persistent-volume-controller",
+    .version = 1,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

@@ -308,5 +308,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return write_status(&tally, out_reaction);
 }
 
-const struct reactor disruption_reactor = {
-    .name = "disruption-controller", .version = 5, .on_change = on_change, .react = react};
+const struct reactor disruption_reactor = {.name = "disruption-controller",
+    .version = 5,
+    .component = "controllermanager",
+    .on_change = on_change,
+    .react = react};

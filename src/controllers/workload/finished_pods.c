@@ -139,6 +139,7 @@ static enum err react(const struct reactor_input *input, struct reaction *reacti
 
 const struct reactor finished_pods_reactor = {.name = "finished-pod-collector",
     .version = 2,
+    .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react,
     .forget = free};

@@ -22,5 +22,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     return replicaset_keep(input, builtin_kind(KIND_REPLICATION_CONTROLLER), out_reaction);
 }
 
-const struct reactor replicationcontroller_reactor = {
-    .name = "replication-controller", .version = 2, .on_change = on_change, .react = react};
+const struct reactor replicationcontroller_reactor = {.name = "replication-controller",
+    .version = 2,
+    .simulation = REACTOR_JUMPING,
+    .on_change = on_change,
+    .react = react};

@@ -26,29 +26,8 @@ enum {
     CLOCK_JUMP_MS = 24 * 3600 * 1000 /* Skips minReadySeconds and every back-off. */
 };
 
-/* The controllers run in three groups, each with its own clock. */
-enum group {
-    GROUP_JUMPING, /* Controllers that only wait for time to pass. Their clock jumps ahead. */
-    /* Controllers with schedules or TTLs. Their clock is stopped, because those would fire
-     * regardless of the plan. */
-    GROUP_FROZEN,
-    /* Autoscalers. Their timing is unpredictable, so they run last, which is the worst case. */
-    GROUP_LATE,
-    GROUPS
-};
-
-static const struct reactor *const late[] = {&autoscaler_reactor};
-
-static const struct reactor *const jumping[] = {&rollback_simulation_node, &daemonset_reactor,
-    &deployment_reactor, &garbage_reactor, &namespace_content_reactor, &replicaset_reactor,
-    &replicationcontroller_reactor, &resource_quota_reactor, &scheduler_reactor,
-    &statefulset_reactor, &volume_claims_reactor, &volume_phase_reactor};
-
-/* Controllers that are not simulated: they need heartbeats, or only maintain derived objects that a
- * plan does not list. */
-static const struct reactor *const skipped[] = {&api_endpoint_reactor, &endpoint_reactor,
-    &endpoint_mirror_reactor, &event_expiry_reactor, &finished_pods_reactor, &fork_node_reactor,
-    &node_health_reactor, &root_certificate_reactor, &signing_expiry_reactor};
+/* The groups of controllers, in the order in which they run. */
+enum group { GROUP_JUMPING, GROUP_FROZEN, GROUP_LATE, GROUPS };
 
 /* A controller's command that has not been applied yet. */
 struct pending {
@@ -64,7 +43,6 @@ struct rollback_simulation {
     struct secret_decrypter decrypter;
     struct crew *crews[GROUPS];
     uint64_t clocks_ms[GROUPS];
-    const struct reactor *frozen[CREW_REACTORS_MAX];
     struct seeded_random random;
     struct list pending;
     struct object_map woken; /* Existing objects already queued for the controllers. */
@@ -345,44 +323,35 @@ static bool run_group(struct rollback_simulation *simulation, enum group group)
 
 /* -- Life cycle -------------------------------------------------------------------------------- */
 
-static bool is_among(const struct reactor *reactor, const struct reactor *const *list, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (list[i] == reactor) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err start_controllers(struct rollback_simulation *simulation, uint64_t now_ms)
 {
-    enum { JUMPING = sizeof jumping / sizeof jumping[0] };
-    uint32_t count, frozen_count = 0;
+    static const enum reactor_simulation kinds[GROUPS] = {[GROUP_JUMPING] = REACTOR_JUMPING,
+        [GROUP_FROZEN] = REACTOR_FROZEN,
+        [GROUP_LATE] = REACTOR_LATE};
+    uint32_t count;
     const struct reactor *const *all = roster_reactors(&count);
-    enum err err;
 
-    for (uint32_t i = 0; i < count; i++) {
-        if (!is_among(all[i], jumping, JUMPING) && all[i] != late[0] &&
-            !is_among(all[i], skipped, sizeof skipped / sizeof skipped[0])) {
-            simulation->frozen[frozen_count++] = all[i];
+    for (int group = 0; group < GROUPS; group++) {
+        const struct reactor *members[CREW_REACTORS_MAX + 1];
+        uint32_t size = 0;
+        enum err err;
+
+        if (group == GROUP_JUMPING) {
+            members[size++] = &rollback_simulation_node;
         }
+        for (uint32_t i = 0; i < count; i++) {
+            if (all[i]->simulation == kinds[group]) {
+                members[size++] = all[i];
+            }
+        }
+        err = crew_create(members, size, &ops, simulation, &simulation->crews[group]);
+        if (err != ERR_OK) {
+            return err;
+        }
+        crew_begin_dry_run(simulation->crews[group]);
+        simulation->clocks_ms[group] = now_ms;
     }
-    err = crew_create(jumping, JUMPING, &ops, simulation, &simulation->crews[GROUP_JUMPING]);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = crew_create(
-        simulation->frozen, frozen_count, &ops, simulation, &simulation->crews[GROUP_FROZEN]);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = crew_create(late, 1, &ops, simulation, &simulation->crews[GROUP_LATE]);
-    for (int i = 0; err == ERR_OK && i < GROUPS; i++) {
-        crew_begin_dry_run(simulation->crews[i]);
-        simulation->clocks_ms[i] = now_ms;
-    }
-    return err;
+    return ERR_OK;
 }
 
 enum err rollback_simulation_create(struct view *now, const struct operation *operations,
