@@ -309,7 +309,7 @@ void server_command_serve(struct env *env, const struct arguments *arguments,
     if (incident_flags_load(&incidents, env, arguments, error) != ERR_OK) {
         return;
     }
-    if (options.is_fork && incidents.settings.webhook != NULL) {
+    if (options.is_fork && incidents.settings.webhooks_count > 0) {
         (void)error_set(error, ERR_INVALID, "--incident-webhook: forks send no alerts");
         return;
     }

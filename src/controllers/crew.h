@@ -103,7 +103,7 @@ struct crew_ops {
     void (*on_event)(void *data, const struct reactor_event *event);
 };
 
-/* `reactors` stay; at most CREW_REACTORS_MAX. ERR_NO_MEMORY. */
+/* The reactors stay, the array need not; at most CREW_REACTORS_MAX. ERR_NO_MEMORY. */
 MUST_USE enum err crew_create(const struct reactor *const *reactors, uint32_t count,
     const struct crew_ops *ops, void *data, struct crew **out_crew);
 

@@ -14,7 +14,8 @@
 
 struct incident_flags {
     struct incident_settings settings; /* An interval of 0 disables the monitor. */
-    struct json_poster poster;
+    struct flag_list addresses;        /* Split in place. */
+    struct json_poster posters[INCIDENT_WEBHOOKS_MAX];
 };
 
 /* Validate the flags and set up the webhook without connecting to it. An error names the flag. */

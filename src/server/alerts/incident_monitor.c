@@ -27,15 +27,25 @@ enum {
     HTTP_REDIRECTION = 300
 };
 
+/* Each has its own worker, so that one that hangs does not hold back the post to the others. */
+struct webhook {
+    struct incident_monitor *monitor;
+    struct json_poster *poster;
+    struct env_worker *worker;
+    struct env_job post;
+    struct error error;
+    bool is_failing;
+};
+
 struct incident_monitor {
     struct incident_monitor_options options;
     struct env_timer *timer;
-    struct env_worker *worker; /* NULL without a webhook. */
+    struct webhook webhooks[INCIDENT_WEBHOOKS_MAX];
+    size_t posts_pending, posts_failed;
     struct beacon stop;
     uint64_t scraped_until_ms, started_ms, pause_ms;
-    /* While the query or post job runs, only that job may access these fields. */
+    /* While the query job runs, only it may access these fields. Post jobs only read them. */
     struct past_job query;
-    struct env_job post;
     struct view *view;
     struct incident_alerts alerts;
     struct error error;
@@ -50,13 +60,13 @@ static bool is_closed(const struct incident_monitor *monitor)
 }
 
 /* Log the first of consecutive failures. */
-static void report(struct incident_monitor *monitor, const char *action, bool *is_failing)
+static void report(struct error *error, const char *action, bool *is_failing)
 {
-    if (monitor->error.code != ERR_OK && !*is_failing) {
-        trace(TRACE_WARNING, "incidents", "cannot %s: %s", action, monitor->error.text);
+    if (error->code != ERR_OK && !*is_failing) {
+        trace(TRACE_WARNING, "incidents", "cannot %s: %s", action, error->text);
     }
-    *is_failing = monitor->error.code != ERR_OK;
-    monitor->error = (struct error){0};
+    *is_failing = error->code != ERR_OK;
+    *error = (struct error){0};
 }
 
 /* -- The webhook ------------------------------------------------------------------------------- */
@@ -64,7 +74,8 @@ static void report(struct incident_monitor *monitor, const char *action, bool *i
 static void post_alerts(struct env_job *job)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = DOC_SIZE_MAX};
-    struct incident_monitor *monitor = LIST_ITEM(job, struct incident_monitor, post);
+    struct webhook *webhook = LIST_ITEM(job, struct webhook, post);
+    const struct incident_monitor *monitor = webhook->monitor;
     const struct incident_settings *settings = monitor->options.settings;
     const uint64_t expiry_ms =
         env_wall_ms(monitor->options.env) + 2 * monitor->pause_ms + EXPIRY_MS;
@@ -74,27 +85,53 @@ static void post_alerts(struct env_job *job)
     struct json_post post = {.body = buffer_bytes(&body), .stop = &monitor->stop};
 
     if (err != ERR_OK) {
-        (void)error_set(&monitor->error, err, "%s", err_text(err));
+        (void)error_set(&webhook->error, err, "%s", err_text(err));
         return;
     }
-    if (json_poster_refresh(settings->webhook, &monitor->error) != ERR_OK ||
-        json_poster_post(settings->webhook, &post, &monitor->error) != ERR_OK) {
+    if (json_poster_refresh(webhook->poster, &webhook->error) != ERR_OK ||
+        json_poster_post(webhook->poster, &post, &webhook->error) != ERR_OK) {
         return;
     }
     if (post.status < HTTP_OK || post.status >= HTTP_REDIRECTION) {
-        (void)error_set(&monitor->error, ERR_UNAVAILABLE, "HTTP status %ld", post.status);
-        return;
+        (void)error_set(&webhook->error, ERR_UNAVAILABLE, "HTTP status %ld", post.status);
     }
-    incident_alerts_confirm(&monitor->alerts);
 }
 
 static void on_alerts_posted(struct env_job *job)
 {
-    struct incident_monitor *monitor = LIST_ITEM(job, struct incident_monitor, post);
+    struct webhook *webhook = LIST_ITEM(job, struct webhook, post);
+    struct incident_monitor *monitor = webhook->monitor;
+    const size_t count = monitor->options.settings->webhooks_count;
 
-    if (!is_closed(monitor)) {
-        report(monitor, "post to the incident webhook", &monitor->is_webhook_failing);
-        env_timer_start(monitor->timer, monitor->pause_ms, 0);
+    if (is_closed(monitor)) {
+        return;
+    }
+    if (count > 1) { /* The URL may contain a password. */
+        error_prefix(&webhook->error, "address %td of %zu", webhook - monitor->webhooks + 1, count);
+    }
+    report(&webhook->error, "post to the incident webhook", &webhook->is_failing);
+    monitor->posts_failed += webhook->is_failing;
+    if (--monitor->posts_pending > 0) {
+        return;
+    }
+    /* One member suffices to notify. In the others, an alert that is not renewed expires. */
+    if (monitor->posts_failed < count) {
+        incident_alerts_confirm(&monitor->alerts);
+    }
+    monitor->is_webhook_failing = monitor->posts_failed > 0;
+    env_timer_start(monitor->timer, monitor->pause_ms, 0);
+}
+
+static void start_posts(struct incident_monitor *monitor)
+{
+    monitor->posts_pending = monitor->options.settings->webhooks_count;
+    monitor->posts_failed = 0;
+    for (size_t i = 0; i < monitor->posts_pending; i++) {
+        struct webhook *webhook = &monitor->webhooks[i];
+
+        webhook->is_failing &= monitor->is_webhook_failing; /* Report anew after an election. */
+        webhook->post = (struct env_job){.run = post_alerts, .on_done = on_alerts_posted};
+        env_worker_submit(webhook->worker, &webhook->post);
     }
 }
 
@@ -145,7 +182,7 @@ static void on_incidents_found(struct past_job *job, enum err result)
     if (result != ERR_OK && monitor->error.code == ERR_OK) {
         (void)error_set(&monitor->error, result, "%s", err_text(result));
     }
-    report(monitor, "look for incidents", &monitor->is_query_failing);
+    report(&monitor->error, "look for incidents", &monitor->is_query_failing);
     monitor->has_result |= result == ERR_OK;
     monitor->ongoing = monitor->alerts.ongoing;
     monitor->total = monitor->alerts.total;
@@ -153,9 +190,8 @@ static void on_incidents_found(struct past_job *job, enum err result)
     monitor->pause_ms = pause_ms > settings->interval_ms ? pause_ms : settings->interval_ms;
     /* Post to Alertmanager even if there are no alerts, so that a wrong URL is noticed before the
      * first incident. */
-    if (settings->webhook != NULL && (!settings->is_receiver || monitor->alerts.has_news)) {
-        monitor->post = (struct env_job){.run = post_alerts, .on_done = on_alerts_posted};
-        env_worker_submit(monitor->worker, &monitor->post);
+    if (settings->webhooks_count > 0 && (!settings->is_receiver || monitor->alerts.has_news)) {
+        start_posts(monitor);
         return;
     }
     incident_alerts_confirm(&monitor->alerts);
@@ -171,8 +207,8 @@ static void on_timer_expired(void *data)
 
     replica_status(options->replica, &status);
     monitor->started_ms = env_now_ms(options->env);
-    if (status.leader_id != status.id ||
-        (options->settings->webhook == NULL && monitor->started_ms >= monitor->scraped_until_ms)) {
+    if (status.leader_id != status.id || (options->settings->webhooks_count == 0 &&
+                                             monitor->started_ms >= monitor->scraped_until_ms)) {
         incident_alerts_deinit(&monitor->alerts);
         monitor->alerts.total = monitor->total;
         monitor->has_result = monitor->is_query_failing = monitor->is_webhook_failing = false;
@@ -202,8 +238,10 @@ enum err incident_monitor_create(
     }
     monitor->options = *options;
     err = env_timer_create(options->env, on_timer_expired, monitor, &monitor->timer);
-    if (err == ERR_OK && options->settings->webhook != NULL) {
-        err = env_worker_create(options->env, "alerts", &monitor->worker);
+    for (size_t i = 0; err == ERR_OK && i < options->settings->webhooks_count; i++) {
+        monitor->webhooks[i] =
+            (struct webhook){.monitor = monitor, .poster = &options->settings->webhooks[i]};
+        err = env_worker_create(options->env, "alerts", &monitor->webhooks[i].worker);
     }
     if (err != ERR_OK) {
         incident_monitor_destroy(&monitor);
@@ -232,7 +270,7 @@ enum err incident_monitor_write_metrics(struct incident_monitor *monitor, struct
     metric_text_single(&text, "reckon_incident_query_failing", "gauge",
         "1 if the last search for incidents failed.", monitor->is_query_failing);
     metric_text_single(&text, "reckon_incident_webhook_failing", "gauge",
-        "1 if the last post to the incident webhook failed.", monitor->is_webhook_failing);
+        "1 if the last post to any incident webhook failed.", monitor->is_webhook_failing);
     return text.err;
 }
 
@@ -253,7 +291,9 @@ void incident_monitor_destroy(struct incident_monitor **pointer)
         return;
     }
     incident_monitor_close(monitor);
-    env_worker_destroy(&monitor->worker);
+    for (size_t i = 0; i < INCIDENT_WEBHOOKS_MAX; i++) {
+        env_worker_destroy(&monitor->webhooks[i].worker);
+    }
     incident_alerts_deinit(&monitor->alerts);
     free(monitor);
 }

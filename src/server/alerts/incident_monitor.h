@@ -2,7 +2,7 @@
 /*
  * Runs the incidents query periodically on the leader, for metrics and for the incident webhook.
  *
- *   pause ──▶ query (history worker) ──▶ post (own worker) ──▶ pause
+ *   pause ──▶ query (history worker) ──▶ post (a worker per webhook) ──▶ pause
  *
  * Without a webhook it queries only while somebody scrapes the metrics.
  *
@@ -16,13 +16,16 @@
 #include "log/replica.h"
 #include "server/history/past_host.h"
 
+#define INCIDENT_WEBHOOKS_MAX 8
+
 struct incident_monitor;
 struct json_poster;
 
 /* The operator's settings, which must outlive the server. */
 struct incident_settings {
     uint64_t interval_ms;
-    struct json_poster *webhook; /* NULL: there is none. */
+    struct json_poster *webhooks; /* The members of one Alertmanager cluster, or one receiver. */
+    size_t webhooks_count;
     /* The webhook expects Alertmanager's notification format instead of its alerts API. */
     bool is_receiver;
     struct bytes labels; /* Extra alert labels, as "NAME=VALUE,...". */
