@@ -5,7 +5,7 @@ find_package(Threads REQUIRED)
 
 # Report all missing libraries at once. The searches below would stop at the first.
 set(missing)
-foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl libnftables ldns
+foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl ldns
         libnghttp2 libisal re2 expat)
     execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --exists ${module} RESULT_VARIABLE status)
     if(NOT status EQUAL 0)
@@ -28,7 +28,7 @@ endif()
 
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
-# libcurl and libnftables are loaded on demand (base/library.h), so only their headers are needed.
+# libcurl is loaded on demand (base/library.h), so only its headers are needed.
 pkg_check_modules(CURL REQUIRED libcurl)
 # Link libarchive statically, because the shared library depends on libraries for every format.
 pkg_check_modules(ARCHIVE REQUIRED libarchive)
@@ -41,7 +41,6 @@ set_target_properties(archive_parts PROPERTIES IMPORTED_LOCATION ${ARCHIVE_LIBRA
     INTERFACE_INCLUDE_DIRECTORIES "${ARCHIVE_INCLUDE_DIRS}")
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl libcrypto)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
-pkg_check_modules(NFTABLES REQUIRED libnftables)
 find_library(WSLAY_LIBRARY wslay REQUIRED)
 # Link libldns statically, because only its message parsing and encoding are used.
 pkg_check_modules(LDNS REQUIRED ldns)
@@ -109,7 +108,6 @@ target_link_libraries(deps_tls INTERFACE PkgConfig::SSL)
 add_library(deps_netlink INTERFACE)
 target_link_libraries(deps_netlink INTERFACE PkgConfig::MNL)
 add_library(deps_agent INTERFACE)
-target_include_directories(deps_agent SYSTEM INTERFACE ${NFTABLES_INCLUDE_DIRS})
 target_link_libraries(deps_agent INTERFACE ${LDNS_LIBRARY} PkgConfig::SSL
     PkgConfig::ZLIB)
 add_library(deps_images INTERFACE)

@@ -13,13 +13,12 @@
 #include "base/library.h"
 #include "cli/arguments.h"
 
-#define NO_NODES "the static binary cannot run a node; install the Debian package"
-
 /* nsswitch.conf may name modules that are built for another glibc. These two are built in. */
 __attribute__((constructor)) static void disable_nss_modules(void)
 {
     if (__nss_configure_lookup("hosts", "files dns") != 0 ||
         __nss_configure_lookup("services", "files") != 0 ||
+        __nss_configure_lookup("group", "files") != 0 ||
         __nss_configure_lookup("passwd", "files") != 0) {
         fputs("reckon: cannot set up name resolution\n", stderr);
         exit(EXIT_CODE_FAILED);
@@ -52,7 +51,7 @@ int __wrap_ossl_config_int(const void *settings)
     return 1;
 }
 
-/* libnftables is under the GPL version 2, so it cannot be linked in. */
+/* libcurl is linked in. */
 enum err __wrap_library_load(const char *name, const char *const *functions, size_t count,
     library_function_fn *out_functions, struct error *error)
 {
@@ -64,21 +63,10 @@ enum err __wrap_library_load(const char *name, const char *const *functions, siz
 
     (void)functions;
     if (strcmp(name, "libcurl.so.4") != 0) {
-        return error_set(error, ERR_INVALID, "%s is not included: " NO_NODES, name);
+        return error_set(error, ERR_UNSUPPORTED, "the static binary does not include %s", name);
     }
     if (count > 0) {
         memcpy(out_functions, &libcurl, sizeof libcurl);
     }
     return ERR_OK;
 }
-
-/* Fails before anything on the machine is changed. */
-static enum exit_code refuse_node(const struct arguments *arguments)
-{
-    (void)arguments;
-    fputs("reckon: " NO_NODES "\n", stderr);
-    return EXIT_CODE_FAILED;
-}
-
-__attribute__((alias("refuse_node"))) typeof(run_agent) __wrap_run_agent, __wrap_run_init,
-    __wrap_run_join, __wrap_run_up;

@@ -21,8 +21,7 @@
 typedef void (*library_function_fn)(void);
 
 /* Put the functions with these `count` names from the library with the SONAME `name` to
- * `out_functions`. ERR_UNSUPPORTED: the machine has no such library, or an older one.
- * ERR_INVALID: this is the static binary (packaging/static), and it lacks the library. */
+ * `out_functions`. ERR_UNSUPPORTED: the machine has no such library, or an older one. */
 MUST_USE enum err library_load(const char *name, const char *const *functions, size_t count,
     library_function_fn *out_functions, struct error *error);
 

@@ -158,7 +158,7 @@ static enum err enter(const struct node_space_options *options, struct error *er
     if (err != ERR_OK) {
         return err;
     }
-    if (unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWUTS) != 0) {
+    if (unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS) != 0) {
         return fail(error, "cannot create the node's namespaces");
     }
     if (options->hostname != NULL &&
@@ -339,6 +339,10 @@ enum err node_space_run(
     err = enter(options, error);
     if (err != ERR_OK) {
         return err;
+    }
+    /* Not earlier: the next child becomes the init process, and enter() runs nft. */
+    if (unshare(CLONE_NEWPID) != 0) {
+        return fail(error, "cannot create the node's namespaces");
     }
     pid = fork();
     if (pid < 0) {

@@ -520,7 +520,7 @@ enum err bridge_linux_create(struct env *env, const struct bridge_linux_options 
     enum err err = bridge_create(env, options, &bridge, error);
 
     if (err == ERR_OK) {
-        err = env_worker_create(env, HOST_WATCH_THREAD "network", &bridge->worker);
+        err = env_worker_create(env, "reckon-network", &bridge->worker);
         if (err != ERR_OK) {
             return error_set(error, err, "cannot start the network worker: %s", err_text(err));
         }

@@ -9,7 +9,7 @@
  *
  * It works in the network namespace in which it is created, whether that is the host's or a node's
  * own; nothing outside of it is touched. Links, addresses and routes go by netlink (rtnetlink(7)),
- * host ports and masquerade by libnftables (ruleset.h). Other nodes are reached by a direct route
+ * host ports and masquerade by nftables (ruleset.h). Other nodes are reached by a direct route
  * or through a VXLAN link. Once configured, it repairs whatever others change of all that, and
  * probes other nodes (peer_probe_linux.h). With BRIDGE_CNI, plugins connect the pods instead.
  *

@@ -61,7 +61,7 @@ enum err bridge_filter_update(struct bridge *bridge, struct error *error)
         return ERR_OK;
     }
     buffer_deinit(&bridge->filter);
-    err = nftables_run((const char *)text.base, error);
+    err = nftables_run_marked((const char *)text.base, error);
     err = err == ERR_OK ? bridge_filter_open(bridge, error) : err;
     if (err == ERR_OK) {
         bridge->filter = text;

@@ -77,6 +77,17 @@ static bool is_open(const char *bridge, struct bytes rules, const char *directio
     return false;
 }
 
+/* Each listing starts a process, and most nodes have no such table. In doubt, returns true. */
+static bool has_filter_table(void)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LISTING_MAX};
+    struct error none;
+
+    return nftables_ask("list tables", &text, &none) != ERR_OK ||
+           has_text(buffer_bytes(&text), "table ip filter") ||
+           has_text(buffer_bytes(&text), "table ip6 filter");
+}
+
 static enum err open_family(const char *bridge, const char *family, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = LISTING_MAX};
@@ -105,6 +116,9 @@ enum err forward_rules_open(const char *bridge, struct error *error)
 {
     enum err err = ERR_OK;
 
+    if (!has_filter_table()) {
+        return ERR_OK;
+    }
     for (size_t i = 0; i < FAMILIES && err == ERR_OK; i++) {
         err = open_family(bridge, families[i], error);
     }

@@ -14,6 +14,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
 
+#include "agent/network/nftables_linux.h"
 #include "agent/network/ruleset.h"
 #include "agent/network/service_rules.h"
 #include "base/list.h"
@@ -29,6 +30,8 @@ struct host_watch {
     void *data;
     unsigned changes;     /* The enum host_change bits that the worker collected. */
     unsigned transaction; /* The changes so far in the current nftables transaction. */
+    bool is_marked;       /* That transaction is our own. */
+    char marker[NFTABLES_MARKER_SIZE];
     bool is_stopping;
 };
 
@@ -59,22 +62,23 @@ static const char *text_in(const struct nlmsghdr *head, uint16_t type)
     return "";
 }
 
-/* Each message of a transaction names its table. The last one names the committing thread. */
+/* Each message of a transaction names its table, except for the last one. */
 static void read_rule_message(struct host_watch *watch, const struct nlmsghdr *head)
 {
     const char *table = text_in(head, NFTA_TABLE_NAME);
 
     if (NFNL_MSG_TYPE(head->nlmsg_type) != NFT_MSG_NEWGEN) {
+        watch->is_marked = strcmp(table, watch->marker) == 0;
         watch->transaction |= strcmp(table, RULESET_TABLE) == 0         ? HOST_CHANGE_NODE_RULES
                               : strcmp(table, SERVICE_RULES_TABLE) == 0 ? HOST_CHANGE_SERVICE_RULES
                                                                         : 0;
         return;
     }
-    if (strncmp(text_in(head, NFTA_GEN_PROC_NAME), HOST_WATCH_THREAD, strlen(HOST_WATCH_THREAD)) !=
-        0) {
+    if (!watch->is_marked) {
         watch->changes |= watch->transaction | HOST_CHANGE_OTHER_RULES;
     }
     watch->transaction = 0;
+    watch->is_marked = false;
 }
 
 static void read_messages(struct host_watch *watch, int which)
@@ -160,6 +164,7 @@ enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data
     *watch = (struct host_watch){.job = {.run = await_changes, .on_done = on_awaited},
         .on_changed = on_changed,
         .data = data};
+    nftables_marker(watch->marker);
     for (int i = 0; i < FILES; i++) {
         watch->files[i].events = POLLIN;
         watch->files[i].fd =

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Notifications of changes to the network namespace in which it is created: links, addresses,
- * routes, the tunnel's peers, and what other processes do to nftables.
+ * routes, the tunnel's peers, and nftables except for this process's nftables_run_marked().
  *
  * Owner    create/destroy.
  * Thread   loop thread; it waits on a thread of its own.
@@ -10,10 +10,6 @@
 #define AGENT_NETWORK_HOST_WATCH_LINUX_H
 
 #include "base/env.h"
-
-/* The kernel reports which thread commits an nftables transaction. Our thread names have this
- * prefix. */
-#define HOST_WATCH_THREAD "reckon-"
 
 enum host_change {
     HOST_CHANGE_LINKS = 1,         /* Includes addresses, routes, peers, and our own changes. */

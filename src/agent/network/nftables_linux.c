@@ -1,109 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/network/nftables_linux.h"
 
-#include <nftables/libnftables.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/library.h"
+#include "agent/images/folder_linux.h"
+#include "agent/runtime/command_linux.h"
+#include "base/auto.h"
 
-/* A server and most commands need no packet filter. */
-struct libnftables {
-#define FUNCTION(name) typeof(name) *name;
-#include "agent/network/libnftables.def"
-#undef FUNCTION
-};
-
-static const char *const functions[] = {
-#define FUNCTION(name) #name,
-#include "agent/network/libnftables.def"
-#undef FUNCTION
-};
-
-_Static_assert(sizeof(struct libnftables) == sizeof functions, "one pointer for each name");
-
-static enum err run(
-    const struct libnftables *lib, struct nft_ctx *context, const char *text, struct error *error)
+/* The first error, without its position in the input. */
+static enum err fail(int messages, int code, struct error *error)
 {
+    char text[1024] = "";
     const char *reason;
 
-    if (context == NULL || lib->nft_ctx_buffer_output(context) != 0 ||
-        lib->nft_ctx_buffer_error(context) != 0) {
-        return error_set(error, ERR_NO_MEMORY, "nftables: out of memory");
+    if (pread(messages, text, sizeof text - 1, 0) <= 0) {
+        return error_set(error, ERR_UNSUPPORTED, "nftables: nft exited with %d", code);
     }
-    if (lib->nft_run_cmd_from_buffer(context, text) == 0) {
-        return ERR_OK;
-    }
-    reason = lib->nft_ctx_get_error_buffer(context);
-    reason = reason != NULL ? reason : "";
+    reason = strstr(text, "Error: ");
+    reason = reason != NULL ? reason : text;
     return error_set(error, ERR_UNSUPPORTED, "nftables: %.*s", (int)strcspn(reason, "\n"), reason);
 }
 
-static enum err load(struct libnftables *lib, struct error *error)
+/* The input is a complete file before nft starts. From a pipe, nft would commit the first half of a
+ * transaction if this process died while writing it. */
+static enum err run(
+    const char *text, const char *suffix, struct buffer *out_answer, struct error *error)
 {
-    return library_load("libnftables.so.1", functions, sizeof functions / sizeof functions[0],
-        (library_function_fn *)lib, error);
-}
+    AUTO(folder_close) int in = memfd_create("nft-input", MFD_CLOEXEC);
+    AUTO(folder_close) int out = memfd_create("nft-output", MFD_CLOEXEC);
+    AUTO(folder_close) int messages = memfd_create("nft-errors", MFD_CLOEXEC);
+    char path[PATH_MAX];
+    const char *const args[] = {path, "--handle", "--file", "/proc/self/fd/0", NULL};
+    const struct command command = {.args = args, .stdio = {in, out, messages}, .extra = -1};
+    int pid, code;
+    enum err err;
 
-/* libnftables does not set FD_CLOEXEC on its socket, and does not tell its number. A conmon that
- * inherited it would go on owning the agent's tables. Kernels before 5.11 have no such tables. */
-static struct nft_ctx *create_context(const struct libnftables *lib)
-{
-    struct nft_ctx *context = lib->nft_ctx_new(NFT_CTX_DEFAULT);
-
-    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
-    return context;
-}
-
-enum err nftables_ask(const char *text, struct buffer *out_answer, struct error *error)
-{
-    struct libnftables lib;
-    struct nft_ctx *context;
-    enum err err = load(&lib, error);
-
+    if (!command_find("nft", path, sizeof path)) {
+        return error_set(error, ERR_UNSUPPORTED, "nftables: the program nft is not installed");
+    }
+    if (in < 0 || out < 0 || messages < 0 || dprintf(in, "%s\n%s", text, suffix) < 0) {
+        return folder_fail(error, "prepare", "nft");
+    }
+    err = command_start(&command, &pid, error);
     if (err != ERR_OK) {
         return err;
     }
-    context = create_context(&lib);
-    if (context != NULL && out_answer != NULL) {
-        lib.nft_ctx_output_set_flags(context, NFT_CTX_OUTPUT_HANDLE);
+    code = command_wait(pid);
+    if (code != 0) {
+        return fail(messages, code, error);
     }
-    err = run(&lib, context, text, error);
-    if (err == ERR_OK && out_answer != NULL) {
-        const char *answer = lib.nft_ctx_get_output_buffer(context);
-
-        err = answer == NULL ? ERR_OK : buffer_append(out_answer, answer, strlen(answer));
-    }
-    if (context != NULL) {
-        lib.nft_ctx_free(context);
-    }
-    return err;
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", out);
+    return out_answer == NULL ? ERR_OK : folder_read(path, out_answer, error);
 }
 
 enum err nftables_run(const char *text, struct error *error)
 {
-    return nftables_ask(text, NULL, error);
+    return run(text, "", NULL, error);
 }
 
-enum err nftables_hold(struct nft_ctx **owner, const char *text, struct error *error)
+enum err nftables_ask(const char *text, struct buffer *out_answer, struct error *error)
 {
-    struct libnftables lib;
-    enum err err = load(&lib, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    *owner = *owner != NULL ? *owner : create_context(&lib);
-    return run(&lib, *owner, text, error);
+    return run(text, "", out_answer, error);
 }
 
-void nftables_release(struct nft_ctx **owner)
+enum err nftables_run_marked(const char *text, struct error *error)
 {
-    struct libnftables lib;
-    struct error ignored;
+    char name[NFTABLES_MARKER_SIZE], suffix[4 * NFTABLES_MARKER_SIZE];
 
-    if (*owner != NULL && load(&lib, &ignored) == ERR_OK) {
-        lib.nft_ctx_free(*owner);
-    }
-    *owner = NULL;
+    nftables_marker(name);
+    (void)snprintf(suffix, sizeof suffix, "add table ip %s\ndelete table ip %s\n", name, name);
+    return run(text, suffix, NULL, error);
+}
+
+void nftables_marker(char out_name[NFTABLES_MARKER_SIZE])
+{
+    (void)snprintf(out_name, NFTABLES_MARKER_SIZE, "reckon-pid-%d", getpid());
 }

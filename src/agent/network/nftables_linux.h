@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The packet filter of the network namespace in which the calling thread is, by libnftables.
+ * The packet filter of the network namespace in which the calling thread is, by running nft(8).
  *
  * Thread   any.
  */
@@ -17,11 +17,13 @@ MUST_USE enum err nftables_run(const char *text, struct error *error);
 /* The same, and append what nft(8) would print, rules with their handles. */
 MUST_USE enum err nftables_ask(const char *text, struct buffer *out_answer, struct error *error);
 
-struct nft_ctx;
+/* As nftables_run(), but the transaction also adds and deletes an empty table. Its name tells the
+ * readers of the kernel's notifications that this process made the change. */
+MUST_USE enum err nftables_run_marked(const char *text, struct error *error);
 
-/* As nftables_run(), over a netlink socket that stays open in `owner`, which is NULL at first. A
- * table with `flags owner` belongs to that socket, and lasts until it is closed. */
-MUST_USE enum err nftables_hold(struct nft_ctx **owner, const char *text, struct error *error);
-void nftables_release(struct nft_ctx **owner);
+#define NFTABLES_MARKER_SIZE 32
+
+/* The name of that table. */
+void nftables_marker(char out_name[NFTABLES_MARKER_SIZE]);
 
 #endif

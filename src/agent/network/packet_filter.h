@@ -30,9 +30,9 @@ struct packet_filter_ops {
     /* Delete stale UDP conntrack entries (udp_flows_linux.h). Takes the contents of `ends`, an
      * array of struct udp_end. A failure is logged. */
     void (*forget)(struct packet_filter *, struct buffer *ends);
-    /* Like ask(), for tables with `flags owner`, which last until the filter is destroyed or the
-     * process exits. A failure is logged. NULL if the implementation has no such tables. */
-    void (*hold)(struct packet_filter *, struct buffer *text);
+    /* Create the table of guard_table_linux.h, once per family. It lasts until the filter is
+     * destroyed. A failure is logged. NULL if the implementation has no such table. */
+    void (*guard)(struct packet_filter *, bool is_v6, const char *bridge);
     /* Pending calls are completed first. The rules stay in the kernel. */
     void (*destroy)(struct packet_filter *);
 };

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/network/packet_filter_linux.h"
 
-#include <malloc.h>
+#include <net/if.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/network/host_watch_linux.h"
+#include "agent/network/guard_table_linux.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/network/table_listing_linux.h"
 #include "agent/network/udp_flows_linux.h"
 #include "base/check.h"
 #include "base/list.h"
+#include "base/text.h"
 #include "base/trace.h"
 
 struct filter {
     struct packet_filter filter;
     struct env_worker *worker;
-    struct nft_ctx *owner; /* Holds the owned tables; used by the worker only. */
+    struct guard_table guards[2]; /* IPv4 and IPv6; used by the worker only. */
 };
 
 struct call {
@@ -23,6 +25,8 @@ struct call {
     struct buffer text, listing;
     const char *table; /* The table to list. */
     struct filter *filter;
+    bool is_v6; /* The family and the bridge to guard. */
+    char bridge[IF_NAMESIZE];
     struct error error;
     packet_filter_answered_fn on_answered;
     void *data;
@@ -36,12 +40,12 @@ static struct filter *filter_of(struct packet_filter *filter)
 static void run_call(struct env_job *job)
 {
     struct call *call = LIST_ITEM(job, struct call, job);
+    const char *text = (const char *)call->text.base;
 
-    call->error.code = nftables_run((const char *)call->text.base, &call->error);
-    if (call->text.size > 1 << 20) {
-        /* After a large transaction, return the memory that libnftables freed to the kernel. */
-        malloc_trim(0);
-    }
+    /* A marker would turn a query into a change. */
+    call->error.code = text_begins(buffer_bytes(&call->text), "list ")
+                           ? nftables_run(text, &call->error)
+                           : nftables_run_marked(text, &call->error);
 }
 
 static void answer_call(struct env_job *job)
@@ -119,27 +123,27 @@ static void forget(struct packet_filter *filter, struct buffer *ends)
     env_worker_submit(filter_of(filter)->worker, &call->job);
 }
 
-static void run_hold(struct env_job *job)
+static void run_guard(struct env_job *job)
 {
     struct call *call = LIST_ITEM(job, struct call, job);
 
-    if (nftables_hold(&call->filter->owner, (const char *)call->text.base, &call->error) !=
-        ERR_OK) {
+    if (guard_table_open(&call->filter->guards[call->is_v6], call->is_v6, call->bridge,
+            &call->error) != ERR_OK) {
         trace(TRACE_WARNING, "balancer",
             "NetworkPolicies will lapse briefly if the rules are flushed (needs Linux 5.13): %s",
             call->error.text);
     }
 }
 
-static void hold(struct packet_filter *filter, struct buffer *text)
+static void guard(struct packet_filter *filter, bool is_v6, const char *bridge)
 {
     struct call *call = calloc(1, sizeof *call);
 
     CHECK(call != NULL);
-    *call = (struct call){.job = {.run = run_hold, .on_done = end_forget},
-        .text = *text,
+    *call = (struct call){.job = {.run = run_guard, .on_done = end_forget},
+        .is_v6 = is_v6,
         .filter = filter_of(filter)};
-    buffer_init(text, text->size_max);
+    (void)snprintf(call->bridge, sizeof call->bridge, "%s", bridge);
     env_worker_submit(call->filter->worker, &call->job);
 }
 
@@ -148,12 +152,13 @@ static void destroy(struct packet_filter *packet_filter)
     struct filter *filter = filter_of(packet_filter);
 
     env_worker_destroy(&filter->worker);
-    nftables_release(&filter->owner);
+    guard_table_close(&filter->guards[0]);
+    guard_table_close(&filter->guards[1]);
     free(filter);
 }
 
 static const struct packet_filter_ops filter_ops = {
-    .ask = ask, .list = list, .forget = forget, .hold = hold, .destroy = destroy};
+    .ask = ask, .list = list, .forget = forget, .guard = guard, .destroy = destroy};
 
 enum err packet_filter_linux_create(
     struct env *env, struct packet_filter **out_filter, struct error *error)
@@ -163,7 +168,7 @@ enum err packet_filter_linux_create(
 
     if (err == ERR_OK) {
         filter->filter.ops = &filter_ops;
-        err = env_worker_create(env, HOST_WATCH_THREAD "filter", &filter->worker);
+        err = env_worker_create(env, "reckon-filter", &filter->worker);
     }
     if (err != ERR_OK) {
         free(filter);

@@ -206,25 +206,6 @@ enum err service_rules_write_completion(
     return append(buffer, text);
 }
 
-enum err service_rules_write_guard(const struct service_rules_table *table, struct buffer *buffer)
-{
-    char text[512];
-
-    (void)snprintf(text, sizeof text,
-        "table %s " SERVICE_RULES_GUARD_TABLE " {\n"
-        " flags owner\n"
-        " chain passing {\n"
-        "  type filter hook forward priority 1; policy accept;\n"
-        "  ct state != new accept\n"
-        "  ct mark & " SERVICE_RULES_MARK_CHECKED " != 0 accept\n"
-        "  iifname \"%s\" drop\n"
-        "  oifname \"%s\" drop\n"
-        " }\n"
-        "}\n",
-        table->family->field, table->bridge, table->bridge);
-    return append(buffer, text);
-}
-
 /* -- Reading it back --------------------------------------------------------------------------- */
 
 struct reader {

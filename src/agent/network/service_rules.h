@@ -23,7 +23,6 @@
 #include "base/ip.h"
 
 #define SERVICE_RULES_TABLE "reckon-services"
-#define SERVICE_RULES_GUARD_TABLE "reckon-guard"
 
 /* Bits of the conntrack mark: a Service has translated the destination; policies were applied. */
 #define SERVICE_RULES_MARK_TRANSLATED "0x2000"
@@ -55,11 +54,6 @@ MUST_USE enum err service_rules_write_table(
  * "version-...", which identifies the table's layout, and let connections pass the guard table.
  * Fails with ERR_TOO_BIG or ERR_NO_MEMORY. */
 MUST_USE enum err service_rules_write_completion(
-    const struct service_rules_table *table, struct buffer *buffer);
-
-/* Append the guard table, which only its creator can change. It drops new pod connections that the
- * Service table has not checked. Fails with ERR_TOO_BIG or ERR_NO_MEMORY. */
-MUST_USE enum err service_rules_write_guard(
     const struct service_rules_table *table, struct buffer *buffer);
 
 /* Check whether `listing` (table_listing_linux.h) is a complete table of this version. If so,

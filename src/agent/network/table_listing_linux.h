@@ -2,7 +2,7 @@
 /*
  * Lists the chains, maps and sets of an nftables table with their elements, in the numeric format
  * of nft(8), but without rules and declarations. For a large table, querying the kernel directly
- * takes far less time and memory than libnftables.
+ * takes far less time and memory than nft(8).
  *
  *   chain pick-tcp-3 {
  *   }

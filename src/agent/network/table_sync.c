@@ -193,15 +193,13 @@ static void check_later(struct table_sync *keeper)
  * older table accepts. */
 static void set_guard(struct table_sync *keeper)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = TRANSACTION_MAX};
+    const struct service_rules_table *table = &keeper->options.table;
     struct packet_filter *filter = keeper->options.filter;
 
     if (keeper->options.is_guarded && !keeper->has_guard && keeper->is_known &&
-        !keeper->is_foreign && filter->ops->hold != NULL &&
-        service_rules_write_guard(&keeper->options.table, &text) == ERR_OK &&
-        buffer_append(&text, "", 1) == ERR_OK) {
+        !keeper->is_foreign && filter->ops->guard != NULL) {
         keeper->has_guard = true;
-        filter->ops->hold(filter, &text);
+        filter->ops->guard(filter, table->family->size == IP_V6_SIZE, table->bridge);
     }
 }
 

@@ -68,18 +68,19 @@ static void check_runtime(const char *dir, struct doctor_finding *finding)
     bool has_runtime =
         command_find("runc", path, sizeof path) || command_find("crun", path, sizeof path);
     bool has_conmon = command_find("conmon", path, sizeof path);
+    bool has_nft = command_find("nft", path, sizeof path);
+    char missing[32];
 
     (void)dir;
-    if (has_runtime && has_conmon) {
-        describe(finding, "conmon and an OCI runtime (runc or crun) are installed");
+    if (has_runtime && has_conmon && has_nft) {
+        describe(finding, "conmon, nft and an OCI runtime (runc or crun) are installed");
         return;
     }
+    (void)snprintf(missing, sizeof missing, "%s%s%s", has_runtime ? "" : " runc",
+        has_conmon ? "" : " conmon", has_nft ? "" : " nftables");
     finding->state = DOCTOR_ERROR;
-    describe(finding, "%s not installed: containers cannot run",
-        has_runtime  ? "conmon is"
-        : has_conmon ? "runc is"
-                     : "runc and conmon are");
-    advise(finding, "apt install%s%s", has_runtime ? "" : " runc", has_conmon ? "" : " conmon");
+    describe(finding, "containers cannot run; not installed:%s", missing);
+    advise(finding, "apt install%s", missing);
 }
 
 static bool file_has(const char *path, const char *word)
@@ -269,29 +270,16 @@ static void check_clock(const char *dir, struct doctor_finding *finding)
 
 static void check_libraries(const char *dir, struct doctor_finding *finding)
 {
-    static const struct {
-        const char *name;
-        const char *package;
-    } libraries[] = {{"libcurl.so.4", "libcurl4"}, {"libnftables.so.1", "libnftables1"}};
+    struct error error;
 
     (void)dir;
-    describe(finding, "all libraries that nodes need are installed");
-    for (size_t i = 0; i < sizeof libraries / sizeof libraries[0]; i++) {
-        struct error error;
-        enum err err = library_load(libraries[i].name, NULL, 0, NULL, &error);
-
-        if (err == ERR_INVALID) {
-            finding->state = DOCTOR_WARNING;
-            describe(finding, "%s", error.text);
-            return;
-        }
-        if (err != ERR_OK) {
-            finding->state = DOCTOR_WARNING;
-            describe(finding, "nodes need the missing library %s", libraries[i].name);
-            advise(finding, "apt install %s", libraries[i].package);
-            return;
-        }
+    if (library_load("libcurl.so.4", NULL, 0, NULL, &error) == ERR_OK) {
+        describe(finding, "all libraries that nodes need are installed");
+        return;
     }
+    finding->state = DOCTOR_WARNING;
+    describe(finding, "nodes need the missing library libcurl.so.4");
+    advise(finding, "apt install libcurl4");
 }
 
 static void check_inotify(const char *dir, struct doctor_finding *finding)

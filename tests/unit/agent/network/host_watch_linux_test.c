@@ -2,7 +2,6 @@
 #include "agent/network/host_watch_linux.h"
 
 #include <sched.h>
-#include <sys/prctl.h>
 
 #include "agent/network/nftables_linux.h"
 #include "agent/network/rtnetlink_linux.h"
@@ -21,11 +20,10 @@ static void on_changed(void *data, unsigned changes)
     calls++;
 }
 
-static void run_as(const char *thread, const char *text)
+static void run(const char *text)
 {
     struct error error;
 
-    assert_int_equal(prctl(PR_SET_NAME, thread), 0);
     assert_int_equal(nftables_run(text, &error), ERR_OK);
 }
 
@@ -46,12 +44,13 @@ TEST(changes_are_reported_unless_they_are_our_own_rules)
     assert_int_equal(unshare(CLONE_NEWNET), 0);
     posix_world_init(&world);
     assert_int_equal(host_watch_create(world.env, on_changed, NULL, &watch, &error), ERR_OK);
-    run_as(HOST_WATCH_THREAD "test", "add table ip reckon\nadd table ip reckon-services\n");
-    run_as("firewall", "add table ip other\n");
+    assert_int_equal(
+        nftables_run_marked("add table ip reckon\nadd table ip reckon-services\n", &error), ERR_OK);
+    run("add table ip other\n");
     assert_next(HOST_CHANGE_OTHER_RULES);
-    run_as("firewall", "delete table ip reckon\n");
+    run("delete table ip reckon\n");
     assert_next(HOST_CHANGE_OTHER_RULES | HOST_CHANGE_NODE_RULES);
-    run_as("firewall", "flush ruleset\n");
+    run("flush ruleset\n");
     assert_next(HOST_CHANGE_OTHER_RULES | HOST_CHANGE_SERVICE_RULES);
     assert_int_equal(rtnetlink_open(&rtnetlink, &error), ERR_OK);
     assert_int_equal(rtnetlink_add_bridge(&rtnetlink, "other0", &error), ERR_OK);
