@@ -12,7 +12,7 @@ foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl ldns
         list(APPEND missing ${module})
     endif()
 endforeach()
-foreach(names wslay lmdb xxhash "msgpack-c|msgpackc" libarchive.a libldns.a libre2.a)
+foreach(names wslay lmdb xxhash "msgpack-c|msgpackc" libarchive.a libldns.a libre2.a libsodium.a)
     string(REPLACE "|" ";" alternatives ${names})
     unset(found)
     find_library(found NAMES ${alternatives} NO_CACHE)
@@ -67,6 +67,8 @@ list(JOIN re2_archives "," re2_archives)
 # LMDB and xxHash are small and rarely change. Static linking saves two run-time dependencies.
 find_library(LMDB_LIBRARY NAMES liblmdb.a lmdb REQUIRED)
 find_library(XXHASH_LIBRARY NAMES libxxhash.a xxhash REQUIRED)
+# Only one cipher of libsodium is used.
+find_library(SODIUM_LIBRARY libsodium.a REQUIRED)
 # Debian 13 calls it msgpack-c, Debian 12 msgpackc.
 find_library(MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
 
@@ -104,7 +106,7 @@ add_library(deps_base INTERFACE)
 target_link_libraries(deps_base INTERFACE PkgConfig::UV PkgConfig::YAML
     ${MSGPACK_LIBRARY} PkgConfig::SSL Threads::Threads m)
 add_library(deps_tls INTERFACE)
-target_link_libraries(deps_tls INTERFACE PkgConfig::SSL)
+target_link_libraries(deps_tls INTERFACE PkgConfig::SSL ${SODIUM_LIBRARY})
 add_library(deps_netlink INTERFACE)
 target_link_libraries(deps_netlink INTERFACE PkgConfig::MNL)
 add_library(deps_agent INTERFACE)

@@ -8,7 +8,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}
     RENAME copyright)
 install(FILES ${d3_copyright} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon)
 # The licences of the libraries that are linked statically, where Debian provides them.
-foreach(name archive ldns lmdb raft re2 xxhash)
+foreach(name archive ldns lmdb raft re2 sodium xxhash)
     file(GLOB notices ${cache}/source/${name}-*/debian/copyright
         /usr/share/doc/lib${name}-dev/copyright)
     foreach(notice ${notices})

@@ -20,6 +20,7 @@ INSTALLED = (
     ("libmsgpack-dev", "BSL-1.0", "msgpackc"),
     ("libnghttp2-dev", "MIT", "nghttp2"),
     ("libre2-dev", "BSD-3-Clause", "re2"),
+    ("libsodium-dev", "ISC AND BSD-2-Clause AND CC0-1.0", "sodium"),
     ("libssl-dev", "Apache-2.0", "ssl crypto"),
     ("libstdc++-12-dev", "GPL-3.0-or-later WITH GCC-exception-3.1", "stdc++ gcc gcc_eh"),
     ("libuv1-dev", "MIT", "uv_a"),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * NaCl's secretbox: XSalsa20 and Poly1305. OpenSSL lacks the cipher, and a handback must write what
+ * NaCl's secretbox: XSalsa20 and Poly1305, from libsodium. A handback must write what
  * kube-apiserver's provider of that name reads.
  *
  * Thread   any: a pure function.
