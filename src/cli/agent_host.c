@@ -35,6 +35,7 @@
 #include "cli/node/incarnation_file.h"
 #include "cli/node/node_load_linux.h"
 #include "cli/node/node_settings.h"
+#include "security/kubelet/node_certificate.h"
 #include "security/pki.h"
 #include "security/tls.h"
 #include "server/data_dir.h"
@@ -398,11 +399,25 @@ static void format_address(
         host->address, port);
 }
 
+/* Only a registered node gets a certificate without manual approval. */
+static void renew_if_outdated(struct agent_host *host)
+{
+    AUTO(buffer_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
+
+    if (host->renewal != NULL &&
+        data_dir_read_node(host->env, host->options.dir, &certificate, &key, NULL) == ERR_OK &&
+        node_certificate_is_outdated(buffer_bytes(&certificate), host->address)) {
+        renewal_expedite(host->renewal);
+    }
+}
+
 static void on_registered(void *data)
 {
     struct agent_host *host = data;
     char address[ENV_ADDRESS_MAX];
 
+    renew_if_outdated(host);
     format_address(host, node_server_port(host->server), address);
     host->options.on_serving(host->options.data, host->name, address);
 }

@@ -22,6 +22,7 @@
 #include "server/config/manifest_dir.h"
 #include "server/data_dir.h"
 #include "server/extension/extension_collector.h"
+#include "server/kubelet/address_claim.h"
 #include "server/kubelet/kubelet_host.h"
 #include "server/log_core.h"
 #include "server/metric_reader.h"
@@ -191,12 +192,8 @@ static enum err sign(struct signer *signer, struct env *env, const struct signin
         err = authority_sign_client(
             env, &authority, signing->subject, signing->request, out_certificate, error);
     } else {
-        err = authority_sign_node(
-            env, &authority, signing->node, signing->request, out_certificate, error);
-        if (err == ERR_OK) {
-            err = buffer_append(
-                out_certificate, authority.certificate.base, authority.certificate.size);
-        }
+        err = address_claim_renew(
+            env, &authority, signing, host->options.tls_sans, out_certificate, error);
     }
     gate_leave(host->gate);
     return err;

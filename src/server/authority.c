@@ -13,6 +13,7 @@
 #include "schema/groups/apiregistration/proxy_name.h"
 #include "schema/syntax.h"
 #include "security/adopt/key_bundle.h"
+#include "security/kubelet/node_certificate.h"
 #include "security/kubelet/request_names.h"
 #include "server/data_dir.h"
 
@@ -291,8 +292,10 @@ static bool is_node_name(const char *name)
 }
 
 enum err authority_sign_node(struct env *env, const struct authority *authority, const char *name,
-    struct bytes request, struct buffer *out_certificate, struct error *error)
+    const char *address, struct bytes request, struct buffer *out_certificate, struct error *error)
 {
+    static const char *const names[] = {NODE_CERTIFICATE_NAME, NULL};
+    const char *const addresses[] = {address, NULL};
     static const char *const organizations[] = {"system:nodes", NULL};
     struct pki_authority signer = authority_of(authority);
     char common_name[PKI_NAME_MAX + 1];
@@ -309,6 +312,8 @@ enum err authority_sign_node(struct env *env, const struct authority *authority,
         return err;
     }
     snprintf(common_name, sizeof common_name, NODE_PREFIX "%s", name);
+    profile.dns_names = names;
+    profile.ip_addresses = addresses;
     profile.common_name = common_name;
     profile.organizations = organizations;
     profile.usages = PKI_USAGE_SERVER | PKI_USAGE_CLIENT;

@@ -67,10 +67,11 @@ MUST_USE enum err authority_sign_server(struct env *env, const struct authority 
     struct error *error);
 
 /* For the agent of a node that keeps its key to itself: it may ask and serve as
- * `system:node:<name>` of `system:nodes`, by which servers know it. No host names or addresses
- * stand in it, so to all others it is nobody's server. ERR_INVALID: the name. */
+ * `system:node:<name>` of `system:nodes`, by which servers know it. Its other names are
+ * NODE_CERTIFICATE_NAME and `address`, which may be NULL. ERR_INVALID: the name. */
 MUST_USE enum err authority_sign_node(struct env *env, const struct authority *authority,
-    const char *name, struct bytes request, struct buffer *out_certificate, struct error *error);
+    const char *name, const char *address, struct bytes request, struct buffer *out_certificate,
+    struct error *error);
 
 /* For a client of the API, with the names and organizations of `subject`. */
 MUST_USE enum err authority_sign_client(struct env *env, const struct authority *authority,

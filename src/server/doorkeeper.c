@@ -12,6 +12,7 @@
 #include "log/client.h"
 #include "security/credential.h"
 #include "server/join_record.h"
+#include "server/kubelet/address_claim.h"
 #include "server/node_claim.h"
 #include "state/fork.h"
 #include "state/mirror.h"
@@ -187,6 +188,13 @@ static enum err list_api_addresses(const struct doorkeeper *doorkeeper, struct b
 
 static void let_node_in(struct asking *asking)
 {
+    AUTO(view_release)
+    struct view *view = state_view(state_machine_state(asking->doorkeeper->options.machine));
+    const struct address_claim claim = {.node = asking->node,
+        .source = bytes_of_string(asking->source),
+        .address = asking->address,
+        .tls_sans = asking->doorkeeper->options.tls_sans};
+    char address[IP_TEXT_MAX];
     const struct authority *authority = asking->doorkeeper->options.authority;
     AUTO(buffer_deinit) struct buffer certificate = {0};
     AUTO(buffer_deinit) struct buffer addresses = {0};
@@ -198,7 +206,8 @@ static void let_node_in(struct asking *asking)
     buffer_init(&addresses, PEERS_MAX * ENV_ADDRESS_MAX);
     buffer_init(&payload, REPLY_MAX);
     err = authority_sign_node(asking->doorkeeper->options.env, authority, asking->node,
-        buffer_bytes(&asking->request), &certificate, &error);
+        address_claim_check(&claim, view, address), buffer_bytes(&asking->request), &certificate,
+        &error);
     if (err != ERR_OK) {
         finish_err(asking, err, error.text);
         return;

@@ -32,6 +32,7 @@ struct doorkeeper_options {
     const struct state_machine *machine;
     const struct authority *authority; /* Outlives the doorkeeper. */
     const struct level_keeper *levels; /* Says who is too old. */
+    const char *tls_sans;              /* As of api_host_options. */
 };
 
 MUST_USE enum err doorkeeper_create(

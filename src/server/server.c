@@ -373,6 +373,7 @@ static enum err make_service(struct server *server, struct error *error)
     struct doorkeeper_options doorkeeper = {.env = server->env,
         .replica = server->replica,
         .machine = server->machine,
+        .tls_sans = server->options.tls_sans,
         .authority = &server->authority};
     struct desk_options desk = {.env = server->env,
         .replica = server->replica,

@@ -302,6 +302,12 @@ enum err renewal_create(const struct renewal_options *options, struct renewal **
     return ERR_OK;
 }
 
+void renewal_expedite(struct renewal *renewal)
+{
+    renewal->due_ms = 0;
+    schedule_check(renewal);
+}
+
 uint64_t renewal_failures(const struct renewal *renewal)
 {
     return renewal->failures;

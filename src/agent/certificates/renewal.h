@@ -35,6 +35,9 @@ struct renewal_options {
 MUST_USE enum err renewal_create(
     const struct renewal_options *options, struct renewal **out_renewal);
 
+/* Renew within seconds, although it is not due. */
+void renewal_expedite(struct renewal *renewal);
+
 /* The number of failed renewal attempts. */
 uint64_t renewal_failures(const struct renewal *renewal);
 

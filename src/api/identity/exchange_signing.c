@@ -91,6 +91,24 @@ static bool has_only_purpose(const struct doc *spec, const char *purpose)
     return tree_has(usages, &requested);
 }
 
+/* Whether a registered node requests a client certificate for its own name. */
+static bool is_own_node(struct exchange *exchange)
+{
+    AUTO(buffer_deinit) struct buffer request = {.size_max = CERTIFICATE_MAX};
+    const struct doc *spec = GET(&exchange->doc, CertificateSigningRequest.spec);
+    struct rbac_user user = exchange_rbac_user(exchange);
+    struct bytes node = node_rights_name(&user);
+    struct object_key key = {.resource = bytes_of_string("nodes"), .name = node};
+    struct pki_identity subject;
+
+    return node.size > 0 &&
+           text_is(GET_TEXT(spec, CertificateSigningRequestSpec.signerName), SIGNER_NODE) &&
+           base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request) ==
+               ERR_OK &&
+           pki_identity_read_request(buffer_bytes(&request), &subject, NULL) == ERR_OK &&
+           text_is(user.name, subject.common_name) && view_get(exchange->view, &key) != NULL;
+}
+
 static enum err sign(struct exchange *exchange, const struct doc *object,
     struct buffer *out_certificate, struct error *error)
 {
@@ -122,6 +140,8 @@ static enum err sign(struct exchange *exchange, const struct doc *object,
         return error_set(error, ERR_INVALID,
             "usages must be server auth, with digital signature or key encipherment");
     }
+    signing.view = exchange->view;
+    signing.source = is_own_node(exchange) ? exchange->actor.source : bytes_of_string("");
     signing.is_serving = is_serving;
     signing.node = is_node ? subject.common_name + sizeof NODE_USER - 1 : NULL;
     return signer->sign(signer, exchange->shared->env, &signing, out_certificate, error);
@@ -187,24 +207,6 @@ static bool issue_certificate(struct exchange *exchange)
 }
 
 /* -- A new request ----------------------------------------------------------------------------- */
-
-/* Whether a registered node requests a client certificate for its own name. */
-static bool is_own_node(struct exchange *exchange)
-{
-    AUTO(buffer_deinit) struct buffer request = {.size_max = CERTIFICATE_MAX};
-    const struct doc *spec = GET(&exchange->doc, CertificateSigningRequest.spec);
-    struct rbac_user user = exchange_rbac_user(exchange);
-    struct bytes node = node_rights_name(&user);
-    struct object_key key = {.resource = bytes_of_string("nodes"), .name = node};
-    struct pki_identity subject;
-
-    return node.size > 0 &&
-           text_is(GET_TEXT(spec, CertificateSigningRequestSpec.signerName), SIGNER_NODE) &&
-           base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request) ==
-               ERR_OK &&
-           pki_identity_read_request(buffer_bytes(&request), &subject, NULL) == ERR_OK &&
-           text_is(user.name, subject.common_name) && view_get(exchange->view, &key) != NULL;
-}
 
 /* Whether a joining kubelet asks for its first certificate, with the permission that kubeadm gives
  * to bootstrap tokens. Administrators have every permission, so they approve explicitly. */

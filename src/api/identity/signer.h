@@ -11,6 +11,8 @@
 #include "base/env.h"
 #include "security/pki.h"
 
+struct view;
+
 /* The parameters of a certificate to issue. */
 struct signing {
     struct bytes request;               /* PEM of the signing request. */
@@ -18,6 +20,8 @@ struct signing {
     const char *node;                   /* The node's name for a node certificate, else NULL. */
     bool is_serving;                    /* The node's kubelet asks for a serving certificate. */
     uint64_t life_ms;                   /* The maximum lifetime; 0 selects the default. */
+    const struct view *view;
+    struct bytes source; /* The IP address of a node that renews its own certificate, or empty. */
 };
 
 struct signer {
