@@ -305,11 +305,15 @@ static void begin_probe(struct pod_worker *worker, uint32_t i, enum pod_spec_pro
         .address =
             worker->copy->spec.is_host_network ? worker->shared.host_address : worker->life.address,
         .running_ms = wall_ms > container->started_ms ? wall_ms - container->started_ms : 0,
+        .counts = &link->counts,
         .on_probed = on_probed,
         .data = link};
 
-    *link = (struct prober_link){
-        .worker = worker, .container = i, .probe = probe, .attempt = container->attempt};
+    *link = (struct prober_link){.worker = worker,
+        .container = i,
+        .probe = probe,
+        .attempt = container->attempt,
+        .counts = link->counts};
     if (prober_create(&options, &worker->probers[i * POD_PROBES + probe]) != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot run a probe of pod %s", worker->uid);
     }
@@ -335,6 +339,12 @@ static void sync_probers(struct pod_worker *worker)
             }
         }
     }
+}
+
+const struct prober_counts *pod_worker_probe_counts(
+    const struct pod_worker *worker, uint32_t container, enum pod_spec_probe probe)
+{
+    return &worker->prober_links[container * POD_PROBES + probe].counts;
 }
 
 void pod_worker_hurry_probers(struct pod_worker *worker)
@@ -407,6 +417,7 @@ static enum err make_room(struct pod_worker *worker, uint32_t before, uint32_t c
     }
     /* Probers know the place of their link: they are made anew. */
     for (uint32_t i = 0; i < before * POD_PROBES; i++) {
+        links[i].counts = worker->prober_links[i].counts;
         prober_destroy(&worker->probers[i]);
     }
     free(worker->life.containers);

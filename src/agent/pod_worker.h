@@ -104,6 +104,10 @@ bool pod_worker_is_leaving(const struct pod_worker *worker);
 /* The pod's uid; lives as long as the worker. */
 const char *pod_worker_uid(const struct pod_worker *worker);
 
+/* The results of one probe of a container, across restarts of the container. */
+const struct prober_counts *pod_worker_probe_counts(
+    const struct pod_worker *worker, uint32_t container, enum pod_spec_probe probe);
+
 /* Where its life stands. */
 const struct pod_life *pod_worker_life(const struct pod_worker *worker);
 

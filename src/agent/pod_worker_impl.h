@@ -79,7 +79,8 @@ struct pod_worker {
         struct pod_worker *worker;
         uint32_t container;
         enum pod_spec_probe probe;
-        uint32_t attempt; /* Of the container that is probed. */
+        uint32_t attempt;            /* Of the container that is probed. */
+        struct prober_counts counts; /* Of all attempts. */
     } * prober_links;
     struct secret_mask secret_mask;
     char netns[NETWORK_PATH_MAX];

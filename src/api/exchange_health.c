@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_impl.h"
 
+#include "api/metrics/request_metrics.h"
+#include "base/health_metrics.h"
 #include "base/text.h"
 
 /* Liveness checks nothing else. Readiness needs a leader that answers and a server that has applied
@@ -9,7 +11,9 @@ static const struct check {
     const char *name;
     bool is_read;    /* Needs the read, and belongs to readiness alone. */
     bool needs_disk; /* Fails on a full disk. */
-} checks[] = {{"ping", false, false}, {"log", true, true}, {"informer-sync", true, false}};
+} checks[] = {[HEALTH_PING] = {"ping", false, false},
+    [HEALTH_LOG] = {"log", true, true},
+    [HEALTH_INFORMER_SYNC] = {"informer-sync", true, false}};
 
 enum { CHECKS_COUNT = sizeof checks / sizeof checks[0] };
 
@@ -81,8 +85,36 @@ static void answer_verbose(struct exchange *exchange, bool is_healthy, bool is_d
                       : "failed\n");
 }
 
+static bool is_requested(const struct exchange *exchange, const struct check *check)
+{
+    const struct url *url = &exchange->url;
+
+    return is_made(exchange, check) &&
+           (url->segments_count == 1
+                   ? !is_excluded(exchange, check)
+                   : url->segments_count == 2 && text_is(url->segments[1], check->name));
+}
+
+static void record_results(struct exchange *exchange, bool is_healthy, bool is_disk_alone)
+{
+    struct health_metrics *metrics =
+        request_metrics_health(core_request_metrics(exchange->shared->core));
+    struct bytes path = exchange->url.segments[0];
+    enum health_endpoint endpoint = text_is(path, "livez")    ? HEALTH_LIVEZ
+                                    : text_is(path, "readyz") ? HEALTH_READYZ
+                                                              : HEALTH_HEALTHZ;
+
+    for (unsigned i = 0; i < CHECKS_COUNT; i++) {
+        if (is_requested(exchange, &checks[i])) {
+            health_metrics_record(metrics, endpoint, i,
+                is_healthy || !(is_disk_alone ? checks[i].needs_disk : checks[i].is_read));
+        }
+    }
+}
+
 static void on_healthy(struct exchange *exchange)
 {
+    record_results(exchange, true, false);
     if (url_has_parameter(&exchange->url, "verbose") && exchange->url.segments_count == 1) {
         answer_verbose(exchange, true, false);
     } else {
@@ -92,6 +124,7 @@ static void on_healthy(struct exchange *exchange)
 
 static void answer_unhealthy(struct exchange *exchange, enum err err, bool is_disk_alone)
 {
+    record_results(exchange, false, is_disk_alone);
     if (exchange->url.segments_count == 1) {
         answer_verbose(exchange, false, is_disk_alone);
         return;
@@ -123,10 +156,7 @@ void exchange_answer_health(struct exchange *exchange)
     bool needs_disk = false;
 
     for (unsigned i = 0; i < CHECKS_COUNT; i++) {
-        bool is_asked = url->segments_count == 1
-                            ? !is_excluded(exchange, &checks[i])
-                            : url->segments_count == 2 && text_is(url->segments[1], checks[i].name);
-        is_asked = is_asked && is_made(exchange, &checks[i]);
+        bool is_asked = is_requested(exchange, &checks[i]);
         is_known = is_known || is_asked;
         is_read = is_read || (is_asked && checks[i].is_read);
         needs_disk = needs_disk || (is_asked && checks[i].needs_disk);

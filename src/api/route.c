@@ -254,7 +254,8 @@ void route_find_in(const struct route_scope *scope, const struct url *url, struc
         out_route->place = ROUTE_HEALTH;
     } else if (text_is(*first, "version") && url->segments_count == 1) {
         out_route->place = ROUTE_VERSION;
-    } else if (text_is(*first, "metrics") && url->segments_count == 1) {
+    } else if ((text_is(*first, "metrics") && url->segments_count == 1) ||
+               text_is(url->path, "/metrics/slis")) {
         out_route->place = ROUTE_FIGURES;
     } else if (text_is(url->path, "/metrics/state")) {
         out_route->place = ROUTE_OBJECT_FIGURES;

@@ -96,8 +96,7 @@ static void add_version(struct metric_text *text, const char *version)
 
 void env_metrics_write(struct metric_text *text, const char *version)
 {
-    static const char cpu[] = "process_cpu_seconds_total", start[] = "process_start_time_seconds";
-    uint64_t boot_s = read_boot_time();
+    static const char cpu[] = "process_cpu_seconds_total";
     uint64_t fields[FIELDS];
 
     add_version(text, version);
@@ -112,7 +111,16 @@ void env_metrics_write(struct metric_text *text, const char *version)
     metric_text_single(text, "process_virtual_memory_bytes", "gauge",
         "Virtual memory size of the process.", fields[SIZE]);
     metric_text_single(text, "process_open_fds", "gauge", "Open file descriptors.", count_files());
-    if (boot_s > 0) {
+    env_metrics_write_start(text);
+}
+
+void env_metrics_write_start(struct metric_text *text)
+{
+    static const char start[] = "process_start_time_seconds";
+    uint64_t boot_s = read_boot_time();
+    uint64_t fields[FIELDS];
+
+    if (boot_s > 0 && read_stat(fields)) {
         metric_text_family(text, start, "gauge", "Start time of the process in Unix time.");
         metric_text_begin(text, start, "");
         metric_text_seconds(text, boot_s * 1000000000 + fields[START] * CENTI);

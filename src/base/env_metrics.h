@@ -13,4 +13,7 @@
  * read are omitted. */
 void env_metrics_write(struct metric_text *text, const char *version);
 
+/* Only the start time of the process. */
+void env_metrics_write_start(struct metric_text *text);
+
 #endif

@@ -159,8 +159,9 @@ enum err discovery_paths(const struct discovery *discovery, struct doc *out_doc)
 {
     static const char *const before[] = {
         "/.well-known/openid-configuration", "/api", "/api/v1", "/apis", NULL};
-    static const char *const behind[] = {"/healthz", "/livez", "/metrics", "/metrics/state",
-        "/openapi/v2", "/openapi/v3", "/openid/v1/jwks", "/readyz", "/version", NULL};
+    static const char *const behind[] = {"/healthz", "/livez", "/metrics", "/metrics/slis",
+        "/metrics/state", "/openapi/v2", "/openapi/v3", "/openid/v1/jwks", "/readyz", "/version",
+        NULL};
     struct doc made = doc_object(), paths;
     struct tree tree;
 

@@ -69,6 +69,11 @@ static void on_ended(void *data, enum err result, const char *text)
             return;
         }
     }
+    if (prober->options.counts != NULL) {
+        enum prober_result failure = result == ERR_CANCELED ? PROBER_UNKNOWN : PROBER_FAILED;
+
+        prober->options.counts->results[is_success ? PROBER_SUCCESSFUL : failure]++;
+    }
     if (result == ERR_CANCELED) { /* Nothing is known: it does not count. */
         prober->options.on_probed(prober->options.data, false, false, text);
         return;

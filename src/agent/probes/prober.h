@@ -19,6 +19,12 @@ struct prober;
  * told, but does not count. `text` says what failed; after a success it is a warning or "". */
 typedef void (*prober_fn)(void *data, bool is_success, bool is_decided, const char *text);
 
+enum prober_result { PROBER_SUCCESSFUL, PROBER_FAILED, PROBER_UNKNOWN, PROBER_RESULTS };
+
+struct prober_counts {
+    uint64_t results[PROBER_RESULTS];
+};
+
 struct prober_options {
     struct env *env;
     struct runtime *runtime;
@@ -27,8 +33,9 @@ struct prober_options {
     const char *container_id; /* Copied. */
     struct list *commands;    /* As of handler_options, as the next one. */
     struct tls_context *tls;
-    const char *address; /* Copied. */
-    uint64_t running_ms; /* For how long the container has been running. */
+    const char *address;          /* Copied. */
+    uint64_t running_ms;          /* For how long the container has been running. */
+    struct prober_counts *counts; /* Counts each call of on_probed; may be NULL. */
     prober_fn on_probed;
     void *data;
 };

@@ -5,6 +5,8 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -131,36 +133,80 @@ static void parse_counters(
 
 /* -- Disks ------------------------------------------------------------------------------------- */
 
-/* Sum lines of the form "8:0 Read 4096". */
-static void add_disk_v1(struct bytes text, uint64_t *reads, uint64_t *writes)
+/* Find or add the disk of the device "MAJOR:MINOR". Cgroups count a partition under its disk.
+ * Returns NULL if it is no block device, or there is no room. */
+static struct runtime_disk_io *find_disk(struct runtime_gauge *gauge, struct bytes number)
 {
-    struct bytes line, word;
-    uint64_t number;
+    struct runtime_disk_io disk = {0};
+    char path[128], target[FOLDER_PATH_MAX] = "";
+    char *name;
+
+    (void)snprintf(path, sizeof path, "/sys/dev/block/%.*s", TEXT_OF(number));
+    name = readlink(path, target, sizeof target - 1) > 0 ? strrchr(target, '/') : NULL;
+    (void)snprintf(path, sizeof path, "/sys/dev/block/%.*s/partition", TEXT_OF(number));
+    if (name != NULL && access(path, F_OK) == 0) {
+        *name = '\0';
+        name = strrchr(target, '/');
+    }
+    if (name == NULL) {
+        return NULL;
+    }
+    (void)snprintf(disk.device, sizeof disk.device, "/dev%.33s", name);
+    for (size_t i = 0; i < gauge->disks_count; i++) {
+        if (strcmp(gauge->disks[i].device, disk.device) == 0) {
+            return &gauge->disks[i];
+        }
+    }
+    if (gauge->disks_count == RUNTIME_DISKS_MAX) {
+        return NULL;
+    }
+    gauge->disks[gauge->disks_count] = disk;
+    return &gauge->disks[gauge->disks_count++];
+}
+
+/* `name` is that of the counter in cgroup v2. Unused disks are listed too, and are left out. */
+static void add_io(
+    struct runtime_gauge *gauge, struct bytes device, struct bytes name, struct bytes value)
+{
+    uint64_t number = 0;
+    struct runtime_disk_io *disk =
+        text_read_uint(value, &number) && number > 0 ? find_disk(gauge, device) : NULL;
+
+    if (disk != NULL) {
+        disk->read_bytes += text_is(name, "rbytes") ? number : 0;
+        disk->written_bytes += text_is(name, "wbytes") ? number : 0;
+        disk->reads += text_is(name, "rios") ? number : 0;
+        disk->writes += text_is(name, "wios") ? number : 0;
+    }
+}
+
+void cgroup_stats_linux_add_io(struct bytes text, bool is_bytes, struct runtime_gauge *gauge)
+{
+    struct bytes line, word, name, device = bytes_of_string("");
 
     while (text_next(&text, '\n', &line)) {
-        if (text_next(&line, ' ', &word) && text_next(&line, ' ', &word) &&
-            text_read_uint(line, &number)) {
-            *reads += text_is(word, "Read") ? number : 0;
-            *writes += text_is(word, "Write") ? number : 0;
+        while (text_next(&line, ' ', &word)) {
+            if (word.size > 0 && memchr(word.base, ':', word.size) != NULL) {
+                device = word; /* Some kernels put devices without counters on the same line. */
+            } else if (text_is(word, "Read")) {
+                add_io(gauge, device, bytes_of_string(is_bytes ? "rbytes" : "rios"), line);
+            } else if (text_is(word, "Write")) {
+                add_io(gauge, device, bytes_of_string(is_bytes ? "wbytes" : "wios"), line);
+            } else if (text_next(&word, '=', &name)) {
+                add_io(gauge, device, name, word);
+            }
         }
     }
 }
 
-/* Sum lines of the form "8:0 rbytes=4096 wbytes=0 rios=1 wios=0 dbytes=0 dios=0". */
-static void add_disk_v2(struct bytes text, struct runtime_gauge *gauge)
+void cgroup_stats_linux_add_disk(const char *path, struct runtime_gauge *gauge)
 {
-    struct bytes line, word, name;
-    uint64_t number;
+    struct stat status;
+    char number[32];
 
-    while (text_next(&text, '\n', &line)) {
-        while (text_next(&line, ' ', &word)) {
-            if (text_next(&word, '=', &name) && text_read_uint(word, &number)) {
-                gauge->read_bytes += text_is(name, "rbytes") ? number : 0;
-                gauge->written_bytes += text_is(name, "wbytes") ? number : 0;
-                gauge->reads += text_is(name, "rios") ? number : 0;
-                gauge->writes += text_is(name, "wios") ? number : 0;
-            }
-        }
+    if (stat(path, &status) == 0) {
+        (void)snprintf(number, sizeof number, "%u:%u", major(status.st_dev), minor(status.st_dev));
+        (void)find_disk(gauge, bytes_of_string(number));
     }
 }
 
@@ -169,13 +215,13 @@ static void read_disks(const struct cgroup *cgroup, const char *path, struct run
     char text[TEXT_MAX];
 
     if (cgroup_is_v2(cgroup)) {
-        add_disk_v2(read_group(cgroup, "", path, "io.stat", text), gauge);
+        cgroup_stats_linux_add_io(read_group(cgroup, "", path, "io.stat", text), false, gauge);
         return;
     }
-    add_disk_v1(read_group(cgroup, "blkio", path, "blkio.throttle.io_service_bytes", text),
-        &gauge->read_bytes, &gauge->written_bytes);
-    add_disk_v1(read_group(cgroup, "blkio", path, "blkio.throttle.io_serviced", text),
-        &gauge->reads, &gauge->writes);
+    cgroup_stats_linux_add_io(
+        read_group(cgroup, "blkio", path, "blkio.throttle.io_service_bytes", text), true, gauge);
+    cgroup_stats_linux_add_io(
+        read_group(cgroup, "blkio", path, "blkio.throttle.io_serviced", text), false, gauge);
 }
 
 /* -- The network ------------------------------------------------------------------------------- */

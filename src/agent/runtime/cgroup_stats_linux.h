@@ -15,4 +15,11 @@
 void cgroup_stats_linux_read(
     const struct cgroup *cgroup, enum runtime_gauge_depth depth, struct runtime_gauge *gauge);
 
+/* Add the disk counters in `text`: "8:0 rbytes=4096 wios=1" of cgroup v2, or "8:0 Read 4096" of v1,
+ * where `is_bytes` tells bytes from operations. */
+void cgroup_stats_linux_add_io(struct bytes text, bool is_bytes, struct runtime_gauge *gauge);
+
+/* List the disk that holds `path` even before the first I/O, so that a rate includes that I/O. */
+void cgroup_stats_linux_add_disk(const char *path, struct runtime_gauge *gauge);
+
 #endif

@@ -181,5 +181,8 @@ void engine_gauge(struct engine *engine, struct runtime_gauge *gauges, size_t co
 {
     for (size_t i = 0; i < count; i++) {
         cgroup_stats_linux_read(engine->cgroup, depth, &gauges[i]);
+        if (depth == RUNTIME_GAUGE_ALL && gauges[i].is_known) {
+            cgroup_stats_linux_add_disk(engine->dir, &gauges[i]);
+        }
     }
 }

@@ -24,6 +24,7 @@
 #include "base/err.h"
 #include "base/error.h"
 
+#define RUNTIME_DISKS_MAX 16 /* In a gauge; further disks are left out. */
 #define RUNTIME_MESSAGE_MAX 4097 /* Of what a container says last, with the NUL. */
 
 struct runtime;
@@ -213,7 +214,11 @@ struct runtime_gauge {
     uint64_t memory_used, memory_peak, cache, rss, mapped, swap;
     uint64_t faults, major_faults;
     uint64_t processes;
-    uint64_t read_bytes, written_bytes, reads, writes; /* Of disks. */
+    struct runtime_disk_io {
+        char device[40]; /* "/dev/sda" */
+        uint64_t read_bytes, written_bytes, reads, writes;
+    } disks[RUNTIME_DISKS_MAX];
+    size_t disks_count;
     struct runtime_traffic {
         uint64_t bytes, packets, errors, dropped;
     } received, sent; /* By eth0 of the container's network. */

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "agent/probes/prober.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/metric_text.h"
@@ -47,7 +48,7 @@ static void walk_pod(const struct stats_export_source *source, const struct pod_
 /* -- For Prometheus ---------------------------------------------------------------------------- */
 
 /* The subject of a series. */
-enum scope { OF_CONTAINER, OF_POD, OF_NETWORK, OF_NODE };
+enum scope { OF_CONTAINER, OF_DISK, OF_POD, OF_NETWORK, OF_NODE };
 
 struct family {
     const char *name;
@@ -55,7 +56,7 @@ struct family {
     enum scope scope;
     bool is_time; /* Nanoseconds, exported as seconds. */
     bool is_gauge;
-    size_t at; /* Offset in struct runtime_gauge. */
+    size_t at; /* Offset in struct runtime_gauge, or in struct runtime_disk_io. */
 };
 
 #define AT(member) offsetof(struct runtime_gauge, member)
@@ -97,12 +98,14 @@ static const struct family cadvisor_families[] = {
     {"container_memory_mapped_file", "Memory-mapped files", OF_CONTAINER, false, true, AT(mapped)},
     {"container_memory_swap", "Swap", OF_CONTAINER, false, true, AT(swap)},
     {"container_processes", "Processes", OF_CONTAINER, false, true, AT(processes)},
-    {"container_fs_reads_total", "Reads from disks", OF_CONTAINER, false, false, AT(reads)},
-    {"container_fs_writes_total", "Writes to disks", OF_CONTAINER, false, false, AT(writes)},
-    {"container_fs_reads_bytes_total", "Bytes read from disks", OF_CONTAINER, false, false,
-        AT(read_bytes)},
-    {"container_fs_writes_bytes_total", "Bytes written to disks", OF_CONTAINER, false, false,
-        AT(written_bytes)},
+    {"container_fs_reads_total", "Reads from disks", OF_DISK, false, false,
+        offsetof(struct runtime_disk_io, reads)},
+    {"container_fs_writes_total", "Writes to disks", OF_DISK, false, false,
+        offsetof(struct runtime_disk_io, writes)},
+    {"container_fs_reads_bytes_total", "Bytes read from disks", OF_DISK, false, false,
+        offsetof(struct runtime_disk_io, read_bytes)},
+    {"container_fs_writes_bytes_total", "Bytes written to disks", OF_DISK, false, false,
+        offsetof(struct runtime_disk_io, written_bytes)},
     {"container_network_receive_bytes_total", "Bytes received", OF_NETWORK, false, false,
         AT(received.bytes)},
     {"container_network_receive_packets_total", "Packets received", OF_NETWORK, false, false,
@@ -139,7 +142,7 @@ static void add_value(struct page *page, uint64_t value)
     }
 }
 
-static uint64_t value_of(const struct page *page, const struct runtime_gauge *gauge)
+static uint64_t value_of(const struct page *page, const void *gauge)
 {
     uint64_t value;
 
@@ -164,6 +167,28 @@ static void begin_sample(
     metric_text_label(text, "pod", spec->name);
 }
 
+static void begin_container_sample(struct page *page, const struct entry *entry)
+{
+    begin_sample(page, entry->spec, entry->name, bytes_of_string(entry->container->image));
+    if (page->form == STATS_EXPORT_CADVISOR) {
+        metric_text_label(&page->text, "id", bytes_of_string(entry->container->id));
+        metric_text_label(&page->text, "name", bytes_of_string(entry->container->id));
+    }
+}
+
+static void add_disks(void *data, const struct entry *entry)
+{
+    struct page *page = data;
+
+    for (size_t i = 0; i < entry->gauge->disks_count; i++) {
+        const struct runtime_disk_io *disk = &entry->gauge->disks[i];
+
+        begin_container_sample(page, entry);
+        metric_text_label(&page->text, "device", bytes_of_string(disk->device));
+        add_value(page, value_of(page, disk));
+    }
+}
+
 static void add_container(void *data, const struct entry *entry)
 {
     struct page *page = data;
@@ -175,14 +200,7 @@ static void add_container(void *data, const struct entry *entry)
         page->has_any = true;
         return;
     }
-    begin_sample(page, entry->spec, entry->name, bytes_of_string(entry->container->image));
-    if (page->form == STATS_EXPORT_CADVISOR) {
-        metric_text_label(&page->text, "id", bytes_of_string(entry->container->id));
-        metric_text_label(&page->text, "name", bytes_of_string(entry->container->id));
-        if (strncmp(page->family->name, "container_fs_", sizeof "container_fs_" - 1) == 0) {
-            metric_text_label(&page->text, "device", bytes_of_string("all"));
-        }
-    }
+    begin_container_sample(page, entry);
     add_value(page, value);
 }
 
@@ -193,7 +211,8 @@ static void add_pod(struct page *page, const struct pod_worker *worker)
 
     page->sum = 0;
     page->has_any = false;
-    walk_pod(page->source, worker, add_container, page);
+    walk_pod(
+        page->source, worker, page->family->scope == OF_DISK ? add_disks : add_container, page);
     if (page->has_any && !(is_network && spec->is_host_network)) {
         begin_sample(page, spec, bytes_of(NULL, 0), bytes_of(NULL, 0));
         if (is_network) {
@@ -392,6 +411,53 @@ static void add_claims(const struct stats_export_source *source, struct metric_t
         }
         text->err = text->err == ERR_OK ? claims.tree.err : text->err;
     }
+}
+
+/* -- Probes ------------------------------------------------------------------------------------ */
+
+#define PROBE_TOTAL "prober_probe_total"
+
+static void add_probe(struct metric_text *text, const struct pod_worker *worker, uint32_t container,
+    enum pod_spec_probe probe)
+{
+    static const char *const types[POD_PROBES] = {[POD_PROBE_STARTUP] = "Startup",
+        [POD_PROBE_LIVENESS] = "Liveness",
+        [POD_PROBE_READINESS] = "Readiness"};
+    static const char *const results[PROBER_RESULTS] = {[PROBER_SUCCESSFUL] = "successful",
+        [PROBER_FAILED] = "failed",
+        [PROBER_UNKNOWN] = "unknown"};
+    const struct pod_spec *spec = pod_worker_spec(worker);
+    const struct prober_counts *counts = pod_worker_probe_counts(worker, container, probe);
+
+    for (size_t i = 0; i < PROBER_RESULTS; i++) {
+        if (counts->results[i] == 0) {
+            continue;
+        }
+        metric_text_begin(text, PROBE_TOTAL, "");
+        metric_text_label(text, "container", spec->containers[container].name);
+        metric_text_label(text, "namespace", spec->namespace);
+        metric_text_label(text, "pod", spec->name);
+        metric_text_label(text, "pod_uid", spec->uid);
+        metric_text_label(text, "probe_type", bytes_of_string(types[probe]));
+        metric_text_label(text, "result", bytes_of_string(results[i]));
+        metric_text_uint(text, counts->results[i]);
+    }
+}
+
+static enum err write_probes(const struct stats_export_source *source, struct buffer *out)
+{
+    const struct pod_worker *worker;
+    struct metric_text text;
+    uint32_t cursor = 0;
+
+    metric_text_init(&text, out);
+    metric_text_family(&text, PROBE_TOTAL, "counter", "Container probes by result");
+    while ((worker = source->on_pod_wanted(source->data, &cursor)) != NULL) {
+        for (uint32_t i = 0; i < pod_worker_spec(worker)->count * POD_PROBES; i++) {
+            add_probe(&text, worker, i / POD_PROBES, i % POD_PROBES);
+        }
+    }
+    return text.err;
 }
 
 /* -- The agent itself -------------------------------------------------------------------------- */
@@ -615,6 +681,8 @@ enum err stats_export_write(
     switch (form) {
     case STATS_EXPORT_SUMMARY:
         return write_summary(source, out);
+    case STATS_EXPORT_PROBES:
+        return write_probes(source, out);
     case STATS_EXPORT_AGENT:
         return write_agent(source, out);
     default:

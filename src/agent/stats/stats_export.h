@@ -17,6 +17,7 @@
 enum stats_export_form {
     STATS_EXPORT_RESOURCE, /* /metrics/resource */
     STATS_EXPORT_CADVISOR, /* /metrics/cadvisor */
+    STATS_EXPORT_PROBES,   /* /metrics/probes */
     STATS_EXPORT_SUMMARY,  /* /stats/summary, JSON. */
     STATS_EXPORT_AGENT     /* /metrics: of the agent itself. */
 };

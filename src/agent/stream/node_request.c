@@ -202,6 +202,7 @@ static bool is_figures(const struct url *url, enum stats_export_form *out_form)
 {
     static const char *const names[][2] = {[STATS_EXPORT_RESOURCE] = {"metrics", "resource"},
         [STATS_EXPORT_CADVISOR] = {"metrics", "cadvisor"},
+        [STATS_EXPORT_PROBES] = {"metrics", "probes"},
         [STATS_EXPORT_SUMMARY] = {"stats", "summary"},
         [STATS_EXPORT_AGENT] = {"metrics", ""}};
 
@@ -230,9 +231,11 @@ static enum err read_path(const struct http_head *head, const struct url *url,
                    ? ERR_OK
                    : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
-    if (text_is(url->segments[0], "logs") || is_figures(url, &request->form)) {
-        request->kind =
-            text_is(url->segments[0], "logs") ? NODE_REQUEST_HOST_LOG : NODE_REQUEST_FIGURES;
+    if (text_is(url->segments[0], "logs") || text_is(url->path, "/metrics/slis") ||
+        is_figures(url, &request->form)) {
+        request->kind = text_is(url->path, "/metrics/slis") ? NODE_REQUEST_SLIS
+                        : text_is(url->segments[0], "logs") ? NODE_REQUEST_HOST_LOG
+                                                            : NODE_REQUEST_FIGURES;
         return text_is(head->method, "GET")
                    ? ERR_OK
                    : error_set(error, ERR_UNSUPPORTED, "method not allowed");

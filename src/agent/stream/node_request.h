@@ -3,7 +3,7 @@
  * What is asked of a node's own server. Paths and parameters are those of the kubelet's:
  *
  *   GET       /healthz, /pods, /configz, /logs/PATH
- *   GET       /metrics, /metrics/resource, /metrics/cadvisor, /stats/summary
+ *   GET       /metrics, /metrics/{resource,cadvisor,probes,slis}, /stats/summary
  *   GET       /containerLogs/NAMESPACE/POD/CONTAINER?follow=&previous=&sinceSeconds=&sinceTime=
  *             &tailLines=&timestamps=&limitBytes=&stream=
  *   GET POST  /exec/NAMESPACE/POD/CONTAINER?command=&input=&output=&error=&tty=
@@ -30,6 +30,7 @@
 enum node_request_kind {
     NODE_REQUEST_HEALTH,
     NODE_REQUEST_FIGURES,
+    NODE_REQUEST_SLIS,
     NODE_REQUEST_PODS,
     NODE_REQUEST_CONFIG,
     NODE_REQUEST_HOST_LOG,

@@ -100,7 +100,9 @@ static enum err begin_figures(
     const struct node_server_options *server = &connection->server->options;
     const struct session_options options = {.pipe = connection->pipe};
     AUTO(buffer_deinit) struct buffer text = {.size_max = STATS_EXPORT_SIZE_MAX};
-    enum err err = server->on_figures_asked == NULL
+    enum err err = request->kind == NODE_REQUEST_SLIS
+                       ? health_metrics_write(&connection->server->health, &text)
+                   : server->on_figures_asked == NULL
                        ? ERR_UNSUPPORTED
                        : server->on_figures_asked(server->data, request->form, &text);
 
@@ -173,6 +175,7 @@ static enum err serve(
     err = node_request_decode(
         head, env_wall_ms(connection->server->options.env), &arena, &request, error);
     if (err == ERR_OK && request.kind == NODE_REQUEST_HEALTH) {
+        health_metrics_record(&connection->server->health, HEALTH_HEALTHZ, HEALTH_PING, true);
         answer_health(connection);
         return ERR_OK;
     }
@@ -182,6 +185,7 @@ static enum err serve(
     connection->phase = SERVING;
     switch (request.kind) {
     case NODE_REQUEST_FIGURES:
+    case NODE_REQUEST_SLIS:
         return begin_figures(connection, &request, error);
     case NODE_REQUEST_PODS:
     case NODE_REQUEST_CONFIG:

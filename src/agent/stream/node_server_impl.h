@@ -9,6 +9,7 @@
 
 #include "agent/stream/node_server.h"
 #include "agent/stream/session.h"
+#include "base/health_metrics.h"
 
 struct node_server {
     struct node_server_options options;
@@ -16,6 +17,7 @@ struct node_server {
     struct session_shared shared;
     struct list connections;
     unsigned connections_count;
+    struct health_metrics health;
     struct node_guard *guard; /* NULL: there is none. */
 };
 

@@ -2,12 +2,19 @@
 /* API request metrics for Prometheus: counts each request when it ends, and serves /metrics. */
 #include "api/exchange_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/metrics/request_metrics.h"
 #include "api/registered/exchange_registered.h"
 #include "base/env_metrics.h"
+#include "base/health_metrics.h"
 #include "base/text.h"
 
 #define PATCH_OF_APPLY "application/apply-patch"
+
+static bool is_slis(const struct exchange *exchange)
+{
+    return exchange->route.place == ROUTE_FIGURES && exchange->url.segments_count == 2;
+}
 
 /* -- Counting ---------------------------------------------------------------------------------- */
 
@@ -57,6 +64,9 @@ static const char *path_of(const struct exchange *exchange)
         [ROUTE_OBJECTS] = NULL};
     enum route_place place = exchange->route.place;
 
+    if (is_slis(exchange)) {
+        return "/metrics/slis";
+    }
     if (place == ROUTE_HEALTH) {
         return text_is(exchange->url.segments[0], "livez")    ? "/livez"
                : text_is(exchange->url.segments[0], "readyz") ? "/readyz"
@@ -131,5 +141,12 @@ static void request_core_metrics(struct exchange *exchange)
 
 void exchange_answer_figures(struct exchange *exchange)
 {
-    exchange_wait(exchange, request_core_metrics);
+    struct request_metrics *metrics = core_request_metrics(exchange->shared->core);
+
+    if (!is_slis(exchange)) {
+        exchange_wait(exchange, request_core_metrics);
+    } else if (exchange_check(exchange,
+                   health_metrics_write(request_metrics_health(metrics), &exchange->reply.body))) {
+        exchange_answer_body(exchange, 200, METRIC_TEXT_TYPE);
+    }
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/beacon.h"
+#include "base/health_metrics.h"
 #include "base/metric_text.h"
 #include "base/number.h"
 #include "base/once.h"
@@ -48,6 +49,7 @@ struct request_metrics {
     struct beacon lost; /* Requests whose series did not fit in the table. */
     struct beacon lifetimes[LIFETIMES + 1];
     struct beacon lifetimes_sum_s;
+    struct health_metrics health;
 };
 
 /* -- Counting ---------------------------------------------------------------------------------- */
@@ -158,6 +160,11 @@ void request_metrics_note_certificate(struct request_metrics *request_metrics, u
 {
     beacon_add(&request_metrics->lifetimes[bucket_of(lifetimes, LIFETIMES, left_ms / 1000)], 1);
     beacon_add(&request_metrics->lifetimes_sum_s, left_ms / 1000);
+}
+
+struct health_metrics *request_metrics_health(struct request_metrics *request_metrics)
+{
+    return &request_metrics->health;
 }
 
 /* -- Writing ----------------------------------------------------------------------------------- */

@@ -15,6 +15,7 @@
 
 #define REQUEST_METRICS_SERIES_MAX 8192
 
+struct health_metrics;
 struct request_metrics;
 
 /* The labels of a request, none of them NULL. `verb` and `scope` are static strings. */
@@ -39,6 +40,9 @@ void request_metrics_record(struct request_metrics *request_metrics,
 
 /* Record the remaining lifetime of a client certificate that was presented. */
 void request_metrics_note_certificate(struct request_metrics *request_metrics, uint64_t left_ms);
+
+/* The results of the health endpoints, which are served separately. */
+struct health_metrics *request_metrics_health(struct request_metrics *request_metrics);
 
 /* Append all metrics. Fails with ERR_TOO_BIG or ERR_NO_MEMORY. */
 MUST_USE enum err request_metrics_write(

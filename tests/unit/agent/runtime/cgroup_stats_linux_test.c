@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/runtime/cgroup_stats_linux.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,6 +75,35 @@ TEST(cgroup_usage_is_read)
     assert_int_equal(waitpid(child, &status, 0), child);
     close(ready[0]);
     close(ready[1]);
+}
+
+TEST(io_is_counted_under_the_name_of_its_disk)
+{
+    struct runtime_gauge gauge = {0};
+    char number[32], text[256];
+    glob_t disks;
+    FILE *file;
+
+    assert_int_equal(glob("/sys/block/*/dev", 0, NULL, &disks), 0);
+    file = fopen(disks.gl_pathv[0], "re");
+    assert_int_equal(fscanf(file, "%31s", number), 1);
+    assert_int_equal(fclose(file), 0);
+    (void)snprintf(
+        text, sizeof text, "0:0 rios=9\n0:1 %s rbytes=1 wbytes=2 rios=3 wios=4 dios=5\n", number);
+    cgroup_stats_linux_add_io(bytes_of_string(text), false, &gauge);
+    (void)snprintf(text, sizeof text, "%s Read 10\n%s Sync 7\nTotal 10\n", number, number);
+    cgroup_stats_linux_add_io(bytes_of_string(text), true, &gauge);
+    (void)snprintf(text, sizeof text, "%s Write 20\n", number);
+    cgroup_stats_linux_add_io(bytes_of_string(text), false, &gauge);
+    cgroup_stats_linux_add_disk("/proc", &gauge);
+    assert_int_equal(gauge.disks_count, 1);
+    (void)snprintf(text, sizeof text, "/sys/block/%s/dev", gauge.disks[0].device + strlen("/dev/"));
+    assert_string_equal(text, disks.gl_pathv[0]);
+    assert_int_equal(gauge.disks[0].read_bytes, 11);
+    assert_int_equal(gauge.disks[0].written_bytes, 2);
+    assert_int_equal(gauge.disks[0].reads, 3);
+    assert_int_equal(gauge.disks[0].writes, 24);
+    globfree(&disks);
 }
 
 int main(void)
