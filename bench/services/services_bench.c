@@ -55,13 +55,19 @@ struct outcome {
     double direct[ROUNDS], balanced[ROUNDS]; /* Connections a second. */
 };
 
-static double cpu_s(void)
+static double cpu_s_of(int who)
 {
     struct rusage usage;
 
-    CHECK(getrusage(RUSAGE_SELF, &usage) == 0);
+    CHECK(getrusage(who, &usage) == 0);
     return (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
            (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
+}
+
+/* Includes the nft processes. */
+static double cpu_s(void)
+{
+    return cpu_s_of(RUSAGE_SELF) + cpu_s_of(RUSAGE_CHILDREN);
 }
 
 static double memory_mb(void)

@@ -24,7 +24,9 @@ PACKAGES = {
     "nodejs": ["nodejs>=20,<23"],
     "opa": ["opa>=1.17,<2"],
     "opentofu": ["opentofu>=1.10,<2", "terraform-provider-kubernetes>=3,<4"],
+    "prometheus": ["prometheus>=2.34,<4"],
     "traefik": ["traefik>=3.7,<4"],
+    "trivy": ["trivy>=0.70,<1"],
 }
 
 

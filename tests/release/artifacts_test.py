@@ -98,6 +98,21 @@ def image_root(work):
     return work / "bundle/rootfs"
 
 
+def libraries():
+    sbom = json.loads(dist.artifact("*.cdx.json").read_text())
+    return [one for one in sbom["components"] if one["type"] == "library"]
+
+
+def trivy_finds_the_packages(work, *target):
+    """The licence scanner needs no database."""
+    report = json.loads(run("trivy", *target, "--scanners=license", "--format=cyclonedx", "--quiet",
+                            "--skip-version-check", "--disable-telemetry", "--offline-scan",
+                            "--cache-dir", work / "trivy"))
+    found = {(one["name"], one["version"]) for one in report["components"]}
+    expect(any(name == "debian" and version.startswith("12.") for name, version in found), found)
+    expect({(one["name"], one["version"]) for one in libraries()} <= found, found)
+
+
 def the_checksums_and_the_sbom_describe_the_artifacts(work):
     directory = dist.artifact("SHA256SUMS").parent
     checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=directory)
@@ -108,19 +123,16 @@ def the_checksums_and_the_sbom_describe_the_artifacts(work):
            == hashlib.sha256((work / "archive/reckon").read_bytes()).hexdigest(), "the same binary")
     notices = (work / "archive/THIRD-PARTY-NOTICES").read_text()
     sources = run("tar", "-tf", dist.artifact("*-sources.tar"))
-    for one in sbom["components"]:
+    for one in libraries():
         licence = one["licenses"][0]["expression"]
         expect("==== %(name)s %(version)s" % one in notices, "a notice for " + one["name"])
         if licence.startswith("LGPL") and "WITH" not in licence:
             expect("%(name)s_%(version)s.dsc" % one in sources, "the source of " + one["name"])
 
 
-def node_commands_say_why_they_fail(root):
-    for line in "up", "init", "join token", "agent --data /tmp/agent":
-        done = root.attempt("reckon " + line)
-        expect(done.returncode == 1 and "static binary cannot run a node" in done.stdout, done)
+def the_doctor_names_what_a_node_lacks(root):
     report = root.attempt("reckon doctor").stdout
-    expect("static binary cannot run a node" in report, report)
+    expect("not installed: runc conmon" in report and "missing library" not in report, report)
 
 
 def envtest_finds_the_binary(root):
@@ -144,7 +156,7 @@ def a_mirror_uses_dns_and_the_system_cas(root, bundle):
 def check(root, program, provider, bundle):
     """`bundle` is where this root keeps its CAs."""
     expect(dist.version() in root.output(program + " version"), "the release's version")
-    node_commands_say_why_they_fail(root)
+    the_doctor_names_what_a_node_lacks(root)
     envtest_finds_the_binary(root)
     for name in BUNDLES:
         (root.path / name).unlink(missing_ok=True)
@@ -167,7 +179,7 @@ def check(root, program, provider, bundle):
 
 def main():
     oidc_provider.install()
-    harness.enter()
+    harness.enter("trivy")
     with (tempfile.TemporaryDirectory() as name, oidc_provider.Provider(name) as provider,
           running(["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv",
                    "--local=/test/", "--host-record=api.test,127.0.0.1"])):
@@ -182,6 +194,8 @@ def main():
         print("=== the image", flush=True)
         with Root(image_root(work), work) as root:
             check(root, "reckon", provider, BUNDLES[2])
+        trivy_finds_the_packages(work, "image", "--input", work / "layout")
+        trivy_finds_the_packages(work, "sbom", dist.artifact("*.cdx.json"))
 
 
 if __name__ == "__main__":

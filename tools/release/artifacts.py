@@ -177,7 +177,10 @@ def main() -> None:
     output.mkdir()
     shutil.copy(TOP / ("build/reckon_%s_%s.deb" % (version, architecture)), output)
     write_archive(output / (stem + ".tar.gz"), binary, documents)
-    write_image(output / (stem + ".oci.tar"), version, image_layer(binary, documents))
+    layer = image_layer(binary, documents)
+    for name, content in components.scanner_files(parts, architecture).items():
+        layer.add(name, content)
+    write_image(output / (stem + ".oci.tar"), version, layer)
     write_chart(output / ("reckon-mirror-%s.tgz" % version), version)
     write_sources(output / sources, static)
     (output / (stem + ".cdx.json")).write_text(components.sbom(version, binary, parts))

@@ -86,16 +86,36 @@ def notices(parts: list[Component], sources: str) -> bytes:
                                       for title, path in texts)
 
 
+def debian_version() -> str:
+    return pathlib.Path("/etc/debian_version").read_text("ascii").strip()
+
+
+def scanner_files(parts: list[Component], architecture: str) -> dict[str, bytes]:
+    """The files from which scanners learn an image's operating system and packages."""
+    version = debian_version()
+    files = {
+        "etc/debian_version": version + "\n",
+        "etc/os-release": 'NAME="Debian GNU/Linux"\nID=debian\nVERSION_ID="%s"\n'
+                          % version.partition(".")[0],
+        "var/lib/dpkg/status": "".join(
+            "Package: %s\nStatus: install ok installed\nArchitecture: %s\nVersion: %s\n\n"
+            % (one.name, architecture, one.version) for one in parts)}
+    return {name: text.encode() for name, text in files.items()}
+
+
 def sbom(version: str, binary: bytes, parts: list[Component]) -> str:
-    """A CycloneDX document."""
+    """A CycloneDX document. Scanners choose their advisories by its operating system."""
+    system = {"type": "operating-system", "bom-ref": "debian", "name": "debian",
+              "version": debian_version()}
+    libraries = [{"type": "library", "bom-ref": one.name, "name": one.name, "version": one.version,
+                  "purl": one.purl, "licenses": [{"expression": one.licence}]} for one in parts]
     return json.dumps({
         "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
         "metadata": {"component": {
             "type": "application", "bom-ref": "reckon", "name": "reckon", "version": version,
             "licenses": [{"expression": "Apache-2.0"}],
             "hashes": [{"alg": "SHA-256", "content": hashlib.sha256(binary).hexdigest()}]}},
-        "components": [{"type": "library", "bom-ref": one.name, "name": one.name,
-                        "version": one.version, "purl": one.purl,
-                        "licenses": [{"expression": one.licence}]} for one in parts],
-        "dependencies": [{"ref": "reckon", "dependsOn": [one.name for one in parts]}],
+        "components": [system, *libraries],
+        "dependencies": [{"ref": "reckon", "dependsOn": ["debian"]},
+                         {"ref": "debian", "dependsOn": [one.name for one in parts]}],
     }, indent=2) + "\n"
