@@ -17,7 +17,8 @@ foreach(name archive ldns lmdb raft re2 sodium xxhash)
     endforeach()
 endforeach()
 install(FILES server.yaml agent.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
-foreach(name haproxy.cfg kube-dns-endpoints.yaml prometheus-alerts.yaml traefik.yaml)
+foreach(name grafana-dashboard.json haproxy.cfg kube-dns-endpoints.yaml prometheus-alerts.yaml
+        traefik.yaml)
     install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/${name}
         DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
 endforeach()

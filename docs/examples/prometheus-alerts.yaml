@@ -47,6 +47,14 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.instance }} has not repaired the damage to its storage."
+  - alert: ReckonDiskRepaired
+    # Unlike increase(), this also sees a repair before the first scrape.
+    expr: >-
+      max by (cluster, instance) (reckon_store_repairs_total > 0
+      unless reckon_store_repairs_total == reckon_store_repairs_total offset 6h)
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has repaired damage to its storage. Check the disk."
   - alert: ReckonDiskSlow
     expr: >-
       max by (cluster, instance)

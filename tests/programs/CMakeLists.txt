@@ -10,7 +10,7 @@ foreach(script ${scripts})
     add_test(NAME programs/${name} COMMAND ${Python3_EXECUTABLE} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon>)
     set(load ${cluster_load})
-    if(name MATCHES "^(alertmanager|mirror|oidc|team_ui)$")
+    if(name MATCHES "^(alertmanager|mirror|oidc|prometheus|team_ui)$")
         set(load ${waits})
     endif()
     set_tests_properties(programs/${name} PROPERTIES LABELS programs ${load}

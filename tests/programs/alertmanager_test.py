@@ -1,6 +1,6 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""Incidents reach a real Alertmanager, also across a failover, and are counted in the metrics."""
+"""Incidents reach each member of a real Alertmanager cluster, also across a failover."""
 
 import http.server
 import json
@@ -64,9 +64,18 @@ def restart(cluster, *flags):
     cluster.group.start(1, "--incident-interval=1", *flags)
 
 
-def alerts_fire_and_resolve(cluster, address, receiver):
-    def expiry():
-        with urllib.request.urlopen("http://%s/api/v2/alerts" % address, timeout=60) as response:
+def alerts_fire_and_resolve(cluster, addresses, receiver):
+    gossip = ["127.0.0.1:%d" % harness.free_port() for _ in addresses]
+
+    def start_member(index):
+        cluster.spawn("prometheus-alertmanager", "--config.file=alertmanager.yml",
+                      "--storage.path=am%d" % index, "--web.listen-address=" + addresses[index],
+                      "--cluster.listen-address=" + gossip[index], "--cluster.peer=" + gossip[1],
+                      "--cluster.settle-timeout=0s", "--cluster.peer-timeout=1s")
+
+    def expiry(index=1):
+        url = "http://%s/api/v2/alerts" % addresses[index]
+        with urllib.request.urlopen(url, timeout=60) as response:
             (alert,) = json.load(response)
         return alert["endsAt"]
 
@@ -76,14 +85,17 @@ def alerts_fire_and_resolve(cluster, address, receiver):
     (cluster.folder / "alertmanager.yml").write_text(json.dumps({
         "route": {"receiver": "team", "group_wait": "0s", "group_interval": "1s"},
         "receivers": [{"name": "team", "webhook_configs": [{"url": receiver + "/alertmanager"}]}]}))
-    cluster.spawn("prometheus-alertmanager", "--config.file=alertmanager.yml", "--storage.path=am",
-                  "--web.listen-address=" + address, "--cluster.listen-address=")
+    start_member(1)  # The first one is still down.
     fired = notification("/alertmanager", "firing")
     print(json.dumps(fired, indent=1))
     expect(fired["commonLabels"] == {
         "alertname": "ReckonIncident", "namespace": "default", "workload": "deployment/web",
         "severity": "warning", "cluster": "prod"}, fired)
     expect("created by admin" in fired["commonAnnotations"]["cause"], fired)
+    server_with(cluster, "reckon_incident_webhook_failing 1")
+    start_member(0)
+    server_with(cluster, r"reckon_incidents_ongoing 1\n[\s\S]*_webhook_failing 0")
+    expect(expiry(0), "the other member has the alert too")
 
     cluster.group.kill(server_with(cluster, "reckon_incidents_ongoing 1"))
     before = expiry()
@@ -116,13 +128,14 @@ def main():
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     receiver = "http://127.0.0.1:%d" % server.server_port
-    address = "127.0.0.1:%d" % harness.free_port()
+    addresses = ["127.0.0.1:%d" % harness.free_port() for _ in range(2)]
     cluster = harness.Cluster(servers=3)
-    cluster.group.flags = ("--incident-webhook=http://%s/api/v2/alerts" % address,
+    cluster.group.flags = (*("--incident-webhook=http://%s/api/v2/alerts" % one
+                             for one in addresses),
                            "--incident-labels=cluster=prod", "--incident-interval=1",
                            "--election-ms=2000")
     with cluster:
-        model = alerts_fire_and_resolve(cluster, address, receiver)
+        model = alerts_fire_and_resolve(cluster, addresses, receiver)
     with harness.Cluster() as cluster:
         a_receiver_gets_what_alertmanager_would_send(cluster, receiver, model)
 

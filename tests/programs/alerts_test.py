@@ -1,19 +1,17 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""The manual's alert rules, checked by promtool and evaluated by Prometheus on a real cluster."""
+"""The manual's alert rules and dashboard, evaluated by promtool and on a real cluster."""
 
 import json
 import os
 import re
 import shutil
 import sys
-import urllib.parse
-import urllib.request
 
-from tests.programs import audit_sink, harness
+from tests.programs import audit_sink, harness, prometheus
 from tests.programs.harness import expect, wait_for
+from tests.programs.prometheus import RULES
 
-RULES = harness.HERE.parents[1] / "docs/examples/prometheus-alerts.yaml"
 MONTH_S = 30 * 86400
 
 # For each alert, series that make it fire: a value per minute for two hours.
@@ -25,6 +23,7 @@ CAUSES = {
     "ReckonFrequentElections": {"reckon_log_term": "1+1x120"},
     "ReckonDiskFull": {"reckon_store_is_full": "1x120"},
     "ReckonDiskDamaged": {"reckon_store_damaged": "1x120"},
+    "ReckonDiskRepaired": {"reckon_store_repairs_total": "1x120"},
     "ReckonDiskSlow": {"reckon_store_sync_seconds_sum": "0+30x120",
                        "reckon_store_sync_seconds_count": "0+100x120"},
     "ReckonStateQuotaNear": {"reckon_state_size_bytes": "90x120",
@@ -57,38 +56,28 @@ def each_alert_fires_alone(cluster):
         "promql_expr_test": [{
             "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "2h",
             "exp_samples": [{"labels": '{alertname="%s"}' % alert, "value": 1}]}],
-    } for alert, series in CAUSES.items()]}))
+    } for alert, series in CAUSES.items()], "evaluation_interval": "10m"}))
     cluster.run("promtool", "check", "rules", RULES, says="SUCCESS")
     cluster.run("promtool", "test", "rules", "tests.json", says="SUCCESS")
 
 
-def start_prometheus(cluster):
-    """Returns a function that evaluates an expression. Two jobs scrape each server."""
+def jobs(cluster):
+    """Two jobs scrape each server."""
     pki = cluster.group.data(1) + "/pki/"
     targets = ["127.0.0.%d:6443" % number for number in (1, 2, 3)]
-    (cluster.folder / "prometheus.yml").write_text(json.dumps({
-        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-        "rule_files": [str(RULES)],
-        "scrape_configs": [{
-            "job_name": job, "scheme": "https", "static_configs": [{"targets": targets}],
-            "tls_config": {"ca_file": pki + "ca.crt", "cert_file": pki + "admin.crt",
-                           "key_file": pki + "admin.key"},
-        } for job in ("apiserver", "kube-scheduler")]}))
-    address = "127.0.0.1:%d" % harness.free_port()
-    cluster.spawn("prometheus", "--web.listen-address=" + address,
-                  "--config.file=prometheus.yml", "--storage.tsdb.path=series")
-
-    def query(text):
-        url = "http://%s/api/v1/query?query=%s" % (address, urllib.parse.quote(text))
-        with urllib.request.urlopen(url, timeout=60) as response:
-            return json.load(response)["data"]["result"]
-
-    return query
+    return [{"job_name": job, "scheme": "https", "static_configs": [{"targets": targets}],
+             "tls_config": {"ca_file": pki + "ca.crt", "cert_file": pki + "admin.crt",
+                            "key_file": pki + "admin.key"}}
+            for job in ("apiserver", "kube-scheduler")]
 
 
-def alerts_follow_the_cluster(cluster):
-    query = start_prometheus(cluster)
+def every_panel_has_data(query):
+    for panel in json.loads(RULES.with_name("grafana-dashboard.json").read_text())["panels"]:
+        text = panel["targets"][0]["expr"].replace("$cluster", "").replace("$__rate_interval", "5m")
+        wait_for(panel["title"], lambda text=text: query(text))
 
+
+def alerts_follow_the_cluster(cluster, query):
     def alerts():
         return {one["metric"]["alertname"] for one in query("ALERTS")}
 
@@ -117,10 +106,13 @@ def main():
         cluster.group.flags = ("--audit-webhook-config-file",
                                sink.write_config(cluster.folder / "sink.json"),
                                "--oidc-issuer-url", "https://127.0.0.1:%d" % harness.free_port(),
-                               "--oidc-client-id", "reckon", "--election-ms", "2000")
+                               "--oidc-client-id", "reckon", "--election-ms", "2000",
+                               "--backup-to", str(cluster.folder / "backup"))
         with cluster:
             each_alert_fires_alone(cluster)
-            alerts_follow_the_cluster(cluster)
+            with prometheus.running(cluster.folder, jobs(cluster)) as query:
+                every_panel_has_data(query)
+                alerts_follow_the_cluster(cluster, query)
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@
 #include "base/err.h"
 #include "base/error.h"
 
-#define RUNTIME_DISKS_MAX 16 /* In a gauge; further disks are left out. */
+#define RUNTIME_DISKS_MAX 16     /* In a gauge; further disks are left out. */
 #define RUNTIME_MESSAGE_MAX 4097 /* Of what a container says last, with the NUL. */
 
 struct runtime;
