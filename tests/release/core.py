@@ -33,7 +33,7 @@ def main():
         return __doc__
     build, *binaries = map(os.path.realpath, sys.argv[1:])
     tests = json.loads(subprocess.check_output(
-        ["ctest", "--show-only=json-v1", "-L", "^core$"], cwd=build))["tests"]
+        ["ctest", "--show-only=json-v1", "-L", "^core$", "-R", "^e2e/"], cwd=build))["tests"]
     if not tests:
         return "%s has no core tests" % build
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

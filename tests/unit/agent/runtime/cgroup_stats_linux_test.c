@@ -97,7 +97,8 @@ TEST(io_is_counted_under_the_name_of_its_disk)
     cgroup_stats_linux_add_io(bytes_of_string(text), false, &gauge);
     cgroup_stats_linux_add_disk("/proc", &gauge);
     assert_int_equal(gauge.disks_count, 1);
-    (void)snprintf(text, sizeof text, "/sys/block/%s/dev", gauge.disks[0].device + strlen("/dev/"));
+    (void)snprintf(
+        text, sizeof text, "/sys/block/%.34s/dev", gauge.disks[0].device + strlen("/dev/"));
     assert_string_equal(text, disks.gl_pathv[0]);
     assert_int_equal(gauge.disks[0].read_bytes, 11);
     assert_int_equal(gauge.disks[0].written_bytes, 2);
