@@ -9,8 +9,10 @@ something is missing.
 """
 
 import base64
+import concurrent.futures
 import json
 import os
+import pty
 import re
 import subprocess
 import sys
@@ -19,7 +21,8 @@ import tempfile
 from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
-SCRIPT = 'trap "exit 0" TERM; [ "$MODE $PASSWORD" = "fast good" ] || exit 3; sleep 9999 & wait'
+SCRIPT = ('trap "exit 0" TERM; echo "$MODE it is"; [ "$MODE $PASSWORD" = "fast good" ] || exit 3; '
+          'sleep 9999 & wait')
 TYPO = "a-password-with-a-typo"
 ENCODED = base64.b64encode(TYPO.encode()).decode()
 
@@ -42,6 +45,20 @@ class Shop:
                               timeout=machine.TIMEOUT_S, env=self.environment)
         print("$ %s\n%s%s" % (command, done.stdout, done.stderr), flush=True)
         if done.returncode != code:
+            raise SystemExit("%s: exit code %d" % (command, done.returncode))
+        return done.stdout
+
+    def on_terminal(self, command, answers):
+        """Runs a command that fails, and returns its standard output."""
+        ours, theirs = pty.openpty()
+        os.write(ours, answers.encode())
+        done = subprocess.run(["setsid", "--ctty", "--wait", *command.split()], stdin=theirs,
+                              stderr=theirs, stdout=subprocess.PIPE, text=True, check=False,
+                              timeout=machine.TIMEOUT_S, env=self.environment)
+        os.close(ours)
+        os.close(theirs)
+        print("$ %s\n%s" % (command, done.stdout), flush=True)
+        if done.returncode != 1:
             raise SystemExit("%s: exit code %d" % (command, done.returncode))
         return done.stdout
 
@@ -111,6 +128,9 @@ def a_config_map_hurts_at_the_next_restart(shop):
     text = shop.expect_incident("api", "CrashLoop", (
         "deployment/api +CrashLoop.*exits with code 3.*cause: +configmap/api: "
         "data.mode fast → fsat.*reason: +dependency"))
+    shop.here.until(lambda: re.search("(?s)log: +fsat it is.*shares words with the error",
+                                      shop.shell("reckon incidents deployment/api -n shop")),
+                    "the log is printed and used")
     shop.undo("api", text)
     if shop.here.get("configmap", "api", "-n", "shop")["data"] != {"mode": "fast", "other": "2"}:
         raise SystemExit("the rollback undid the other key")
@@ -217,6 +237,44 @@ def a_call_that_only_dns_shows_is_followed_and_its_release_undone(shop):
     shop.shell(command, code=1)
 
 
+def an_undo_that_does_not_help_can_be_reverted(shop):
+    def mode():
+        return shop.here.get("configmap", "pay", "-n", "shop")["data"]["mode"]
+
+    shop.deploy("pay")
+    shop.k("patch", "secret", "pay", "-p", '{"stringData":{"key":"bad"}}')
+    shop.k("patch", "configmap", "pay", "-p", '{"data":{"mode":""}}')
+    shop.k("delete", "pods", "-l", "app=pay")
+    text = shop.expect_incident("pay", "CrashLoop", "cause: +configmap/pay")
+    command = "reckon incidents -n shop --timeout 1 --undo " + re.search("id: +(.*)", text)[1]
+    if "data.mode" not in shop.on_terminal(command, "n\n").partition("Plan:")[2] or mode():
+        raise SystemExit("the plan is not shown, or was applied without consent")
+    text = shop.on_terminal(command, "y\ny\n")
+    if "Next candidate: secret/pay" not in text or text.count("Done, in one entry") != 2 or mode():
+        raise SystemExit("the undo was not reverted")
+    shop.k("delete", "deployment", "pay")
+
+
+def an_undo_that_is_overwritten_says_so(shop):
+    def image():
+        return shop.here.get("deployment", "sync", "-n", "shop")["spec"]["template"]["spec"][
+            "containers"][0]["image"]
+
+    typo = machine.image()[0] + ":typo"
+    shop.deploy("sync")
+    shop.k("set", "image", "deployment/sync", "main=" + typo)
+    text = shop.expect_incident("sync", "ImagePull", "cause: +deployment/sync")
+    shop.k("rollout", "pause", "deployment/sync")  # It must not recover in between.
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        undo = pool.submit(
+            shop.shell, "reckon incidents -n shop --undo " + re.search("id: +(.*)", text)[1], 1)
+        shop.here.until(lambda: image() != typo, "the image is restored")
+        shop.k("set", "image", "deployment/sync", "main=" + typo)
+    if "Applied again: deployment/sync" not in undo.result():
+        raise SystemExit("the second change is not reported")
+    shop.k("delete", "deployment", "sync")
+
+
 def unknown_names_are_errors(shop):
     for words in "incidents -n shpo", "history deployment/wbe -n shop", "incidents --undo 0":
         shop.shell("reckon " + words, code=1)
@@ -225,6 +283,7 @@ def unknown_names_are_errors(shop):
 TESTS = (a_bad_image_is_undone_and_a_later_change_stays, a_config_map_hurts_at_the_next_restart,
          a_secret_stays_secret, a_webhook_without_a_server_refuses_the_next_pod,
          the_cause_behind_an_operator_is_its_custom_resource, unknown_names_are_errors,
+         an_undo_that_does_not_help_can_be_reverted, an_undo_that_is_overwritten_says_so,
          a_call_that_only_dns_shows_is_followed_and_its_release_undone)
 
 

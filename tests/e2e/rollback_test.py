@@ -187,6 +187,10 @@ def who_reads_it_is_restarted(shop):
     shop.k("rollout", "status", "deployment/web", WAIT, expect="successfully rolled out")
     then = shop.revision()
     shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"}}')
+    shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--restart", "--dry-run",
+                expect="no pod restarts")
+    shop.k("rollout", "restart", "deployment/web")
+    shop.k("rollout", "status", "deployment/web", WAIT, expect="successfully rolled out")
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--dry-run",
                 expect="in use until restart: pod/web.*no pod restarts")
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--restart",

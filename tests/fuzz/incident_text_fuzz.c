@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Configuration text as the incidents query reads it. The halves are two versions of a file. */
+#include "base/auto.h"
 #include "base/check.h"
 #include "history/incidents/change_risk.h"
 #include "history/incidents/host_scan.h"
@@ -11,6 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct host_scan scan = {.text = bytes_of(data, size)};
     struct host_mention mention;
     struct doc before, after;
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct word_set words = {0}, copy = {0};
 
     if (size == 0) {
         return 0;
@@ -23,6 +26,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     after = doc_string(bytes_of(data + size / 2, size - size / 2));
     CHECK(
         change_risk_of(bytes_of(data, 1), &(struct diff_field){.before = &before, .after = &after},
-            &(struct change_risk_context){scan.text, scan.text}) >= RISK_COSMETIC);
+            scan.text) >= RISK_COSMETIC);
+    (void)word_set_add_encoded(&words, scan.text);
+    word_set_add(&words, doc_bytes(&before));
+    CHECK(word_set_add_encoded(&copy, word_set_encode(&words, &arena)));
+    CHECK(copy.count == words.count);
+    CHECK(change_risk_mention(&(struct diff_field){scan.text, &before, &after}, &words, &arena) <=
+          MENTION_VALUE);
     return 0;
 }

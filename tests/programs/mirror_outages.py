@@ -14,9 +14,10 @@ import tempfile
 import time
 
 from tests.outages import tuning
-from tests.outages.application import Application, elapse
+from tests.outages.application import elapse
 from tests.outages.cluster import SHARED_NODES, Cluster, Invalid
 from tests.outages.scoring import Scenario, name_of
+from tests.outages.shop import Shop
 from tests.programs.harness import machine
 from tests.programs.source import Mirror
 from tests.support import https
@@ -32,7 +33,7 @@ def causes(client, namespace):
 
 
 def compare(cluster, mirror, plan):
-    app, client = Application(cluster, plan.name), https.Client(mirror.port, mirror.tls)
+    app, client = Shop(cluster, plan.name), https.Client(mirror.port, mirror.tls)
     try:
         plan.inject(app)
         app.make_harmless_changes()

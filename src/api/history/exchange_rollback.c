@@ -275,6 +275,7 @@ struct rollback_source exchange_rollback_source(struct exchange *exchange)
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
     return (struct rollback_source){.then = exchange->past.back.then,
+        .then_ms = rollback->time_ms,
         .after = exchange->past.back.after,
         .now = exchange->view,
         .is_fork = rollback->changes.type != DOC_NULL,

@@ -14,6 +14,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "cli/access/admin_api.h"
+#include "cli/history/incident_logs.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/log_text.h"
 #include "cli/output/shown_print.h"
@@ -255,8 +256,34 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
     return tree.err;
 }
 
+/* The first answer names the failing containers. Ask again with the words of their logs. */
+static enum err query_with_logs(struct query_run *query_run, struct doc *out_answer)
+{
+    struct tree tree = {.arena = &query_run->arena};
+    struct doc logs;
+    enum err err = query_into(query_run, tree.arena, out_answer);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    logs = incident_logs_read(query_run->call, &tree, out_answer);
+    query_run->question.logs = incident_logs_encode(&logs, tree.arena);
+    if (query_run->question.logs.size > 0) {
+        err = query_into(query_run, tree.arena, out_answer);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    incident_logs_attach(&tree, &logs, out_answer);
+    return tree.err;
+}
+
 static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
 {
+    if (query_run->question.verb == QUERY_INCIDENTS && query_run->call.data == NULL &&
+        query_run->question.to.size == 0) {
+        return query_with_logs(query_run, out_answer);
+    }
     return query_run->question.verb == QUERY_HISTORY
                ? query_pages(query_run, out_answer)
                : query_into(query_run, &query_run->arena, out_answer);
@@ -428,8 +455,8 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
     return query_run.is_usage ? EXIT_CODE_USAGE : kubectl_call_exit_code(err);
 }
 
-enum err history_command_query_incidents(const struct arguments *arguments, struct arena *arena,
-    struct doc *out_answer, struct error *error)
+enum err history_command_query_incidents(const struct arguments *arguments, bool reads_logs,
+    struct arena *arena, struct doc *out_answer, struct error *error)
 {
     struct query_run query_run = {.arguments = arguments,
         .question = {.verb = QUERY_INCIDENTS, .workloads = bytes_of_string("health")},
@@ -439,7 +466,8 @@ enum err history_command_query_incidents(const struct arguments *arguments, stru
     enum err err = build_query(&query_run, NULL, arguments->operands[0]);
 
     if (err == ERR_OK) {
-        err = query_cluster(&query_run, &answer);
+        err = reads_logs ? query_cluster(&query_run, &answer)
+                         : query_into(&query_run, &query_run.arena, &answer);
     }
     if (err == ERR_OK) {
         err = doc_copy(&answer, arena, out_answer);

@@ -48,7 +48,11 @@ MUST_USE enum err history_command_query_offline(const char *dir,
 
 /* Query a running cluster for incidents and workload health. Errors as for kubectl_call_raw(). */
 MUST_USE enum err history_command_query_incidents(const struct arguments *arguments,
-    struct arena *arena, struct doc *out_answer, struct error *error);
+    bool reads_logs, struct arena *arena, struct doc *out_answer, struct error *error);
+
+/* Describe a change that `incident` names, and its author, in one line. */
+struct bytes history_command_candidate(
+    struct history_printer *writing, const struct doc *incident, const struct doc *change);
 
 /* Run `reckon incidents --undo`. */
 enum exit_code history_command_undo(const struct arguments *arguments);

@@ -10,7 +10,7 @@
 #include "schema/field/field.h"
 #include "schema/moment.h"
 
-enum { FIELDS_MAX = 3, CANDIDATES_MAX = 3, AFFECTED_MAX = 20 };
+enum { FIELDS_MAX = 3, CANDIDATES_MAX = 3, AFFECTED_MAX = 20, LOG_LINES_MAX = 5 };
 
 static void add_line(struct history_printer *writing, const char *label, struct bytes text)
 {
@@ -78,6 +78,21 @@ static struct bytes describe_author(struct history_printer *writing, const struc
         TEXT_OF(tree_text(who, "time")), (long long)tree_int(who, "revision"));
 }
 
+struct bytes history_command_candidate(
+    struct history_printer *writing, const struct doc *incident, const struct doc *change)
+{
+    struct bytes what = describe_change(writing, incident, change),
+                 who = describe_author(writing, change);
+
+    return text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(what), TEXT_OF(who));
+}
+
+static void write_change(struct history_printer *writing, const struct doc *item, const char *label,
+    const struct doc *change)
+{
+    add_line(writing, label, history_command_candidate(writing, item, change));
+}
+
 /* Append the user's connection flags to a suggested command, so that it targets the same
  * cluster. */
 static struct bytes command_of(struct history_printer *writing, struct bytes command)
@@ -104,6 +119,13 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
     const struct doc *undo = tree_at(item, "cause.undo"), *release = tree_at(item, "release");
     struct bytes obstacle = tree_text(tree_at(item, "cause"), "noUndo"), command;
 
+    if (tree_at(item, "cause.warning") != NULL) {
+        add_line(writing, "warning:", tree_text(tree_at(item, "cause"), "warning"));
+    }
+    if (tree_at(item, "cause.gitops") != NULL) {
+        add_line(writing,
+            "suspend:", command_of(writing, tree_text(tree_at(item, "cause.gitops"), "suspend")));
+    }
     if (undo != NULL) {
         add_line(writing, "undo:", command_of(writing, tree_text(undo, "command")));
     }
@@ -118,7 +140,9 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
     }
     add_line(writing, "release:",
         text_format(arena, "one of %u objects that %.*s changed together",
-            tree_count(tree_at(release, "objects")), TEXT_OF(tree_text(release, "tool"))));
+            tree_at(release, "count") != NULL ? (unsigned)tree_int(release, "count")
+                                              : tree_count(tree_at(release, "objects")),
+            TEXT_OF(tree_text(release, "tool"))));
     if (tree_at(release, "undo") != NULL) {
         command =
             command_of(writing, text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
@@ -128,10 +152,50 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
     }
 }
 
+static void write_source(
+    struct history_printer *writing, const struct doc *item, const struct doc *change)
+{
+    const struct doc *gitops = tree_at(change, "gitops");
+    struct bytes commit = tree_text(gitops, "commit");
+
+    if (gitops != NULL) {
+        add_line(writing, "source:",
+            text_format(writing->tree.arena, "%.*s, %.*s, commit %.*s",
+                TEXT_OF(tree_text(gitops, "tool")),
+                TEXT_OF(name_of(writing, item, tree_at(gitops, "object"))),
+                TEXT_OF(commit.size > 0 ? commit : bytes_of_string("unknown"))));
+    }
+}
+
+/* Print the probe's error, and the last log lines that differ. */
+static void write_messages(struct history_printer *writing, const struct doc *item)
+{
+    const struct doc *log = tree_at(item, "log"), *lines = tree_at(log, "lines");
+    struct bytes probe = tree_text(item, "probe"), line;
+    struct doc shown = doc_array();
+
+    if (text_next(&probe, '\n', &line)) {
+        add_line(writing, "probe:", line);
+    }
+    for (uint32_t i = tree_count(lines); i-- > 0 && shown.count < LOG_LINES_MAX;) {
+        if (lines->elements[i].type == DOC_STRING && !tree_has(&shown, &lines->elements[i])) {
+            tree_append(&writing->tree, &shown, lines->elements[i]);
+        }
+    }
+    for (uint32_t i = shown.count; i > 0; i--) {
+        add_line(writing, i == shown.count ? "log:" : "", doc_bytes(&shown.elements[i - 1]));
+    }
+    if (tree_is_true(log, "unreadable")) {
+        add_line(writing, "note:",
+            text_format(writing->tree.arena, "the log of pod/%.*s cannot be read",
+                TEXT_OF(tree_text(log, "pod"))));
+    }
+}
+
 static void write_cause(struct history_printer *writing, const struct doc *item)
 {
     struct arena *arena = writing->tree.arena;
-    const struct doc *cause = tree_at(item, "cause");
+    const struct doc *cause = tree_at(item, "cause"), *effects = tree_at(cause, "ledTo");
     struct bytes evidence = tree_text(cause, "evidence"),
                  confidence = tree_text(item, "confidence");
 
@@ -145,20 +209,16 @@ static void write_cause(struct history_printer *writing, const struct doc *item)
             : text_format(arena, "%.*s (%.*s)", TEXT_OF(describe_change(writing, item, cause)),
                   TEXT_OF(confidence)));
     add_line(writing, "by:", describe_author(writing, cause));
+    write_source(writing, item, cause);
+    for (uint32_t i = tree_count(effects); i-- > 0;) {
+        write_change(writing, item, "led to:", &effects->elements[i]);
+        write_source(writing, item, &effects->elements[i]);
+    }
     add_line(writing, "reason:",
         text_format(arena, "%.*s%s: %.*s", TEXT_OF(evidence),
             text_is(evidence, "recorded") ? " cause" : "",
             TEXT_OF(tree_text(item, "explanation"))));
     write_undo(writing, item);
-}
-
-static void write_change(struct history_printer *writing, const struct doc *item, const char *label,
-    const struct doc *change)
-{
-    add_line(writing, label,
-        text_format(writing->tree.arena, "%.*s (%.*s)",
-            TEXT_OF(describe_change(writing, item, change)),
-            TEXT_OF(describe_author(writing, change))));
 }
 
 static void write_alternatives(struct history_printer *writing, const struct doc *item)
@@ -223,6 +283,7 @@ static void write_incident(
     if (root != NULL && !doc_is_equal(root, through)) {
         add_line(writing, "root:", name_of(writing, item, root));
     }
+    write_messages(writing, item);
     write_cause(writing, item);
     write_alternatives(writing, item);
     write_affected(writing, item);

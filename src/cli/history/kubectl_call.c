@@ -21,7 +21,7 @@ struct run {
     int count;
     char dir[PATH_SIZE], request[PATH_SIZE], response[PATH_SIZE], errors[PATH_SIZE];
     size_t forwarded; /* Bytes of kubectl's standard error that were copied to ours. */
-    bool is_unreachable;
+    bool is_unreachable, is_quiet;
     const char *output; /* The file that receives kubectl's standard output. */
     int exit_code;      /* -1 if kubectl was killed by a signal. */
 };
@@ -50,6 +50,7 @@ static enum err begin(struct run *run, const struct kubectl_call *call, struct e
         err = env_dir_make(run->env, run->dir);
     }
     run->output = run->response;
+    run->is_quiet = call->is_quiet;
     run->args[run->count++] = "kubectl";
     add(run, "--kubeconfig", call->kubeconfig);
     add(run, "--context", call->context);
@@ -80,7 +81,7 @@ static void forward_errors(void *data)
     struct run *run = data;
     struct bytes line;
 
-    if (data_dir_read_path(run->env, run->errors, &text, NULL) != ERR_OK ||
+    if (run->is_quiet || data_dir_read_path(run->env, run->errors, &text, NULL) != ERR_OK ||
         text.size <= run->forwarded) {
         return;
     }

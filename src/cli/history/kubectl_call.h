@@ -26,6 +26,7 @@ struct kubectl_call {
     /* If set, kubectl is not run: raw calls and waits go to the server on this data directory, as
      * administrator (cli/access/admin_api.h), and the namespace is "default". */
     const char *data;
+    bool is_quiet; /* Discard kubectl's error messages. */
 };
 
 /*

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/incidents/change_risk.h"
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
 
-enum { COMPARED_MAX = 8 << 10, MAGNITUDE = 4, WORD_MAX = 256, QUOTED_MIN = 3 };
+enum { COMPARED_MAX = 8 << 10, MAGNITUDE = 4, WORD_MAX = 256 };
 
 static const char *const cosmetic[] = {"log", "logging", "loglevel", "debug", "trace", "verbose",
     "release", "build", "commit", "revision", "checksum", "owner", "team", "description", "title",
-    "banner", "motd", "contact", "note", "comment", NULL};
+    "banner", "motd", "contact", "note", "comment", "html", "css", "readme", NULL};
 static const char *const critical[] = {"host", "port", "listen", "url", "uri", "addr", "address",
     "endpoint", "upstream", "server", "dsn", "proxy", "path", "file", "dir", "user", "password",
     "token", "secret", NULL};
@@ -183,6 +185,9 @@ static int rate_file(struct bytes before, struct bytes after)
     struct setting setting, other = {0};
     int worst = 0;
 
+    if (after.size > 2 * before.size + WORD_MAX) {
+        return RISK_HIGH;
+    }
     strip_common_lines(&before, &after);
     if (before.size + after.size > COMPARED_MAX) {
         return RISK_MEDIUM;
@@ -227,6 +232,10 @@ static int rate_field(struct bytes name, const struct diff_field *field)
 {
     struct bytes before = text_of(field->before), after = text_of(field->after);
 
+    if (field->before == NULL && field->after != NULL && field->after->type == DOC_STRING &&
+        after.size == 0) {
+        return RISK_MEDIUM;
+    }
     if (field->before == NULL || field->after == NULL) {
         return field->before == NULL ? rate_addition(name) : rate_removal(name);
     }
@@ -237,21 +246,72 @@ static int rate_field(struct bytes name, const struct diff_field *field)
                                              : rate_replacement(name, before, after);
 }
 
-int change_risk_of(
-    struct bytes name, const struct diff_field *field, const struct change_risk_context *context)
+int change_risk_of(struct bytes name, const struct diff_field *field, struct bytes program)
 {
-    struct bytes value = text_of(field->after);
     int risk = rate_field(name, field);
 
-    if (change_risk_has_word(context->program, name)) {
-        /* The command line uses this setting, so adding it is risky: it overrides a default. */
-        risk = field->before == NULL && risk > RISK_COSMETIC ? RISK_HIGH : risk + 1;
+    if (!change_risk_has_word(program, name)) {
+        return risk;
     }
-    if (change_risk_has_word(context->message, name) ||
-        (value.size >= QUOTED_MIN && change_risk_has_word(context->message, value))) {
-        risk += RISK_MEDIUM;
+    /* The command line uses this setting, so adding it is risky: it overrides a default. */
+    return field->before == NULL && risk > RISK_COSMETIC ? RISK_HIGH : risk + 1;
+}
+
+/* Whether the words include the name of a setting in one of the lines that only `file` has. */
+static bool names_setting(const struct word_set *words, struct bytes file, struct bytes other)
+{
+    struct setting setting, found = {0};
+
+    strip_common_lines(&file, &other);
+    while (file.size + other.size <= COMPARED_MAX && next_setting(&file, &setting)) {
+        if (word_set_has_all(words, setting.name) &&
+            !(find_setting(other, &setting, &found) && bytes_are_equal(found.line, setting.line))) {
+            return true;
+        }
     }
-    return risk;
+    return false;
+}
+
+int change_risk_mention(
+    const struct diff_field *field, const struct word_set *words, struct arena *arena)
+{
+    struct bytes before = change_risk_text(field->is_hidden ? NULL : field->before, arena);
+    struct bytes after = change_risk_text(field->is_hidden ? NULL : field->after, arena);
+
+    if (word_set_has_any(words, after, before)) {
+        return MENTION_VALUE;
+    }
+    return word_set_has_any(words, before, after) ||
+                   word_set_has_all(words, change_risk_name(field->path)) ||
+                   (is_file(before) && is_file(after) && names_setting(words, after, before))
+               ? MENTION_SETTING
+               : 0;
+}
+
+struct bytes change_risk_name(struct bytes path)
+{
+    const uint8_t *value =
+        path.size == 0 ? NULL : memmem(path.base, path.size, "].value", strlen("].value"));
+    size_t end = value != NULL ? (size_t)(value - path.base) + 1 : path.size, begin;
+    bool is_bracketed = end > 0 && path.base[end - 1] == ']';
+
+    end -= is_bracketed;
+    for (begin = end; begin > 0 && path.base[begin - 1] != (is_bracketed ? '[' : '.');) {
+        begin--;
+    }
+    return end == 0 ? path : bytes_of(path.base + begin, end - begin);
+}
+
+struct bytes change_risk_text(const struct doc *value, struct arena *arena)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = COMPARED_MAX};
+
+    if (value == NULL || value->type == DOC_STRING) {
+        return text_of(value);
+    }
+    return doc_json_encode(value, DOC_JSON_COMPACT, &text) == ERR_OK
+               ? text_format(arena, "%.*s", TEXT_OF(buffer_bytes(&text)))
+               : bytes_of(NULL, 0);
 }
 
 bool change_risk_has_word(struct bytes text, struct bytes word)

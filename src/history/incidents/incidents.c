@@ -13,6 +13,8 @@ static void search_deinit(struct incident_search *search)
     incidents_release(&search->others);
     incidents_tail_deinit(search);
     map_deinit(&search->workloads);
+    rbac_destroy(&search->rbac);
+    view_release(&search->roles);
     arena_deinit(&search->scratch);
 }
 
@@ -82,6 +84,9 @@ enum err incidents_find(const struct history_query *history_query,
     struct tree *tree = &search.tree;
     struct doc answer = doc_object(), workloads = doc_array();
 
+    if (!incidents_check_logs(request->logs)) {
+        return error_set(error, ERR_INVALID, "logs: expected KEY:HASHES, separated by commas");
+    }
     tree_init(tree, arena);
     incidents_fail(&search, past_oldest(history_query->log, &search.oldest));
     incidents_tail_init(&search);

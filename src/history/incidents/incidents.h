@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The incidents query: each period in which a workload was unhealthy, and the change that caused
- * it. docs/reference/history-api.md describes the result, and decisions 0171 and 0191 the method.
+ * it. docs/reference/history-api.md describes the result, and decisions 0171, 0191 and 0260 the
+ * method.
  *
  *   log ──▶ symptoms ──▶ incidents ──▶ candidates, callees ──▶ cause ──▶ outages ──▶ undo
  *
@@ -27,14 +28,18 @@ struct incidents_request {
     uint32_t count_max;   /* Older incidents are listed only if they have not ended. */
     bool lists_workloads;
     bool lists_health;        /* List workloads, and why each has not finished its rollout. */
+    struct bytes logs;        /* "KEY:WORDS,...": container logs, encoded as in word_set.h. */
     const struct view *state; /* The whole state at `to`; NULL: read it from the log. */
 };
 
-/* Run the query. ERR_TOO_MANY comes with a message; other errors are those of past_changes() and
- * query_compare(). */
+/* Run the query. ERR_TOO_MANY and ERR_INVALID come with a message; other errors are those of
+ * past_changes() and query_compare(). */
 MUST_USE enum err incidents_find(const struct history_query *history_query,
     const struct incidents_request *request, struct arena *arena, struct doc *out_result,
     struct error *error);
+
+/* Whether `logs` has the form that a request needs. */
+bool incidents_check_logs(struct bytes logs);
 
 /* A word of a command line, quoted for a shell if necessary. */
 struct bytes incidents_quote(struct bytes word, struct arena *arena);

@@ -5,42 +5,17 @@
 #ifndef HISTORY_INCIDENTS_INCIDENTS_ANALYSIS_H
 #define HISTORY_INCIDENTS_INCIDENTS_ANALYSIS_H
 
-#include "history/incidents/change_risk.h"
-#include "history/incidents/incidents_impl.h"
+#include "history/incidents/incidents_candidate.h"
 
 #define INCIDENTS_CANDIDATES_MAX 6
 #define INCIDENTS_CALLS_MAX 32
-#define INCIDENTS_RELEASE_MAX 256
-#define INCIDENTS_SYNC_MS 120000 /* A running container notices a change within this time. */
 
-/* How well a change explains the symptom. Among equals the riskiest is blamed, then the newest. */
-enum incident_weight {
-    WEIGHT_NONE,
-    /* A dependency changed, but the evidence rules the change out. It is never blamed. */
-    WEIGHT_RELATED,
-    /* The field can cause the symptom, and no pod is known to have worked since it changed. */
-    WEIGHT_PLAUSIBLE,
-    WEIGHT_SPECIFIC, /* The symptom points to the changed field or object. */
-    WEIGHT_CERTAIN   /* The change removed something that the pod is known to need. */
-};
-
-struct incident_candidate {
-    enum incident_weight weight;
-    int risk; /* As in change_risk.h. */
-    uint64_t revision, index, time_ms;
-    uint64_t first, last; /* The revisions that an undo must cover. */
-    struct bytes key;
-    struct bytes field;  /* Empty: the object was created or deleted. */
-    struct bytes effect; /* The change's effect, found by evaluating both states; or empty. */
-    /* Key of a workload whose pods keep the bad value even after `rollback --restart`. */
-    struct bytes reader;
-    struct doc item;      /* As in the history query; null: the user may not see it. */
-    const char *relation; /* Completes "it concerns ..." in the explanation. */
-    struct bytes command; /* A command that undoes the change if a rollback cannot. */
-    bool needs_restart;   /* Running pods must restart to see the restored value. */
-    bool needs_release;   /* The whole release must be undone, not just this object. */
-    bool is_deletion;
-    bool has_controller;
+/* The failing pod or a pod that it calls, as a user of volumes and of the API. */
+struct incident_user {
+    struct bytes account; /* The user name of its service account. */
+    struct bytes text;    /* Its encoded spec. */
+    struct doc spec;
+    struct incident_user *next;
 };
 
 /* The last time that a pod of the workload is known to have worked. */
@@ -70,7 +45,8 @@ struct incident_diagnosis {
 struct incident_analysis {
     struct incident_search *search;
     struct incident *incident;
-    struct incident_analysis *caller; /* If set, this is a ready workload that `caller` calls. */
+    struct incident_analysis *caller; /* If set, this workload is near the failing `caller`. */
+    enum incident_distance distance;  /* From `caller`. */
     uint64_t horizon; /* Changes after this revision came too late to cause the symptom. */
     /* The incident outlasted its original cause, so this second analysis also considers later
      * changes. */
@@ -92,7 +68,11 @@ struct incident_analysis {
     uint64_t exited_ms;    /* First container exit in the failing pod; 0: none. */
     bool was_ready;        /* Some pod was ready, even if too briefly to be the baseline. */
     bool has_ready_pod;    /* Another pod of the workload works. */
-    struct change_risk_context context;
+    bool has_log;          /* `words` includes the container's log. */
+    struct word_set words; /* Those of all messages about the failure. */
+    struct bytes probe;    /* The error of the last failed probe. */
+    struct bytes program;  /* The command lines of the pod. */
+    struct incident_user *users;
     struct doc calls;         /* The edges of the call graph, as in the result. */
     struct doc callees;       /* A map keyed by the called Services and workloads, nearest first. */
     struct doc gaps;          /* Sentences that say what was not examined. */
@@ -169,10 +149,18 @@ void incidents_end(struct incident_analysis *analysis);
 /* Find the failing pod and the baseline. */
 void incidents_gather(struct incident_analysis *analysis);
 
-/* Like incidents_gather(), for a called workload. `pod` is a pod that currently serves the calls.
- * `former` (or NULL) is one that served them before the caller failed. */
-void incidents_gather_callee(
-    struct incident_analysis *analysis, struct object *pod, struct object *former);
+/* Like incidents_gather(), for a pod or workload near `caller`. `former` (or NULL) is a pod that it
+ * had before the caller failed. */
+void incidents_gather_other(struct incident_analysis *analysis, struct incident_analysis *caller,
+    struct object *object, struct object *former);
+
+/* -- incidents_messages.c ---------------------------------------------------------------------- */
+
+/* Set `words` and `probe`. */
+void incidents_read_messages(struct incident_analysis *analysis);
+
+/* The container whose log a client should read; an empty object if there is none. */
+struct doc incidents_describe_log(struct incident_search *search, const struct incident *incident);
 
 /* -- incidents_references.c, incidents_calls.c ------------------------------------------------- */
 
@@ -210,6 +198,13 @@ struct incident_calls {
 /* Find the Services that the pod calls, limited to those that the user may read. */
 void incidents_find_calls(struct incident_analysis *analysis, struct incident_calls *out_calls);
 
+/* Whether the Service with this key selects the failing pod. */
+bool incidents_serves(const struct incident_analysis *analysis, struct bytes key);
+
+/* Whether the Service is exposed, or a route or a pod is known to use it. */
+bool incidents_has_caller(
+    struct incident_search *search, const struct object *service, uint64_t revision);
+
 /* Return the name of a Service environment variable, such as "MY_DB_" + `suffix` for the Service
  * my-db. `key` is the Service's key. */
 struct bytes incidents_service_variable(struct bytes key, const char *suffix, struct arena *arena);
@@ -237,6 +232,7 @@ void incidents_examine_rbac(struct incident_analysis *analysis);
 void incidents_examine_capacity(struct incident_analysis *analysis);
 void incidents_examine_callees(struct incident_analysis *analysis);
 void incidents_examine_nodes(struct incident_analysis *analysis);
+void incidents_examine_nearby(struct incident_analysis *analysis);
 
 /* incidents_admission.c: examine the labels that make an admission rule apply to the namespace. */
 void incidents_examine_opt_in(
@@ -268,33 +264,5 @@ const char *incidents_examine_path(struct incident_analysis *analysis,
  * it, if any. Drops the incident if it is not a Service with a selector.
  */
 struct bytes incidents_examine_service(struct incident_analysis *analysis);
-
-/* -- Results ----------------------------------------------------------------------------------- */
-
-/* incidents_diagnose.c: returns the incident at the end of the chain of `through`; NULL: error. */
-struct incident *incidents_diagnose(struct incident_search *search, struct incident *incident);
-
-/* incidents_finding.c: set the diagnosis from the candidates. */
-void incidents_conclude(struct incident_analysis *analysis, struct incident_diagnosis *diagnosis);
-
-/* The changes that one command or sync made in a namespace. */
-struct incident_release {
-    struct doc objects; /* Maps each object's key to whether it must be restored with the cause. */
-    uint64_t first, last;
-    struct bytes tool;
-};
-
-/* incidents_release.c: the release of a change, and the changes just before an incident. */
-struct incident_release incidents_find_release(
-    struct incident_search *search, const struct incident_candidate *cause, struct bytes namespace);
-struct doc incidents_recent_changes(
-    struct incident_search *search, const struct incident *incident);
-
-/*
- * incidents_undo.c: set "cause" and "release". `failing` maps the keys of unhealthy workloads to
- * the key of an object whose untested change may keep them broken, or to null.
- */
-void incidents_offer_undo(struct incident_search *search, const struct incident *origin,
-    const struct doc *failing, struct doc *item);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
 
@@ -156,10 +157,29 @@ static void follow_call(struct traversal *traversal, struct incident_analysis *a
     }
 }
 
+static void add_user(struct incident_analysis *top, const struct incident_analysis *analysis)
+{
+    struct incident_user *user = arena_alloc(&top->arena, sizeof *user);
+    struct bytes spec = object_peek_value(analysis->pod, "spec", NULL);
+
+    spec.base = arena_copy(&top->arena, spec);
+    if (user != NULL && spec.base != NULL) {
+        *user = (struct incident_user){
+            .account = text_format(&top->arena, "system:serviceaccount:%.*s:%.*s",
+                TEXT_OF(analysis->namespace),
+                TEXT_OF(GET_TEXT(&analysis->spec, PodSpec.serviceAccountName))),
+            .text = spec,
+            .next = top->users};
+        incidents_fail(top->search, doc_copy(&analysis->spec, &top->arena, &user->spec));
+        top->users = user;
+    }
+}
+
 static void follow_calls(struct traversal *traversal, struct incident_analysis *analysis)
 {
     struct incident_calls calls;
 
+    add_user(traversal->top, analysis);
     incidents_find_calls(analysis, &calls);
     for (uint32_t i = 0; i < calls.count; i++) {
         if (!is_own_name(analysis, &calls.items[i])) {
@@ -174,11 +194,11 @@ static void examine_callee(struct traversal *traversal, struct object *pod)
     AUTO(incidents_end)
     struct incident_analysis callee = incidents_begin(top->search, top->incident);
 
-    callee.caller = top;
-    callee.holder_created = traversal->worked + 1;
-    incidents_gather_callee(&callee, pod,
+    incidents_gather_other(&callee, top, pod,
         find_pod(&traversal->former, incidents_workload(pod, &callee.arena), false,
             &top->search->scratch));
+    callee.holder_created = traversal->worked + 1;
+    callee.distance = DISTANCE_CALLEE;
     incidents_examine_template(&callee);
     incidents_examine_config(&callee);
     incidents_examine_rbac(&callee);

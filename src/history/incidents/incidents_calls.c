@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "history/incidents/host_scan.h"
 #include "schema/field/field.h"
+#include "schema/label_selector.h"
 #include "state/object_peek.h"
 
 enum {
@@ -296,23 +297,20 @@ static enum err on_event(void *data, const struct past_change *change)
     return ++finder->events < EVENTS_MAX ? ERR_OK : ERR_CANCELED;
 }
 
-/* The names of an object's Events begin with its own name and a dot. */
+/* The names of an object's Events begin with its own name and a dot. Those of a Deployment or
+ * CronJob belong to its ReplicaSets or Jobs. */
 static void scan_reports(struct finder *finder, const struct object *pod)
 {
     struct incident_analysis *analysis = finder->analysis;
     struct object_key key = incidents_parts(object_key_encoded(pod));
     struct object_owner owner = {.name = key.name};
+    enum builtin kind = incidents_kind(object_key_encoded(pod));
     uint64_t after = incidents_revision_at(analysis->search, analysis->seen.time_ms - REPORTS_MS);
     struct object_key_range range;
 
-    key.name = object_peek_controller(pod, &owner) ? owner.name : key.name;
-    key.name = text_format(&analysis->arena, "%.*s.", TEXT_OF(key.name));
-    key.resource = bytes_of_string("events");
-    if (object_key_encode(&key, &range.begin) != ERR_OK) {
-        return;
-    }
-    range.end = range.begin;
-    range.end.base[range.end.size - 1]++;
+    key.name = kind == KIND_POD && object_peek_controller(pod, &owner) ? owner.name : key.name;
+    range = incidents_events(
+        key.namespace, key.name, kind == KIND_DEPLOYMENT || kind == KIND_CRON_JOB ? '-' : '.');
     finder->via = "dns";
     incidents_walk(
         analysis->search, (struct past_walk){.scope.range = &range,
@@ -355,10 +353,98 @@ void incidents_find_calls(struct incident_analysis *analysis, struct incident_ca
     scan_variables(&finder, GET(&analysis->spec, PodSpec.containers));
     scan_variables(&finder, GET(&analysis->spec, PodSpec.initContainers));
     finder.via = "args";
-    scan(&finder, analysis->context.program);
+    scan(&finder, analysis->program);
     scan_references(&finder);
     scan_reports(&finder, analysis->baseline.is_known ? analysis->baseline.pod : analysis->pod);
     follow_aliases(&finder);
+}
+
+bool incidents_serves(const struct incident_analysis *analysis, struct bytes key)
+{
+    struct arena *scratch = &analysis->search->scratch;
+    AUTO(object_release)
+    struct object *service = bytes_are_equal(incidents_parts(key).namespace, analysis->namespace)
+                                 ? incidents_get(analysis->search, key, analysis->seen.revision)
+                                 : NULL;
+    struct doc labels = symptom_peek(service, "spec", "selector", scratch);
+    struct label_selector selector;
+
+    return tree_count(&labels) > 0 &&
+           label_selector_read_map(&labels, scratch, &selector) == ERR_OK &&
+           label_selector_matches(&selector, &analysis->labels);
+}
+
+static bool calls_service(struct incident_analysis *service, struct object *pod)
+{
+    AUTO(incidents_end)
+    struct incident_analysis analysis = incidents_begin(service->search, service->incident);
+    struct incident_calls calls;
+
+    incidents_gather_other(&analysis, service, pod, NULL);
+    incidents_find_calls(&analysis, &calls);
+    for (uint32_t i = 0; i < calls.count; i++) {
+        if (bytes_are_equal(calls.items[i].service, service->incident->key)) {
+            return !incidents_serves(&analysis, service->incident->key);
+        }
+    }
+    return false;
+}
+
+/* Whether a pod, or an agent's report of a DNS lookup, has the name SERVICE.NAMESPACE now. */
+static bool is_named_elsewhere(struct incident_analysis *service, enum builtin kind)
+{
+    const struct view *state = service->search->request->state;
+    struct bytes host = text_format(&service->arena, "%.*s.%.*s",
+        TEXT_OF(incidents_parts(service->incident->key).name), TEXT_OF(service->namespace));
+    struct incident_cursor cursor;
+    const struct object *object;
+
+    if (state == NULL) {
+        return false;
+    }
+    incidents_seek(&cursor, view_map(state), kind, bytes_of(NULL, 0));
+    while ((object = incidents_next(&cursor)) != NULL) {
+        if (host.size > 0 && symptom_mentions(object_body(object), (const char *)host.base) &&
+            !bytes_are_equal(
+                incidents_parts(object_key_encoded(object)).namespace, service->namespace)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool incidents_has_caller(
+    struct incident_search *search, const struct object *service, uint64_t revision)
+{
+    enum { WORKLOADS_MAX = 64 }; /* With more, a caller is assumed. */
+    struct incident subject = {
+        .key = object_key_encoded(service), .onset = {revision, search->request->to.time_ms}};
+    AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, &subject);
+    AUTO(object_map_deinit) struct object_map pods = {0};
+    struct bytes type = object_peek_text(service, "spec", "type"), last = {0};
+    bool is_called = text_is(type, "NodePort") || text_is(type, "LoadBalancer") ||
+                     object_peek_has(service, "spec", "externalIPs");
+    struct incident_cursor cursor;
+    struct object *pod;
+
+    for (const struct incident_route *route =
+             incidents_find_routes(search, analysis.namespace, revision, &analysis.arena);
+         route != NULL; route = route->next) {
+        is_called |= bytes_are_equal(route->service, subject.key);
+    }
+    incidents_load(search, KIND_POD, analysis.namespace, revision, &pods);
+    incidents_seek(&cursor, &pods, KIND_POD, analysis.namespace);
+    for (uint32_t count = 0; !is_called && (pod = incidents_next(&cursor)) != NULL;) {
+        struct bytes workload = incidents_workload(pod, &analysis.arena);
+
+        if (!bytes_are_equal(workload, last) &&
+            !object_peek_has(pod, "metadata", "deletionTimestamp")) {
+            is_called = ++count > WORKLOADS_MAX || calls_service(&analysis, pod);
+            last = workload;
+        }
+    }
+    return is_called || is_named_elsewhere(&analysis, KIND_POD) ||
+           is_named_elsewhere(&analysis, KIND_EVENT);
 }
 
 struct bytes incidents_service_variable(struct bytes key, const char *suffix, struct arena *arena)

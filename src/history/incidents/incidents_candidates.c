@@ -60,13 +60,10 @@ static void set_field(struct tree *tree, struct doc *item, struct bytes path)
 
 static bool is_better(const struct incident_candidate *a, const struct incident_candidate *b)
 {
-    if (a->weight != b->weight) {
-        return a->weight > b->weight;
-    }
-    return a->risk != b->risk ? a->risk > b->risk : a->revision > b->revision;
+    return a->score != b->score ? a->score > b->score : a->revision > b->revision;
 }
 
-static void describe(struct incident_search *search, struct incident_candidate *candidate,
+void incidents_keep(struct incident_search *search, struct incident_candidate *candidate,
     const struct past_change *change)
 {
     struct object_owner owner;
@@ -77,7 +74,6 @@ static void describe(struct incident_search *search, struct incident_candidate *
     candidate->field = incidents_copy_text(search, candidate->field);
     candidate->effect = incidents_copy_text(search, candidate->effect);
     candidate->reader = incidents_copy_text(search, candidate->reader);
-    candidate->command = incidents_copy_text(search, candidate->command);
     candidate->is_deletion =
         change->after == NULL || object_peek_has(change->after, "metadata", "deletionTimestamp");
     candidate->has_controller =
@@ -117,31 +113,93 @@ static void add_candidate(struct incident_analysis *analysis, struct incident_ca
     if (rank == INCIDENTS_CANDIDATES_MAX) {
         return;
     }
-    describe(analysis->search, &candidate, change);
+    incidents_keep(analysis->search, &candidate, change);
     analysis->count += analysis->count < INCIDENTS_CANDIDATES_MAX;
     CHECK(rank < analysis->count);
     memmove(&list[rank + 1], &list[rank], (analysis->count - 1 - rank) * sizeof candidate);
     list[rank] = candidate;
 }
 
+static bool is_used(const struct incident_analysis *top, struct bytes key)
+{
+    for (const struct incident_user *user = top->users; user != NULL; user = user->next) {
+        if (change_risk_has_word(user->text, incidents_parts(key).name)) {
+            return true;
+        }
+    }
+    return bytes_are_equal(key, top->holder);
+}
+
+/* How precisely the symptom names the change. The client supplies some of the words, so they are
+ * never compared with an object that it may not read. */
+static int find_mention(struct incident_dependency *dependency, const struct past_change *change,
+    const struct diff_field *field)
+{
+    const struct incident_analysis *top = incidents_top(dependency->analysis);
+    struct incident_search *search = top->search;
+    bool is_named = word_set_has_all(&top->words, incidents_parts(change->key).name);
+    struct diff diff = {0};
+    int mention;
+
+    if (top->words.count == 0 ||
+        !incidents_may_read(search, change->key,
+            change->before != NULL ? object_revision(change->before) : change->revision)) {
+        return 0;
+    }
+    if (field != NULL) {
+        mention = change_risk_mention(field, &top->words, &search->scratch);
+        /* Unrelated objects have settings of the same names. */
+        if (mention == MENTION_SETTING && dependency->candidate.distance >= DISTANCE_NAMESPACE &&
+            !is_named && !is_used(top, change->key)) {
+            return 0;
+        }
+        return mention == 0 && is_named && dependency->risk > RISK_LOW ? MENTION_OBJECT : mention;
+    }
+    /* Of all the values of a new object, some match by chance. */
+    if (!is_named && change->after != NULL && !bytes_are_equal(change->key, top->holder)) {
+        diff = incidents_diff(search, NULL, change->after, &search->scratch);
+    }
+    for (uint32_t i = 0; i < diff.count && i < NET_FIELDS_MAX; i++) {
+        if (change_risk_mention(&diff.fields[i], &top->words, &search->scratch) == MENTION_VALUE) {
+            return MENTION_OBJECT;
+        }
+    }
+    return is_named ? MENTION_SETTING : 0;
+}
+
 static void weigh_field(struct incident_dependency *dependency, const struct past_change *change,
     const struct diff_field *field, struct incident_candidate *best)
 {
+    struct incident_analysis *analysis = dependency->analysis;
     struct incident_candidate candidate;
     enum incident_weight weight;
 
     dependency->risk = RISK_MEDIUM;
     weight = dependency->weigh(dependency, change, field);
-    /* Blame a cosmetic change for a runtime failure only if another pod of the workload still
-     * works. */
-    if (weight == WEIGHT_PLAUSIBLE && dependency->risk <= RISK_COSMETIC &&
-        incidents_is_running(dependency->analysis) && !dependency->analysis->has_ready_pod) {
-        weight = WEIGHT_RELATED;
+    if (weight == WEIGHT_NONE) {
+        return;
     }
     candidate = dependency->candidate;
+    candidate.mention = find_mention(dependency, change, field);
+    /* A cosmetic change explains a runtime failure only if another pod of the workload still works.
+     */
+    if (weight == WEIGHT_PLAUSIBLE && dependency->risk <= RISK_COSMETIC &&
+        candidate.mention < MENTION_VALUE && incidents_is_running(analysis) &&
+        !analysis->has_ready_pod) {
+        weight = WEIGHT_RELATED;
+    }
+    if (analysis->caller != NULL) {
+        weight = weight > WEIGHT_PLAUSIBLE ? WEIGHT_PLAUSIBLE : weight;
+        candidate.distance += (int)analysis->distance;
+        candidate.relation = analysis->distance == DISTANCE_CALLEE
+                                 ? "a workload that it calls, or the configuration of one"
+                                 : "the configuration of a workload near it";
+    }
+    candidate.time_ms = change->header->time_ms;
     candidate.weight = weight;
     candidate.risk = dependency->risk;
     candidate.field = field == NULL ? bytes_of(NULL, 0) : field->path;
+    candidate.score = incidents_score(incidents_top(analysis), &candidate);
     if (is_better(&candidate, best)) {
         *best = candidate;
     }
@@ -166,12 +224,6 @@ static struct incident_candidate weigh(
         if (!examination->has_net || incidents_diff_has(&examination->net, diff.fields[i].path)) {
             weigh_field(dependency, change, &diff.fields[i], &best);
         }
-    }
-    /* The callee is still ready, so rank its changes below similar ones of the failing caller. */
-    if (dependency->analysis->caller != NULL) {
-        best.weight = best.weight > WEIGHT_RELATED ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
-        best.risk -= dependency->analysis->failed_ms == 0 ? 2 : 1;
-        best.relation = "a workload that it calls, or the configuration of one";
     }
     return best;
 }
@@ -263,11 +315,21 @@ static enum err on_change(void *data, const struct past_change *logged)
     if (!is_superseded(examination, &change) && is_relevant(dependency, &change)) {
         candidate = weigh(examination, &change);
     }
-    if (candidate.weight != WEIGHT_NONE) {
-        candidate.first = first;
-        candidate.last = candidate.revision = change.revision;
+    candidate.key = change.key;
+    candidate.first = first;
+    candidate.last = candidate.revision = change.revision;
+    candidate.proven = dependency->after;
+    candidate.is_deletion = change.after == NULL;
+    /* A rollback that was overwritten, as by a GitOps tool, was an attempted fix. */
+    if (candidate.weight != WEIGHT_NONE &&
+        (change.origin == NULL || change.origin->back == 0 ||
+            incidents_is_in_effect(search, &candidate, examination->walk.to))) {
+        incidents_rate(incidents_top(dependency->analysis), &candidate);
         examination->found += candidate.weight > WEIGHT_RELATED;
-        add_candidate(incidents_top(dependency->analysis), candidate, &change);
+        if (candidate.weight > WEIGHT_RELATED || candidate.distance < DISTANCE_NAMESPACE ||
+            candidate.mention > 0) {
+            add_candidate(incidents_top(dependency->analysis), candidate, &change);
+        }
     }
     if (++examination->changes == CHANGES_MAX || examination->found == FOUND_MAX) {
         incidents_record_gap(

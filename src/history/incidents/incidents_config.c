@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Examines a pod's dependencies other than its template: ConfigMaps, Secrets, claims, its service
- * account, the network policies that limit its egress, and cluster DNS.
+ * account, and the network policies that limit its egress.
  */
 #include "history/incidents/incidents_analysis.h"
 
@@ -53,7 +53,7 @@ static bool is_unread(
     const struct incident_analysis *analysis, const struct object *object, struct bytes key)
 {
     struct arena *scratch = &analysis->search->scratch;
-    struct bytes program = analysis->context.program;
+    struct bytes program = analysis->program;
     struct doc files = symptom_peek(object, "data", NULL, scratch);
     struct bytes path = text_format(scratch, "/%.*s", TEXT_OF(key));
     bool names_others = false;
@@ -90,7 +90,7 @@ static enum incident_weight weigh_use(struct incident_dependency *dependency,
     if (field != NULL) {
         dependency->risk =
             change_risk_of(reference->alias.size > 0 ? reference->alias : data_key(field->path),
-                field, &analysis->context);
+                field, analysis->program);
     } else {
         dependency->risk = is_removed ? RISK_HIGH : RISK_LOW;
     }
@@ -240,32 +240,6 @@ static enum incident_weight weigh_policy(struct incident_dependency *dependency,
                : WEIGHT_NONE;
 }
 
-static enum incident_weight weigh_dns(struct incident_dependency *dependency,
-    const struct past_change *change, const struct diff_field *field)
-{
-    const struct incident_analysis *analysis = dependency->analysis;
-
-    dependency->risk = RISK_LOW;
-    return (field == NULL || data_key(field->path).size > 0) && author_is_user(change->header)
-               ? incidents_weigh_timing(analysis, change, true)
-               : WEIGHT_NONE;
-}
-
-/* A new Service adds variables such as REDIS_PORT to the pods that start after it. */
-static enum incident_weight weigh_service_link(struct incident_dependency *dependency,
-    const struct past_change *change, const struct diff_field *field)
-{
-    const struct incident_analysis *analysis = dependency->analysis;
-    struct bytes name = incidents_service_variable(change->key, "PORT", &analysis->search->scratch);
-
-    dependency->candidate.reader = analysis->holder;
-    return field == NULL && change->before == NULL &&
-                   (change_risk_has_word(analysis->context.program, name) ||
-                       change_risk_has_word(analysis->context.message, name))
-               ? incidents_weigh_timing(analysis, change, false)
-               : WEIGHT_NONE;
-}
-
 static enum incident_weight weigh_account(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {
@@ -288,7 +262,7 @@ static void examine_access(struct incident_analysis *analysis)
 {
     const struct incident_dependency common = {
         .analysis = analysis, .after = incidents_unproven(analysis), .concerns = is_unproven};
-    struct incident_dependency account = common, dns = common, link = common, policy = common;
+    struct incident_dependency account = common, policy = common;
 
     account.kind = KIND_SERVICE_ACCOUNT;
     account.name = GET_TEXT(&analysis->spec, PodSpec.serviceAccountName);
@@ -304,24 +278,6 @@ static void examine_access(struct incident_analysis *analysis)
     policy.weigh = weigh_policy;
     policy.candidate.relation = "a network policy that selects its pods";
     incidents_examine(&policy);
-    if (analysis->caller != NULL) {
-        return;
-    }
-    dns.kind = KIND_CONFIG_MAP;
-    dns.namespace = bytes_of_string("kube-system");
-    dns.weigh = weigh_dns;
-    dns.candidate.relation = "the configuration of cluster DNS";
-    dns.name = bytes_of_string("kube-dns");
-    incidents_examine(&dns);
-    dns.name = bytes_of_string("coredns");
-    incidents_examine(&dns);
-    link.kind = KIND_SERVICE;
-    link.weigh = weigh_service_link;
-    link.candidate.relation = "a Service whose variables replace a setting of its pods";
-    if (symptom_mentions(analysis->context.program, "_PORT") ||
-        symptom_mentions(analysis->context.message, "_PORT")) {
-        incidents_examine(&link);
-    }
 }
 
 void incidents_examine_config(struct incident_analysis *analysis)

@@ -3,7 +3,7 @@
  * Decides what explains an incident: a change, the incident of something that it calls, or an
  * earlier failure of the same workload. The recursion is limited to DEPTH_MAX analyses.
  */
-#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/incidents_result.h"
 
 #include "base/auto.h"
 #include "base/check.h"
@@ -120,11 +120,12 @@ static bool prefers_callee(const struct incident_analysis *analysis, const struc
     }
     /* The callee has recovered but the caller has not, so prefer the caller's riskier change. */
     if (callee->end.revision != 0 && analysis->incident->end.revision == 0 &&
-        own->risk > theirs->risk) {
+        own->risk + own->mention - own->distance > theirs->risk) {
         return false;
     }
     if (weight >= WEIGHT_SPECIFIC ||
-        (own->risk >= RISK_HIGH && crashes && analysis->failed_ms == 0) ||
+        (own->risk + own->mention >= RISK_HIGH && own->distance == DISTANCE_OWN && crashes &&
+            analysis->failed_ms == 0) ||
         callee->start.time_ms + BACK_OFF_MS < own->time_ms) {
         return false;
     }
@@ -236,6 +237,7 @@ static void examine(struct incident_analysis *analysis)
     if (analysis->state == NULL) {
         return;
     }
+    incidents_read_messages(analysis);
     incidents_examine_template(analysis);
     if (symptom == SYMPTOM_CREATE_FAILED) {
         incidents_examine_admission(analysis);
@@ -311,6 +313,10 @@ static void diagnose_workload(struct incident_search *search, struct incident *i
         analysis.report.symptom == SYMPTOM_UNAVAILABLE &&
         incidents_best(&analysis) <= WEIGHT_RELATED) {
         incidents_examine_evictions(&analysis);
+    }
+    if (diagnosis->through == NULL && analysis.state != NULL && analysis.failed_node.size == 0 &&
+        incidents_best(&analysis) < WEIGHT_SPECIFIC) {
+        incidents_examine_nearby(&analysis);
     }
     incidents_conclude(&analysis, diagnosis);
     if (analysis.failed_node.size > 0 && incident->end.revision == 0) {

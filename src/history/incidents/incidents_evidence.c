@@ -105,10 +105,11 @@ static struct incident_time choose_time(struct incident_analysis *analysis)
     const struct incident *incident = analysis->incident;
     struct incident_search *search = analysis->search;
     const struct past_point *to = &search->request->to;
+    struct incident_time end =
+        incident->first_end.revision != 0 ? incident->first_end : incident->end;
     struct incident_time last =
-        incident->end.revision != 0
-            ? (struct incident_time){incidents_before_entry(search, incident->end.revision),
-                  incident->end.time_ms}
+        end.revision != 0
+            ? (struct incident_time){incidents_before_entry(search, end.revision), end.time_ms}
             : (struct incident_time){to->revision, to->time_ms};
     uint64_t time_ms = incident->onset.time_ms + incidents_grace_ms(incident) * 3 / 4;
     struct past_point point;
@@ -118,7 +119,7 @@ static struct incident_time choose_time(struct incident_analysis *analysis)
     }
     /* Use the midpoint, because the replacement pod is already ready just before the incident
      * ends. */
-    if (incident->end.revision != 0 && time_ms >= last.time_ms) {
+    if (end.revision != 0 && time_ms >= last.time_ms) {
         time_ms = incident->onset.time_ms / 2 + last.time_ms / 2;
     }
     if (incidents_point(search, (struct when){.time_ms = time_ms}, &point) != ERR_OK ||
@@ -253,8 +254,7 @@ static void read_failure(struct evidence *evidence)
         return;
     }
     evidence->exit_code = GET_INT(end, ContainerStateTerminated.exitCode);
-    analysis->context.message =
-        incidents_copy_text(analysis->search, GET_TEXT(end, ContainerStateTerminated.message));
+    word_set_add(&analysis->words, GET_TEXT(end, ContainerStateTerminated.message));
     started_ms = read_time(end, FIELD(ContainerStateTerminated.startedAt));
     finished_ms = read_time(end, FIELD(ContainerStateTerminated.finishedAt));
     /* A single exit is too little evidence of how long the container takes to fail. */
@@ -330,12 +330,14 @@ static void read_spec(struct incident_analysis *analysis, const struct object *w
             object_doc_of(object, builtin_kind(incidents_kind(object_key_encoded(object))), 0,
                 &analysis->arena, &doc));
     }
-    template = analysis->pod != NULL ? &doc : GET(&doc, Workload.spec.template);
+    template = GET(&doc, CronJob.spec.jobTemplate.spec.template);
+    template = template != NULL ? template : GET(&doc, Workload.spec.template);
+    template = template != NULL ? template : &doc;
     spec = GET(template, PodTemplateSpec.spec);
     labels = GET(template, PodTemplateSpec.metadata.labels);
     analysis->spec = spec != NULL ? *spec : doc_object();
     analysis->labels = labels != NULL ? *labels : doc_object();
-    analysis->context.program = read_program(analysis);
+    analysis->program = read_program(analysis);
     analysis->started_ms = find_start(analysis->pod, &analysis->arena);
 }
 
@@ -414,6 +416,24 @@ static bool consider(struct evidence *evidence, struct object *pod, uint64_t see
     return true;
 }
 
+/* Until when the pod's version before the change was true. A busy node may report a container as
+ * ready after it has exited. */
+static uint64_t valid_until(struct incident_analysis *analysis, const struct past_change *change)
+{
+    const struct doc *status = find_container(analysis, change->after), *end = find_end(status);
+    uint64_t started_ms =
+        read_time(GET(find_container(analysis, change->before), ContainerStatus.state.running),
+            FIELD(ContainerStateTerminated.startedAt));
+    uint64_t finished_ms;
+
+    end = end != NULL ? end : GET(status, ContainerStatus.lastState.terminated);
+    finished_ms = read_time(end, FIELD(ContainerStateTerminated.finishedAt));
+    return finished_ms > 0 &&
+                   started_ms == read_time(end, FIELD(ContainerStateTerminated.startedAt))
+               ? finished_ms
+               : change->header->time_ms;
+}
+
 /* Walks back through the failing pod's versions and stops at the last one that worked. */
 static enum err on_own_change(void *data, const struct past_change *change)
 {
@@ -430,7 +450,7 @@ static enum err on_own_change(void *data, const struct past_change *change)
         evidence->earlier_exit_code = GET_INT(end, ContainerStateTerminated.exitCode);
         analysis->exited_ms = change->header->time_ms;
     }
-    if (!consider(evidence, change->before, change->header->time_ms)) {
+    if (!consider(evidence, change->before, valid_until(analysis, change))) {
         return ++evidence->changes < CHANGES_MAX ? ERR_OK : ERR_CANCELED;
     }
     analysis->failed_ms = change->header->time_ms;
@@ -446,7 +466,7 @@ static enum err on_other_change(void *data, const struct past_change *change)
 
     arena_reset(&analysis->search->scratch);
     return (change->before != NULL && belongs(analysis, change->before) &&
-               consider(evidence, change->before, change->header->time_ms)) ||
+               consider(evidence, change->before, valid_until(analysis, change))) ||
                    ++evidence->changes >= CHANGES_MAX
                ? ERR_CANCELED
                : ERR_OK;
@@ -536,8 +556,10 @@ static void extend_horizon(struct incident_analysis *analysis)
 
 void incidents_gather(struct incident_analysis *analysis)
 {
-    struct evidence evidence = {
-        .analysis = analysis, .proof_ms = PROOF_MS, .exit_code = -1, .earlier_exit_code = -1};
+    struct evidence evidence = {.analysis = analysis,
+        .proof_ms = PROOF_MS + PROOF_FACTOR * analysis->incident->pause_ms,
+        .exit_code = -1,
+        .earlier_exit_code = -1};
     const struct object *workload, *holder;
     struct object *pod;
 
@@ -565,26 +587,27 @@ void incidents_gather(struct incident_analysis *analysis)
     }
 }
 
-void incidents_gather_callee(
-    struct incident_analysis *analysis, struct object *pod, struct object *former)
+void incidents_gather_other(struct incident_analysis *analysis, struct incident_analysis *caller,
+    struct object *object, struct object *former)
 {
     struct arena *arena = &analysis->arena;
 
-    CHECK(analysis->caller != NULL);
     CHECK(analysis->pod == NULL);
-    analysis->pod = object_ref(pod);
-    analysis->holder = incidents_workload(pod, arena);
+    analysis->caller = caller;
+    analysis->holder_created = caller->horizon;
+    analysis->pod = object_ref(object);
+    analysis->holder = incidents_workload(object, arena);
     analysis->namespace = incidents_parts(analysis->holder).namespace;
     analysis->report = (struct symptom_report){.symptom = SYMPTOM_CRASH_LOOP};
-    analysis->seen = analysis->caller->seen;
-    analysis->horizon = analysis->caller->horizon;
-    analysis->failed_ms = analysis->caller->failed_ms;
-    analysis->is_repeated = analysis->caller->is_repeated;
+    analysis->seen = caller->seen;
+    analysis->horizon = caller->horizon;
+    analysis->failed_ms = caller->failed_ms;
+    analysis->is_repeated = caller->is_repeated;
     read_spec(analysis, NULL);
     if (former != NULL) {
         analysis->baseline = (struct incident_baseline){.is_known = true,
-            .has_same_template =
-                bytes_are_equal(incidents_template(pod, arena), incidents_template(former, arena)),
+            .has_same_template = bytes_are_equal(
+                incidents_template(object, arena), incidents_template(former, arena)),
             .started_ms = find_start(former, arena),
             .created = object_created_revision(former),
             .first_created = object_created_revision(former),

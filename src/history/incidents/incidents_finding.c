@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns an incident's candidates into its cause, the evidence and the confidence. */
-#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/incidents_result.h"
 
 #include "base/check.h"
 #include "base/text.h"
 #include "history/query/query_why.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
+
+enum { CHAINS_MAX = 16 };
 
 static void walk_cached(void *search, const struct past_walk *walk)
 {
@@ -41,7 +43,9 @@ static bool is_recorded(struct incident_analysis *analysis, const struct inciden
     if (analysis->incident->because == cause->index) {
         return true;
     }
-    if (pod == NULL || !bytes_are_equal(cause->key, analysis->holder)) {
+    /* The chain only confirms the cause, and following it may replay much of the log. */
+    if (pod == NULL || !bytes_are_equal(cause->key, analysis->holder) ||
+        analysis->search->chains++ >= CHAINS_MAX) {
         return false;
     }
     steps =
@@ -52,65 +56,6 @@ static bool is_recorded(struct incident_analysis *analysis, const struct inciden
         }
     }
     return false;
-}
-
-/* If an operator wrote the object, blame and undo the change to its custom resource instead. */
-static void follow_owner(struct incident_analysis *analysis, struct incident_candidate *cause)
-{
-    const struct doc *steps =
-        trace(analysis, cause->key, cause->revision, analysis->search->tree.arena);
-    const struct doc *last = tree_count(steps) < 2 ? NULL : &steps->elements[steps->count - 1];
-    const struct doc *object = tree_at(last, "object");
-    const struct object_key key = {.group = tree_text(object, "group"),
-        .resource = tree_text(object, "resource"),
-        .namespace = tree_text(object, "namespace"),
-        .name = tree_text(object, "name")};
-    uint64_t revision = (uint64_t)tree_int(tree_at(last, "who"), "revision");
-    struct object_key_bytes encoded;
-
-    if (last != NULL && tree_is_true(last, "inferred") &&
-        text_is(tree_text(last, "end"), "request") && object_key_encode(&key, &encoded) == ERR_OK) {
-        *cause = (struct incident_candidate){.weight = cause->weight,
-            .risk = cause->risk,
-            .revision = revision,
-            .index = (uint64_t)tree_int(tree_at(last, "who"), "entry"),
-            .time_ms = cause->time_ms,
-            .first = revision,
-            .last = revision,
-            .key = incidents_copy_text(analysis->search, object_key_bytes_of(&encoded)),
-            .field = tree_text(tree_at(last, "fields.0"), "path"),
-            .item = *last,
-            .relation = "the custom resource that controls it"};
-        (void)doc_object_remove(&cause->item, bytes_of_string("end"));
-        (void)doc_object_remove(&cause->item, bytes_of_string("inferred"));
-    }
-}
-
-/* If the namespace controller deleted the object, blame the deletion of the namespace. */
-static enum incident_weight weigh_namespace(struct incident_dependency *dependency,
-    const struct past_change *change, const struct diff_field *field)
-{
-    (void)change;
-    dependency->risk = 2 * RISK_SEVERE;
-    return field != NULL && text_is(field->path, "metadata.deletionTimestamp")
-               ? incidents_best(dependency->analysis)
-               : WEIGHT_NONE;
-}
-
-static void follow_namespace(struct incident_analysis *analysis)
-{
-    const struct incident_candidate *cause = &analysis->candidates[0];
-    struct bytes namespace = incidents_parts(cause->key).namespace;
-
-    if (cause->is_deletion && namespace.size > 0) {
-        incidents_examine(&(struct incident_dependency){.analysis = analysis,
-            .kind = KIND_NAMESPACE,
-            .name = namespace,
-            .after = incidents_revision_at(analysis->search, cause->time_ms - INCIDENTS_SYNC_MS),
-            .to = cause->revision,
-            .weigh = weigh_namespace,
-            .candidate.relation = "the namespace of an object that it needs"});
-    }
 }
 
 /* -- The finding ------------------------------------------------------------------------------- */
@@ -131,23 +76,6 @@ static struct doc explain_nothing(struct incident_analysis *analysis)
     return doc_text("no change explains this");
 }
 
-static bool is_equally_likely(
-    const struct incident_candidate *cause, const struct incident_candidate *other)
-{
-    return other->weight == cause->weight && other->risk + 1 >= cause->risk;
-}
-
-static const char *confidence_of(const struct incident_analysis *analysis)
-{
-    const struct incident_candidate *cause = &analysis->candidates[0];
-
-    if ((analysis->count > 1 && is_equally_likely(cause, &analysis->candidates[1])) ||
-        (cause->weight == WEIGHT_PLAUSIBLE && cause->risk < RISK_MEDIUM)) {
-        return "possible";
-    }
-    return cause->weight == WEIGHT_CERTAIN && !analysis->is_repeated ? "certain" : "likely";
-}
-
 /* Extend the revision range to undo, so that it covers the object's other candidate changes that
  * affect the same field or are equally likely. */
 static void widen(const struct incident_analysis *analysis, struct incident_candidate *cause)
@@ -157,7 +85,8 @@ static void widen(const struct incident_analysis *analysis, struct incident_cand
 
         if (other->weight > WEIGHT_RELATED && bytes_are_equal(other->key, cause->key) &&
             other->field.size > 0 &&
-            (is_equally_likely(cause, other) || bytes_are_equal(other->field, cause->field))) {
+            (incidents_is_equally_likely(cause, other) ||
+                bytes_are_equal(other->field, cause->field))) {
             cause->first = other->first < cause->first ? other->first : cause->first;
             cause->last = other->last > cause->last ? other->last : cause->last;
             cause->needs_restart |= other->needs_restart;
@@ -170,7 +99,7 @@ static struct incident_candidate choose_cause(
 {
     struct tree *tree = &analysis->search->tree;
     struct incident_candidate cause = analysis->candidates[0];
-    const char *confidence = confidence_of(analysis), *evidence = "dependency";
+    const char *confidence = incidents_confidence(analysis), *evidence = "dependency";
     struct doc explanation;
 
     CHECK(analysis->count > 0);
@@ -181,10 +110,14 @@ static struct incident_candidate choose_cause(
         return cause;
     }
     widen(analysis, &cause);
-    if (cause.has_controller) {
-        follow_owner(analysis, &cause);
+    incidents_trace(analysis->search, &cause);
+    if (cause.is_inferred) {
+        confidence = "possible";
+    } else if (cause.written.size > 0 && !cause.is_deletion && strcmp(confidence, "certain") == 0) {
+        confidence = "likely";
     }
-    explanation = tree_format(tree, "it concerns %s", cause.relation);
+    explanation = tree_format(tree, "it concerns %s%s", cause.relation,
+        cause.mention > 0 ? ", and shares words with the error" : "");
     if (cause.effect.size > 0) {
         evidence = "evaluated";
         explanation = doc_string(cause.effect);
@@ -195,6 +128,7 @@ static struct incident_candidate choose_cause(
     }
     tree_set(tree, finding, "explanation", explanation);
     tree_set(tree, finding, "confidence", doc_text(confidence));
+    tree_set(tree, &cause.item, "score", doc_int(cause.score));
     tree_set(tree, &cause.item, "evidence", doc_text(evidence));
     return cause;
 }
@@ -204,8 +138,10 @@ static void record_gaps(struct incident_analysis *analysis)
     struct incident_search *search = analysis->search;
 
     if (incidents_is_running(analysis)) {
-        incidents_record_gap(
-            analysis, "container logs, the contents of volumes, and systems outside the cluster");
+        incidents_record_gap(analysis,
+            analysis->has_log
+                ? "the contents of volumes, and systems outside the cluster"
+                : "container logs, the contents of volumes, and systems outside the cluster");
     }
     if (analysis->report.symptom == SYMPTOM_IMAGE_PULL) {
         incidents_record_gap(analysis, "the registry and its images");
@@ -243,7 +179,6 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
     struct doc finding = doc_object(), others = doc_array();
 
     if (has_cause) {
-        follow_namespace(analysis);
         diagnosis->cause = choose_cause(analysis, &finding);
     } else {
         record_gaps(analysis);
@@ -252,14 +187,17 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
     for (uint32_t i = has_cause; i < analysis->count; i++) {
         struct incident_candidate *other = &analysis->candidates[i];
 
-        if (other->item.type == DOC_NULL) {
+        if (other->item.type == DOC_NULL ||
+            (has_cause && other->revision == diagnosis->cause.revision)) {
             continue;
         }
-        if (has_cause && is_equally_likely(&analysis->candidates[0], other)) {
+        tree_set(tree, &other->item, "score", doc_int(other->score));
+        if (has_cause && incidents_is_equally_likely(&analysis->candidates[0], other)) {
             tree_set(tree, &other->item, "equallyLikely", doc_bool(true));
         }
         tree_append(tree, &others, other->item);
     }
+    tree_set_some(tree, &finding, "probe", analysis->probe);
     if (others.count > 0) {
         tree_set(tree, &finding, "candidates", others);
     }

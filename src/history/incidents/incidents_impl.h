@@ -12,8 +12,11 @@
 #include "history/incidents/incidents.h"
 #include "history/incidents/symptom.h"
 #include "schema/builtin.h"
+#include "state/object_peek.h"
+#include "writer/view_rbac.h"
 
 #define INCIDENTS_SCRATCH_MAX (256u << 20)
+#define INCIDENTS_FLAP_MS 90000 /* The longest pause of a symptom that comes and goes. */
 
 struct incident_time {
     uint64_t revision; /* 0 if it has not happened yet. */
@@ -34,6 +37,9 @@ struct incident {
     uint64_t because;      /* The newest entry that is recorded as a cause of the onset. */
     uint64_t previous;     /* Revision of the object before the onset; 0: it was new. */
     struct object *latest; /* A reference to the last version with the symptom. */
+    /* If the symptom comes and goes: the end of its first interval, and its longest pause. */
+    struct incident_time first_end;
+    uint64_t pause_ms;
     /* The symptom began when the workload was created, scaled or updated. */
     bool is_planned;
     /* The interval is too short, or was merged into another incident. */
@@ -54,7 +60,13 @@ struct incident_search {
     struct buffer others; /* Like `list`, for other namespaces reached through calls. */
     struct doc scanned;   /* The namespaces covered by `others`. */
     struct map workloads; /* Maps a workload's key to its newest interval. */
+    struct incident_slice *slices;
+    struct incident_release *releases;
+    struct view *roles; /* Roles and bindings at the end of the period; loaded on first use. */
+    struct rbac *rbac;
     uint32_t comparisons; /* Number of cluster-wide capacity comparisons so far. */
+    uint32_t sweeps;      /* Number of searches for indirect causes so far. */
+    uint32_t chains;      /* Number of chains of recorded causes that were followed so far. */
     uint32_t depth;       /* Recursion depth of incidents_diagnose(). */
 };
 
@@ -111,6 +123,16 @@ enum builtin incidents_kind(struct bytes key);
  */
 struct bytes incidents_key(
     enum builtin kind, struct bytes namespace, struct bytes name, struct arena *arena);
+
+/* The key of an owner of the object `key`; empty if its kind is not known. */
+struct bytes incidents_owner_key(
+    struct incident_search *search, struct bytes key, const struct object_owner *owner);
+
+/* The key range of the Events whose names begin with `name` and `separator`. */
+struct object_key_range incidents_events(struct bytes namespace, struct bytes name, char separator);
+
+/* Whether objects of this kind are pods or have a pod template. */
+bool incidents_has_pods(enum builtin kind);
 
 /* The key of the workload that an object belongs to, and the identity of a pod's template. */
 struct bytes incidents_workload(const struct object *object, struct arena *arena);
@@ -194,6 +216,26 @@ struct incident_pods {
 void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
     const struct view *state, struct bytes namespace, struct bytes workload);
 struct object *incidents_pods_next(struct incident_pods *pods);
+
+/* -- incidents_activity.c ---------------------------------------------------------------------- */
+
+/* Returns whether to continue. */
+typedef bool (*incident_key_fn)(void *data, struct bytes key);
+
+/* Visit each object that a user or program wrote after revision `after` and up to `to`, the last
+ * written first. Returns false if a limit or `on_key` stopped it. */
+bool incidents_written(struct incident_search *search, uint64_t after, uint64_t to,
+    incident_key_fn on_key, void *data);
+
+bool incidents_is_rbac(struct bytes key);
+void incidents_load_rbac(struct incident_search *search, uint64_t revision, struct object_map *map);
+
+/* Whether RBAC allows "VERB" or "VERB/SUBRESOURCE" at the end of the period. */
+bool incidents_allows(struct incident_search *search, const struct rbac_user *user,
+    const char *verb, struct object_key object);
+
+/* The name and namespace of a service account; empty for other users. */
+struct bytes incidents_account(struct bytes user, struct bytes *out_namespace);
 
 /* -- incidents_scan.c, incidents_merge.c ------------------------------------------------------- */
 

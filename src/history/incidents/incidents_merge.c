@@ -114,6 +114,48 @@ static void attach(struct incident *general, struct incident *const *specific, s
     general->is_dropped = true;
 }
 
+static bool may_flap(const struct incident *interval)
+{
+    return !interval->is_planned && (interval->report.symptom == SYMPTOM_UNAVAILABLE ||
+                                        interval->report.symptom == SYMPTOM_NO_ENDPOINTS);
+}
+
+/* Make one incident of the leading intervals if they follow each other closely, and together last
+ * long enough. It is ongoing while the next interval is to be expected. Returns their number. */
+static size_t merge_flapping(
+    const struct incident_search *search, struct incident *const *list, size_t count)
+{
+    enum { RECOVERIES_MIN = 3, UP_PER_DOWN_MAX = 4 };
+    struct incident *first = list[0], *last = first;
+    uint64_t up_ms = 0, pause_ms = 0, end_ms;
+    size_t length = 1;
+
+    for (; length < count && may_flap(last) && may_flap(list[length]) &&
+           compare_groups(first, list[length]) == 0 &&
+           list[length]->start.time_ms - last->end.time_ms <= INCIDENTS_FLAP_MS;
+         last = list[length++]) {
+        uint64_t gap_ms = list[length]->start.time_ms - last->end.time_ms;
+
+        up_ms += gap_ms;
+        pause_ms = gap_ms > pause_ms ? gap_ms : pause_ms;
+    }
+    end_ms = last->end.revision != 0 ? last->end.time_ms : last->start.time_ms;
+    if (length - (last->end.revision == 0) < RECOVERIES_MIN ||
+        end_ms < first->start.time_ms + up_ms + UNAVAILABLE_MS ||
+        end_ms < first->start.time_ms + up_ms + up_ms / UP_PER_DOWN_MAX) {
+        return length;
+    }
+    for (size_t i = 0; i < length; i++) {
+        list[i]->is_dropped = i > 0;
+    }
+    first->first_end = first->end;
+    first->pause_ms = pause_ms;
+    first->end = search->request->to.time_ms < end_ms + pause_ms + GAP_MS
+                     ? (struct incident_time){0}
+                     : last->end;
+    return length;
+}
+
 static void merge_groups(struct incident *const *list, size_t count)
 {
     struct incident *current = NULL;
@@ -146,6 +188,9 @@ void incidents_merge(struct incident_search *search)
                                search->request->to.time_ms < list[i]->start.time_ms + grace_ms;
     }
     qsort(list, count, sizeof(struct incident *), compare_by_group);
+    for (size_t i = 0; i < count;) {
+        i += merge_flapping(search, list + i, count - i);
+    }
     merge_groups(list, count);
     for (size_t i = 0; i < count; i++) {
         first = bytes_are_equal(list[first]->workload, list[i]->workload) ? first : i;

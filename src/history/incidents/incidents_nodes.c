@@ -63,67 +63,19 @@ static bool accepts(const struct node_search *node_search, const struct object *
 {
     struct taint taint;
 
-    return node != NULL && !is_cordoned(node, &node_search->analysis->search->scratch) &&
+    /* A cordon removes no running pod from a Service. */
+    return node != NULL &&
+           (node_search->analysis->report.symptom == SYMPTOM_NO_ENDPOINTS ||
+               !is_cordoned(node, &node_search->analysis->search->scratch)) &&
            !find_taint(node_search, node, &taint) && matches(node_search, node);
-}
-
-/* The kubectl arguments that give the labels their former values. */
-static struct bytes restore_labels(const struct past_change *change, struct arena *arena)
-{
-    struct doc before = symptom_peek(change->before, "metadata", "labels", arena);
-    struct doc after = symptom_peek(change->after, "metadata", "labels", arena);
-    struct bytes text = bytes_of_string("");
-
-    for (uint32_t i = 0; before.type == DOC_OBJECT && i < before.count; i++) {
-        const struct doc_member *label = &before.members[i];
-
-        if (label->value.type == DOC_STRING &&
-            !doc_is_equal(&label->value, doc_get(&after, doc_key(label)))) {
-            text = text_format(arena, "%.*s %.*s=%.*s", TEXT_OF(text), TEXT_OF(doc_key(label)),
-                TEXT_OF(doc_bytes(&label->value)));
-        }
-    }
-    for (uint32_t i = 0; after.type == DOC_OBJECT && i < after.count; i++) {
-        if (doc_get(&before, doc_key(&after.members[i])) == NULL) {
-            text = text_format(
-                arena, "%.*s %.*s-", TEXT_OF(text), TEXT_OF(doc_key(&after.members[i])));
-        }
-    }
-    return text;
-}
-
-/* Build a kubectl command that undoes the change, since rollbacks exclude Nodes. Node names, labels
- * and taints need no shell quoting. */
-static struct bytes undo_of(const struct node_search *node_search, const struct past_change *change)
-{
-    struct arena *arena = &node_search->analysis->arena;
-    struct bytes name = name_of(change->before);
-    struct taint taint;
-
-    if (change->after == NULL) {
-        return bytes_of(NULL, 0);
-    }
-    if (is_cordoned(change->after, arena)) {
-        return text_format(arena, "kubectl uncordon %.*s", TEXT_OF(name));
-    }
-    if (find_taint(node_search, change->after, &taint)) {
-        return text_format(arena, "kubectl taint node %.*s %.*s:%s-", TEXT_OF(name),
-            TEXT_OF(taint.key), taint.effect == TAINT_NO_EXECUTE ? "NoExecute" : "NoSchedule");
-    }
-    return text_format(arena, "kubectl label node %.*s --overwrite%.*s", TEXT_OF(name),
-        TEXT_OF(restore_labels(change, arena)));
 }
 
 static bool concerns(struct incident_dependency *dependency, const struct past_change *change)
 {
     const struct node_search *node_search = dependency->data;
 
-    if (!accepts(node_search, change->before) || accepts(node_search, change->after) ||
-        accepts(node_search, object_map_get(view_map(node_search->nodes), change->key))) {
-        return false;
-    }
-    dependency->candidate.command = undo_of(node_search, change);
-    return true;
+    return accepts(node_search, change->before) && !accepts(node_search, change->after) &&
+           !accepts(node_search, object_map_get(view_map(node_search->nodes), change->key));
 }
 
 static enum incident_weight weigh(struct incident_dependency *dependency,
@@ -179,7 +131,8 @@ void incidents_examine_nodes(struct incident_analysis *analysis)
     }
     node_search.nodes = nodes;
     find_failure(analysis, nodes);
-    if (analysis->report.symptom == SYMPTOM_UNSCHEDULABLE &&
+    if ((analysis->report.symptom == SYMPTOM_UNSCHEDULABLE ||
+            analysis->report.symptom == SYMPTOM_NO_ENDPOINTS) &&
         !symptom_mentions(analysis->report.message, "persistentvolumeclaim") &&
         !symptom_mentions(analysis->report.message, "PersistentVolumeClaim") &&
         node_match_read(&node_search.match, &analysis->spec, &analysis->arena) == ERR_OK) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Groups the incidents that have one origin or one cause into an outage, and describes it. */
-#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/incidents_result.h"
 
 #include "base/auto.h"
 #include "base/check.h"
@@ -281,6 +281,9 @@ static struct doc describe(struct incident_search *search, const struct outage *
         incidents_offer_undo(search, origin, &failing, &item);
     } else if (diagnosis->cause.weight == WEIGHT_NONE) {
         set_list(tree, &item, "recentChanges", incidents_recent_changes(search, origin));
+    }
+    if (failing.count > 0 && origin->report.symptom != SYMPTOM_NO_ENDPOINTS) {
+        set_list(tree, &item, "log", incidents_describe_log(search, origin));
     }
     set_list(tree, &item, "calls", describe_calls(search, outage));
     return item;

@@ -96,18 +96,18 @@ static void prepare(struct review *review)
     struct incident_analysis *analysis = review->analysis;
     struct incident_search *search = analysis->search;
     const struct bytes none = {0};
-    struct past_point last;
+    uint64_t revision = incidents_revision_at(search, analysis->seen.time_ms + INCIDENTS_SYNC_MS);
+    struct past_point last = {0};
     enum err err;
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        incidents_load(search, kinds[i], none, analysis->horizon, &review->objects);
-    }
+    incidents_load_rbac(search, analysis->horizon, &review->objects);
     review->now = compile(review, none, NULL, &analysis->arena);
     /* Read the logged denials only if the user may see other users' credentials (QUERY_ACTORS). */
     if (search->query->is_allowed != NULL && !(search->query->flags & QUERY_ACTORS)) {
         return;
     }
-    err = incidents_point(search, (struct when){.revision = analysis->seen.revision}, &last);
+    err = incidents_point(search, (struct when){.revision = revision}, &last);
+    last = revision == search->request->to.revision ? search->request->to : last;
     if (err == ERR_OK && last.index > search->oldest.index) {
         err = past_log_read_to(search->query->log,
             last.index > search->oldest.index + ENTRIES_MAX ? last.index - ENTRIES_MAX
@@ -135,13 +135,13 @@ static struct doc find_lost(struct review *review, struct bytes namespace,
     return lost;
 }
 
-static bool is_mentioned(const struct change_risk_context *context, const struct doc *rules)
+static bool is_mentioned(const struct incident_analysis *analysis, const struct doc *rules)
 {
     for (uint32_t i = 0; i < rules->count; i++) {
         const struct doc *resource = tree_at(&rules->elements[i], "resources.0");
 
-        if (resource != NULL && (change_risk_has_word(context->program, doc_bytes(resource)) ||
-                                    change_risk_has_word(context->message, doc_bytes(resource)))) {
+        if (resource != NULL && (change_risk_has_word(analysis->program, doc_bytes(resource)) ||
+                                    word_set_has_all(&analysis->words, doc_bytes(resource)))) {
             return true;
         }
     }
@@ -198,7 +198,8 @@ static bool has_revoked(struct incident_dependency *dependency, const struct pas
     }
     lost = find_lost(review, incidents_parts(change->key).namespace, before, after);
     review->is_denied = false;
-    review->is_mentioned = is_mentioned(&analysis->context, &lost);
+    review->is_mentioned = incidents_may_read(analysis->search, change->key, change->revision) &&
+                           is_mentioned(analysis, &lost);
     dependency->candidate.effect =
         bytes_of_string("with this change, its service account has lost permissions");
     return lost.count > 0;
@@ -209,8 +210,19 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
 {
     const struct review *review = dependency->data;
     enum incident_weight weight = incidents_weigh_timing(review->analysis, change, true);
+    struct bytes namespace = incidents_parts(change->key).namespace;
+    bool is_foreign =
+        namespace.size > 0 && !bytes_are_equal(namespace, review->analysis->namespace);
 
-    dependency->risk = review->is_denied || review->is_mentioned ? RISK_SEVERE : RISK_MEDIUM;
+    /* Without a denial, nothing shows that the pod ever used the permission. */
+    dependency->risk = review->is_denied      ? RISK_SEVERE
+                       : review->is_mentioned ? RISK_HIGH
+                                              : RISK_LOW + 1;
+    dependency->candidate.distance = review->is_denied      ? DISTANCE_OWN
+                                     : is_foreign           ? DISTANCE_CLUSTER
+                                     : review->is_mentioned ? DISTANCE_CALLEE
+                                                            : DISTANCE_BESIDE;
+    dependency->candidate.is_denied = review->is_denied;
     /* Rank metadata changes lower, because labels affect only ClusterRole aggregation. */
     dependency->risk -= field != NULL && text_begins(field->path, "metadata.");
     return review->is_denied && weight == WEIGHT_PLAUSIBLE ? WEIGHT_SPECIFIC : weight;

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/type_registry.h"
 
 enum { REPLACEMENT_MS = 3600000 };
 
@@ -167,6 +168,51 @@ struct bytes incidents_key(
                               : NULL;
 
     return bytes_of(copy, copy == NULL ? 0 : encoded.size);
+}
+
+struct bytes incidents_owner_key(
+    struct incident_search *search, struct bytes key, const struct object_owner *owner)
+{
+    struct bytes version = owner->version, group = {0};
+    const struct schema_kind *kind = schema_kind_typed(owner->version, owner->kind);
+    struct object_key parts;
+    struct object_key_bytes encoded;
+
+    /* A lookup by name also finds the kinds of deleted definitions. */
+    if (kind == NULL && text_next(&version, '/', &group)) {
+        kind = registry_kind_named(search->query->types,
+            text_format(&search->scratch, "%.*s.%.*s", TEXT_OF(owner->kind), TEXT_OF(group)));
+    }
+    if (kind == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    parts = object_key_of(kind->stored_group, kind->plural, "", "");
+    parts.namespace = kind->is_namespaced ? incidents_parts(key).namespace : parts.namespace;
+    parts.name = owner->name;
+    return object_key_encode(&parts, &encoded) == ERR_OK
+               ? incidents_copy_text(search, object_key_bytes_of(&encoded))
+               : bytes_of(NULL, 0);
+}
+
+struct object_key_range incidents_events(struct bytes namespace, struct bytes name, char separator)
+{
+    const struct object_key key = {
+        .resource = bytes_of_string("events"), .namespace = namespace, .name = name};
+    struct object_key_range range = {0};
+
+    if (object_key_encode(&key, &range.begin) == ERR_OK &&
+        range.begin.size < sizeof range.begin.base) {
+        range.end = range.begin;
+        range.begin.base[range.begin.size++] = (uint8_t)separator;
+        range.end.base[range.end.size++] = (uint8_t)(separator + 1);
+    }
+    return range;
+}
+
+bool incidents_has_pods(enum builtin kind)
+{
+    return kind == KIND_POD || kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET ||
+           kind == KIND_DAEMON_SET || kind == KIND_JOB || kind == KIND_CRON_JOB;
 }
 
 /* A Deployment names its ReplicaSets NAME-HASH, and labels their pods with the hash. */

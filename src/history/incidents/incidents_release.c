@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The changes around an incident: the release that contains its cause, or else the latest ones. */
-#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/incidents_result.h"
 
 #include "base/text.h"
 #include "state/mirror.h"
@@ -23,21 +23,6 @@ struct collection {
     uint64_t time_ms; /* Time of the last change that was added. */
     uint32_t changes;
 };
-
-/* `name` is a user agent or a user. In a mirror of another cluster, the user is the field
- * manager. */
-static bool is_tool(struct bytes name)
-{
-    static const char *const tools[] = {"helm", "Helm", "argocd", "kustomize-controller", "flux",
-        "fleet", "kapp", "Terraform", "terraform", "pulumi", "kubectl-client-side-apply"};
-
-    for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++) {
-        if (symptom_mentions(name, tools[i])) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Whether the change counts as part of a release. Helm's own release Secrets do not. */
 static bool is_deployed(const struct incident_search *search, const struct past_change *change)
@@ -63,8 +48,8 @@ static enum err on_release_change(void *data, const struct past_change *change)
                                     time_ms + PAUSE_MS < collection->time_ms))) {
         return ERR_CANCELED;
     }
-    if (!is_deployed(search, change) ||
-        (collection->is_tool && !is_tool(actor->agent) && !is_tool(actor->user))) {
+    if (!is_deployed(search, change) || (collection->is_tool && !incidents_is_tool(actor->agent) &&
+                                            !incidents_is_tool(actor->user))) {
         return ERR_OK;
     }
     collection->time_ms = time_ms;
@@ -76,13 +61,14 @@ static enum err on_release_change(void *data, const struct past_change *change)
     return search->tree.err;
 }
 
-struct incident_release incidents_find_release(
+static struct incident_release read_release(
     struct incident_search *search, const struct incident_candidate *cause, struct bytes namespace)
 {
     const struct doc *who = tree_at(&cause->item, "who");
     struct bytes with = tree_text(who, "with"), user = tree_text(who, "user");
     struct collection collection = {.search = search,
-        .release = {doc_object(), cause->revision, cause->revision, with.size > 0 ? with : user},
+        .release = {doc_object(), cause->revision, cause->revision, with.size > 0 ? with : user,
+            user, namespace},
         .time_ms = cause->time_ms};
     struct past_walk walk = {.scope = {.namespace = namespace, .excludes_noise = true},
         .after = incidents_before_entry(search, cause->revision),
@@ -93,7 +79,8 @@ struct incident_release incidents_find_release(
     struct past_walk earlier = walk;
     struct past_point entry;
 
-    collection.is_tool = walk.who.session.size == 0 && (is_tool(with) || is_tool(user));
+    collection.is_tool =
+        walk.who.session.size == 0 && (incidents_is_tool(with) || incidents_is_tool(user));
     tree_set_bytes(
         &search->tree, &collection.release.objects, cause->key, doc_bool(cause->is_deletion));
     if (walk.who.session.size > 0 || collection.is_tool) {
@@ -107,6 +94,28 @@ struct incident_release incidents_find_release(
     }
     incidents_walk(search, walk);
     return collection.release;
+}
+
+struct incident_release *incidents_find_release(
+    struct incident_search *search, const struct incident_candidate *cause, struct bytes namespace)
+{
+    struct incident_release *release;
+
+    for (release = search->releases; release != NULL; release = release->next) {
+        if (cause->revision >= release->first && cause->revision <= release->last &&
+            bytes_are_equal(release->namespace, namespace) &&
+            bytes_are_equal(release->user, tree_text(tree_at(&cause->item, "who"), "user")) &&
+            doc_get(&release->objects, cause->key) != NULL) {
+            return release;
+        }
+    }
+    release = incidents_alloc(search, sizeof *release);
+    if (release != NULL) {
+        *release = read_release(search, cause, namespace);
+        release->next = search->releases;
+        search->releases = release;
+    }
+    return release;
 }
 
 /* -- Recent changes ---------------------------------------------------------------------------- */

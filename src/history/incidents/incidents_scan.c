@@ -119,7 +119,8 @@ static struct incident *begin(struct scan *scan, struct incident *last,
         return last;
     }
     if (last == NULL || !last->is_dropped || last->template.size > 0 ||
-        last->end.time_ms >= last->start.time_ms + BRIEF_MS) {
+        last->end.time_ms >= last->start.time_ms + BRIEF_MS ||
+        (!last->is_planned && change->header->time_ms <= last->end.time_ms + INCIDENTS_FLAP_MS)) {
         interval = add_interval(scan, change);
     }
     if (interval != NULL) {

@@ -138,6 +138,34 @@ static void examine(struct incident_analysis *analysis, struct bytes key, uint64
     }
 }
 
+/* A DaemonSet has no symptom if its nodes no longer match: it just wants fewer pods. */
+static void examine_placement(
+    struct incident_analysis *analysis, const struct object *former, struct bytes workload)
+{
+    AUTO(object_release)
+    struct object *set = incidents_get(analysis->search, workload, analysis->horizon);
+    struct doc doc = incidents_doc(set, &analysis->arena);
+    const struct doc *spec = GET(&doc, Workload.spec.template.spec);
+
+    if (spec != NULL) {
+        analysis->spec = *spec;
+        analysis->holder_created = object_created_revision(former);
+        tree_set_bytes(&analysis->search->tree, &analysis->nodes,
+            incidents_copy_text(analysis->search, object_peek_text(former, "spec", "nodeName")),
+            doc_null());
+        incidents_examine_nodes(analysis);
+        analysis->spec = doc_null();
+    }
+}
+
+/* Whether the workload was scaled to zero, and nothing is known to call its Service. */
+static bool is_idle(const struct incident_analysis *analysis, const struct object *service)
+{
+    return incidents_best(analysis) == WEIGHT_CERTAIN &&
+           text_is(analysis->candidates[0].field, "spec.replicas") &&
+           !incidents_has_caller(analysis->search, service, analysis->horizon);
+}
+
 /* If the former endpoint is still ready, examine the selector and labels. If it is gone, examine
  * its workload. Returns that workload's key. */
 static struct bytes examine_loss(struct incident_analysis *analysis, const struct object *former,
@@ -158,6 +186,9 @@ static struct bytes examine_loss(struct incident_analysis *analysis, const struc
         examine(analysis, key, incident->previous, selector);
     } else if (facts.is_deleted) {
         examine(analysis, workload, object_created_revision(former), selector);
+        if (incidents_kind(workload) == KIND_DAEMON_SET) {
+            examine_placement(analysis, former, workload);
+        }
     }
     return workload;
 }
@@ -179,7 +210,10 @@ struct bytes incidents_examine_service(struct incident_analysis *analysis)
     }
     pod = find_former_pod(analysis);
     if (pod != NULL) {
-        return examine_loss(analysis, pod, &selector);
+        struct bytes workload = examine_loss(analysis, pod, &selector);
+
+        incident->is_dropped |= is_idle(analysis, service);
+        return workload;
     }
     pod = find_selected_pod(analysis, &selector);
     if (pod != NULL) {

@@ -213,11 +213,7 @@ static int rate(const struct incident_analysis *analysis, const struct diff_fiel
         return RISK_LOW;
     }
     if (variable.size > 0) {
-        /* The kubelet's message names the key or object that it cannot find. */
-        const struct change_risk_context waiting = {.message = analysis->report.message};
-
-        return change_risk_of(
-            variable, field, incidents_is_waiting(analysis) ? &waiting : &analysis->context);
+        return change_risk_of(variable, field, analysis->program);
     }
     for (size_t i = 0; i < sizeof minor / sizeof minor[0]; i++) {
         if (symptom_mentions(field->path, minor[i])) {
@@ -322,21 +318,6 @@ static enum incident_weight weigh_briefly_tested(struct incident_dependency *dep
     return is_risky ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
 }
 
-static enum incident_weight weigh_autoscaler(struct incident_dependency *dependency,
-    const struct past_change *change, const struct diff_field *field)
-{
-    const struct incident_analysis *analysis = dependency->analysis;
-    struct doc target =
-        symptom_peek(change->after, "spec", "scaleTargetRef", &analysis->search->scratch);
-
-    dependency->risk = RISK_SEVERE;
-    return (field == NULL || text_begins(field->path, "spec.")) &&
-                   bytes_are_equal(GET_TEXT(&target, CrossVersionObjectReference.name),
-                       incidents_parts(analysis->holder).name)
-               ? WEIGHT_PLAUSIBLE
-               : WEIGHT_NONE;
-}
-
 void incidents_examine_template(struct incident_analysis *analysis)
 {
     const struct incident_baseline *baseline = &analysis->baseline;
@@ -371,12 +352,4 @@ void incidents_examine_template(struct incident_analysis *analysis)
     }
     dependency.name = key.name;
     incidents_examine(&dependency);
-    if (analysis->count > 0 && text_is(analysis->candidates[0].field, "spec.replicas")) {
-        incidents_examine(&(struct incident_dependency){.analysis = analysis,
-            .kind = KIND_HORIZONTAL_POD_AUTOSCALER,
-            .after = incidents_revision_at(
-                analysis->search, analysis->candidates[0].time_ms - INCIDENTS_SYNC_MS),
-            .weigh = weigh_autoscaler,
-            .candidate.relation = "the autoscaler that added its replicas"});
-    }
 }

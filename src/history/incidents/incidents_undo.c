@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "controllers/pod_facts.h"
-#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/incidents_result.h"
 #include "history/rollback/rollback.h"
 #include "state/registry/type_registry.h"
 
@@ -15,12 +15,13 @@ enum { PODS_MAX = 20 };
 struct undo {
     struct incident_search *search;
     const struct incident_candidate *cause;
+    const struct doc *failing;
     struct bytes keys[INCIDENTS_RELEASE_MAX];
     uint32_t count;
     uint64_t to, until;
     struct rollback_options options;
     /* The result of the last dry run. */
-    bool reverts_cause;
+    bool reverts_cause, is_harmful, is_reapplied;
     struct bytes refusal, note;
 };
 
@@ -70,12 +71,26 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
 {
     struct bytes key = object_key_encoded(step->now != NULL ? step->now : step->then);
     bool is_cause = bytes_are_equal(key, undo->cause->key);
+    const char *harm = incidents_find_harm(undo->search, undo->cause, step);
     struct diff diff = {0};
 
+    if (harm != NULL) {
+        undo->refusal = bytes_of_string(harm);
+        undo->is_harmful = true;
+        return;
+    }
+    /* The real rollback of a Namespace includes its contents, which this dry run has not read. */
+    if (step->verb == ROLLBACK_RESTORE && step->kind->builtin == KIND_NAMESPACE &&
+        !undo->cause->is_deletion && undo->until > undo->to + 1) {
+        undo->refusal = bytes_of_string("a rollback would also revert the contents of the "
+                                        "namespace: edit the Namespace with kubectl");
+        return;
+    }
     if (step->verb == ROLLBACK_REFUSE) {
         /* Do not pass on the planner's reason, which may name objects that the user may not
          * read. */
-        undo->refusal = bytes_of_string("a rollback would be refused");
+        undo->refusal =
+            bytes_of_string("a rollback would be refused: reckon rollback --dry-run says why");
         return;
     }
     if (is_cause && step->verb == ROLLBACK_RESTORE && !undo->cause->is_deletion &&
@@ -85,9 +100,7 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
     }
     undo->reverts_cause |= is_cause;
     undo->options.replaces |= step->verb == ROLLBACK_REPLACE;
-    if (is_cause && symptom_mentions(step->why, "will apply it again")) {
-        undo->note = bytes_of_string("a GitOps tool manages the object: suspend it first");
-    }
+    undo->is_reapplied |= is_cause && symptom_mentions(step->why, "will apply it again");
 }
 
 /* Returns whether the rollback is possible and reverts the cause. */
@@ -99,12 +112,13 @@ static bool dry_run(struct undo *undo)
     AUTO(view_release) struct view *after = read_state(undo, undo->until);
     AUTO(view_release)
     struct view *now = request->state != NULL ? NULL : read_state(undo, request->to.revision);
+    AUTO(arena_deinit) struct arena arena = {.size_max = INCIDENTS_SCRATCH_MAX};
     struct rollback_scope scopes[INCIDENTS_RELEASE_MAX] = {{0}};
     char time[TIMESTAMP_SIZE + 1];
     struct rollback_source source = {.then = then,
         .after = after,
         .now = request->state != NULL ? request->state : now,
-        .arena = &search->scratch,
+        .arena = &arena,
         .open = search->query->open,
         .data = search->query->data};
     struct rollback plan;
@@ -118,7 +132,7 @@ static bool dry_run(struct undo *undo)
         scopes[i] = (struct rollback_scope){registry_kind_of(search->query->types, &key),
             key.namespace, key.name, i + 1 < undo->count ? &scopes[i + 1] : NULL};
     }
-    undo->reverts_cause = undo->options.replaces = false;
+    undo->reverts_cause = undo->is_harmful = undo->options.replaces = false;
     undo->refusal = bytes_of(NULL, 0);
     arena_reset(&search->scratch);
     if (then == NULL || after == NULL || source.now == NULL ||
@@ -182,21 +196,20 @@ static int compare_keys(const void *a, const void *b)
 
 /* Also restore what the release changed in failing callers, because the outage hides whether those
  * changes work. */
-static void mark_untested(struct incident_release *release, const struct doc *failing)
+static bool is_untested(const struct undo *undo, struct bytes key)
 {
-    for (uint32_t i = 0; i < failing->count; i++) {
-        const struct doc *key = &failing->members[i].value;
-        struct doc *mark =
-            key->type == DOC_STRING ? tree_member_bytes(&release->objects, doc_bytes(key)) : NULL;
+    const struct doc wanted = doc_string(key);
 
-        if (mark != NULL) {
-            *mark = doc_bool(true);
+    for (uint32_t i = 0; i < undo->failing->count; i++) {
+        if (doc_is_equal(&undo->failing->members[i].value, &wanted)) {
+            return true;
         }
     }
+    return false;
 }
 
 /* Select the cause, plus the whole release if `is_whole`, or else its deleted and untested
- * objects. */
+ * objects. Other roles and bindings stay as they are. */
 static void choose_objects(struct undo *undo, const struct incident_release *release, bool is_whole)
 {
     const struct incident_candidate *cause = undo->cause;
@@ -204,14 +217,15 @@ static void choose_objects(struct undo *undo, const struct incident_release *rel
 
     undo->count = 0;
     undo->until = cause->last;
-    undo->options.restarts = cause->needs_restart;
+    undo->options.restarts = cause->needs_restart && cause->written.size == 0;
     undo->keys[undo->count++] = cause->key;
     for (uint32_t i = 0; release != NULL && release->objects.count <= INCIDENTS_RELEASE_MAX &&
                          i < release->objects.count;
          i++) {
         const struct doc_member *member = &release->objects.members[i];
 
-        if ((is_whole || member->value.boolean) && !bytes_are_equal(doc_key(member), cause->key)) {
+        if ((is_whole || member->value.boolean || is_untested(undo, doc_key(member))) &&
+            !incidents_is_rbac(doc_key(member)) && !bytes_are_equal(doc_key(member), cause->key)) {
             undo->keys[undo->count++] = doc_key(member);
             undo->options.restarts |= incidents_kind(doc_key(member)) == KIND_CONFIG_MAP ||
                                       incidents_kind(doc_key(member)) == KIND_SECRET;
@@ -253,13 +267,21 @@ static struct doc plan_rollback(
 
 /* -- Pods that do not recover by themselves ---------------------------------------------------- */
 
+/* A rollback keeps the new address of a recreated Service, and callers may have cached the old. */
+static bool is_new_address(const struct incident_candidate *cause)
+{
+    return text_begins(cause->field, "spec.clusterIP");
+}
+
 static bool needs_deletion(const struct undo *undo, const struct incident *origin,
     const struct object *pod, struct bytes workload)
 {
     const struct incident_candidate *cause = undo->cause;
     bool is_origin = bytes_are_equal(workload, origin->workload);
-    bool is_restarted = undo->reverts_cause && cause->needs_restart && !undo->options.replaces;
-    bool is_rolled = bytes_are_equal(workload, cause->key) || (is_origin && is_restarted);
+    bool is_restarted = undo->reverts_cause && cause->needs_restart && cause->written.size == 0 &&
+                        !undo->options.replaces;
+    bool is_rolled = bytes_are_equal(workload, cause->key) ||
+                     bytes_are_equal(workload, cause->written) || (is_origin && is_restarted);
     enum symptom symptom = symptom_read(pod, &undo->search->scratch).symptom;
     struct pod_facts info;
 
@@ -268,11 +290,15 @@ static bool needs_deletion(const struct undo *undo, const struct incident *origi
         incidents_kind(workload) == KIND_JOB) {
         return false;
     }
+    if (is_origin && is_new_address(cause)) {
+        return object_created_revision(pod) < cause->last;
+    }
     /* As in Kubernetes, a StatefulSet waits for its broken pod instead of replacing it. */
     if (is_rolled) {
         return incidents_kind(workload) == KIND_STATEFUL_SET;
     }
-    if (bytes_are_equal(workload, cause->reader) || (is_origin && cause->needs_restart)) {
+    if ((bytes_are_equal(workload, cause->reader) || (is_origin && cause->needs_restart)) &&
+        (object_created_revision(pod) > cause->first || info.restarts > 0)) {
         return true;
     }
     /* Replace a pod in back-off, because its next retry may be five minutes away. */
@@ -348,12 +374,13 @@ static struct doc describe_release(struct undo undo, const struct incident_relea
     struct tree *tree = &undo.search->tree;
     struct doc result = doc_object(), objects = doc_array();
 
-    for (uint32_t i = 0; i < release->objects.count; i++) {
+    for (uint32_t i = 0; i < release->objects.count && i < INCIDENTS_RELEASE_MAX; i++) {
         tree_append(tree, &objects,
             query_object(undo.search->query, tree, doc_key(&release->objects.members[i])));
     }
     tree_set(tree, &result, "tool", doc_string(release->tool));
     tree_set(tree, &result, "who", *tree_at(&undo.cause->item, "who"));
+    tree_set(tree, &result, "count", doc_uint(release->objects.count));
     tree_set(tree, &result, "objects", objects);
     choose_objects(&undo, release, true);
     if (undo.count > 1 && dry_run(&undo)) {
@@ -370,46 +397,116 @@ static struct doc command_of(struct tree *tree, struct doc text)
     return offer;
 }
 
+/* Why undoing the change may not be enough; NULL if nothing is known. */
+static const char *find_warning(const struct undo *undo)
+{
+    const struct incident_candidate *cause = undo->cause;
+    const struct doc *who = tree_at(&cause->item, "who");
+    enum builtin kind = incidents_kind(cause->key);
+    struct bytes namespace;
+
+    if (undo->is_reapplied || tree_at(&cause->item, "gitops") != NULL) {
+        return "a GitOps tool will apply the change again: revert it in the repository, or suspend "
+               "the tool first";
+    }
+    if (cause->is_deletion && (kind == KIND_PERSISTENT_VOLUME_CLAIM ||
+                                  kind == KIND_PERSISTENT_VOLUME || kind == KIND_NAMESPACE)) {
+        return "a rollback does not restore the data of deleted volumes";
+    }
+    if (kind == KIND_JOB && !cause->is_deletion) {
+        return "an undo does not restore data that the Job has already changed";
+    }
+    return incidents_account(tree_text(who, "user"), &namespace).size > 0 &&
+                   !text_begins(tree_text(who, "with"), "kubectl")
+               ? "a program made this change, and may make it again: correct it at its source"
+               : NULL;
+}
+
+static struct doc plan_undo(struct undo *undo, const struct incident *origin, struct doc *item)
+{
+    struct incident_search *search = undo->search;
+    const struct incident_candidate *cause = undo->cause;
+    struct bytes namespace = incidents_parts(cause->key).namespace;
+    struct incident_release *release;
+    struct doc offer;
+
+    if (cause->has_controller || tree_text(tree_at(&cause->item, "who"), "reactor").size > 0) {
+        undo->refusal = bytes_of_string(
+            "a controller manages the object: change its owner, or the controller's settings");
+        return doc_null();
+    }
+    release = incidents_find_release(search, cause,
+        namespace.size > 0 ? namespace : incidents_parts(origin->workload).namespace);
+    if (release != NULL && release->objects.count > 1) {
+        if (release->description.type == DOC_NULL) {
+            release->description = describe_release(*undo, release);
+        }
+        tree_set(&search->tree, item, "release", release->description);
+    }
+    offer = plan_rollback(undo, release, undo->failing->count > 0);
+    /* Stopping the failing workload itself would repair nothing. */
+    if (undo->is_harmful && undo->failing->count > 0 &&
+        !bytes_are_equal(cause->key, origin->workload)) {
+        offer = incidents_kubectl_undo(search, cause);
+        undo->reverts_cause = offer.type != DOC_NULL;
+    }
+    return offer;
+}
+
+/* Say what the user can do instead. */
+static struct doc explain_no_undo(const struct undo *undo, bool is_in_effect)
+{
+    const struct incident_candidate *cause = undo->cause;
+    struct tree *tree = &undo->search->tree;
+
+    if (undo->refusal.size > 0) {
+        return doc_string(undo->refusal);
+    }
+    if (!is_in_effect) {
+        return doc_text("the change has been undone or overwritten");
+    }
+    if (cause->is_deletion || cause->field.size == 0) {
+        return tree_format(tree, "rollbacks leave this object alone: %s it with kubectl",
+            cause->is_deletion ? "recreate" : "correct or delete");
+    }
+    return tree_format(tree,
+        "rollbacks leave this field alone: give %.*s its earlier value with kubectl edit",
+        TEXT_OF(cause->field));
+}
+
 void incidents_offer_undo(struct incident_search *search, const struct incident *origin,
     const struct doc *failing, struct doc *item)
 {
     struct tree *tree = &search->tree;
     const struct incident_candidate *cause = &origin->diagnosis->cause;
-    struct bytes namespace = incidents_parts(cause->key).namespace;
     bool is_in_effect = incidents_is_in_effect(search, cause, search->request->to.revision);
-    struct undo undo = {.search = search, .cause = cause};
+    struct undo undo = {.search = search, .cause = cause, .failing = failing};
     struct doc change = tree_shallow(tree, &cause->item), offer = doc_null(), then = doc_null();
-    struct incident_release release;
+    const char *warning;
 
-    if (cause->command.size > 0) {
-        offer = is_in_effect || failing->count > 0 ? command_of(tree, doc_string(cause->command))
-                                                   : offer;
-    } else if (cause->has_controller || tree_text(tree_at(&change, "who"), "reactor").size > 0) {
-        undo.refusal = bytes_of_string("a controller manages the object");
-    } else {
-        release = incidents_find_release(search, cause,
-            namespace.size > 0 ? namespace : incidents_parts(origin->workload).namespace);
-        if (release.objects.count > 1) {
-            tree_set(tree, item, "release", describe_release(undo, &release));
-        }
-        mark_untested(&release, failing);
-        offer = plan_rollback(&undo, &release, failing->count > 0);
-        then = failing->count > 0 ? plan_restart(&undo, origin, failing) : then;
+    if (incidents_kind(cause->key) != KIND_NODE) {
+        offer = plan_undo(&undo, origin, item);
+    } else if (is_in_effect || failing->count > 0) {
+        offer = incidents_kubectl_undo(search, cause);
     }
+    then = failing->count > 0 ? plan_restart(&undo, origin, failing) : then;
     if (then.type != DOC_NULL && offer.type != DOC_NULL) {
         tree_set(tree, &offer, "then", then);
-    } else if (then.type != DOC_NULL && !is_in_effect) {
+    } else if (then.type != DOC_NULL && (!is_in_effect || is_new_address(cause))) {
         offer = command_of(tree, then);
         tree_set(tree, &offer, "note",
-            doc_text("the change has been undone, but pods may still have its value"));
+            doc_text(is_in_effect
+                         ? "the pods may still call the former address of the Service"
+                         : "the change has been undone, but pods may still have its value"));
     }
     if (offer.type != DOC_NULL) {
         tree_set(tree, &change, "undo", offer);
     } else {
-        tree_set(tree, &change, "noUndo",
-            undo.refusal.size > 0 ? doc_string(undo.refusal)
-            : is_in_effect        ? doc_text("a rollback would not restore it")
-                                  : doc_text("the change has been undone or overwritten"));
+        tree_set(tree, &change, "noUndo", explain_no_undo(&undo, is_in_effect));
+    }
+    warning = is_in_effect ? find_warning(&undo) : NULL;
+    if (warning != NULL) {
+        tree_set(tree, &change, "warning", doc_text(warning));
     }
     tree_set(tree, item, "cause", change);
 }

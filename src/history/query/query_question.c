@@ -29,7 +29,8 @@ const struct query_question_field query_question_fields[] = {PARAMETER(type), PA
     PARAMETER(namespace), PARAMETER(from), PARAMETER(to), PARAMETER(user), PARAMETER(session),
     PARAMETER(limit), PARAMETER(all), PARAMETER(secrets), PARAMETER(patch), PARAMETER(workloads),
     {"verb", offsetof(struct query_question, permission)}, PARAMETER(subresource), PARAMETER(image),
-    PARAMETER(except), {"continue", offsetof(struct query_question, page)}, {NULL, 0}};
+    PARAMETER(except), PARAMETER(logs), {"continue", offsetof(struct query_question, page)},
+    {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -249,6 +250,7 @@ static enum err run_incidents(const struct query_question *question,
     const struct past_log *log = history_query->log;
     struct incidents_request request = {.scope = subject->scope,
         .namespace = subject->namespace,
+        .logs = question->logs,
         .lists_workloads = text_is(question->workloads, "true"),
         .lists_health = text_is(question->workloads, "health"),
         .state = history_query->has_state && question->to.size == 0 ? history_query->types : NULL};

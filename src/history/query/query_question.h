@@ -45,6 +45,7 @@ struct query_question {
     struct bytes
         patch; /* "true": a diff has JSON patches; "plan": it is a plan for another cluster. */
     struct bytes workloads;    /* "true": incidents come with a list of all workloads. */
+    struct bytes logs;         /* For incidents: the words of container logs. */
     struct bytes permission;   /* For who-can: the RBAC verb. */
     struct bytes subresource;  /* For who-can. */
     struct bytes image;        /* For images: a name, a name and tag, or a digest. */

@@ -50,6 +50,7 @@ struct rollback_volume_history {
 /* The states that a plan is computed from. */
 struct rollback_source {
     const struct view *then; /* The target state. */
+    uint64_t then_ms;        /* Its time; 0: not known. */
     /* If set, only the changes from `then` to `after` are reverted, and only in fields that have
      * not changed again since. */
     const struct view *after;

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_owner.h"
@@ -65,13 +66,22 @@ static struct rollback_step *find_step(
     return NULL;
 }
 
-static void record_reader(struct search *search, struct span span, struct bytes name)
+/* Whether the step changes the value of `key`, or any value if that is empty. */
+static bool changes_value(const struct rollback_step *step, struct bytes key)
+{
+    const struct doc *old = key.size == 0 ? NULL : doc_get(GET(&step->old, ConfigMap.data), key);
+
+    return old == NULL || !doc_is_equal(old, doc_get(GET(&step->wanted, ConfigMap.data), key));
+}
+
+static void record_key_reader(
+    struct search *search, struct span span, struct bytes name, struct bytes key)
 {
     struct rollback_step *step =
         name.size == 0 ? NULL : find_step(search->rollback, span, search->pod.namespace, name);
     const struct doc *last;
 
-    if (step == NULL) {
+    if (step == NULL || !changes_value(step, key)) {
         return;
     }
     search->is_reader = true;
@@ -84,12 +94,19 @@ static void record_reader(struct search *search, struct span span, struct bytes 
     }
 }
 
+static void record_reader(struct search *search, struct span span, struct bytes name)
+{
+    record_key_reader(search, span, name, bytes_of(NULL, 0));
+}
+
 static void scan_environment(struct search *search, const struct doc *container)
 {
     FOR_EACH (item, GET_LIST(container, Container.env)) {
         const struct doc *from = GET(item, EnvVar.valueFrom);
-        record_reader(search, search->maps, GET_TEXT(from, EnvVarSource.configMapKeyRef.name));
-        record_reader(search, search->secrets, GET_TEXT(from, EnvVarSource.secretKeyRef.name));
+        record_key_reader(search, search->maps, GET_TEXT(from, EnvVarSource.configMapKeyRef.name),
+            GET_TEXT(from, EnvVarSource.configMapKeyRef.key));
+        record_key_reader(search, search->secrets, GET_TEXT(from, EnvVarSource.secretKeyRef.name),
+            GET_TEXT(from, EnvVarSource.secretKeyRef.key));
     }
     FOR_EACH (from, GET_LIST(container, Container.envFrom)) {
         record_reader(search, search->maps, GET_TEXT(from, EnvFromSource.configMapRef.name));
@@ -207,6 +224,35 @@ static enum err restart_owner(struct search *search, const struct object *pod)
 
 /* -- Pods -------------------------------------------------------------------------------------- */
 
+/* Whether all containers have been running since the target state, and so never loaded a value
+ * that the rollback reverts. */
+static bool predates_target(
+    const struct rollback_source *source, const struct object *object, const struct doc *pod)
+{
+    static const field_id lists[] = {
+        FIELD(Pod.status.containerStatuses), FIELD(Pod.status.initContainerStatuses)};
+    uint64_t revision = view_stat(source->then)->revision;
+
+    if (source->then_ms == 0 || source->is_fork || object_created_revision(object) > revision ||
+        GET_COUNT(pod, Pod.status.containerStatuses) == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (status, field_get(pod, lists[i])) {
+            int64_t started_s =
+                lookup_seconds(HAS(status, ContainerStatus.state.running)
+                                   ? GET_TEXT(status, ContainerStatus.state.running.startedAt)
+                                   : GET_TEXT(status, ContainerStatus.state.terminated.startedAt));
+
+            if (started_s <= 0 || (object_revision(object) > revision &&
+                                      (uint64_t)started_s >= source->then_ms / 1000)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 static enum err scan_pod(struct search *search, const struct object *object)
 {
     static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
@@ -221,6 +267,9 @@ static enum err scan_pod(struct search *search, const struct object *object)
         return err;
     }
     search->is_reader = false;
+    if (predates_target(search->source, object, &pod)) {
+        return ERR_OK;
+    }
     spec = GET(&pod, Pod.spec);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         const struct doc *containers = field_get(spec, lists[i]);

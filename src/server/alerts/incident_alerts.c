@@ -83,6 +83,7 @@ static struct doc make_annotations(struct tree *tree, const struct doc *incident
     tree_set_some(tree, &annotations, "confidence", tree_text(incident, "confidence"));
     tree_set_some(tree, &annotations, "undo", tree_text(tree_at(cause, "undo"), "command"));
     tree_set_some(tree, &annotations, "undo_then", tree_text(tree_at(cause, "undo"), "then"));
+    tree_set_some(tree, &annotations, "warning", tree_text(cause, "warning"));
     for (uint32_t i = 0; i < tree_count(affected) && i <= AFFECTED_MAX; i++) {
         const struct bytes name = i < AFFECTED_MAX
                                       ? name_of(tree, tree_at(&affected->elements[i], "workload"))

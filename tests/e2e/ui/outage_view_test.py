@@ -17,8 +17,8 @@ from tests.e2e import browser, machine, polling
 from tests.e2e.browse_test import EVIL, Page, check_complaints
 from tests.e2e.history_test import expect, expect_not
 from tests.e2e.ui.health_view_test import every_size_and_colour_scheme_fits, save, text_of, wait_in
-from tests.outages.application import Application
 from tests.outages.cluster import Cluster
+from tests.outages.shop import Shop
 
 
 def break_database(here, app):
@@ -59,6 +59,11 @@ def the_page_opens_on_the_root_cause(view):
     polling.until(lambda: has_log_line(view, "fatal: " + EVIL), "the log shows the crash",
                   machine.TIMEOUT_S)
     wait_in(view, ".events", "BackOff")
+    wait_in(view, ".ranking", "1. configmap/db-files")
+    wait_in(view, ".summary h2", "3 of 3 workloads")
+    # The same text and hashes as in word_set_test.c.
+    expect(view.run("""return (await import("/log_words.js")).encode("a Foobar, --io-x 1.2.")"""),
+           "bf9cf9688c88ca04e94218cc")
     expect(text_of(view, ".members"), "deployment/api", "deployment/web")
     view.wait("return document.querySelectorAll('.broken button').length === 1")
     view.wait("""
@@ -143,7 +148,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-ui-") as folder, \
             machine.Machine(sys.argv[1], folder, 1, 1, int(machine.image()[1])) as here:
         here.kubectl = kubectls[-1]
-        app = Application(Cluster(here), "shop")
+        app = Shop(Cluster(here), "shop")
         outage = break_database(here, app)
         program = types.SimpleNamespace(reckon=here.reckon, environment=os.environ)
         with browser.Browser() as view, Page(program, here.config) as page:

@@ -35,7 +35,7 @@ if(NOT RECKON_FUZZ)
         endforeach()
         # One seed for each kind of breaking change, and two for each failure without a cause.
         set(incidents_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/incidents_run)
-        add_test(NAME sim/incidents COMMAND ${incidents_program} --count 26 --undo)
+        add_test(NAME sim/incidents COMMAND ${incidents_program} --count 28 --undo)
         add_test(NAME sim/incidents-failures COMMAND ${incidents_program} --count 12 --failures)
         set_tests_properties(sim/incidents sim/incidents-failures PROPERTIES LABELS sim ${computes})
         add_test(NAME sim/cluster-limits

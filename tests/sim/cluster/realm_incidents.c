@@ -10,6 +10,9 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
+#include "controllers/pod_facts.h"
+#include "schema/field/field.h"
 #include "state/object_peek.h"
 
 enum {
@@ -222,6 +225,86 @@ static void print(const char *label, const struct doc *doc)
     printf("  %s: %.*s\n", label, TEXT_OF(buffer_bytes(&text)));
 }
 
+/* -- Undo -------------------------------------------------------------------------------------- */
+
+/* Whether the pod serves, and has done so since before the event without a restart. */
+static bool is_unaffected(const struct realm_incidents *run, const struct object *pod)
+{
+    struct pod_facts facts;
+
+    pod_facts_read(pod, &facts);
+    return realm_is_serving(pod) && facts.restarts == 0 &&
+           object_created_revision(pod) <= run->after;
+}
+
+/* Why a step of a rollback plan does harm; NULL if it does not. No request is ever denied here. */
+static const char *find_harm(
+    const struct realm_incidents *run, const struct view *view, const struct doc *step)
+{
+    struct bytes action = tree_text(step, "action"), name = tree_text(step, "name"), app;
+    bool deletes = text_is(action, "delete") || text_is(action, "replace"), is_loaded = false;
+    const struct object *pod;
+    struct view_list pods;
+
+    if (text_is(tree_text(step, "group"), "rbac.authorization.k8s.io")) {
+        return text_is(action, "delete") ? NULL : "grants a permission";
+    }
+    lookup_list(&pods, view, KIND_POD, tree_text(step, "namespace"));
+    while ((pod = view_list_next(&pods)) != NULL) {
+        bool is_own =
+            object_peek_label(pod, bytes_of_string("app"), &app) && bytes_are_equal(app, name);
+        struct bytes spec = object_peek_value(pod, "spec", NULL);
+
+        if (deletes && realm_is_serving(pod) &&
+            (is_own || (tree_text(step, "group").size == 0 &&
+                           memmem(spec.base, spec.size, name.base, name.size) != NULL))) {
+            return "deletes something in healthy use";
+        }
+        is_loaded |= is_own && !is_unaffected(run, pod);
+    }
+    return text_is(action, "restart") && !is_loaded ? "restarts pods that never loaded the value"
+                                                    : NULL;
+}
+
+static void check_undo(struct realm_incidents *run, const struct doc *offer)
+{
+    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
+    struct object_key key = object_key_of("", "pods", "shop", "");
+    const char *harm = NULL;
+
+    for (struct bytes then = tree_text(offer, "then"); text_next(&then, ' ', &key.name);) {
+        const struct object *pod = view_get(view, &key);
+
+        harm = pod != NULL && is_unaffected(run, pod) ? "deletes a healthy pod" : harm;
+    }
+    if (tree_at(offer, "request") != NULL) {
+        CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
+        realm_incidents_ask(run, "POST", "/record/rollback", "{'dryRun':true,%.*s",
+            TEXT_OF(buffer_rest(&request, 1, SIZE_MAX)));
+        FOR_EACH (step, tree_at(&run->client.answer, "changes")) {
+            harm = harm != NULL ? harm : find_harm(run, view, step);
+        }
+    }
+    if (harm != NULL) {
+        oracle_report(
+            run->realm->plane->oracle, "%.*s %s", TEXT_OF(tree_text(offer, "command")), harm);
+    }
+}
+
+/* Check every undo of the last answer, whether or not its diagnosis is right. */
+static void check_undos(struct realm_incidents *run)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct doc answer;
+
+    CHECK(doc_copy(&run->client.answer, &arena, &answer) == ERR_OK);
+    FOR_EACH (item, tree_at(&answer, "items")) {
+        check_undo(run, tree_at(item, "cause.undo"));
+        check_undo(run, tree_at(item, "release.undo"));
+    }
+}
+
 /* Apply the offered rollback and its `then` command, which deletes pods that would not recover.
  * Returns whether the incidents end. */
 static bool undo(struct realm_incidents *run, const struct doc *offer)
@@ -271,7 +354,8 @@ static struct realm_incidents_result judge(struct realm_incidents *run, bool und
         }
     }
     result.is_first_right = first != NULL && is_right(run, first);
-    offer = tree_at(first, "cause.undo");
+    check_undos(run);
+    offer = tree_at(ask(run, false), "cause.undo");
     /* A failed Job stays failed, and a claim that was deleted comes back without its volume. */
     if (undoes && result.is_first_right && tree_at(offer, "request") != NULL &&
         run->web.kind != REALM_CRON_JOB && run->web.volume[0] == '\0') {

@@ -146,6 +146,13 @@ void realm_incidents_populate(struct realm_incidents *run)
     for (int other = 0; other < REALM_INCIDENTS_OTHERS; other++) {
         create_other(run, other);
     }
+    /* It shares the configuration of shop/web, and is never restarted. */
+    ASK("POST", "/apis/apps/v1" SHOP "deployments",
+        "{'metadata':{'name':'bystander'},'spec':{'selector':{'matchLabels':{'app':'bystander'}},'"
+        "template':{'metadata':{'labels':{'app':'bystander'}},'spec':{'containers':[{'name':'app','"
+        "image':'example.org/"
+        "app:0','envFrom':[{'configMapRef':{'name':'settings'}},{'secretRef':{'name':'db'}}]}]}}}"
+        "}");
     write_web(run, "POST", "");
     if (run->web.kind != REALM_CRON_JOB) {
         ASK("POST", "/api/v1" SHOP "services",

@@ -11,6 +11,7 @@
 
 #define SHOP REALM_INCIDENTS_SHOP
 #define ADMISSION "/apis/admissionregistration.k8s.io/v1/"
+#define RBAC "/apis/rbac.authorization.k8s.io/v1"
 #define POD_RULE                                                                                   \
     "'apiGroups':[''],'apiVersions':['v1'],'operations':['CREATE'],'resources':['pods']"
 #define ASK(...) realm_incidents_ask(run, __VA_ARGS__)
@@ -149,6 +150,13 @@ static void scale_up(struct realm_incidents *run)
     set_field(run, &run->web.cpu, run->web.cpu);
 }
 
+static void add_ingress(struct realm_incidents *run)
+{
+    ASK("POST", "/apis/networking.k8s.io/v1" SHOP "ingresses",
+        "{'metadata':{'name':'public'},'spec':{'defaultBackend':{'service':{'name':'web','port':{'"
+        "number':80}}}}}");
+}
+
 static void scale_to_zero(struct realm_incidents *run)
 {
     run->web.replicas = 0;
@@ -265,6 +273,39 @@ static void unlabel_node(struct realm_incidents *run)
     BREAK("n0", "PATCH", "/api/v1/nodes/n0", "{'metadata':{'labels':{'disk':null}}}");
 }
 
+/* -- Changes whose rollback would do harm ------------------------------------------------------ */
+
+static void pin_with_cpu(struct realm_incidents *run)
+{
+    pin(run);
+    run->web.cpu = "300m";
+    ASK("POST", "/apis/scheduling.k8s.io/v1/priorityclasses",
+        "{'metadata':{'name':'high'},'value':9}");
+}
+
+static void preempt(struct realm_incidents *run)
+{
+    BREAK("big", "POST", "/apis/apps/v1" SHOP "deployments",
+        "{'metadata':{'name':'big'},'spec':{'selector':{'matchLabels':{'app':'big'}},'template':{'"
+        "metadata':{'labels':{'app':'big'}},'spec':{%s'priorityClassName':'high','containers':[{'"
+        "name':'app','image':'example.org/app:0','resources':{'requests':{'cpu':'1800m'}}}]}}}}",
+        run->web.placement);
+}
+
+static void add_binding(struct realm_incidents *run)
+{
+    run->web.argument = "secrets";
+    ASK("POST", RBAC SHOP "rolebindings",
+        "{'metadata':{'name':'edit'},'roleRef':{'kind':'ClusterRole','name':'edit'},'subjects':[{'"
+        "kind':'ServiceAccount','name':'web','namespace':'shop'}]}");
+}
+
+static void delete_binding(struct realm_incidents *run)
+{
+    BREAK("edit", "DELETE", RBAC SHOP "rolebindings/edit", "{}");
+    run->is_unready = true;
+}
+
 const struct realm_scenario realm_breaking_changes[] = {
     {"image that does not exist", SERVERS, NULL, set_missing_image, NULL},
     {"image that crashes", SERVERS | CRON_JOB, NULL, set_crashing_image, NULL},
@@ -276,7 +317,7 @@ const struct realm_scenario realm_breaking_changes[] = {
     {"wrong node selector", SCALED, NULL, set_node_selector, NULL},
     {"pod label no longer selected", SERVERS, NULL, set_label, NULL},
     {"scaled beyond the nodes", SCALED, ask_much_cpu, scale_up, NULL},
-    {"scaled to zero", SCALED, NULL, scale_to_zero, NULL},
+    {"scaled to zero", SCALED, add_ingress, scale_to_zero, NULL},
     {"ConfigMap value, at restart", SERVERS | CRON_JOB, NULL, edit_config_map, restart_container},
     {"ConfigMap key removed", SERVERS, NULL, remove_key, restart_container},
     {"mounted ConfigMap", SERVERS | CRON_JOB, NULL, edit_mounted_file, NULL},
@@ -292,6 +333,8 @@ const struct realm_scenario realm_breaking_changes[] = {
     {"node tainted", SCALED, pin, taint_node, NULL},
     {"node drained", SCALED, pin, cordon_node, delete_pods},
     {"node label removed", SCALED, pin, unlabel_node, replace_pods},
+    {"preempted by a healthy workload", SCALED, pin_with_cpu, preempt, NULL},
+    {"binding deleted, without a denial", SERVERS, add_binding, delete_binding, NULL},
     {NULL, 0, NULL, NULL, NULL},
 };
 

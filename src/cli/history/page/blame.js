@@ -21,7 +21,7 @@ function draw({ path, value: set, who, secret }) {
 export function blame(place, { type, name, namespace }, signal) {
   const pane = h("div", { class: "pane blame" });
   const list = new List({
-    label: "Fields, and who set them", head: columns("Field", "Value", "Who", "Time", "Revision"), draw,
+    label: "Fields, and who set them", head: columns("Field", "Value", "User", "Time", "Revision"), draw,
     onopen: ({ who }) => {
       location.hash = address("object", { type, name, namespace, revision: who.revision });
     },

@@ -31,7 +31,7 @@ function pastOf({ namespace, type, user, session, all }) {
 const FILTERS = [
   { name: "namespace", label: "Namespace", of: (item) => item.object.namespace },
   { name: "type", label: "Kind", of: (item) => item.object.type },
-  { name: "user", label: "Who", of: (item) => actor(item.who) },
+  { name: "user", label: "User", of: (item) => actor(item.who) },
 ];
 
 function draw(item) {
@@ -61,7 +61,7 @@ class Changes {
     this.past = pastOf(way);
     this.list = new List({
       label: "Changes, newest first",
-      head: columns("Time", "Who", "With", "Object", "Change", "Revision"),
+      head: columns("Time", "User", "Client", "Object", "Change", "Revision"),
       draw,
       onopen: (item) => this.open(item),
       onmove: (item) => !this.side.hidden && this.open(item),

@@ -25,8 +25,8 @@ export function changeList(changes, open) {
 
 function facts(who) {
   return factTable([
-    ["When", who.time], ["Who", actor(who)], ["Known from", authorSource(who)],
-    ["From", who.address], ["With", who.reactor ? undefined : who.with],
+    ["When", who.time], ["User", actor(who)], ["Known from", authorSource(who)],
+    ["From", who.address], ["Client", who.reactor ? undefined : who.with],
     ["Issuer", who.issuer], ["Subject", who.subject],
     ["Reason", who.reason], ["Because of", who.because?.revision], ["Revision", who.revision], ["Entry", who.entry],
   ]);

@@ -2,6 +2,7 @@
 // The data of the health view, kept up to date by polling.
 
 import { ask, oldestRevision, record, serverNow } from "./api.js";
+import { LogWords } from "./log_words.js";
 import { latestRevision } from "./past.js";
 
 const DAY_MS = 24 * 3600 * 1000; // Incidents are loaded from at least this far back.
@@ -119,6 +120,7 @@ export class Feed {
     Object.assign(this, { namespace, range, onupdate });
     this.canceller = new AbortController();
     this.changes = new ChangeRange(namespace);
+    this.logs = new LogWords();
     this.incidents = [];
     this.workloads = [];
     this.deadlines = {}; // The list of RollbackDeadlines.
@@ -130,8 +132,10 @@ export class Feed {
 
   async readIncidents(from, signal) {
     const since = Math.min(from, serverNow() - DAY_MS);
-    const answer = await ask(record("incidents",
-      { namespace: this.namespace, from: timestamp(since), limit: INCIDENTS_MAX, workloads: "true" }), { signal });
+    const query = () => ask(record("incidents",
+      { namespace: this.namespace, from: timestamp(since), limit: INCIDENTS_MAX, workloads: "true", logs: this.logs.parameter }), { signal });
+    const first = await query();
+    const answer = !this.mirror.server && await this.logs.update(first.items) ? await query() : first;
 
     this.incidents = answer.items.flatMap(splitOutage);
     this.workloads = answer.workloads ?? [];

@@ -15,7 +15,7 @@ import { empty, failed } from "./state.js";
 import { drawSummary } from "./summary.js";
 import { Timeline } from "./timeline.js";
 import { Viewport } from "./viewport.js";
-import { clock, count, day, updateClocks } from "./words.js";
+import { clock, count, day, isService, updateClocks } from "./words.js";
 import { change, remember } from "./way.js";
 
 const MINUTE = 60 * 1000;
@@ -35,6 +35,8 @@ function redraw(place, data, draw) {
     put(place, draw());
   }
 }
+
+const countWorkloads = (lanes) => lanes.filter(({ object }) => !isService(object)).length;
 
 function rangeText([from, to]) {
   const [start, end] = [new Date(from), new Date(to)];
@@ -229,7 +231,7 @@ class Health {
     redraw(this.summary, [ongoing, feed.incidents.length, feed.workloads.length, this.lanes.length],
       () => drawSummary(this.lanes, feed.incidents, way.namespace, ({ incident }) => this.openZoomed(incident)));
     redraw(this.deadlines, deadlines, () => deadlines.map((deadline) => drawDeadline(deadline, () => feed.refresh())));
-    document.title = ongoing.length > 0 ? `(${this.lanes.filter((lane) => lane.ongoing).length}) reckon` : "reckon";
+    document.title = ongoing.length > 0 ? `(${countWorkloads(this.lanes.filter((lane) => lane.ongoing)) || ongoing.length}) reckon` : "reckon";
     this.showLanes();
     this.showRange();
     if (isFirst) {
@@ -258,7 +260,7 @@ class Health {
       blanks: [{ from: -Infinity, to: feed.knownFrom, label: feed.knownFrom > feed.since ? "Before the log starts" : "" }, ...gapsOf(feed.mirror)],
       placeholder: lanes.length === 0 && this.explainEmpty(),
     });
-    put(this.counts, lanes.length < this.lanes.length && `${lanes.length} of `, `${count(this.lanes.length, "workload")}.`,
+    put(this.counts, lanes.length < this.lanes.length && `${countWorkloads(lanes)} of `, `${count(countWorkloads(this.lanes), "workload")}.`,
       hiddenNote(feed.changes.items.length - changes.length), feed.isCut && " The oldest incidents are omitted.",
       feed.deadlines.refusal === 403 && " You may not list pending confirmations.");
   }
@@ -302,14 +304,14 @@ class Health {
   }
 
   showPanel(target) {
-    const { id, explanation, confidence, cause, calls } = target.incident ?? {};
+    const { id, explanation, confidence, cause, calls, candidates } = target.incident ?? {};
     const members = id && this.feed.membersOf(target.incident).map((one) => [one.id, one.end]);
 
     this.opened = target;
     this.side.hidden = false;
     // Do not redraw when only the incident's message changes: each redraw repeats the rollback's
     // dry run.
-    redraw(this.side, [id, members, explanation, confidence, cause?.who.revision, cause?.undo, calls], () => this.drawPanel(target));
+    redraw(this.side, [id, members, explanation, confidence, cause?.who.revision, cause?.undo, calls, candidates?.map(({ who }) => who.revision)], () => this.drawPanel(target));
     this.placeDiagnostics();
     updateClocks(serverNow());
     this.timeline.select(target.incident?.id);

@@ -7,7 +7,7 @@ import { changeList, panelHeader } from "./details.js";
 import { h, put } from "./dom.js";
 import { fieldTable } from "./fields.js";
 import { fill } from "./state.js";
-import { actor, age, authorSource, copyable, count, duration, factTable, nameOf, objectCell, time } from "./words.js";
+import { actor, age, authorSource, briefSentence, copyable, count, duration, factTable, nameOf, objectCell, time } from "./words.js";
 import { address } from "./way.js";
 
 const SYMPTOMS = {
@@ -22,14 +22,15 @@ export const symptomOf = ({ symptom }) => SYMPTOMS[symptom] ?? symptom;
 
 const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-function drawCause({ object, change, fields, who, evidence }) {
+function drawCause({ object, change, fields, who, evidence, gitops }) {
   const { type, name, namespace } = object;
 
   return [
     factTable([
       ["Object", h("a", { href: address("object", { type, name, namespace, revision: who.revision }) }, objectCell(object))],
-      ["Who", actor(who)], ["Known from", authorSource(who)], ["With", who.reactor ? undefined : who.with], ["Reason", who.reason],
+      ["User", actor(who)], ["Known from", authorSource(who)], ["Client", who.reactor ? undefined : who.with], ["Reason", who.reason],
       ["When", [time(who.time), `, revision ${who.revision}`]], ["Evidence", EVIDENCE[evidence] ?? evidence],
+      [gitops?.tool, gitops && objectCell(gitops.object)], ["Commit", gitops?.commit],
     ]),
     h("h3", {}, "Diff"),
     fields?.length > 0 ? fieldTable(fields) : h("p", { class: change }, `${nameOf(object)} was ${change}.`),
@@ -56,11 +57,29 @@ function drawUndo({ object, who, undo: { command, request, then, note } }, signa
     then && [h("p", {}, "Afterwards, run:"), copyable(then)], note && h("p", { class: "quiet" }, capitalize(note))];
 }
 
-function drawRelease({ tool, objects, undo }, then) {
+function drawNoUndo({ object: { type, name, namespace }, who, noUndo }) {
+  return [h("h3", {}, "No automatic undo"), h("p", {}, capitalize(noUndo), "."),
+    h("p", {}, h("a", { href: address("object", { type, name, namespace, revision: who.revision }) }, "Show the object's earlier versions"))];
+}
+
+// All candidates, the best first. The bars compare their scores.
+function drawRanking(cause, candidates, open) {
+  const ranked = cause ? [cause, ...candidates] : candidates;
+  const max = Math.max(100, ranked[0].score ?? 0);
+  const verdict = (item) => (item === cause ? "blamed" : item.equallyLikely ? "equally likely" : cause ? "less likely" : "unlikely");
+
+  return [h("h3", {}, "Ranked candidates"), h("div", { class: "items ranking" }, ranked.map((item, at) =>
+    h("button", { type: "button", onclick: () => open({ changes: [item] }) },
+      h("span", {}, `${at + 1}. `, objectCell(item.object)),
+      h("span", { class: "quiet" }, verdict(item), " ", item.score > 0 && h("meter", { max, value: item.score, title: `Score: ${item.score}` })),
+      h("span", { class: "what" }, briefSentence(item)))))];
+}
+
+function drawRelease({ tool, objects, count: total = objects.length, undo }, then) {
   return [
     h("div", { class: "heading" }, h("h3", {}, "Release"),
       undo?.request && h("button", { type: "button", onclick: () => openBack("Undo the release", undo.request, undefined, then) }, "Undo the release…")),
-    h("details", {}, h("summary", {}, `${tool || "The same client"} changed ${count(objects.length, "object")} together`),
+    h("details", {}, h("summary", {}, `${tool || "The same client"} changed ${count(total, "object")} together`),
       objects.map((object) => h("p", {}, objectCell(object))), undo && copyable(undo.command)),
   ];
 }
@@ -112,13 +131,15 @@ export function incidentPanel(incident, members, lane, actions, signal) {
         h("button", { type: "button", class: "link", onclick: () => actions.open({ incident: members[0] }) }, objectCell(members[0].workload)), "."),
     h("p", {}, capitalize(explanation), "."),
     cause && drawCause(cause),
+    changes("It led to", [...cause?.ledTo ?? []].reverse()),
+    candidates.length > 0 && drawRanking(cause, candidates, actions.open),
+    cause?.warning && h("p", { class: "caution" }, capitalize(cause.warning), "."),
+    cause?.warning && cause.gitops && copyable(cause.gitops.suspend),
     cause?.undo && drawUndo(cause, signal),
-    cause?.noUndo && h("p", { class: "quiet" }, `No rollback: ${cause.noUndo}`),
+    cause?.noUndo && drawNoUndo(cause),
     release && drawRelease(release, cause?.undo?.then),
-    changes("Equally likely causes", candidates.filter(({ equallyLikely }) => equallyLikely)),
     changes("Changes just before the first symptom", recentChanges),
-    members.length > 1 && [h("h3", {}, "Affected workloads"), drawMembers(members, actions.open)],
-    changes("Other changes to its dependencies", candidates.filter(({ equallyLikely }) => !equallyLikely)),
+    members.length > 1 && [h("h3", {}, "Affected workloads and Services"), drawMembers(members, actions.open)],
     notExamined.length > 0 && [h("h3", {}, "Not examined"), notExamined.map((text) => h("p", { class: "quiet" }, capitalize(text)))],
   ];
 }

@@ -6,7 +6,7 @@ import { keyOf } from "./feed.js";
 import { symptomOf } from "./incident.js";
 import { groupByCause } from "./lanes.js";
 import { columns } from "./list.js";
-import { actorCell, age, briefSentence, count, nameOf, time, workloadCell } from "./words.js";
+import { actorCell, age, briefSentence, count, isService, nameOf, time, workloadCell } from "./words.js";
 
 const GROUPS_MAX = 50; // Further outages appear only in the timeline.
 
@@ -19,7 +19,7 @@ function drawCause(cause, workload) {
 function drawGroup(group, open) {
   const [incident] = group;
   const { workload, cause, confidence, explanation, from } = incident;
-  const others = new Set(group.map((one) => keyOf(one.workload))).size - 1;
+  const others = new Set(group.filter((one) => one === incident || !isService(one.workload)).map((one) => keyOf(one.workload))).size - 1;
 
   return h("button", { type: "button", onclick: () => open({ incident }) },
     h("span", { class: "affected" }, workloadCell(workload), others > 0 && h("span", { class: "more", title: `${count(others, "other workload")} with the same cause` }, `+${others}`)),
@@ -30,12 +30,18 @@ function drawGroup(group, open) {
 }
 
 function drawHeadline(lanes, incidents, scope) {
-  const existing = lanes.filter((lane) => lane.ongoing || !lane.isDeleted);
-  const unhealthy = lanes.filter((lane) => lane.ongoing).length;
+  const existing = lanes.filter((lane) => !isService(lane.object) && (lane.ongoing || !lane.isDeleted));
+  const unhealthy = existing.filter((lane) => lane.ongoing).length;
+  const services = lanes.filter((lane) => lane.ongoing).length - unhealthy;
+  const unreachable = `${count(services, "Service")} ${services === 1 ? "has" : "have"} no endpoints`;
   const last = incidents.reduce((latest, one) => (latest?.to >= one.to ? latest : one), undefined);
 
   if (unhealthy > 0) {
-    return h("h2", { class: "condition bad" }, `${unhealthy} of ${count(existing.length, "workload")}${scope} ${unhealthy === 1 ? "is" : "are"} unhealthy`);
+    return h("h2", { class: "condition bad" }, `${unhealthy} of ${count(existing.length, "workload")}${scope} ${unhealthy === 1 ? "is" : "are"} unhealthy`,
+      services > 0 && h("span", { class: "quiet" }, ` ${unreachable}.`));
+  }
+  if (services > 0) {
+    return h("h2", { class: "condition bad" }, unreachable, scope);
   }
   // The user may just lack permissions, so do not claim that all is healthy.
   if (lanes.length === 0) {
@@ -52,7 +58,7 @@ export function drawSummary(lanes, incidents, namespace, open) {
 
   return [
     drawHeadline(lanes, incidents, namespace ? ` in ${namespace}` : ""),
-    groups.length > 0 && h("div", { class: "broken" }, columns("Workload", "Symptom", "For", "Who", "Caused by"),
+    groups.length > 0 && h("div", { class: "broken" }, columns("Workload", "Symptom", "For", "User", "Caused by"),
       groups.slice(0, GROUPS_MAX).map((group) => drawGroup(group, open)),
       groups.length > GROUPS_MAX && h("p", { class: "quiet" }, `and ${groups.length - GROUPS_MAX} more, in the lanes below`)),
   ];

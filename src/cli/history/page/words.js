@@ -59,10 +59,12 @@ export function objectCell(object) {
 
 // The name first, since long lists of workloads share their kind.
 export function workloadCell({ type, name, namespace }) {
-  return h("span", { title: `${type}/${name} in ${namespace}` }, name, h("span", { class: "quiet" }, ` ${namespace} · ${type}`));
+  return h("span", { title: `${type}/${name} in ${namespace}` }, name, h("span", { class: "quiet" }, ` ${type} · ${namespace}`));
 }
 
 export const count = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
+
+export const isService = ({ resource }) => resource === "services";
 
 // Formats a duration, such as "45 s", "3 min 20 s", "2 h 5 min" or "3 d".
 export function duration(ms) {

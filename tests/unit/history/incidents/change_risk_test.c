@@ -2,10 +2,10 @@
 #include "history/incidents/change_risk.h"
 
 #include "base/text.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
-static int rate(
-    const char *name, const char *before, const char *after, struct change_risk_context context)
+static int rate(const char *name, const char *before, const char *after, const char *program)
 {
     struct doc old = doc_text(before != NULL ? before : ""),
                new = doc_text(after != NULL ? after : "");
@@ -13,7 +13,7 @@ static int rate(
     return change_risk_of(bytes_of_string(name),
         &(struct diff_field){
             .before = before != NULL ? &old : NULL, .after = after != NULL ? &new : NULL},
-        &context);
+        bytes_of_string(program));
 }
 
 TEST(values_and_files_are_rated)
@@ -33,18 +33,35 @@ TEST(values_and_files_are_rated)
         {"f", "a=1\nb=2\n", "", RISK_SEVERE}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(
-            rate(cases[i].name, cases[i].before, cases[i].after, (struct change_risk_context){0}),
-            cases[i].risk);
+        assert_int_equal(rate(cases[i].name, cases[i].before, cases[i].after, ""), cases[i].risk);
     }
 }
 
 TEST(a_setting_that_the_container_names_is_riskier)
 {
-    const struct change_risk_context reads = {.program = bytes_of_string("run $MODE $POOL_SIZE")};
-    const struct change_risk_context complains = {.message = bytes_of_string("bad value: quick")};
+    const char *reads = "run $MODE $POOL_SIZE";
 
     assert_int_equal(rate("MODE", "fast", "quick", reads), RISK_HIGH);
     assert_int_equal(rate("POOL", "fast", "quick", reads), RISK_MEDIUM);
-    assert_true(rate("POOL", "fast", "quick", complains) > RISK_SEVERE);
+}
+
+static int mention(const char *message, bool is_hidden)
+{
+    const struct doc before = doc_text("pool=4\nmode=fast\n"),
+                     after = doc_text("pool=4\nmode=quick\n");
+    const struct diff_field field = {
+        bytes_of_string("env[OPTIONS].value"), &before, &after, is_hidden};
+    struct word_set words = {0};
+
+    word_set_add(&words, bytes_of_string(message));
+    return change_risk_mention(&field, &words, yaml_doc_arena());
+}
+
+TEST(a_message_names_the_value_or_the_setting)
+{
+    assert_int_equal(mention("bad value: quick", false), MENTION_VALUE);
+    assert_int_equal(mention("bad mode", false), MENTION_SETTING);
+    assert_int_equal(mention("bad options", false), MENTION_SETTING);
+    assert_int_equal(mention("bad pool", false), 0);
+    assert_int_equal(mention("bad value: quick", true), 0);
 }

@@ -6,6 +6,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "history/incidents/word_set.h"
 #include "history/query/query_question.h"
 #include "history/replay/log_index.h"
 #include "schema/builtin.h"
@@ -328,6 +329,7 @@ TEST_WITH(only_a_role_edit_that_takes_a_permission_is_blamed, setup, teardown)
     static const char role[] = "rules: [{apiGroups: [''], verbs: [get], resources: [%s]}]";
     uint64_t change;
 
+    run(&web, "args: [watch, services]");
     (void)put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods, services"));
     (void)put(KIND_ROLE_BINDING, "shop", "reader",
         "{roleRef: {kind: Role, name: reader}, subjects: [{kind: ServiceAccount, name: app, "
@@ -335,7 +337,7 @@ TEST_WITH(only_a_role_edit_that_takes_a_permission_is_blamed, setup, teardown)
     change = put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods"));
     (void)put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods, events"));
     replace_pod(&web, false);
-    expect_text(expect("shop", change), "cause.undo.note", "later changes");
+    expect_text(expect("shop", change), "cause.noUndo", "no denied request");
 }
 
 TEST_WITH(a_default_that_admission_adds_is_blamed, setup, teardown)
@@ -446,6 +448,146 @@ TEST_WITH(a_stalled_rolling_update_is_an_incident, setup, teardown)
     (void)expect("shop", change);
 }
 
+/* -- Indirect causes --------------------------------------------------------------------------- */
+
+static uint64_t put_job(const char *name, const char *container)
+{
+    return put(KIND_JOB, "shop", name,
+        FORMAT("spec: {template: {spec: {containers: [{name: main, %s}]}}}", container));
+}
+
+TEST_WITH(a_job_that_uses_the_same_callee_is_possible, setup, teardown)
+{
+    uint64_t change = put_job("migrate", CALLS_DB);
+    const struct doc *item;
+
+    (void)put_job("unrelated", "args: [report]");
+    set_ready(&web, false);
+    item = expect("shop", change);
+    expect_text(item, "confidence", "possible");
+    expect_text(item, "cause.warning", "already changed");
+    expect_text(item, "candidates.0.object.name", "unrelated");
+}
+
+static void grant(const char *namespace, const char *account, const char *verb)
+{
+    (void)put(KIND_ROLE, namespace, account,
+        FORMAT("rules: [{apiGroups: [''], verbs: [%s], resources: [configmaps]}]", verb));
+    (void)put(KIND_ROLE_BINDING, namespace, account,
+        FORMAT("{roleRef: {kind: Role, name: %s}, subjects: [{kind: ServiceAccount, name: %s, "
+               "namespace: shop}]}",
+            account, account));
+}
+
+static uint64_t put_flag(const char *name, const char *value)
+{
+    return put(KIND_CONFIG_MAP, "shop", name, FORMAT("data: {engine: %s}", value));
+}
+
+TEST_WITH(what_the_account_reads_is_blamed_unless_it_changes_all_the_time, setup, teardown)
+{
+    uint64_t change;
+
+    grant("shop", "app", "get");
+    (void)put_flag("flags", "old");
+    for (int i = 0; i < 4; i++) {
+        (void)put_flag("busy", FORMAT("e%d", i));
+        wait_s(60);
+    }
+    change = put_flag("flags", "new");
+    (void)put_flag("busy", "last");
+    set_ready(&web, false);
+    (void)expect("shop", change);
+}
+
+TEST_WITH(the_log_points_to_a_change_that_nothing_else_does, setup, teardown)
+{
+    struct query_question question = {.verb = QUERY_INCIDENTS};
+    struct word_set words = {0};
+    struct bytes key;
+
+    (void)put_flag("flags", "old");
+    (void)put_flag("flags", "turbo");
+    set_ready(&web, false);
+    key = tree_text(tree_at(expect("shop", 0), "log"), "key");
+    word_set_add(&words, bytes_of_string("fatal: turbo is not supported"));
+    question.logs = bytes_of_string(
+        FORMAT("%.*s:%.*s", TEXT_OF(key), TEXT_OF(word_set_encode(&words, yaml_doc_arena()))));
+    expect_text(ask(question, false), "items.0.cause.fields", "turbo");
+}
+
+TEST_WITH(blame_follows_a_copy_only_within_the_permissions_of_its_writer, setup, teardown)
+{
+    const char *user = past.user;
+    uint64_t source = put_settings(&db, "MODE: fsat"), copy;
+
+    past.user = "system:serviceaccount:shop:copier";
+    copy = put(KIND_CONFIG_MAP, "shop", "settings",
+        "{metadata: {annotations: {from: data/settings}}, data: {MODE: fsat}}");
+    past.user = user;
+    replace_pod(&web, false);
+    (void)expect("shop", copy);
+    grant("data", "copier", "update");
+    expect_text(expect("shop", source), "cause.ledTo.0.who.user", "copier");
+}
+
+TEST_WITH(the_upgrade_of_a_controller_explains_what_it_writes, setup, teardown)
+{
+    struct app tuner = {"ops", "tuner", "", ""};
+    const char *user = past.user;
+    uint64_t change;
+
+    run(&tuner, "args: [v1]");
+    change = deploy(&tuner, "args: [v2]");
+    replace_pod(&tuner, true);
+    past.user = "system:serviceaccount:ops:app";
+    (void)put_settings(&db, "MODE: fsat");
+    past.user = user;
+    replace_pod(&db, false);
+    expect_text(expect("data", change), "cause.undo.command", "deployment/tuner -n ops");
+}
+
+/* -- Health over time -------------------------------------------------------------------------- */
+
+TEST_WITH(short_failures_that_repeat_are_one_incident, setup, teardown)
+{
+    uint64_t change = deploy(&db, "args: [serve, --pool=1]");
+    const struct doc *answer;
+
+    replace_pod(&db, true);
+    for (int i = 0; i < 8; i++) {
+        set_ready(&db, false);
+        wait_s(5);
+        set_ready(&db, true);
+    }
+    answer = ask(
+        (struct query_question){.verb = QUERY_INCIDENTS, .to = bytes_of_string("-149s")}, false);
+    assert_int_equal(tree_count(tree_at(answer, "items")), 1);
+    assert_null(tree_at(answer, "items.0.end"));
+    assert_int_equal(tree_int(tree_at(answer, "items.0.cause.who"), "revision"), change);
+    assert_non_null(
+        tree_at(ask((struct query_question){.verb = QUERY_INCIDENTS}, false), "items.0.end"));
+}
+
+static uint64_t scale_to_zero(const struct app *app)
+{
+    uint64_t change = put(KIND_DEPLOYMENT, app->namespace, app->name,
+        "{metadata: {generation: 9}, spec: {replicas: 0}}");
+
+    put_pod(app, NULL);
+    (void)put(KIND_ENDPOINTS, app->namespace, app->name, "{}");
+    return change;
+}
+
+TEST_WITH(a_scale_to_zero_is_an_incident_only_with_a_caller, setup, teardown)
+{
+    struct app backup = {"data", "backup", "", ""};
+
+    run(&backup, CALLS_DB);
+    (void)scale_to_zero(&web);
+    (void)expect("", scale_to_zero(&db));
+}
+
 /* -- Undo -------------------------------------------------------------------------------------- */
 
 TEST_WITH(a_release_is_one_change, setup, teardown)
@@ -465,6 +607,30 @@ TEST_WITH(a_release_is_one_change, setup, teardown)
     expect_text(item, "release.undo.command",
         FORMAT("rollback configmap/settings deployment/db -n data --to %d --until %d --restart",
             (int)change - 1, (int)change + 1));
+}
+
+TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)
+{
+    struct app export = {"shop", "export", "", ""};
+    uint64_t change = deploy(&export, CALLS_DB);
+    const struct doc *item;
+
+    (void)put_deployment(&export, "readyReplicas: 1");
+    set_ready(&web, false);
+    item = expect("shop", change);
+    expect_text(item, "cause.undo.command", "kubectl patch deployment/export");
+    assert_null(tree_at(item, "cause.undo.request"));
+}
+
+TEST_WITH(a_list_that_was_edited_again_is_restored_as_a_whole, setup, teardown)
+{
+    uint64_t change = deploy(&db, "args: [typo]");
+
+    replace_pod(&db, false);
+    wait_s(60);
+    db.container = "args: [typo, again]";
+    set_ready(&db, false);
+    expect_text(expect("data", change), "cause.undo.note", "later changes");
 }
 
 TEST_WITH(a_reverted_change_needs_only_a_restart, setup, teardown)

@@ -22,11 +22,14 @@ static struct history_rig past;
 
 enum { MINUTE_MS = 60000 };
 
+static uint64_t step_ms; /* The time between two writes. */
+
 static int setup(void **cmocka_state)
 {
     (void)cmocka_state;
     history_rig_init(&past);
     past.time_ms = START_MS;
+    step_ms = MINUTE_MS;
     (void)history_rig_put(&past, "first", "{}");
     return 0;
 }
@@ -38,7 +41,7 @@ static int teardown(void **cmocka_state)
     return 0;
 }
 
-/* Write the object, a minute after the last write; NULL deletes it. Returns its revision. */
+/* Write the object; NULL deletes it. Returns its revision. */
 static uint64_t put(
     const char *group, const char *resource, const char *name, const struct doc *doc)
 {
@@ -51,7 +54,7 @@ static uint64_t put(
     }
     operation.key =
         object_key_of(group, resource, strcmp(resource, "nodes") == 0 ? "" : "shop", name);
-    past.time_ms += MINUTE_MS;
+    past.time_ms += step_ms;
     assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
     return past.revision_next - 1;
 }
@@ -187,6 +190,24 @@ TEST_WITH(a_container_that_fails_in_a_new_way_after_a_restart_has_a_cause, setup
     (void)put_pod(
         "old", "v1", "{containerStatuses: [{name: main, state: {terminated: {exitCode: 143}}}]}");
     (void)put_pod("old", "v1", CRASHING(1));
+    assert_int_equal(blamed(only_item(ask(""))), change);
+}
+
+TEST_WITH(a_late_report_of_readiness_proves_nothing, setup, teardown)
+{
+    char time[TIMESTAMP_SIZE + 1], status[256];
+    uint64_t change;
+
+    start_web();
+    change = put_settings("slow");
+    (void)put_ready_pod("new", "v1");
+    timestamp_write(past.time_ms, time);
+    (void)snprintf(status, sizeof status,
+        "{containerStatuses: [{name: main, state: {terminated: {exitCode: 1, startedAt: '%s', "
+        "finishedAt: '%s'}}}]}",
+        time, time);
+    (void)put_pod("new", "v1", status);
+    (void)put_pod("new", "v1", CRASHING(1));
     assert_int_equal(blamed(only_item(ask(""))), change);
 }
 
@@ -387,8 +408,9 @@ static uint64_t put_version(unsigned number, int version, const char *status)
     return revision;
 }
 
-/* The work of a query about `count` workloads of one namespace, each broken by its own change. */
-static uint64_t analysis_work(unsigned count)
+/* The work of a query about `count` workloads of one namespace, each broken by its own change. With
+ * `is_release`, one tool makes them all at once. */
+static uint64_t analysis_work(unsigned count, bool is_release)
 {
     const struct doc *items;
     uint64_t changes[100], work;
@@ -402,6 +424,8 @@ static uint64_t analysis_work(unsigned count)
             "[{name: main, ready: true, state: {running: {startedAt: '2027-01-15T08:00:00Z'}}}]}");
     }
     for (unsigned i = 0; i < count; i++) {
+        past.user = is_release ? "helm" : past.user;
+        step_ms = is_release ? 1 : MINUTE_MS;
         changes[i] = put_version(i, 2, PULLING);
     }
     history_rig_end_batch(&past);
@@ -418,5 +442,6 @@ static uint64_t analysis_work(unsigned count)
 
 TEST(the_work_per_incident_does_not_depend_on_the_others_in_its_namespace)
 {
-    assert_in_range(analysis_work(100), 1, 13 * analysis_work(10));
+    assert_in_range(analysis_work(100, false), 1, 13 * analysis_work(10, false));
+    assert_in_range(analysis_work(100, true), 1, 13 * analysis_work(10, true));
 }

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// The words of failing containers' logs, which help the server to rank changes. They are encoded as
+// in history/incidents/word_set.h.
+
+import { pathOf, request } from "./api.js";
+
+const LOGS_MAX = 8;
+const LINES = 10;
+const LINE_LENGTH_MAX = 500;
+const WORDS_MAX = 256;
+const FRESH_MS = 30000;
+const TIMEOUT_MS = 3000;
+const WORD = /\w+(?:(?:-|(?<=\d)\.(?=\d))\w+)*/g;
+
+const hash = (word) => [...word].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 16777619) >>> 0, 2166136261);
+
+export function encode(text) {
+  const words = text.split("\n").reverse().flatMap((line) => line.slice(0, LINE_LENGTH_MAX).match(WORD) ?? []);
+
+  return [...new Set(words.filter(({ length }) => length >= 3).map((word) => hash(word.toLowerCase())))]
+    .slice(0, WORDS_MAX).map((number) => number.toString(16).padStart(8, "0")).join("");
+}
+
+// Undefined if the log cannot be read. The incident then lists it as not examined.
+async function read({ key, namespace, pod, container, previous }) {
+  const query = new URLSearchParams({ container, previous, tailLines: LINES });
+
+  try {
+    const path = await pathOf({ resource: "pods", namespace, name: pod });
+    const response = await request(`${path}/log?${query}`, { signal: AbortSignal.timeout(TIMEOUT_MS), accept: "*/*" });
+
+    return `${key}:${encode(await response.text())}`;
+  } catch {
+    return undefined;
+  }
+}
+
+export class LogWords {
+  // Reads the logs that the incidents name, and returns whether `parameter` has changed.
+  async update(incidents) {
+    const logs = incidents.flatMap(({ log }) => log ?? []).slice(0, LOGS_MAX);
+    const [pods, old] = [logs.map(({ pod }) => pod).join(), this.parameter];
+
+    if (pods !== this.pods || performance.now() > this.readAt + FRESH_MS) {
+      this.parameter = (await Promise.all(logs.map(read))).filter(Boolean).join() || undefined;
+      Object.assign(this, { pods, readAt: performance.now() });
+    }
+    return this.parameter !== old;
+  }
+}

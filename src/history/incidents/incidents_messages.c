@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a failing pod says about its failure: its events, and the log that the client has read. */
+#include "history/incidents/incidents_analysis.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "schema/field/field.h"
+#include "state/object_peek.h"
+
+/* Identifies a workload in the parameter "logs". */
+static struct bytes log_key(struct incident_search *search, struct bytes workload)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
+    return text_format(search->tree.arena, "%llx", (unsigned long long)siphash(seed, workload));
+}
+
+bool incidents_check_logs(struct bytes logs)
+{
+    struct bytes log, key;
+
+    while (text_next(&logs, ',', &log)) {
+        if (!symptom_mentions(log, ":") || !text_next(&log, ':', &key) ||
+            !word_set_add_encoded(&(struct word_set){0}, log)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void read_log(struct incident_analysis *analysis)
+{
+    struct bytes logs = analysis->search->request->logs, log, key;
+
+    while (text_next(&logs, ',', &log) && text_next(&log, ':', &key)) {
+        if (bytes_are_equal(key, log_key(analysis->search, analysis->incident->workload))) {
+            analysis->has_log = word_set_add_encoded(&analysis->words, log);
+        }
+    }
+}
+
+/* Read the pod's newest warning other than a back-off. Its Events are named after it. */
+static void read_warning(struct incident_analysis *analysis)
+{
+    struct incident_search *search = analysis->search;
+    struct incident_cursor cursor = {
+        .range = incidents_events(
+            analysis->namespace, incidents_parts(object_key_encoded(analysis->pod)).name, '.')};
+    AUTO(view_release)
+    struct view *view = incidents_state(
+        search, &(struct past_scope){.range = &cursor.range}, analysis->seen.revision);
+    const struct object *object;
+    struct doc newest = doc_null();
+    uint64_t revision = analysis->failed_ms != 0 ? analysis->baseline.revision
+                                                 : object_created_revision(analysis->pod);
+
+    if (view == NULL) {
+        return;
+    }
+    object_map_seek(&cursor.cursor, view_map(view), object_key_bytes_of(&cursor.range.begin));
+    while ((object = incidents_next(&cursor)) != NULL) {
+        struct doc event = incidents_doc(object, &analysis->arena);
+
+        if (object_revision(object) > revision && TEXT_IS(&event, Event.type, "Warning") &&
+            !TEXT_IS(&event, Event.reason, "BackOff") &&
+            incidents_may_read(search, object_key_encoded(object), object_revision(object))) {
+            revision = object_revision(object);
+            newest = event;
+        }
+    }
+    word_set_add(&analysis->words, GET_TEXT(&newest, Event.message));
+    if (TEXT_IS(&newest, Event.reason, "Unhealthy")) {
+        analysis->probe = incidents_copy_text(search, GET_TEXT(&newest, Event.message));
+    }
+}
+
+void incidents_read_messages(struct incident_analysis *analysis)
+{
+    if (!incidents_is_running(analysis)) {
+        word_set_add(&analysis->words, analysis->report.message);
+    }
+    if (analysis->pod != NULL &&
+        (incidents_is_running(analysis) || incidents_is_waiting(analysis))) {
+        read_warning(analysis);
+    }
+    if (analysis->incident->end.revision == 0) {
+        read_log(analysis);
+    }
+    word_set_remove_common(&analysis->words);
+    word_set_remove(&analysis->words, analysis->namespace);
+    word_set_remove(&analysis->words, analysis->report.container);
+    word_set_remove(&analysis->words, incidents_parts(analysis->holder).name);
+}
+
+/* The status of the first container that has run, and is neither ready nor completed; or NULL. */
+static const struct doc *find_failing(const struct object *pod, struct arena *arena)
+{
+    static const char *const lists[] = {"initContainerStatuses", "containerStatuses"};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        struct doc statuses = symptom_peek(pod, "status", lists[i], arena);
+
+        FOR_EACH (status, &statuses) {
+            if (!GET_BOOL(status, ContainerStatus.ready) &&
+                (HAS(status, ContainerStatus.state.running) ||
+                    HAS(status, ContainerStatus.lastState.terminated) ||
+                    GET_INT(status, ContainerStatus.state.terminated.exitCode) != 0)) {
+                return status;
+            }
+        }
+    }
+    return NULL;
+}
+
+struct doc incidents_describe_log(struct incident_search *search, const struct incident *incident)
+{
+    struct tree *tree = &search->tree;
+    struct bytes namespace = incidents_parts(incident->workload).namespace;
+    uint64_t now = search->request->to.revision;
+    AUTO(view_release) struct view *read = NULL;
+    const struct view *state = incidents_view(search, KIND_POD, namespace, now, &read);
+    struct incident_pods pods;
+    const struct object *pod;
+    struct doc log = doc_object();
+
+    if (state == NULL) {
+        return log;
+    }
+    incidents_pods_init(&pods, search, state, namespace, incident->workload);
+    while (log.count == 0 && (pod = incidents_pods_next(&pods)) != NULL) {
+        struct bytes key = object_key_encoded(pod);
+        const struct doc *status = NULL;
+
+        arena_reset(&search->scratch);
+        if (bytes_are_equal(incidents_workload(pod, &search->scratch), incident->workload) &&
+            !object_peek_has(pod, "metadata", "deletionTimestamp") &&
+            incidents_may_read(search, key, now)) {
+            status = find_failing(pod, &search->scratch);
+        }
+        if (status != NULL) {
+            tree_set_some(tree, &log, "key", log_key(search, incident->workload));
+            tree_set_some(tree, &log, "namespace", namespace);
+            tree_set(tree, &log, "pod", tree_copy_text(tree, incidents_parts(key).name));
+            tree_set(tree, &log, "container",
+                tree_copy_text(tree, GET_TEXT(status, ContainerStatus.name)));
+            tree_set(tree, &log, "previous",
+                doc_bool(incident->report.symptom >= SYMPTOM_CRASH_LOOP &&
+                         HAS(status, ContainerStatus.state.running) &&
+                         HAS(status, ContainerStatus.lastState.terminated)));
+        }
+    }
+    return log;
+}

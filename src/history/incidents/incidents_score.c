@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The function that ranks all candidate causes, and the confidence that follows from it. */
+#include "history/incidents/incidents_analysis.h"
+
+enum {
+    PER_RISK = 4,
+    PER_MENTION = 4,
+    PER_HOP = 7,
+    PER_REPEAT = 7,
+    REPEATS_MAX = 3,
+    PROMPT = 6,
+    SOON = 3,
+    LATE = -4,
+    LATE_MS = 600000,
+
+    BLAME_MIN = 44,
+    LIKELY_MIN = 56,
+    LIKELY_CIRCUMSTANTIAL_MIN = 72,
+    LEAD_MIN = 8 /* A candidate with a smaller lead is not clearly better. */
+};
+
+/* Whether only its time ties the change to the failure. That is not so if a pod was started with
+ * the change and never worked. */
+static bool is_circumstantial(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate)
+{
+    return candidate->weight <= WEIGHT_PLAUSIBLE &&
+           (candidate->distance > DISTANCE_OWN ||
+               (analysis->failed_ms != 0 && !analysis->has_new_exit));
+}
+
+uint64_t incidents_delay_ms(const struct incident_analysis *analysis, uint64_t time_ms)
+{
+    uint64_t failed_ms =
+        analysis->failed_ms != 0 ? analysis->failed_ms : analysis->incident->start.time_ms;
+
+    return failed_ms > time_ms ? failed_ms - time_ms : 0;
+}
+
+static int score_time(const struct incident_analysis *analysis, uint64_t time_ms)
+{
+    uint64_t delay_ms = incidents_delay_ms(analysis, time_ms);
+
+    if (delay_ms <= INCIDENTS_PROMPT_MS && analysis->failed_ms != 0) {
+        return PROMPT;
+    }
+    return delay_ms <= INCIDENTS_SYNC_MS ? SOON : delay_ms <= LATE_MS ? 0 : LATE;
+}
+
+int incidents_score(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate)
+{
+    static const int fits[] = {[WEIGHT_RELATED] = 12,
+        [WEIGHT_PLAUSIBLE] = 40,
+        [WEIGHT_SPECIFIC] = 72,
+        [WEIGHT_CERTAIN] = 120};
+    bool is_related = candidate->weight == WEIGHT_RELATED;
+    int risk = is_related && candidate->risk > RISK_HIGH ? RISK_HIGH : candidate->risk;
+    int repeats = candidate->repeats < REPEATS_MAX ? candidate->repeats : REPEATS_MAX;
+    int score = fits[candidate->weight] + PER_RISK * risk + PER_MENTION * candidate->mention -
+                PER_HOP * candidate->distance;
+
+    if (is_circumstantial(analysis, candidate)) {
+        score += (is_related ? 0 : score_time(analysis, candidate->time_ms)) - PER_REPEAT * repeats;
+    }
+    return candidate->weight == WEIGHT_NONE || score < 0 ? 0 : score;
+}
+
+struct repetition {
+    struct incident_search *search;
+    struct incident_candidate *candidate;
+    int risk; /* That of the candidate's own values; 0 until the walk has reached it. */
+    int risks[4 * REPEATS_MAX];
+    uint32_t count, changes;
+};
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    enum { CHANGES_MAX = 64 };
+    struct repetition *repetition = data;
+    struct diff diff = {0};
+
+    if (change->before != NULL && change->after != NULL) {
+        diff = incidents_diff(
+            repetition->search, change->before, change->after, &repetition->search->scratch);
+    }
+    for (uint32_t i = 0; i < diff.count; i++) {
+        const struct diff_field *field = &diff.fields[i];
+
+        if (bytes_are_equal(field->path, repetition->candidate->field)) {
+            *(change->revision == repetition->candidate->revision
+                    ? &repetition->risk
+                    : &repetition->risks[repetition->count++]) =
+                change_risk_of(change_risk_name(field->path), field, bytes_of(NULL, 0));
+            break;
+        }
+    }
+    return repetition->count == sizeof repetition->risks / sizeof repetition->risks[0] ||
+                   ++repetition->changes == CHANGES_MAX
+               ? ERR_CANCELED
+               : ERR_OK;
+}
+
+/* A field that changes often is likely to change before a failure by coincidence. */
+static void count_repeats(
+    const struct incident_analysis *analysis, struct incident_candidate *candidate)
+{
+    struct incident_search *search = analysis->search;
+    struct repetition repetition = {.search = search, .candidate = candidate};
+
+    incidents_walk(search,
+        (struct past_walk){.scope.key = candidate->key,
+            .after = incidents_revision_at(search, candidate->time_ms - INCIDENTS_NEARBY_MS),
+            .to = analysis->horizon,
+            .is_newest_first = true,
+            .who.is_asking = true,
+            .on_change = on_change,
+            .data = &repetition});
+    for (uint32_t i = 0; i < repetition.count; i++) {
+        candidate->repeats += repetition.risks[i] >= repetition.risk;
+    }
+}
+
+void incidents_rate(const struct incident_analysis *analysis, struct incident_candidate *candidate)
+{
+    if (candidate->field.size > 0 && candidate->mention < MENTION_VALUE &&
+        is_circumstantial(analysis, candidate) &&
+        incidents_score(analysis, candidate) >= BLAME_MIN) {
+        count_repeats(analysis, candidate);
+    }
+    candidate->score = incidents_score(analysis, candidate);
+    if (candidate->score < BLAME_MIN) {
+        candidate->weight = WEIGHT_RELATED;
+    } else if (candidate->weight == WEIGHT_RELATED) {
+        candidate->weight = WEIGHT_PLAUSIBLE;
+    }
+}
+
+bool incidents_is_equally_likely(
+    const struct incident_candidate *cause, const struct incident_candidate *other)
+{
+    return other->score >= BLAME_MIN && other->score + LEAD_MIN > cause->score;
+}
+
+const char *incidents_confidence(const struct incident_analysis *analysis)
+{
+    const struct incident_candidate *cause = &analysis->candidates[0];
+
+    if ((analysis->count > 1 && incidents_is_equally_likely(cause, &analysis->candidates[1])) ||
+        cause->score <
+            (is_circumstantial(analysis, cause) ? LIKELY_CIRCUMSTANTIAL_MIN : LIKELY_MIN)) {
+        return "possible";
+    }
+    return cause->weight == WEIGHT_CERTAIN && !analysis->is_repeated ? "certain" : "likely";
+}
