@@ -8,6 +8,7 @@
 #include "base/env_metrics.h"
 #include "base/health_metrics.h"
 #include "base/text.h"
+#include "state/registry/type_registry.h"
 
 #define PATCH_OF_APPLY "application/apply-patch"
 
@@ -94,6 +95,7 @@ void exchange_count(struct exchange *exchange)
         key.group = route->kind->group;
         key.version = route->kind->version;
         key.resource = route->kind->plural;
+        key.is_custom = route->kind->custom != NULL;
         key.subresource = route->subresource == NULL ? "" : route->subresource->name;
         key.scope = route->name.size > 0 || route->verb == ROUTE_CREATE ? "resource"
                     : route->namespace.size > 0                         ? "namespace"
@@ -105,6 +107,12 @@ void exchange_count(struct exchange *exchange)
 
 /* -- Serving /metrics -------------------------------------------------------------------------- */
 
+static bool is_defined(const void *view, const struct request_metrics_key *key)
+{
+    return registry_definition(view, bytes_of_string(key->group), bytes_of_string(key->resource)) !=
+           NULL;
+}
+
 static void on_core_metrics(struct core_figures *figures)
 {
     struct exchange *exchange = LIST_ITEM(figures, struct exchange, figures);
@@ -114,6 +122,8 @@ static void on_core_metrics(struct core_figures *figures)
     if (!exchange_stop_waiting(exchange)) {
         return;
     }
+    request_metrics_prune(
+        core_request_metrics(exchange->shared->core), is_defined, exchange->shared->window.view);
     metric_text_init(&text, body);
     env_metrics_write(&text, EXCHANGE_VERSION);
     exchange_write_apiservice_metrics(exchange, &text);

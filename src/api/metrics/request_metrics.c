@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/beacon.h"
+#include "base/gate.h"
 #include "base/health_metrics.h"
 #include "base/metric_text.h"
 #include "base/number.h"
@@ -45,6 +46,7 @@ struct series {
 };
 
 struct request_metrics {
+    struct gate *gate;                              /* Closed while series are deleted. */
     struct once series[REQUEST_METRICS_SERIES_MAX]; /* An open-addressing hash table. */
     struct beacon lost; /* Requests whose series did not fit in the table. */
     struct beacon lifetimes[LIFETIMES + 1];
@@ -145,15 +147,19 @@ static struct series *find_series(
 void request_metrics_record(struct request_metrics *request_metrics,
     const struct request_metrics_key *key, uint64_t duration_ns)
 {
-    struct series *series = find_series(request_metrics, key);
+    struct series *series;
 
+    gate_enter(request_metrics->gate);
+    series = find_series(request_metrics, key);
     if (series == NULL) {
         beacon_add(&request_metrics->lost, 1);
-        return;
+    } else {
+        beacon_add(
+            &series->buckets[bucket_of(durations, DURATIONS, (duration_ns + MILLI - 1) / MILLI)],
+            1);
+        beacon_add(&series->sum_ns, duration_ns);
     }
-    beacon_add(
-        &series->buckets[bucket_of(durations, DURATIONS, (duration_ns + MILLI - 1) / MILLI)], 1);
-    beacon_add(&series->sum_ns, duration_ns);
+    gate_leave(request_metrics->gate);
 }
 
 void request_metrics_note_certificate(struct request_metrics *request_metrics, uint64_t left_ms)
@@ -165,6 +171,56 @@ void request_metrics_note_certificate(struct request_metrics *request_metrics, u
 struct health_metrics *request_metrics_health(struct request_metrics *request_metrics)
 {
     return &request_metrics->health;
+}
+
+/* -- Pruning ----------------------------------------------------------------------------------- */
+
+/* Later series move into the freed slot if a search for them would otherwise stop there. */
+static void delete_series(struct once *slots, uint32_t hole)
+{
+    free(once_get(&slots[hole]));
+    once_init(&slots[hole]);
+    for (uint32_t distance = 1; distance < PROBES_MAX; distance++) {
+        uint32_t at = (hole + distance) % REQUEST_METRICS_SERIES_MAX;
+        struct series *series = once_get(&slots[at]);
+
+        if (series != NULL &&
+            (at - hash_of(&series->key)) % REQUEST_METRICS_SERIES_MAX >= distance &&
+            once_offer(&slots[hole], series)) {
+            once_init(&slots[at]);
+            hole = at;
+            distance = 0;
+        }
+    }
+}
+
+static bool is_obsolete(const struct once *slot, request_metrics_exists_fn exists, const void *data)
+{
+    const struct series *series = once_get(slot);
+
+    return series != NULL && series->key.is_custom && !exists(data, &series->key);
+}
+
+void request_metrics_prune(
+    struct request_metrics *request_metrics, request_metrics_exists_fn exists, const void *data)
+{
+    bool has_obsolete = false;
+
+    gate_enter(request_metrics->gate);
+    for (uint32_t i = 0; !has_obsolete && i < REQUEST_METRICS_SERIES_MAX; i++) {
+        has_obsolete = is_obsolete(&request_metrics->series[i], exists, data);
+    }
+    gate_leave(request_metrics->gate);
+    if (!has_obsolete) {
+        return;
+    }
+    gate_close(request_metrics->gate);
+    for (uint32_t i = 0; i < REQUEST_METRICS_SERIES_MAX; i++) {
+        while (is_obsolete(&request_metrics->series[i], exists, data)) {
+            delete_series(request_metrics->series, i);
+        }
+    }
+    gate_open(request_metrics->gate);
 }
 
 /* -- Writing ----------------------------------------------------------------------------------- */
@@ -324,6 +380,7 @@ enum err request_metrics_write(const struct request_metrics *request_metrics, st
     if (found == NULL) {
         return ERR_NO_MEMORY;
     }
+    gate_enter(request_metrics->gate);
     for (size_t i = 0; i < REQUEST_METRICS_SERIES_MAX; i++) {
         const struct series *series = once_get(&request_metrics->series[i]);
         if (series != NULL) {
@@ -338,6 +395,7 @@ enum err request_metrics_write(const struct request_metrics *request_metrics, st
         "Request duration until the end of the response.", 0);
     add_durations(&text, found, "apiserver_request_sli_duration_seconds",
         "Request duration for SLIs; the same as the total duration.", FIRST_OF_SLI);
+    gate_leave(request_metrics->gate);
     add_lifetimes(&text, request_metrics);
     metric_text_family(
         &text, lost, "counter", "Requests that are not counted in any of the series above.");
@@ -352,6 +410,9 @@ enum err request_metrics_write(const struct request_metrics *request_metrics, st
 enum err request_metrics_create(struct request_metrics **out_request_metrics)
 {
     *out_request_metrics = calloc(1, sizeof **out_request_metrics);
+    if (*out_request_metrics != NULL && gate_create(&(*out_request_metrics)->gate) != ERR_OK) {
+        request_metrics_destroy(out_request_metrics);
+    }
     return *out_request_metrics == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
@@ -366,5 +427,6 @@ void request_metrics_destroy(struct request_metrics **pointer)
     for (size_t i = 0; i < REQUEST_METRICS_SERIES_MAX; i++) {
         free(once_get(&request_metrics->series[i]));
     }
+    gate_destroy(&request_metrics->gate);
     free(request_metrics);
 }

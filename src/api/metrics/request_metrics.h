@@ -25,6 +25,7 @@ struct request_metrics_key {
     const char *verb;        /* "LIST", "CONNECT". */
     const char *scope;       /* "cluster", "namespace", "resource"; "": non-resource request. */
     bool is_dry_run;
+    bool is_custom; /* A CRD defines the resource. */
     unsigned code;
 };
 
@@ -43,6 +44,12 @@ void request_metrics_note_certificate(struct request_metrics *request_metrics, u
 
 /* The results of the health endpoints, which are served separately. */
 struct health_metrics *request_metrics_health(struct request_metrics *request_metrics);
+
+typedef bool (*request_metrics_exists_fn)(const void *data, const struct request_metrics_key *key);
+
+/* Delete the series of the custom resources that no longer exist. */
+void request_metrics_prune(
+    struct request_metrics *request_metrics, request_metrics_exists_fn exists, const void *data);
 
 /* Append all metrics. Fails with ERR_TOO_BIG or ERR_NO_MEMORY. */
 MUST_USE enum err request_metrics_write(

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/metrics/request_metrics.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -144,4 +145,41 @@ TEST_WITH(the_labels_outlive_a_custom_resource_definition, setup, teardown)
     request_metrics_record(request_metrics, &key, 1);
     memset(plural, 'x', strlen(plural));
     assert_non_null(strstr(write(&out), "resource=\"widgets\""));
+}
+
+static bool is_kept(const void *data, const struct request_metrics_key *key)
+{
+    (void)data;
+    return strcmp(key->group, "kept") == 0;
+}
+
+static void record_custom(const char *group, unsigned first, unsigned count)
+{
+    struct request_metrics_key key = key_of("GET", 200);
+    char name[16];
+
+    key.is_custom = true;
+    key.group = group;
+    key.resource = name;
+    for (unsigned i = first; i < first + count; i++) {
+        snprintf(name, sizeof name, "r%u", i);
+        request_metrics_record(request_metrics, &key, 1);
+    }
+}
+
+TEST_WITH(the_series_of_deleted_resources_make_room_for_others, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 4 << 20};
+    const char *text;
+
+    for (unsigned round = 0; round < 4; round++) {
+        record_custom("deleted", round * 3000, 3000);
+        record_custom("kept", 0, 100);
+        request_metrics_prune(request_metrics, is_kept, NULL);
+    }
+    text = write(&out);
+    assert_null(strstr(text, "deleted"));
+    assert_null(strstr(text, "} 1\n")); /* No series was split in two. */
+    assert_non_null(strstr(text, "} 4\n"));
+    assert_non_null(strstr(text, "\nreckon_api_requests_without_series_total 0\n"));
 }
