@@ -26,6 +26,7 @@
 #include "history/replay/command_body.h"
 #include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
+#include "log/transfer/archive_import.h"
 #include "server/backup/backup_store.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
@@ -44,6 +45,7 @@ struct receiving {
     const char *path;
     struct backup_checksum seal;
     struct progress progress;
+    struct archive_import import;
 };
 
 static enum err on_chunk(void *data, struct bytes payload, struct error *error)
@@ -89,11 +91,60 @@ static enum err seal_backup(struct receiving *receiving, struct error *error)
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", receiving->path, err_text(err));
 }
 
+static enum err on_records(void *data, struct bytes payload, struct error *error)
+{
+    struct receiving *receiving = data;
+    enum err err = archive_import_feed(&receiving->import, payload);
+
+    receiving->offset += payload.size;
+    progress_step(&receiving->progress, receiving->offset);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", receiving->path, err_text(err));
+}
+
+/* Build the file from the server's records. ERR_VERSION: the server has to build it, because its
+ * version differs or because this file system cannot map files. */
+static enum err receive_records(
+    struct console *console, struct receiving *receiving, struct error *error)
+{
+    static const uint8_t streamed[] = {0x91, 0xc3};
+    enum err err = archive_import_init(&receiving->import, receiving->env, receiving->path);
+
+    if (err != ERR_OK) {
+        return ERR_VERSION;
+    }
+    err = console_ask(
+        console, VERB_BACKUP, bytes_of(streamed, sizeof streamed), on_records, receiving, error);
+    if (err != ERR_OK) {
+        return err == ERR_MALFORMED && receiving->offset == 0 ? ERR_VERSION : err;
+    }
+    err = archive_import_finish(&receiving->import);
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: %s", receiving->path, err_text(err));
+    }
+    return backup_offline_finish(
+        receiving->env, receiving->path, receiving->seal.key, &receiving->offset, error);
+}
+
+static enum err receive_file(
+    struct console *console, struct receiving *receiving, struct error *error)
+{
+    static const uint8_t none[] = {0x90};
+    enum err err = env_file_truncate(receiving->file, 0);
+
+    *error = (struct error){0};
+    receiving->offset = 0;
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: %s", receiving->path, err_text(err));
+    }
+    err =
+        console_ask(console, VERB_BACKUP, bytes_of(none, sizeof none), on_chunk, receiving, error);
+    return err == ERR_OK ? seal_backup(receiving, error) : err;
+}
+
 /* `key_id` goes into the seal. */
 static enum err receive_backup(struct console *console, const char *path,
     const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error)
 {
-    static const uint8_t none[] = {0x90};
     struct receiving receiving = {.env = console->env, .path = path};
     struct status_record record;
     enum err err = env_file_open(
@@ -111,12 +162,12 @@ static enum err receive_backup(struct console *console, const char *path,
         backup_checksum_init(&receiving.seal);
         memcpy(receiving.seal.key, key_id, SEAL_ID_SIZE);
         progress_init(&receiving.progress, "backup", receiving.size);
-        err = console_ask(
-            console, VERB_BACKUP, bytes_of(none, sizeof none), on_chunk, &receiving, error);
+        err = receive_records(console, &receiving, error);
+        archive_import_deinit(&receiving.import);
+        if (err == ERR_VERSION) {
+            err = receive_file(console, &receiving, error);
+        }
         progress_deinit(&receiving.progress);
-    }
-    if (err == ERR_OK) {
-        err = seal_backup(&receiving, error);
     }
     backup_checksum_deinit(&receiving.seal);
     env_file_close(&receiving.file);

@@ -17,6 +17,7 @@
 #include "cli/log_verify.h"
 #include "cli/number_text.h"
 #include "cli/progress.h"
+#include "cli/verify/parallel_verify.h"
 #include "history/replay/command_body.h"
 #include "server/data_dir.h"
 #include "state/level.h"
@@ -36,9 +37,9 @@ struct walk {
     uint64_t ahead; /* So many entries before `from` are looked at as well. */
     bool is_last;
     bool is_following;
-    bool is_verifying;
-    bool is_enough; /* Whoever reads the output has gone, as head(1) does: that is no failure. */
-    uint64_t next;  /* The entry that is expected now; 0 before the first. */
+    bool is_verifying; /* `data` is a struct log_verify. */
+    bool is_enough;    /* Whoever reads the output has gone, as head(1) does: that is no failure. */
+    uint64_t next;     /* The entry that is expected now; 0 before the first. */
     enum err (*on_entry)(
         void *data, const struct archive_entry *entry, bool is_committed, struct error *error);
     void *data;
@@ -91,6 +92,33 @@ static enum err settle_range(struct walk *walk, uint64_t first, uint64_t last, s
     return ERR_OK;
 }
 
+static enum err verify_first(void *data, const struct archive_entry *entry)
+{
+    struct log_verify *verify = data, attempt = *verify;
+    enum err err = log_verify_step(&attempt, entry, NULL);
+
+    if (err == ERR_OK) {
+        *verify = attempt;
+    }
+    return err;
+}
+
+static enum err read_offline(struct walk *walk, struct data_log *data_log)
+{
+    uint64_t from = walk->from - walk->ahead, to = walk->to != 0 ? walk->to : UINT64_MAX;
+    struct log_verify *verify = walk->is_verifying ? walk->data : NULL;
+
+    /* If the first entry is damaged, the sequential read reports it. */
+    if (verify != NULL && from < to &&
+        data_log->ops->read(data_log->archive, from, 1, verify_first, verify) == ERR_OK &&
+        verify->index == from) {
+        parallel_verify_advance(verify, data_log, to, PARALLEL_VERIFY_RANGE, &walk->progress);
+        from = verify->index + 1;
+    }
+    return from > to ? ERR_OK
+                     : data_log_read(data_log, from, to, on_data_entry, walk, &walk->error);
+}
+
 static enum exit_code walk_offline(struct walk *walk)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -119,8 +147,7 @@ static enum exit_code walk_offline(struct walk *walk)
         return end_offline(walk, err);
     }
     walk->progress.total = (walk->to != 0 && walk->to < last ? walk->to : last) + 1 - walk->from;
-    err = data_log_read(&data_log, walk->from - walk->ahead, walk->to != 0 ? walk->to : UINT64_MAX,
-        on_data_entry, walk, &walk->error);
+    err = read_offline(walk, &data_log);
     if (err == ERR_OK && walk->is_verifying && data_log.loss.code != ERR_OK) {
         walk->error = data_log.loss;
         err = data_log.loss.code;

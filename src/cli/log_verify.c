@@ -57,8 +57,6 @@ static enum err check_order(
 static enum err check_since(
     struct log_verify *verify, const struct archive_entry *entry, struct error *error)
 {
-    struct merkle_hash hash;
-
     if (verify->since_next == verify->since_count) {
         return ERR_OK;
     }
@@ -68,15 +66,20 @@ static enum err check_since(
             " is no longer retained: verify the checkpoint with reckon log prove --since instead",
             entry->index);
     }
-    hash = merkle_leaf(&entry->entry);
+    return log_verify_leaf(verify, entry->index, merkle_leaf(&entry->entry), error);
+}
+
+enum err log_verify_leaf(
+    struct log_verify *verify, uint64_t index, struct merkle_hash hash, struct error *error)
+{
     merkle_row_add(&verify->row, &hash, 0);
     while (verify->since_next < verify->since_count &&
-           verify->since[verify->since_next].size == entry->index) {
+           verify->since[verify->since_next].size == index) {
         hash = merkle_row_root(&verify->row);
         if (memcmp(&hash, &verify->since[verify->since_next].root, sizeof hash) != 0) {
             return error_set(error, ERR_CORRUPT,
                 "entries 1 to %" PRIu64 " do not match the checkpoint: the log was rewritten",
-                entry->index);
+                index);
         }
         verify->since_next++;
     }

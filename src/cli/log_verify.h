@@ -36,6 +36,10 @@ struct log_verify {
 MUST_USE enum err log_verify_step(
     struct log_verify *verify, const struct archive_entry *entry, struct error *error);
 
+/* The part of a step that compares with the checkpoints, given the entry's Merkle leaf hash. */
+MUST_USE enum err log_verify_leaf(
+    struct log_verify *verify, uint64_t index, struct merkle_hash hash, struct error *error);
+
 /* After the last entry: ERR_CORRUPT where the checkpoint knows of more. */
 MUST_USE enum err log_verify_end(const struct log_verify *verify, struct error *error);
 

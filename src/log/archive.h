@@ -88,11 +88,12 @@ struct archive_piece {
 /* What an archived entry is given back as. */
 struct archive_entry {
     uint64_t index;
-    struct entry entry;  /* Points into the buffer that was read into. */
-    struct chain chain;  /* Behind this entry. */
-    uint64_t revision;   /* First one of the entry. */
-    uint32_t operations; /* How many it took. */
-    bool is_purged;      /* The body is gone; header and chain still verify. */
+    struct entry entry;   /* Points into the buffer that was read into. */
+    struct chain chain;   /* Behind this entry. */
+    uint64_t revision;    /* First one of the entry. */
+    uint32_t operations;  /* How many it took. */
+    bool is_purged;       /* The body is gone; header and chain still verify. */
+    bool lacks_body_hash; /* The header has zeros in its place; see read_group(). */
 };
 
 /* Where the kept entries begin. Entries before it can be put back while its chain is known: they
@@ -122,9 +123,18 @@ struct archive_scrub {
     char repaired[128]; /* What the last step found damaged and replaced or dropped, or "". */
 };
 
+/* The progress of an erasure. Zeroes start one. */
+struct archive_erasure {
+    uint32_t phase;
+    uint64_t segment; /* The newest segment that existed at the start. */
+    uint64_t next;    /* An entry or a page, depending on the phase. */
+    bool is_done;
+};
+
 typedef enum err (*archive_entry_fn)(void *data, const struct archive_entry *entry);
 
 struct archive;
+struct archive_export;
 
 struct archive_ops {
     /* Opens or makes the archive under `dir`. ERR_CORRUPT says in `error` what to do. */
@@ -160,8 +170,8 @@ struct archive_ops {
         archive_entry_fn on_entry, void *data);
 
     /* R. The same for all entries that are stored together with the one at `index`, so that who
-     * comes back to them need not have them unpacked again; without their chain values. None
-     * where it is not archived. NULL: read() takes no longer. */
+     * comes back to them need not have them unpacked again; without their chain values, and
+     * possibly without body hashes. None where it is not archived. NULL: read() takes no longer. */
     enum err (*read_group)(
         struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
 
@@ -199,17 +209,19 @@ struct archive_ops {
      * may replay it or a backup may read it: try again. */
     enum err (*purge_body)(struct archive *archive, uint64_t index);
 
-    /* W. Write everything anew, so that nothing is left in the files of what was removed, and drop
-     * from the shelf what can be made again. Others wait. ERR_TOO_BIG where it would take long,
-     * ERR_BUSY while an image or a backup is being written. */
-    enum err (*rewrite)(struct archive *archive);
-
+    /* W. One bounded step of overwriting what deleted records have left in the files. It also drops
+     * the historical snapshots that can be rebuilt. Other writes may happen between the steps, and
+     * a failed step may be repeated. ERR_BUSY while a Raft snapshot or a backup is being written.
+     */
+    enum err (*erase)(struct archive *archive, struct archive_erasure *erasure);
     /* W. Drop entries before `index` (bounded work per call; `out_done` false: call again). */
     enum err (*trim)(struct archive *archive, uint64_t index, bool *out_done);
 
     /* W. Pack the next thousand entries or so that are not yet and lie before or at `last`, which
      * nobody writes any more: they take a fraction of the disk. `out_done`: there are none. */
     enum err (*bundle)(struct archive *archive, uint64_t last, bool *out_done);
+    /* W. Store new bundles by column until the archive is closed. Needs cluster level 10. */
+    void (*enable_columns)(struct archive *archive);
 
     /* Images. W: begin makes a new, invisible one (an unfinished one is dropped); chunks follow in
      * order; commit makes it the current one and drops the one before. Installing an image from a
@@ -269,6 +281,11 @@ struct archive_ops {
     enum err (*stat)(struct archive *archive, struct archive_stat *out_stat);
     /* R. Write a consistent copy to `path` while serving. */
     enum err (*backup)(struct archive *archive, const char *path, struct error *error);
+    /* R. The same copy as a stream (transfer/archive_export.h). NULL: not supported. */
+    enum err (*export_begin)(struct archive *archive, struct archive_export **out_export);
+    enum err (*export_read)(
+        struct archive_export *export, uint8_t *out, size_t size, size_t *out_size);
+    void (*export_end)(struct archive_export **export);
 };
 
 #endif

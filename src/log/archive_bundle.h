@@ -14,6 +14,7 @@
 /* Bundles are small, because reading one entry decompresses all of them. */
 #define ARCHIVE_BUNDLE_ENTRIES 256u      /* A bundle is full at this many entries. */
 #define ARCHIVE_BUNDLE_SIZE (256u << 10) /* It is also full at this uncompressed size. */
+#define ARCHIVE_BUNDLE_COLUMNAR 3u       /* Both limits are this many times higher by column. */
 
 /* Whether the archive record of a group of entries is a compressed bundle. */
 bool archive_bundle_is_one(struct bytes record);
@@ -23,8 +24,8 @@ bool archive_bundle_is_one(struct bytes record);
 uint32_t archive_bundle_peek(struct bytes record);
 
 /* Compress the entries of the non-empty `run`, and append the record to `out`. `head` gives their
- * first index, revisions and preceding chain hash; its `place` is unused. ERR_TOO_BIG,
- * ERR_NO_MEMORY. */
+ * first index, revisions and preceding chain hash; its `place` is unused. With `is_columnar`, they
+ * are stored by column if possible. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err archive_bundle_encode(
     const struct archive_reference *head, const struct run *run, struct buffer *out);
 

@@ -16,18 +16,16 @@
 #include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_shelf.h"
 #include "log/archive_lmdb_tree.h"
+#include "log/erasure/archive_erasure.h"
 #include "log/repair/archive_repair.h"
 #include "log/repair/lmdb_check.h"
+#include "log/transfer/archive_export.h"
 
 #define PATH_SIZE 4096
 #define TABLES 8
 #define READERS_MAX 16
 #define LOCK_FILE_SIZE 8192 /* More than the table of so many readers takes. */
 #define SCRATCH_MAX (16u << 20)
-#define KEY_MAX 512          /* More than LMDB's keys have. */
-#define COPY_SIZE (8u << 20) /* Bytes in a transaction of a copy. */
-/* It takes some seconds, in which the journal must have room for what is written. */
-#define REWRITE_MAX (2ull << 30)
 
 /* -- Opening --------------------------------------------------------------------------------- */
 
@@ -474,7 +472,7 @@ static enum err archive_lmdb_backup(struct archive *archive, const char *path, s
 
     gate_enter(archive->backups); /* Before the copy: whatever it refers to stays. */
     gate_enter(archive->gate);
-    code = archive->mdb == NULL ? EIO : mdb_env_copy2(archive->mdb, path, MDB_CP_COMPACT);
+    code = mdb_env_copy2(archive->mdb, path, MDB_CP_COMPACT);
     gate_leave(archive->gate);
     err = code == 0 ? make_whole(archive, path) : archive_lmdb_err(code);
     gate_leave(archive->backups);
@@ -489,85 +487,11 @@ static enum err archive_lmdb_backup(struct archive *archive, const char *path, s
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", path, err_text(err));
 }
 
-/* -- Writing it anew ------------------------------------------------------------------------- */
-
-struct copying {
-    const struct archive *source;
-    struct archive *copy;
-    size_t table;
-    uint64_t image_serial;
-    MDB_txn *from;
-    uint8_t next[KEY_MAX + 1]; /* The first key that is left. */
-    size_t next_size;
-    uint8_t reached[KEY_MAX + 1]; /* The same, once the transaction under way is there. */
-    size_t reached_size;
-    bool is_done;
-};
-
-/* Chunks of older images wait there to be deleted. */
-static bool is_old_chunk(const struct copying *copying, MDB_val key)
-{
-    return table_of(copying->source, copying->table) == copying->source->images &&
-           key.mv_size >= 8 && bytes_get_key_u64(key.mv_data) != copying->image_serial;
-}
-
-static enum err copy_records(struct archive *archive, MDB_txn *txn, void *data)
-{
-    struct copying *copying = data;
-    MDB_dbi table = table_of(archive, copying->table);
-    MDB_cursor *cursor = NULL;
-    MDB_val key = {.mv_size = copying->next_size, .mv_data = copying->next};
-    MDB_val value = {0};
-    size_t size = 0;
-    int code = mdb_cursor_open(copying->from, table_of(copying->source, copying->table), &cursor);
-
-    if (code != 0) {
-        return archive_lmdb_err(code);
-    }
-    code = mdb_cursor_get(cursor, &key, &value, copying->next_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
-    while (code == 0 && size < COPY_SIZE && key.mv_size < KEY_MAX) {
-        if (!is_old_chunk(copying, key)) {
-            code = mdb_put(txn, table, &key, &value, MDB_APPEND);
-            archive->is_map_full = archive->is_map_full || code == MDB_MAP_FULL;
-        }
-        size += key.mv_size + value.mv_size;
-        memcpy(copying->reached, key.mv_data, key.mv_size);
-        copying->reached[key.mv_size] = 0; /* What sorts right behind it. */
-        copying->reached_size = key.mv_size + 1;
-        code = code == 0 ? mdb_cursor_get(cursor, &key, &value, MDB_NEXT) : code;
-    }
-    mdb_cursor_close(cursor);
-    copying->is_done = code == MDB_NOTFOUND;
-    return copying->is_done ? ERR_OK : archive_lmdb_err(code);
-}
-
-static enum err copy_tables(struct archive *archive, MDB_txn *txn, void *data)
-{
-    struct copying *copying = data;
-    struct archive_state state;
-    enum err err = archive_state_get(archive, txn, &state);
-
-    copying->from = txn;
-    copying->image_serial = state.image_serial;
-    for (copying->table = 0; err == ERR_OK && copying->table < TABLES; copying->table++) {
-        copying->is_done = false;
-        copying->next_size = 0;
-        while (err == ERR_OK && !copying->is_done) {
-            err = archive_lmdb_write(copying->copy, copy_records, copying);
-            memcpy(copying->next, copying->reached, copying->reached_size);
-            copying->next_size = copying->reached_size;
-        }
-    }
-    return err;
-}
-
-/* A whole copy without anything else in its pages, at `path`. */
-static enum err write_copy(struct archive *archive, const char *path)
+enum err archive_lmdb_create_copy(struct env *env, const char *path, struct archive **out_archive)
 {
     AUTO(archive_lmdb_close) struct archive *copy = NULL;
-    struct copying copying = {0};
     bool is_read_only = false;
-    enum err err = create(archive->env, archive->dir, path, &copy);
+    enum err err = create(env, "", path, &copy);
 
     if (err == ERR_OK) {
         err = open_environment(copy, MDB_NOLOCK | MDB_NOSYNC, ARCHIVE_LMDB_MAP_SIZE);
@@ -576,95 +500,9 @@ static enum err write_copy(struct archive *archive, const char *path)
         err = archive_lmdb_write(copy, make_tables, &is_read_only);
     }
     if (err == ERR_OK) {
-        copying.source = archive;
-        copying.copy = copy;
-        err = archive_lmdb_read(archive, copy_tables, &copying);
+        *out_archive = copy;
+        copy = NULL;
     }
-    return err == ERR_OK ? archive_lmdb_err(mdb_env_sync(copy->mdb, 1)) : err;
-}
-
-/* Nobody is inside. Whatever lies at the archive's path then is opened. */
-static enum err reopen(struct archive *archive)
-{
-    bool is_read_only = false;
-    MDB_txn *txn = NULL;
-    int code = mdb_env_create(&archive->mdb);
-    enum err err = archive_lmdb_err(code);
-
-    if (err == ERR_OK) {
-        err = open_environment(archive, 0, ARCHIVE_LMDB_MAP_SIZE);
-    }
-    if (err == ERR_OK) {
-        err = archive_lmdb_err(mdb_txn_begin(archive->mdb, NULL, 0, &txn));
-    }
-    if (err == ERR_OK) {
-        err = open_tables(archive, txn, &is_read_only);
-        if (err == ERR_OK) {
-            err = archive_lmdb_err(mdb_txn_commit(txn));
-        } else {
-            mdb_txn_abort(txn);
-        }
-    }
-    if (err != ERR_OK && archive->mdb != NULL) {
-        mdb_env_close(archive->mdb);
-        archive->mdb = NULL; /* From now on every call fails with ERR_IO. */
-    }
-    return err == ERR_OK ? ERR_OK : ERR_IO;
-}
-
-static enum err swap(struct archive *archive, const char *path)
-{
-    enum err err;
-    enum err opened;
-
-    gate_close(archive->gate);
-    mdb_env_close(archive->mdb);
-    archive->mdb = NULL;
-    archive->uncached = 0;
-    err = env_path_rename(archive->env, path, archive->path);
-    opened = reopen(archive);
-    gate_open(archive->gate);
-    if (err == ERR_OK) {
-        err = env_dir_sync(archive->env, archive->dir);
-    }
-    return opened == ERR_OK ? err : opened;
-}
-
-static enum err archive_lmdb_rewrite(struct archive *archive)
-{
-    struct archive_stat stat = {0};
-    char path[PATH_SIZE];
-    int size = snprintf(path, sizeof path, "%s/backup-anew.tmp", archive->dir);
-    enum err err = archive_lmdb_stat(archive, &stat);
-
-    if (err != ERR_OK || archive->building.is_open || size >= (int)sizeof path) {
-        return err != ERR_OK ? err : ERR_BUSY;
-    }
-    if (stat.used_bytes > REWRITE_MAX) {
-        return ERR_TOO_BIG;
-    }
-    err = env_path_check_room(archive->env, archive->dir, 2 * stat.used_bytes, NULL);
-    if (err == ERR_OK && !gate_try_close(archive->backups)) {
-        return ERR_BUSY;
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    gate_open(archive->backups);
-    /* Records of the journal that were copied lie in tomes as well, beside others. */
-    err = archive_lmdb_take_in_all(archive);
-    archive_lmdb_tome_sweep(archive);
-    if (err == ERR_OK) {
-        err = archive_lmdb_shelf_thin(archive, stat.index_first);
-    }
-    (void)!env_path_remove(archive->env, path);
-    if (err == ERR_OK) {
-        err = write_copy(archive, path);
-    }
-    if (err == ERR_OK) {
-        return swap(archive, path);
-    }
-    (void)!env_path_remove(archive->env, path);
     return err;
 }
 
@@ -686,9 +524,10 @@ const struct archive_ops archive_lmdb_ops = {
     .read_group = archive_lmdb_read_group,
     .find_revision = archive_lmdb_find_revision,
     .purge_body = archive_lmdb_purge_body,
-    .rewrite = archive_lmdb_rewrite,
+    .erase = archive_erasure_step,
     .trim = archive_lmdb_trim,
     .bundle = archive_lmdb_bundle,
+    .enable_columns = archive_lmdb_enable_columns,
     .image_begin = archive_lmdb_image_begin,
     .image_append = archive_lmdb_image_append,
     .image_commit = archive_lmdb_image_commit,
@@ -707,4 +546,7 @@ const struct archive_ops archive_lmdb_ops = {
     .tree_leaves = archive_lmdb_tree_leaves,
     .stat = archive_lmdb_stat,
     .backup = archive_lmdb_backup,
+    .export_begin = archive_export_begin,
+    .export_read = archive_export_read,
+    .export_end = archive_export_end,
 };

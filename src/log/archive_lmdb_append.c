@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_append.h"
 
+#include "base/auto.h"
+#include "log/archive_bundle.h"
 #include "log/archive_lmdb_tome.h"
 #include "log/proof.h"
 
@@ -52,6 +54,25 @@ enum err archive_lmdb_put_group(
     }
     return err == ERR_OK && revision_end > revision
                ? archive_lmdb_put_revision(archive, txn, revision, group->first_index)
+               : err;
+}
+
+enum err archive_lmdb_put_bundle(struct archive *archive, MDB_txn *txn, struct archive_state *state,
+    struct archive_reference head, const struct run *run)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = 2 * (size_t)RUN_SIZE_MAX};
+    struct archive_key key = archive_key_of(head.first_index);
+    enum err err;
+
+    head.is_columnar = archive->writes_columns;
+    state->has_columns |= head.is_columnar;
+    err = archive_bundle_encode(&head, run, &record);
+    if (err == ERR_OK) {
+        err = archive_lmdb_put(
+            archive, txn, archive->headers, archive_key_val(&key), buffer_bytes(&record));
+    }
+    return err == ERR_OK && head.revision_end > head.revision
+               ? archive_lmdb_put_revision(archive, txn, head.revision, head.first_index)
                : err;
 }
 
@@ -305,6 +326,24 @@ struct prepend {
     struct archive_floor floor;
 };
 
+/* Fetched history is compressed at once: the file would not shrink if that happened later. */
+static enum err put_fetched(struct archive *archive, MDB_txn *txn, struct archive_state *state,
+    const struct prepend *prepend)
+{
+    const struct archive_piece *piece = prepend->piece;
+    const struct archive_reference head = {.first_index = prepend->floor.index,
+        .revision = prepend->floor.revision,
+        .revision_end = state->floor_revision,
+        .before = *prepend->before};
+    bool is_large =
+        piece->count >= ARCHIVE_BUNDLE_ENTRIES ||
+        run_packed(piece->run, piece->position, piece->count).size >= ARCHIVE_BUNDLE_SIZE / 2;
+
+    return is_large && piece->count == run_count(piece->run)
+               ? archive_lmdb_put_bundle(archive, txn, state, head, piece->run)
+               : archive_lmdb_put_old(archive, txn, piece, &prepend->floor);
+}
+
 static enum err prepend_piece(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct prepend *prepend = data;
@@ -321,7 +360,7 @@ static enum err prepend_piece(struct archive *archive, MDB_txn *txn, void *data)
     if (err != ERR_OK) {
         return err;
     }
-    err = archive_lmdb_put_old(archive, txn, prepend->piece, &prepend->floor);
+    err = put_fetched(archive, txn, &state, prepend);
     if (err == ERR_OK) {
         state.floor_index = prepend->floor.index;
         state.floor_revision = prepend->floor.revision;

@@ -18,6 +18,10 @@ MUST_USE enum err archive_lmdb_append(struct archive *archive, const struct arch
 MUST_USE enum err archive_lmdb_put_group(
     struct archive *archive, MDB_txn *txn, uint64_t revision, uint64_t revision_end);
 
+/* Write `run` as one bundle. The caller stores `state` afterwards. */
+MUST_USE enum err archive_lmdb_put_bundle(struct archive *archive, MDB_txn *txn,
+    struct archive_state *state, struct archive_reference head, const struct run *run);
+
 /* Note where the group is that takes the revisions from this one on. */
 MUST_USE enum err archive_lmdb_put_revision(
     struct archive *archive, MDB_txn *txn, uint64_t revision, uint64_t first_index);

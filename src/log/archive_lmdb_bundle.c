@@ -21,12 +21,19 @@ struct bundling {
     struct archive_reader reader;
     struct run *run;
     struct archive_reference head;
+    uint64_t chain_index; /* The last entry that was added, or 0, */
+    struct chain chain;   /* and the hash chain value after it. */
 };
 
 static void bundling_deinit(struct bundling *bundling)
 {
     archive_reader_deinit(&bundling->reader);
     run_unref(&bundling->run);
+}
+
+static size_t scale(const struct archive *archive)
+{
+    return archive->writes_columns ? ARCHIVE_BUNDLE_COLUMNAR : 1;
 }
 
 /* Get the hash chain value after the retained entry at `index`. */
@@ -58,7 +65,7 @@ static enum err find_first(struct archive *archive, MDB_txn *txn, const struct a
     bundling->floor = state->floor_index;
     for (int i = 0; err == ERR_OK && i < SKIPPED_MAX; i++) {
         if (bundling->next > bundling->last ||
-            bundling->last - bundling->next + 1 < ARCHIVE_BUNDLE_ENTRIES) {
+            bundling->last - bundling->next + 1 < scale(archive) * ARCHIVE_BUNDLE_ENTRIES) {
             bundling->is_done = true;
             return ERR_NOT_FOUND;
         }
@@ -144,6 +151,8 @@ static enum err add_group(
     }
     while (err == ERR_OK && archive_view_next(&view, &entry)) {
         err = run_append(bundling->run, &entry.entry);
+        bundling->chain_index = entry.index;
+        bundling->chain = entry.chain;
     }
     if (err != ERR_OK || archive_view_is_cut(&view)) {
         return err != ERR_OK ? err : ERR_CORRUPT;
@@ -152,29 +161,10 @@ static enum err add_group(
     return delete_group(archive, txn, state, &view);
 }
 
-static enum err put_bundle(struct archive *archive, MDB_txn *txn, const struct bundling *bundling)
+static bool is_full(const struct archive *archive, const struct run *run)
 {
-    AUTO(buffer_deinit) struct buffer record = {.size_max = 2 * (size_t)RUN_SIZE_MAX};
-    const struct archive_reference *head = &bundling->head;
-    struct archive_key key = archive_key_of(head->first_index);
-    enum err err = archive_bundle_encode(head, bundling->run, &record);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_lmdb_put(
-        archive, txn, archive->headers, archive_key_val(&key), buffer_bytes(&record));
-    if (err != ERR_OK) {
-        return err;
-    }
-    return head->revision_end > head->revision
-               ? archive_lmdb_put_revision(archive, txn, head->revision, head->first_index)
-               : ERR_OK;
-}
-
-static bool is_full(const struct run *run)
-{
-    return run_count(run) >= ARCHIVE_BUNDLE_ENTRIES || run_size(run) >= ARCHIVE_BUNDLE_SIZE;
+    return run_count(run) >= scale(archive) * ARCHIVE_BUNDLE_ENTRIES ||
+           run_size(run) >= scale(archive) * ARCHIVE_BUNDLE_SIZE;
 }
 
 static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundling *bundling)
@@ -196,11 +186,13 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundli
     if (bundling->run == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (bundling->next > 1) {
+    if (bundling->next == bundling->chain_index + 1) {
+        bundling->head.before = bundling->chain;
+    } else if (bundling->next > 1) {
         err =
             find_chain(archive, txn, bundling->next - 1, &bundling->reader, &bundling->head.before);
     }
-    while (err == ERR_OK && !is_full(bundling->run)) {
+    while (err == ERR_OK && !is_full(archive, bundling->run)) {
         err = add_group(archive, txn, &state, bundling);
     }
     if (err == ERR_NOT_FOUND && run_count(bundling->run) > 0) {
@@ -209,7 +201,7 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundli
     if (err != ERR_OK) {
         return err;
     }
-    err = put_bundle(archive, txn, bundling);
+    err = archive_lmdb_put_bundle(archive, txn, &state, bundling->head, bundling->run);
     if (err != ERR_OK) {
         return err;
     }
@@ -247,4 +239,9 @@ enum err archive_lmdb_bundle(struct archive *archive, uint64_t last, bool *out_d
         archive_lmdb_tome_sweep(archive);
     }
     return err;
+}
+
+void archive_lmdb_enable_columns(struct archive *archive)
+{
+    archive->writes_columns = true;
 }

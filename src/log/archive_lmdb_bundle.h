@@ -11,4 +11,6 @@
 
 MUST_USE enum err archive_lmdb_bundle(struct archive *archive, uint64_t last, bool *out_done);
 
+void archive_lmdb_enable_columns(struct archive *archive);
+
 #endif

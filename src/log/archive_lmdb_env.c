@@ -13,6 +13,7 @@
 /* Either, and no longer to be opened by version 0.1.0: it would pass over entries that it cannot
  * read. */
 #define FORMAT_LEVELS 3
+#define FORMAT_COLUMNS 4 /* Earlier versions would take a columnar bundle for damage. */
 #define RETRIES_MAX 16
 #define PATH_SIZE 4096
 #define PROBE_SIZE (1u << 20) /* More than LMDB writes at once. */
@@ -74,6 +75,7 @@ static enum err grow(struct archive *archive, bool is_ours)
     int code;
 
     gate_close(archive->gate);
+    archive->remaps++;
     code = mdb_env_info(archive->mdb, &info);
     if (code == 0) {
         code = mdb_env_set_mapsize(archive->mdb, is_ours ? 2 * info.me_mapsize : 0);
@@ -90,10 +92,6 @@ static enum err attempt(
     enum err err;
 
     gate_enter(archive->gate);
-    if (archive->mdb == NULL) {
-        gate_leave(archive->gate);
-        return ERR_IO;
-    }
     *out_code = mdb_txn_begin(archive->mdb, NULL, flags, &txn);
     if (*out_code != 0) {
         gate_leave(archive->gate);
@@ -192,6 +190,18 @@ void archive_lmdb_uncache(struct archive *archive)
             POSIX_FADV_DONTNEED); /* A wish. */
     }
     archive->uncached = end;
+}
+
+bool archive_lmdb_exclude_backups(struct archive *archive)
+{
+    if (!gate_try_close(archive->backups)) {
+        return false;
+    }
+    if (beacon_see(&archive->exports) > 0) {
+        gate_open(archive->backups);
+        return false;
+    }
+    return true;
 }
 
 struct archive_key archive_key_of(uint64_t number)
@@ -303,7 +313,7 @@ enum err archive_state_put(struct archive *archive, MDB_txn *txn, const struct a
 {
     uint8_t bytes[STATE_TOMES_SIZE] = {0};
 
-    bytes_put_u32(bytes + STATE_FORMAT_AT, FORMAT_LEVELS);
+    bytes_put_u32(bytes + STATE_FORMAT_AT, state->has_columns ? FORMAT_COLUMNS : FORMAT_LEVELS);
     bytes_put_u64(bytes + STATE_INDEX_AT, state->mark.index);
     bytes_put_u64(bytes + STATE_TERM_AT, state->mark.term);
     bytes_put_u64(bytes + STATE_REVISION_AT, state->mark.revision_next);
@@ -332,7 +342,7 @@ enum err archive_state_get(struct archive *archive, MDB_txn *txn, struct archive
         return ERR_CORRUPT;
     }
     format = bytes_get_u32(content.base + STATE_FORMAT_AT);
-    if (format < FORMAT || format > FORMAT_LEVELS) {
+    if (format < FORMAT || format > FORMAT_COLUMNS) {
         return ERR_VERSION;
     }
     if (content.size != (format == FORMAT ? STATE_SIZE : STATE_TOMES_SIZE)) {
@@ -349,6 +359,7 @@ enum err archive_state_get(struct archive *archive, MDB_txn *txn, struct archive
         .journal.checksum = bytes_get_u64(content.base + STATE_CHECKSUM_AT),
         .image_serial = bytes_get_u64(content.base + STATE_SERIAL_AT),
         .image_serial_next = bytes_get_u64(content.base + STATE_SERIAL_NEXT_AT),
+        .has_columns = format == FORMAT_COLUMNS,
         .tomes_size = format == FORMAT ? 0 : bytes_get_u64(content.base + STATE_TOMES_AT),
     };
     memcpy(out_state->mark.chain.hash, content.base + STATE_CHAIN_AT,

@@ -45,6 +45,9 @@ struct archive {
     uint64_t tree_floor;    /* while the floor is not before this entry. */
     uint64_t bundled_next;  /* Archive worker: what stands before it is packed */
     uint64_t bundled_floor; /* while the floor is not before this entry. */
+    bool writes_columns;    /* Archive worker: see enable_columns(). */
+    uint64_t remaps;        /* How often the map has grown. Guarded by `gate`. */
+    struct beacon exports;  /* Streamed backups in progress. They begin inside `backups`. */
     struct gate *gate;
     bool is_map_full; /* Archive worker: the last write found it so. */
     struct archive_group group;
@@ -65,6 +68,7 @@ struct archive_state {
     uint64_t image_serial; /* Of the current image's chunks; 0 for none. */
     uint64_t image_serial_next;
     uint64_t tomes_size; /* Bytes of all tomes' files. */
+    bool has_columns;    /* A bundle may be stored by column. */
 };
 
 typedef enum err (*archive_txn_fn)(struct archive *archive, MDB_txn *txn, void *data);
@@ -76,6 +80,14 @@ MUST_USE enum err archive_lmdb_read(struct archive *archive, archive_txn_fn fn, 
 
 /* Take what the last commits added to the file out of the page cache. */
 void archive_lmdb_uncache(struct archive *archive);
+
+/* Close the gate `backups`, unless a backup is in progress. The caller opens it again. */
+MUST_USE bool archive_lmdb_exclude_backups(struct archive *archive);
+
+/* Open the file `path`, or create it with empty tables. It has no lock file, and its commits
+ * are not flushed (archive_lmdb.c). */
+MUST_USE enum err archive_lmdb_create_copy(
+    struct env *env, const char *path, struct archive **out_archive);
 
 /* Translate a code of LMDB. */
 enum err archive_lmdb_err(int code);

@@ -105,7 +105,7 @@ static enum err finish_wipe(struct archive *archive)
     if (err != ERR_OK || wipe.size == 0) {
         return err;
     }
-    if (!gate_try_close(archive->backups)) {
+    if (!archive_lmdb_exclude_backups(archive)) {
         return ERR_BUSY;
     }
     err = archive_lmdb_tome_wipe(archive, &wipe.place, wipe.offset, wipe.size);
@@ -171,6 +171,7 @@ static enum err take_in(struct archive *archive, MDB_txn *txn, struct archive_st
 }
 
 struct taking {
+    uint64_t last;    /* Newer segments stay. */
     uint64_t next;    /* First index of the group to be looked at. */
     uint64_t reached; /* By the transaction under way. */
     bool is_done;
@@ -214,6 +215,9 @@ static enum err take_in_some(struct archive *archive, MDB_txn *txn, void *data)
 
     for (int i = 0; err == ERR_OK && i < TAKE_REFERENCES; i++) {
         err = find_reference(archive, txn, next, &reference);
+        if (err == ERR_OK && reference.place.tome > taking->last) {
+            err = ERR_NOT_FOUND;
+        }
         if (err == ERR_OK) {
             err = archive_lmdb_tome_read(archive, &reference.place, &taking->reader, &payload);
         }
@@ -225,7 +229,8 @@ static enum err take_in_some(struct archive *archive, MDB_txn *txn, void *data)
     taking->reached = next;
     taking->is_done = err == ERR_NOT_FOUND;
     if (taking->is_done) {
-        err = archive_lmdb_tome_drop(archive, txn, &state); /* A wipe may have counted as one. */
+        /* A wipe may have counted as one. */
+        err = archive_lmdb_tome_drop_to(archive, txn, &state, taking->last);
     }
     if (err == ERR_OK) {
         err = archive_state_put(archive, txn, &state);
@@ -233,17 +238,40 @@ static enum err take_in_some(struct archive *archive, MDB_txn *txn, void *data)
     return err;
 }
 
-enum err archive_lmdb_take_in_all(struct archive *archive)
+static enum err take_in_step(struct archive *archive, uint64_t last, uint64_t *next)
 {
-    struct taking taking = {0};
-    enum err err = ERR_OK;
+    struct taking taking = {.last = last, .next = *next};
+    enum err err = archive_lmdb_write(archive, take_in_some, &taking);
 
-    while (err == ERR_OK && !taking.is_done) {
-        err = archive_lmdb_write(archive, take_in_some, &taking);
-        taking.next = taking.reached;
+    if (err == ERR_OK) {
+        *next = taking.is_done ? 0 : taking.reached;
     }
     archive_reader_deinit(&taking.reader);
     return err;
+}
+
+enum err archive_lmdb_take_in_all(struct archive *archive)
+{
+    uint64_t next = 0;
+    enum err err;
+
+    do {
+        err = take_in_step(archive, UINT64_MAX, &next);
+    } while (err == ERR_OK && next != 0);
+    return err;
+}
+
+enum err archive_lmdb_take_in_step(struct archive *archive, uint64_t last, uint64_t *next)
+{
+    enum err err = finish_wipe(archive);
+
+    return err == ERR_OK ? take_in_step(archive, last, next) : err;
+}
+
+enum err archive_lmdb_take_in_payload(struct archive *archive, MDB_txn *txn,
+    const struct archive_reference *reference, struct bytes payload)
+{
+    return take_apart(archive, txn, reference, payload, 0);
 }
 
 /* -- Purging --------------------------------------------------------------------------------- */

@@ -245,6 +245,12 @@ enum err archive_lmdb_tome_release(struct archive *archive, MDB_txn *txn,
 
 enum err archive_lmdb_tome_drop(struct archive *archive, MDB_txn *txn, struct archive_state *state)
 {
+    return archive_lmdb_tome_drop_to(archive, txn, state, UINT64_MAX);
+}
+
+enum err archive_lmdb_tome_drop_to(
+    struct archive *archive, MDB_txn *txn, struct archive_state *state, uint64_t last)
+{
     MDB_cursor *cursor = NULL;
     struct archive_key first = archive_key_of(ARCHIVE_META_TOMES);
     MDB_val key = archive_key_val(&first);
@@ -255,16 +261,23 @@ enum err archive_lmdb_tome_drop(struct archive *archive, MDB_txn *txn, struct ar
         return archive_lmdb_err(code);
     }
     code = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    state->tomes_size = 0;
     while (code == 0) {
-        code = mdb_cursor_del(cursor, 0);
-        archive->has_dropped = true;
+        uint64_t number = bytes_get_key_u64(key.mv_data) & ~ARCHIVE_META_TOMES;
+        struct tome tome = {0};
+
+        if (number <= last) {
+            code = mdb_cursor_del(cursor, 0);
+            archive->has_dropped = true;
+        } else if (get_tome(archive, txn, number, &tome) == ERR_OK) {
+            state->tomes_size += tome.size;
+        }
         if (code == 0) {
             code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT); /* The one behind it. */
         }
     }
     mdb_cursor_close(cursor);
     archive->is_map_full = archive->is_map_full || code == MDB_MAP_FULL;
-    state->tomes_size = 0;
     first = archive_key_of(ARCHIVE_META_WIPE); /* Nothing is left to be wiped. */
     return code == MDB_NOTFOUND
                ? archive_lmdb_delete(archive, txn, archive->meta, archive_key_val(&first))
@@ -310,7 +323,7 @@ enum err archive_lmdb_take_slot(
         return err;
     }
     if (!look.is_known) {
-        if (gate_try_close(archive->backups)) {
+        if (archive_lmdb_exclude_backups(archive)) {
             gate_open(archive->backups);
             if (archive->has_dropped) {
                 archive_lmdb_tome_sweep(archive);
@@ -363,7 +376,7 @@ static void sweep_name(void *data, const char *name)
 
 void archive_lmdb_tome_sweep(struct archive *archive)
 {
-    if (gate_try_close(archive->backups)) {
+    if (archive_lmdb_exclude_backups(archive)) {
         archive->has_dropped =
             env_dir_list(archive->env, archive->dir, sweep_name, archive) != ERR_OK;
         gate_open(archive->backups);

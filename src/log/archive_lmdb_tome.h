@@ -36,6 +36,10 @@ MUST_USE enum err archive_lmdb_tome_release(struct archive *archive, MDB_txn *tx
 MUST_USE enum err archive_lmdb_tome_drop(
     struct archive *archive, MDB_txn *txn, struct archive_state *state);
 
+/* The same for the segments up to number `last`. No wipe may be pending in a newer one. */
+MUST_USE enum err archive_lmdb_tome_drop_to(
+    struct archive *archive, MDB_txn *txn, struct archive_state *state, uint64_t last);
+
 MUST_USE enum err archive_lmdb_take_slot(
     struct archive *archive, uint32_t slot, uint64_t tome, bool *out_taken);
 

@@ -3,6 +3,7 @@
 
 #include <xxhash.h>
 
+#include "log/columns/entry_columns.h"
 #include "log/entry.h"
 #include "log/journal_record.h"
 
@@ -100,6 +101,7 @@ void archive_tome_view_open(
         .index = reference->first_index,
         .end = reference->first_index + reference->count,
         .chain = reference->before,
+        .omits_hashes = reference->is_columnar,
         .revision = reference->revision,
     };
 }
@@ -140,6 +142,20 @@ static bool find_run(struct archive_tome_view *view)
     return view->index < view->packed_end;
 }
 
+/* In a valid header, the number of operations precedes the body hash. It takes one byte unless the
+ * prefix of a longer integer comes before that. */
+static bool peek_operations(struct bytes header, uint32_t *out_operations)
+{
+    const uint8_t *last;
+
+    if (header.size < 2 * ENTRY_HASH_SIZE) {
+        return false;
+    }
+    last = header.base + header.size - ENTRY_HASH_SIZE - 3;
+    *out_operations = *last;
+    return *last < 0x80 && last[-2] != 0xcd && last[-4] != 0xce;
+}
+
 bool archive_tome_view_next(struct archive_tome_view *view, struct archive_entry *out_entry)
 {
     struct archive_entry entry = {.index = view->index, .revision = view->revision};
@@ -149,10 +165,19 @@ bool archive_tome_view_next(struct archive_tome_view *view, struct archive_entry
         return false;
     }
     if (entry.entry.type == ENTRY_COMMAND) {
-        if (entry_header_operations(entry.entry.header, &entry.operations) != ERR_OK) {
+        bool is_valid = view->omits_hashes && entry.entry.body.size > 0; /* Its encoder checked. */
+
+        if (!(is_valid && peek_operations(entry.entry.header, &entry.operations)) &&
+            entry_header_operations(entry.entry.header, &entry.operations) != ERR_OK) {
             return false;
         }
         entry.is_purged = entry.entry.body.size == 0; /* A whole one has its salt. */
+    }
+    if (view->omits_hashes && entry_columns_omits_hash(&entry.entry)) {
+        entry.lacks_body_hash = view->leaves_chain;
+        if (!entry.lacks_body_hash) {
+            run_restore_body_hash(&entry.entry);
+        }
     }
     if (!view->leaves_chain) {
         chain_step(&view->chain, &entry.entry);

@@ -24,6 +24,7 @@ struct archive_reference {
     uint64_t revision_end; /* The one behind their last. */
     struct chain before;   /* Chain value behind the entry before the first. */
     struct journal_place place;
+    bool is_columnar; /* They are in a bundle that omits body hashes. */
 };
 
 #define ARCHIVE_REFERENCE_SIZE 112
@@ -47,6 +48,7 @@ struct archive_tome_view {
     uint64_t packed_end; /* Where a later run takes over, or this one ends. */
     struct chain chain;
     bool leaves_chain; /* May be set: nobody will look at it, and it is not worked out. */
+    bool omits_hashes; /* Unless `leaves_chain` is set, they are restored in the payload. */
     uint64_t revision;
 };
 

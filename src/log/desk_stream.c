@@ -135,7 +135,7 @@ const struct call_ops desk_entries_ops = {.size = sizeof(struct entries_call),
 
 /* -- Backup ------------------------------------------------------------------------------------ */
 
-enum { BACKUP_CHUNK = 256 << 10, BACKUP_WAIT_MS = 30000 };
+enum { BACKUP_CHUNK = 256 << 10, BACKUP_WAIT_MS = 30000, BACKUP_STALL_MS = 120000 };
 
 /* The copy of the archive: a file without a name, whose space is given back when it is closed. That
  * takes the longer the larger it is, so the last job of all does it. */
@@ -152,6 +152,9 @@ struct backup_call {
     uint64_t deadline_ms;
     struct backup_copy *copy;
     uint64_t offset;
+    bool is_streamed; /* The records are sent instead of a copy. */
+    const struct archive_ops *ops;
+    struct archive_export *export;
     uint8_t *chunk;
     size_t chunk_size;
     struct error error;
@@ -171,8 +174,10 @@ static enum err read_chunk(
 {
     struct backup_call *backup = LIST_ITEM(job, struct backup_call, job);
 
-    (void)ops;
     (void)archive;
+    if (backup->is_streamed) {
+        return ops->export_read(backup->export, backup->chunk, BACKUP_CHUNK, &backup->chunk_size);
+    }
     return env_file_read(
         backup->copy->file, backup->offset, backup->chunk, BACKUP_CHUNK, &backup->chunk_size);
 }
@@ -196,9 +201,17 @@ static void on_chunk_read(struct store_job *job, enum err result)
 
 static void begin_backup_chunk(struct backup_call *backup)
 {
+    uint64_t now_ms = env_now_ms(backup->call.desk->options.env);
+
     if (desk_is_stalled(&backup->call)) {
+        /* An export delays the erasure of redacted data, and makes the archive grow. */
+        if (backup->is_streamed && now_ms >= backup->deadline_ms) {
+            error_set(&backup->error, ERR_TIMEOUT, "the client has stopped reading the backup");
+            end_backup(backup, ERR_TIMEOUT);
+        }
         return; /* Until advance(). */
     }
+    backup->deadline_ms = now_ms + BACKUP_STALL_MS;
     backup->call.is_pending = true;
     backup->job = (struct store_job){.run = read_chunk, .on_done = on_chunk_read};
     store_submit(backup->call.desk->options.store, &backup->job, false);
@@ -232,6 +245,15 @@ static enum err copy_archive(
     return err;
 }
 
+static enum err export_archive(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    struct backup_call *backup = LIST_ITEM(job, struct backup_call, job);
+
+    backup->ops = ops;
+    return ops->export_begin == NULL ? ERR_MALFORMED : ops->export_begin(archive, &backup->export);
+}
+
 static void on_archive_copied(struct store_job *job, enum err result)
 {
     struct backup_call *backup = LIST_ITEM(job, struct backup_call, job);
@@ -252,11 +274,12 @@ static void advance_backup(struct desk_call *call)
     struct backup_call *backup = LIST_ITEM(call, struct backup_call, call);
     const struct desk_options *options = &call->desk->options;
 
-    if (backup->copy->file != NULL) {
+    if (backup->copy->file != NULL || backup->export != NULL) {
         begin_backup_chunk(backup);
     } else if (store_archived(options->store) >= backup->index) {
         call->is_pending = true;
-        backup->job = (struct store_job){.run = copy_archive, .on_done = on_archive_copied};
+        backup->job = (struct store_job){.run = backup->is_streamed ? export_archive : copy_archive,
+            .on_done = on_archive_copied};
         store_submit(options->store, &backup->job, false);
     } else if (env_now_ms(options->env) >= backup->deadline_ms) {
         error_set(&backup->error, ERR_TIMEOUT,
@@ -273,7 +296,7 @@ static void begin_backup(struct desk_call *call, struct pack_reader *arguments)
     const struct desk_options *options = &call->desk->options;
     uint64_t number;
 
-    pack_read_array_of(arguments, 0);
+    backup->is_streamed = pack_read_array(arguments, 1) == 1 && pack_read_bool(arguments);
     if (pack_reader_end(arguments) != ERR_OK) {
         desk_end_err(call, ERR_MALFORMED);
         return;
@@ -321,6 +344,9 @@ static void release_backup(struct desk_call *call)
             env_file_close(&copy->file);
         }
         free(copy);
+    }
+    if (backup->export != NULL) {
+        backup->ops->export_end(&backup->export);
     }
     free(backup->path);
     free(backup->chunk);

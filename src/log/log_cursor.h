@@ -15,7 +15,7 @@
 #include "log/store.h"
 
 #define LOG_CURSOR_COUNT_MAX 4096
-#define LOG_CURSOR_SIZE_MAX (512u << 10)
+#define LOG_CURSOR_SIZE_MAX (2u << 20)
 
 struct log_cursor;
 

@@ -33,7 +33,7 @@ enum {
 };
 
 #define PIECE_COUNT 1024
-#define PIECE_SIZE (256u << 10) /* About; a single entry may be larger. */
+#define PIECE_SIZE (1u << 20) /* About; a single entry may be larger. */
 
 /* -- Giving ------------------------------------------------------------------------------------ */
 

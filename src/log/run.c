@@ -365,3 +365,10 @@ void run_set_term(struct run *run, uint32_t position, uint64_t term)
         bytes_put_u64(run->slab + run->base + run->offsets[position] + TERM_AT, term);
     }
 }
+
+void run_restore_body_hash(const struct entry *entry)
+{
+    CHECK(entry->header.size >= ENTRY_HASH_SIZE);
+    entry_body_hash(entry->body,
+        (uint8_t *)(uintptr_t)entry->header.base + entry->header.size - ENTRY_HASH_SIZE);
+}

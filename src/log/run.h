@@ -79,4 +79,7 @@ struct bytes run_packed(const struct run *run, uint32_t position, uint32_t count
 /* Write the term that a leader gave to every entry from `position` on. Only unshared. */
 void run_set_term(struct run *run, uint32_t position, uint64_t term);
 
+/* Compute the hash of the body into the end of the header, which must be writable memory. */
+void run_restore_body_hash(const struct entry *entry);
+
 #endif

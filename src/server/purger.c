@@ -19,7 +19,7 @@ enum {
     BATCH_MAX = 64 /* Bodies per job; the archive's other writes wait meanwhile. */
 };
 
-/* In the file: not a body that is to go, but the purge behind which the archive is written anew. */
+/* In the file: not a body that is to go, but the purge behind which the archive is erased. */
 #define CLEANING (1ull << 63)
 
 struct purger {
@@ -41,8 +41,9 @@ struct purger {
     enum err results[BATCH_MAX]; /* Of the first `batch_count`, once the job is done. */
     size_t batch_count;
     uint64_t skipped;  /* Not there yet; 0 for none. */
-    uint64_t cleaning; /* The last purge behind which the archive was not written anew; 0: none. */
-    uint64_t cleaned;  /* The same when the job that does it began. */
+    uint64_t cleaning; /* The last purge behind which the archive was not erased; 0: none. */
+    struct archive_erasure erasure;
+    bool is_outdated;  /* More was deleted since the erasure began, so it starts over. */
     bool is_cleaned;   /* Once already; again when the journal is scrubbed. */
     uint64_t retry_ms; /* Not before this time. */
     void (*on_removed)(void *data); /* NULL: nobody is told. */
@@ -238,6 +239,7 @@ static void on_purged(struct store_job *job, enum err result)
         return;
     }
     forget(purger, removed, count);
+    purger->is_outdated = true;
     if (purger->on_removed != NULL) {
         purger->on_removed(purger->removed_data);
     }
@@ -248,14 +250,13 @@ static void on_purged(struct store_job *job, enum err result)
 
 static enum err clean(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    (void)job;
-    return ops->rewrite(archive);
+    return ops->erase(archive, &LIST_ITEM(job, struct purger, job)->erasure);
 }
 
 /* Until the journal is scrubbed, its files may become the archive's for what else is in them. */
 static void note_cleaned(struct purger *purger)
 {
-    if (purger->cleaning != purger->cleaned) {
+    if (purger->is_outdated) {
         return; /* Another purge came meanwhile. */
     }
     purger->is_cleaned = purger->is_scrubbing;
@@ -270,19 +271,19 @@ static void on_cleaned(struct store_job *job, enum err result)
     struct purger *purger = LIST_ITEM(job, struct purger, job);
 
     purger->is_busy = false;
-    if (result == ERR_OK || result == ERR_TOO_BIG) {
+    if (result == ERR_OK && purger->erasure.is_done) {
         note_cleaned(purger);
-        if (result == ERR_OK && purger->on_removed != NULL) {
+        if (purger->on_removed != NULL) {
             purger->on_removed(purger->removed_data);
         }
-        trace(result == ERR_OK ? TRACE_INFO : TRACE_WARNING, "purger",
-            result == ERR_OK ? "rewrote the archive without the erased data"
-                             : "the archive is too large to rewrite: unused pages may still "
-                               "contain erased data (see docs/history/audit-log.md)");
+        trace(TRACE_INFO, "purger", "overwrote the erased data in the archive");
+    }
+    if (result == ERR_OK) {
         go_on(purger);
     } else if (result != ERR_BUSY) {
         purger->retry_ms = env_now_ms(purger->env) + RETRY_MS;
-        trace(TRACE_WARNING, "purger", "cannot rewrite the archive yet: %s", err_text(result));
+        trace(
+            TRACE_WARNING, "purger", "cannot overwrite the erased data yet: %s", err_text(result));
     }
 }
 
@@ -295,7 +296,10 @@ static void begin_cleaning(
         return;
     }
     if (limit >= purger->cleaning) {
-        purger->cleaned = purger->cleaning;
+        if (purger->is_outdated || purger->erasure.is_done) {
+            purger->erasure = (struct archive_erasure){0};
+            purger->is_outdated = false;
+        }
         purger->is_busy = true;
         purger->job = (struct store_job){.run = clean, .on_done = on_cleaned};
         store_submit(purger->store, &purger->job, true);
@@ -365,7 +369,7 @@ static void go_on(struct purger *purger)
     }
 }
 
-/* The archive may have taken a file of the journal meanwhile, so it is rewritten afterwards. */
+/* The archive may have taken a file of the journal meanwhile, so it is erased again afterwards. */
 static void on_timer_expired(void *data)
 {
     struct purger *purger = data;
@@ -373,6 +377,7 @@ static void on_timer_expired(void *data)
     if (purger->is_scrubbing && !purger->is_busy && store_scrub_step(purger->store)) {
         purger->is_scrubbing = false;
         purger->is_cleaned = false;
+        purger->is_outdated = true;
         trace(TRACE_INFO, "purger", "overwrote the erased data in the journal");
     }
     go_on(purger);
@@ -399,6 +404,7 @@ void purger_clean(struct purger *purger, uint64_t index)
 {
     purger->cleaning = index > purger->cleaning ? index : purger->cleaning;
     purger->is_cleaned = false;
+    purger->is_outdated = true;
     purger->is_scrubbing = true;
     store_scrub_begin(purger->store);
     purger->is_dirty = true;

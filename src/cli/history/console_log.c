@@ -8,8 +8,9 @@
 
 enum {
     ENTRIES_BODIES = 2,
-    BATCH = 256,          /* Entries per request, */
+    BATCH = 4096,         /* Entries per request, */
     BATCH_SIZE = 8 << 20, /* and bytes after which further replies are dropped. */
+    FIRST_BATCH = 256,
     ARGUMENTS_MAX = 64
 };
 
@@ -69,7 +70,7 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
 {
     AUTO(buffer_deinit) struct buffer batch = {.size_max = BATCH_SIZE + REPLY_PAYLOAD_MAX};
     struct entry_counter entry_counter = {.on_entry = on_entry, .data = data, .count = BATCH};
-    uint64_t wanted = BATCH;
+    uint64_t wanted = FIRST_BATCH;
     enum err err = ERR_OK;
 
     while (err == ERR_OK && entry_counter.count > 0 && entries_max > 0) {

@@ -90,8 +90,8 @@ static enum err append_checksum(struct env_file *file, struct backup_checksum *c
     return err == ERR_OK ? env_file_sync(file) : err;
 }
 
-static enum err finish_file(struct env *env, const char *path, const uint8_t key_id[SEAL_ID_SIZE],
-    uint64_t *out_size, struct error *error)
+enum err backup_offline_finish(struct env *env, const char *path,
+    const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error)
 {
     AUTO(env_file_close) struct env_file *file = NULL;
     AUTO(backup_checksum_deinit) struct backup_checksum checksum = {0};
@@ -129,7 +129,7 @@ static enum err build(struct data_log *log, const char *dir, const char *path,
     if (err != ERR_OK) {
         return err;
     }
-    err = finish_file(log->env, copy, key_id, out_size, error);
+    err = backup_offline_finish(log->env, copy, key_id, out_size, error);
     if (err != ERR_OK) {
         return err;
     }

@@ -14,6 +14,7 @@
 #include "history/replay/replay.h"
 #include "history/replay/snapshot_writer.h"
 #include "log/archive_lmdb.h"
+#include "log/erasure/archive_erasure.h"
 #include "log/purge.h"
 #include "security/pki.h"
 
@@ -343,9 +344,9 @@ static enum err erase(struct restoring *restoring)
         err = err == ERR_GONE || err == ERR_INVALID ? ERR_OK : err;
     }
     if (err == ERR_OK && restoring->erased.size > 0) {
-        err = ops->rewrite(restoring->archive);
+        err = archive_erasure_run(restoring->archive);
     }
-    return err == ERR_TOO_BIG ? ERR_OK : err;
+    return err;
 }
 
 /* -- The new timeline -------------------------------------------------------------------------- */

@@ -212,7 +212,7 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
     struct search search = {.compliance = compliance,
         .unfiltered = *compliance->query,
         .scratch.size_max = COMPLIANCE_SCRATCH_MAX};
-    const struct past_walk walk = {.scope = compliance->subject->scope,
+    struct past_walk walk = {.scope = compliance->subject->scope,
         .after = compliance->from.revision,
         .to = compliance->to.revision,
         .is_newest_first = true,
@@ -224,6 +224,12 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
     enum err err;
 
     search.unfiltered.flags |= QUERY_ALL;
+    /* A mirror also counts the omitted changes that match no audit event. */
+    if (walk.who.is_asking &&
+        (compliance->query->types == NULL || !view_is_mirror(compliance->query->types))) {
+        walk.who.skips_routine = true;
+        walk.status = PAST_STATUS_IGNORED;
+    }
     err = walk.after < walk.to ? past_changes(compliance->query->log, &walk) : ERR_OK;
     arena_deinit(&search.scratch);
     if (err == ERR_CANCELED && compliance->items.count >= QUERY_HISTORY_MAX) {

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "history/query/query_deletion.h"
+#include "history/replay/status_delta.h"
 #include "schema/field/field.h"
 #include "schema/field_merge.h"
 #include "schema/patch_json.h"
@@ -15,6 +16,8 @@
 #include "writer/webhook/webhook_record.h"
 
 enum { SCRATCH_MAX = 256 << 20, MUTATIONS_MAX = 1024, FLAGS = DIFF_LEAVES | DIFF_STATUS };
+
+enum { RECENT_CHANGES = 64 /* After these, only updates of fields without an author are read. */ };
 
 struct blame {
     const struct history_query *history_query;
@@ -27,6 +30,8 @@ struct blame {
     uint32_t pending;     /* Number of fields without an author yet. */
     struct doc deleted;   /* The author of the object's deletion, or null. */
     uint64_t initial;     /* The revision at which a mirror first imported the object, or 0. */
+    uint64_t seen;        /* Changes so far. */
+    uint64_t resume;      /* The revision at which the walk continues with fewer fields, or 0. */
 };
 
 static struct diff_field *field_at(struct blame *blame, struct bytes path)
@@ -191,6 +196,10 @@ static enum err on_change(void *data, const struct past_change *change)
     if (!query_is_visible(blame->history_query, change)) {
         return ERR_OK;
     }
+    if (blame->seen++ == RECENT_CHANGES) {
+        blame->resume = change->revision;
+        return ERR_CANCELED;
+    }
     if (blame->object == NULL && change->after == NULL) {
         blame->deleted = query_deletion_author(blame->history_query, blame->tree, change);
         return list_fields(blame, change->before);
@@ -203,6 +212,48 @@ static enum err on_change(void *data, const struct past_change *change)
         return err == ERR_OK ? ERR_CANCELED : err;
     }
     return err == ERR_OK && change->after != NULL ? attribute_changed(blame, change) : err;
+}
+
+/* List the status fields that still lack an author. False if they cannot all be named. */
+static bool list_pending_status(const struct blame *blame, struct status_fields *out_fields)
+{
+    const size_t start = strlen("status.");
+
+    *out_fields = (struct status_fields){.count = 1};
+    for (uint32_t i = 0; i < blame->fields.count; i++) {
+        const struct bytes path = blame->fields.fields[i].path;
+        size_t end = start;
+
+        if (blame->who[i].type != DOC_NULL || !text_begins(path, "status")) {
+            continue;
+        }
+        if (!text_begins(path, "status.") || out_fields->count == STATUS_FIELDS_MAX) {
+            return false;
+        }
+        while (end < path.size && path.base[end] != '.' && path.base[end] != '[') {
+            end++;
+        }
+        if (!status_fields_have(out_fields, bytes_of(path.base + start, end - start))) {
+            out_fields->names[out_fields->count++] = bytes_of(path.base + start, end - start);
+        }
+    }
+    return true;
+}
+
+static enum err walk_changes(struct blame *blame, struct past_walk walk)
+{
+    struct status_fields fields;
+    enum err err = past_changes(blame->history_query->log, &walk);
+
+    if (err != ERR_CANCELED || blame->resume == 0) {
+        return err;
+    }
+    walk.to = blame->resume;
+    if (list_pending_status(blame, &fields)) {
+        walk.status = PAST_STATUS_APPLIED;
+        walk.fields = &fields;
+    }
+    return past_changes(blame->history_query->log, &walk);
 }
 
 /* -- Fields older than the retained log -------------------------------------------------------- */
@@ -364,7 +415,7 @@ enum err query_blame_run(const struct history_query *history_query, struct bytes
     enum err err;
 
     arena_init(&blame.scratch, SCRATCH_MAX);
-    err = past_changes(history_query->log, &walk);
+    err = walk_changes(&blame, walk);
     err = err == ERR_CANCELED && (blame.pending == 0 || blame.initial != 0) ? ERR_OK : err;
     if (err == ERR_OK && blame.object == NULL) {
         err = find_unchanged(&blame, &walk.scope, to);

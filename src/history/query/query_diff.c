@@ -316,6 +316,9 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
     enum err err;
 
     walk.scope.excludes_noise = !(comparison->history_query->flags & QUERY_ALL);
+    if (walk.scope.excludes_noise && !comparison->diff->is_plan && !comparison->diff->has_patch) {
+        walk.status = PAST_STATUS_IGNORED;
+    }
     err = past_changes(comparison->history_query->log, &walk);
     if (err != ERR_OK) {
         return err;

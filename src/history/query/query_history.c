@@ -90,6 +90,7 @@ enum err query_history_run(const struct history_query *history_query,
      * the rest follows from them. */
     walk.who.is_asking = !is_all && history->scope.key.size == 0 && history->user.size == 0;
     walk.scope.excludes_noise = !is_all;
+    walk.status = is_all ? PAST_STATUS_REPORTED : PAST_STATUS_IGNORED;
     if (filters_late(&listing)) {
         walk.who.actor = bytes_of(NULL, 0);
     }

@@ -337,6 +337,9 @@ static enum err visit_target(struct causal_chain *chain)
         return ERR_OK;
     }
     if (target->index == 0) {
+        if (!target->is_inferred && !(chain->history_query->flags & QUERY_ALL)) {
+            walk.status = PAST_STATUS_APPLIED;
+        }
         err = past_changes(chain->history_query->log, &walk);
     } else if (look_up(chain->history_query, &lookup)) {
         walk.scope.key = object_key_bytes_of(&lookup.key);

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "history/replay/command_body.h"
+#include "history/replay/status_delta.h"
 
 enum { KEYS_MAX = 256 /* Larger key sets are not looked up in the index. */ };
 
@@ -26,6 +27,44 @@ static enum err narrow(struct log_filter *log_filter, enum log_index_term_type w
     return err;
 }
 
+static enum log_index_term_type key_type(const struct log_filter *log_filter)
+{
+    return log_filter->uses_edits ? LOG_INDEX_EDIT_KEY : LOG_INDEX_KEY;
+}
+
+/* The most selective type of term for a namespace. */
+static enum log_index_term_type namespace_type(
+    const struct log_filter *log_filter, const struct past_scope *scope)
+{
+    const bool is_by_user = log_filter->who != NULL && log_filter->who->is_asking;
+
+    if (!log_filter->uses_edits) {
+        return is_by_user && scope->excludes_noise ? LOG_INDEX_USER_CHANGE : LOG_INDEX_NAMESPACE;
+    }
+    if (scope->excludes_noise) {
+        return is_by_user ? LOG_INDEX_USER_EDIT : LOG_INDEX_EDIT;
+    }
+    return is_by_user && log_filter->who->skips_routine ? LOG_INDEX_AUDITED_EDIT
+                                                        : LOG_INDEX_NAMESPACE;
+}
+
+static enum err narrow_to_key(struct log_filter *log_filter, struct bytes key, uint32_t *blocks)
+{
+    const struct status_fields *fields = log_filter->uses_edits ? log_filter->fields : NULL;
+    const uint32_t candidates = *blocks;
+    enum err err = narrow(log_filter, key_type(log_filter), key, blocks);
+
+    for (uint32_t i = 0; err == ERR_OK && fields != NULL && i < fields->count; i++) {
+        uint32_t found = candidates;
+        uint8_t text[8];
+
+        err = narrow(log_filter, LOG_INDEX_STATUS_FIELD,
+            log_index_field_text(key, fields->names[i], text), &found);
+        *blocks |= found;
+    }
+    return err;
+}
+
 static enum err narrow_to_keys(
     struct log_filter *log_filter, const struct past_scope *scope, uint32_t *blocks)
 {
@@ -35,7 +74,7 @@ static enum err narrow_to_keys(
     for (uint32_t i = 0; err == ERR_OK && i < scope->keys_count && any != *blocks; i++) {
         uint32_t found = *blocks;
 
-        err = narrow(log_filter, LOG_INDEX_KEY, scope->keys[i], &found);
+        err = narrow(log_filter, key_type(log_filter), scope->keys[i], &found);
         any |= found;
     }
     *blocks = any;
@@ -49,20 +88,21 @@ static enum err narrow_to_scope(
     struct bytes resource;
     enum err err = ERR_OK;
 
-    if (scope->key.size > 0) {
-        return narrow(log_filter, LOG_INDEX_KEY, scope->key, blocks);
-    }
     past_scope_common(scope, &common, &resource);
+    if (scope->excludes_noise && past_scope_is_noise(&common)) {
+        *blocks = 0;
+    }
+    if (scope->key.size > 0) {
+        return narrow_to_key(log_filter, scope->key, blocks);
+    }
     if (resource.size > 0) {
         err = narrow(log_filter, LOG_INDEX_RESOURCE, resource, blocks);
     }
     if (err != ERR_OK) {
         return err;
     }
-    if (log_filter->who != NULL && log_filter->who->is_asking && scope->excludes_noise) {
-        err = narrow(log_filter, LOG_INDEX_USER_CHANGE, common.namespace, blocks);
-    } else if (common.namespace.size > 0) {
-        err = narrow(log_filter, LOG_INDEX_NAMESPACE, common.namespace, blocks);
+    if (common.namespace.size > 0 || namespace_type(log_filter, scope) != LOG_INDEX_NAMESPACE) {
+        err = narrow(log_filter, namespace_type(log_filter, scope), common.namespace, blocks);
     }
     if (err != ERR_OK) {
         return err;
@@ -78,6 +118,8 @@ static enum err find_blocks(struct log_filter *log_filter)
     enum err err = ERR_OK;
 
     log_filter->blocks = 0;
+    log_filter->uses_edits =
+        log_filter->skips_status && log_index_store_has_edits(&log_filter->store);
     for (const struct past_scope *at = log_filter->scope; err == ERR_OK && at != NULL;
          at = at->also) {
         uint32_t blocks = LOG_INDEX_ALL;
@@ -155,6 +197,32 @@ static struct bytes common_text(const struct log_filter *log_filter)
                                                       : common.resource;
 }
 
+/* Whether the entry's only operation is certainly out of scope. This reads just its key, and gives
+ * up on any but the usual encoding. */
+static bool is_other_object(const struct past_scope *scope, const struct archive_entry *entry)
+{
+    enum { KEY_AT = ENTRY_SALT_SIZE + 3, PARTS = 4, PART_MAX = 31, FIXSTR = 0xa0 };
+    const uint8_t *body = entry->entry.body.base;
+    uint8_t key[PARTS * (1 + PART_MAX)];
+    size_t size = 0;
+
+    if (entry->entry.body.size < KEY_AT + sizeof key ||
+        memcmp(body + ENTRY_SALT_SIZE, "\x91\x98\x02", 3) != 0) {
+        return false;
+    }
+    memcpy(key, body + KEY_AT, sizeof key);
+    for (unsigned i = 0; i < PARTS; i++) {
+        const uint8_t prefix = key[size];
+
+        if ((prefix & ~PART_MAX) != FIXSTR) {
+            return false;
+        }
+        key[size] = 0;
+        size += 1 + (prefix & PART_MAX);
+    }
+    return !past_scope_has(scope, bytes_of(key + 1, size - 1));
+}
+
 static bool lacks_text(const struct scan *scan, const struct archive_entry *entry)
 {
     struct bytes body = entry->entry.body, text = scan->text;
@@ -162,6 +230,23 @@ static bool lacks_text(const struct scan *scan, const struct archive_entry *entr
     return text.size > 0 && body.size > 0 &&
            memmem(body.base, body.size, text.base, text.size) == NULL &&
            entry_header_kind(entry->entry.header) != COMMAND_PACKED;
+}
+
+static bool is_wanted_field(void *data, struct bytes name)
+{
+    const struct log_filter *log_filter = data;
+
+    return status_fields_have(log_filter->fields, name);
+}
+
+static bool is_skipped(struct log_filter *log_filter, const struct entry_header *header,
+    const struct operation *operation)
+{
+    return (log_filter->who != NULL && log_filter->who->skips_routine &&
+               author_is_routine(header, &operation->key)) ||
+           (log_filter->skips_status && status_delta_is_update(operation) &&
+               (log_filter->fields == NULL ||
+                   !status_delta_find_field(operation->payload, is_wanted_field, log_filter)));
 }
 
 /* Collect the operations in scope. An unreadable body yields none, since it changed nothing. */
@@ -179,7 +264,8 @@ static enum err collect_operations(
         struct object_key_bytes key;
 
         if (object_key_encode(&one.operation.key, &key) == ERR_OK &&
-            past_scope_has(log_filter->scope, object_key_bytes_of(&key))) {
+            past_scope_has(log_filter->scope, object_key_bytes_of(&key)) &&
+            !is_skipped(log_filter, match->header, &one.operation)) {
             err = buffer_append(&log_filter->matched, &one, sizeof one);
         }
     }
@@ -210,7 +296,8 @@ static enum err filter_entry(void *data, const struct archive_entry *entry)
     bool has_effect = false;
     enum err err;
 
-    if (entry->operations == 0 || lacks_text(scan, entry)) {
+    if (entry->operations == 0 || is_other_object(log_filter->scope, entry) ||
+        lacks_text(scan, entry)) {
         return ERR_OK;
     }
     if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {

@@ -13,15 +13,19 @@
 
 #include "history/replay/entry_outcome.h"
 #include "history/replay/past_scope.h"
+#include "history/replay/status_delta.h"
 
 struct log_filter {
     const struct past_log *log;
     struct entry_outcome *entry_outcome;
     const struct past_scope *scope;
-    const struct author_filter *who; /* NULL: any author. */
-    struct log_index_store store;    /* Private. */
-    uint32_t blocks;                 /* Private: the blocks of the open log index that may match. */
-    struct buffer matched;           /* Private. */
+    const struct author_filter *who;    /* NULL: any author. */
+    bool skips_status;                  /* Leave out status updates (status_delta.h). */
+    const struct status_fields *fields; /* Except those of these fields; needs `scope->key`. */
+    bool uses_edits;                    /* Private: the open log index can do that. */
+    struct log_index_store store;       /* Private. */
+    uint32_t blocks;       /* Private: the blocks of the open log index that may match. */
+    struct buffer matched; /* Private. */
 };
 
 struct log_filter_operation {

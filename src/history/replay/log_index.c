@@ -20,6 +20,13 @@ uint32_t log_index_term(enum log_index_term_type type, struct bytes text)
     return (uint32_t)(XXH3_64bits_withSeed(text.base, text.size, type) >> 32);
 }
 
+struct bytes log_index_field_text(struct bytes key, struct bytes field, uint8_t storage[8])
+{
+    bytes_put_u64(
+        storage, XXH3_64bits_withSeed(field.base, field.size, XXH3_64bits(key.base, key.size)));
+    return bytes_of(storage, 8);
+}
+
 /* -- Writing ----------------------------------------------------------------------------------- */
 
 void log_index_draft_deinit(struct log_index_draft *draft)

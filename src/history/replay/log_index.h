@@ -48,7 +48,15 @@ enum log_index_term_type {
     LOG_INDEX_REDACTION = 7,
     /* A write that may begin a symptom. Indexed under both the namespace and the empty text. */
     LOG_INDEX_SYMPTOM = 8,
-    LOG_INDEX_SYMPTOM_VERSION = 9 /* SYMPTOM_VERSION, if symptoms are indexed. */
+    LOG_INDEX_SYMPTOM_VERSION = 9, /* SYMPTOM_VERSION, if symptoms are indexed. */
+    /* The index has the following types. They cover edits: all operations but status updates. */
+    LOG_INDEX_HAS_EDITS = 10,
+    LOG_INDEX_EDIT_KEY = 11,
+    /* The next three are indexed under both the namespace and the empty text. */
+    LOG_INDEX_EDIT = 12,         /* Unless past_scope_is_noise(). */
+    LOG_INDEX_USER_EDIT = 13,    /* The same, by a user. */
+    LOG_INDEX_AUDITED_EDIT = 14, /* By a user, unless author_is_routine(). */
+    LOG_INDEX_STATUS_FIELD = 15  /* Of a status update; see log_index_field_text(). */
 };
 
 /* The look-up table for terms. */
@@ -62,7 +70,7 @@ struct log_index_header {
 struct log_index_block {
     uint64_t revision; /* The latest revision at its end. */
     uint64_t time_ms;  /* The latest time of its entries. */
-    uint64_t size;     /* Total bytes of its entries' headers and bodies. */
+    uint64_t size;     /* The sum of its entries' log_indexer_weigh(). */
 };
 
 /* Summary data about the entries. */
@@ -93,6 +101,9 @@ static inline uint32_t log_index_block(uint64_t index)
 }
 
 uint32_t log_index_term(enum log_index_term_type type, struct bytes text);
+
+/* The text for a field of an object's status. It points to `storage`. */
+struct bytes log_index_field_text(struct bytes key, struct bytes field, uint8_t storage[8]);
 
 /* -- Writing ----------------------------------------------------------------------------------- */
 

@@ -55,6 +55,16 @@ enum err log_index_store_find(struct log_index_store *store, enum log_index_term
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+/* The term is in no block but the first and the last, which a colliding one is unlikely to be. */
+bool log_index_store_has_edits(struct log_index_store *store)
+{
+    uint32_t blocks = 0;
+
+    return log_index_store_find(store, LOG_INDEX_HAS_EDITS, bytes_of(NULL, 0), &blocks) == ERR_OK &&
+           store->is_there && store->head.unlisted == 0 &&
+           blocks == (1u | 1u << (LOG_INDEX_BLOCKS - 1));
+}
+
 static enum err open_body(struct log_index_store *store, uint64_t index)
 {
     enum err err = log_index_store_open(store, index);

@@ -28,7 +28,7 @@ struct log_index_totals {
     uint64_t index;    /* The last entry included. */
     uint64_t revision; /* The latest revision at that entry. */
     uint64_t time_ms;  /* The latest time. */
-    uint64_t size;     /* Bytes of headers and bodies, roughly. */
+    uint64_t size;     /* Roughly the sum of log_indexer_weigh(). */
 };
 
 void log_index_store_deinit(struct log_index_store *store);
@@ -39,6 +39,9 @@ MUST_USE enum err log_index_store_open(struct log_index_store *store, uint64_t i
 /* The blocks of the current log index that may contain a term. */
 MUST_USE enum err log_index_store_find(struct log_index_store *store, enum log_index_term_type type,
     struct bytes text, uint32_t *out_blocks);
+
+/* Whether the current log index certainly has the terms of edits. */
+bool log_index_store_has_edits(struct log_index_store *store);
 
 /* Whether the entry at `index` changed objects. ERR_NOT_FOUND: no log index covers it. */
 MUST_USE enum err log_index_store_effect(

@@ -7,6 +7,9 @@
 #include "history/replay/command_body.h"
 #include "history/replay/marker.h"
 #include "history/replay/past_scope.h"
+#include "history/replay/status_delta.h"
+
+enum { REPETITIVE_SHARE = 4 };
 
 /* -- One log index ----------------------------------------------------------------------------- */
 
@@ -34,8 +37,31 @@ static void add_some(struct builder *builder, enum log_index_term_type type, str
     }
 }
 
-static void index_object(struct builder *builder, const struct object_key *key, bool is_by_user)
+static void add_both(struct builder *builder, enum log_index_term_type type, struct bytes namespace)
 {
+    add(builder, type, bytes_of(NULL, 0));
+    add_some(builder, type, namespace);
+}
+
+struct status_update {
+    struct builder *builder;
+    struct bytes key;
+};
+
+static bool add_field(void *data, struct bytes name)
+{
+    const struct status_update *update = data;
+    uint8_t text[8];
+
+    add(update->builder, LOG_INDEX_STATUS_FIELD, log_index_field_text(update->key, name, text));
+    return false;
+}
+
+static void index_operation(
+    struct builder *builder, const struct entry_header *header, const struct operation *operation)
+{
+    const struct object_key *key = &operation->key;
+    const bool is_by_user = author_is_user(header), is_noise = past_scope_is_noise(key);
     struct bytes namespace = past_scope_namespace(key);
     struct object_key_bytes encoded;
 
@@ -46,9 +72,23 @@ static void index_object(struct builder *builder, const struct object_key *key, 
     add(builder, LOG_INDEX_RESOURCE,
         bytes_of(encoded.base, key->group.size + key->resource.size + 2));
     add_some(builder, LOG_INDEX_NAMESPACE, namespace);
-    if (is_by_user && !past_scope_is_noise(key)) {
-        add(builder, LOG_INDEX_USER_CHANGE, bytes_of(NULL, 0));
-        add_some(builder, LOG_INDEX_USER_CHANGE, namespace);
+    if (is_by_user && !is_noise) {
+        add_both(builder, LOG_INDEX_USER_CHANGE, namespace);
+    }
+    if (status_delta_is_update(operation)) {
+        (void)status_delta_find_field(operation->payload, add_field,
+            &(struct status_update){builder, object_key_bytes_of(&encoded)});
+        return;
+    }
+    add(builder, LOG_INDEX_EDIT_KEY, object_key_bytes_of(&encoded));
+    if (!is_noise) {
+        add_both(builder, LOG_INDEX_EDIT, namespace);
+    }
+    if (is_by_user && !is_noise) {
+        add_both(builder, LOG_INDEX_USER_EDIT, namespace);
+    }
+    if (is_by_user && !author_is_routine(header, key)) {
+        add_both(builder, LOG_INDEX_AUDITED_EDIT, namespace);
     }
 }
 
@@ -56,7 +96,6 @@ static enum err index_changes(
     struct builder *builder, const struct archive_entry *entry, const struct entry_header *header)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
-    bool is_by_user = author_is_user(header);
     struct command_reader reader;
     struct operation operation;
     struct origin origin;
@@ -71,7 +110,7 @@ static enum err index_changes(
     add_some(builder, LOG_INDEX_ACTOR, header->causes.reactor);
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
-        index_object(builder, &operation.key, is_by_user);
+        index_operation(builder, header, &operation);
         if (symptom_may_begin(&operation.key, operation.payload)) {
             add(builder, LOG_INDEX_SYMPTOM, bytes_of(NULL, 0));
             add(builder, LOG_INDEX_SYMPTOM, operation.key.namespace);
@@ -95,13 +134,13 @@ static enum err index_entry(void *data, const struct archive_entry *entry)
 
     builder->index = entry->index;
     block->revision = entry->revision + entry->operations - 1;
-    block->size += entry->entry.header.size + entry->entry.body.size;
     if (entry->entry.type != ENTRY_COMMAND) {
         return ERR_OK;
     }
     if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
         return ERR_CORRUPT;
     }
+    block->size += log_indexer_weigh(entry, &header);
     block->time_ms = header.time_ms > block->time_ms ? header.time_ms : block->time_ms;
     if (header.kind == COMMAND_REDACTION ||
         (marker_of_entry(entry, &marker) && marker.tombstone.key.size > 0)) {
@@ -124,6 +163,10 @@ static enum err build_index(
     CHECK(last % LOG_INDEX_ENTRIES == 0);
     log_indexer->draft.size_max = ARCHIVE_CATALOG_MAX;
     if (err == ERR_OK) {
+        const uint32_t has_edits = log_index_term(LOG_INDEX_HAS_EDITS, bytes_of(NULL, 0));
+
+        log_index_draft_add(&builder.draft, last - LOG_INDEX_ENTRIES + 1, has_edits);
+        log_index_draft_add(&builder.draft, last, has_edits);
         log_index_draft_add(&builder.draft, last,
             log_index_term(LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION)));
         err = builder.index == last ? log_index_draft_encode(&builder.draft, &log_indexer->draft)
@@ -134,6 +177,16 @@ static enum err build_index(
 }
 
 /* -- Choosing the next index to build ---------------------------------------------------------- */
+
+/* An index of an earlier version is built again, so that queries can skip its status updates. */
+static bool is_current(struct log_index_store *store)
+{
+    uint32_t blocks = 0;
+
+    return store->is_there && (log_index_store_find(store, LOG_INDEX_HAS_EDITS, bytes_of(NULL, 0),
+                                   &blocks) != ERR_OK ||
+                                  blocks != 0);
+}
 
 /*
  * Advance `*done` past entry `after`, and then past the log indexes that already exist. Set
@@ -147,7 +200,7 @@ static enum err find_missing(
 
     *done = *done < after ? log_index_last_entry(after) : *done;
     while (*done + LOG_INDEX_ENTRIES <= end &&
-           (err = log_index_store_open(&store, *done + 1)) == ERR_OK && store.is_there) {
+           (err = log_index_store_open(&store, *done + 1)) == ERR_OK && is_current(&store)) {
         *done += LOG_INDEX_ENTRIES;
     }
     *out_is_missing = *done + LOG_INDEX_ENTRIES <= end;
@@ -198,7 +251,7 @@ static enum err choose(struct log_indexer *log_indexer, const struct past_log *l
 enum err log_indexer_draft(struct log_indexer *log_indexer, const struct past_log *log)
 {
     AUTO(past_cache_deinit) struct past_cache cache = {0};
-    const struct past_log cached = past_log_with_cache(log, &cache);
+    const struct past_log cached = past_log_for_scan(log, &cache);
     uint64_t base = 0, end = 0;
     enum err err = replay_find_base(log, &base);
 
@@ -230,4 +283,22 @@ void log_indexer_deinit(struct log_indexer *log_indexer)
     effects_deinit(&log_indexer->learnt);
     entry_outcome_deinit(&log_indexer->entry_outcome);
     *log_indexer = (struct log_indexer){0};
+}
+
+size_t log_indexer_weigh(const struct archive_entry *entry, const struct entry_header *header)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    const size_t size = entry->entry.header.size + entry->entry.body.size;
+    struct command_reader reader;
+    struct operation operation;
+
+    if (entry->operations != 1 || header->kind != COMMAND_ORIGIN || !author_is_user(header)) {
+        return size;
+    }
+    command_body_open_entry(&body, header->kind, entry);
+    command_body_read(&body, &reader);
+    return command_reader_next(&reader, &operation) && operation.kind == OPERATION_DELTA &&
+                   (past_scope_is_periodic(&operation.key) || status_delta_is_update(&operation))
+               ? size / REPETITIVE_SHARE
+               : size;
 }

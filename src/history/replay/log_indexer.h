@@ -36,4 +36,8 @@ MUST_USE enum err log_indexer_store(
 
 void log_indexer_deinit(struct log_indexer *log_indexer);
 
+/* The size of a command, for spacing historical snapshots. A program's Lease renewals and status
+ * updates count for less, because they compress far better than other entries. */
+size_t log_indexer_weigh(const struct archive_entry *entry, const struct entry_header *header);
+
 #endif

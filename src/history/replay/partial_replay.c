@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/memory_budget.h"
 #include "history/replay/snapshot_store.h"
+#include "history/replay/status_delta.h"
+#include "state/delta.h"
 #include "state/image.h"
 #include "state/level.h"
 #include "state/object_record.h"
@@ -161,10 +163,32 @@ static void commit(struct partial_replay *partial_replay, const struct change *c
                      : object_map_delete(&partial_replay->map, change_key(change)));
 }
 
+/* Make the operation independent of the skipped status updates. The outdated status is removed,
+ * because it may be encrypted with a key that no longer exists. `scratch` holds the new delta. */
+static enum err drop_status(
+    struct object_map *map, struct bytes key, struct operation *operation, struct buffer *scratch)
+{
+    const struct object *before = object_map_get(map, key);
+    enum err err = ERR_OK;
+
+    operation->is_expecting = false;
+    if (before != NULL &&
+        delta_apply(object_body(before), status_delta_removal(), scratch) == ERR_OK) {
+        object_unref(object_map_put(map, redacted_copy(before, buffer_bytes(scratch))));
+    }
+    buffer_clear(scratch);
+    if (operation->kind == OPERATION_DELTA && operation->payload.size > 0) {
+        err = status_delta_strip(operation->payload, scratch);
+        operation->payload = buffer_bytes(scratch);
+    }
+    return err;
+}
+
 static enum err apply(struct partial_replay *partial_replay, const struct log_filter_operation *one,
     bool is_purged, struct change_list *changes)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = COMMAND_WHOLE_MAX};
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = COMMAND_WHOLE_MAX};
     struct operation operation = one->operation;
     struct object_key_bytes encoded;
     const struct object *before;
@@ -174,6 +198,9 @@ static enum err apply(struct partial_replay *partial_replay, const struct log_fi
     if (err == ERR_OK && partial_replay->toc.count > 0 &&
         !(operation.is_expecting && operation.expected_revision == 0)) {
         err = read_section(partial_replay, snapshot_toc_find(&partial_replay->toc, key));
+    }
+    if (err == ERR_OK && partial_replay->ignores_status) {
+        err = drop_status(&partial_replay->map, key, &operation, &delta);
     }
     if (err != ERR_OK) {
         return err;
@@ -223,8 +250,10 @@ enum err partial_replay_advance(struct partial_replay *partial_replay,
     void *data)
 {
     AUTO(log_filter_deinit)
-    struct log_filter log_filter = {
-        .log = partial_replay->log, .entry_outcome = entry_outcome, .scope = partial_replay->scope};
+    struct log_filter log_filter = {.log = partial_replay->log,
+        .entry_outcome = entry_outcome,
+        .scope = partial_replay->scope,
+        .skips_status = partial_replay->ignores_status};
     struct pass pass = {.partial_replay = partial_replay, .on_change = on_change, .data = data};
     enum err err = log_filter_read(&log_filter, partial_replay->index + 1, last, on_match, &pass);
 

@@ -20,6 +20,7 @@ struct partial_replay {
     const struct past_scope *scope;
     uint64_t index; /* The last entry that was applied. */
     struct object_map map;
+    bool ignores_status;         /* May be set after init; see PAST_STATUS_IGNORED. */
     struct snapshot_header head; /* Private. */
     struct snapshot_toc toc;     /* Private. */
     bool *is_read;         /* Private: one flag per snapshot section; NULL without a snapshot. */

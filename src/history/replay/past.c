@@ -222,7 +222,7 @@ enum err past_state(const struct past_log *log, const struct past_point *point,
     AUTO(past_cache_deinit) struct past_cache cache = {0};
     AUTO(entry_outcome_deinit) struct entry_outcome entry_outcome = {0};
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
-    const struct past_log cached = past_log_with_cache(log, &cache);
+    const struct past_log cached = past_log_for_scan(log, &cache);
     enum err err = partial_replay_init(&partial_replay, &cached, scope, point->index);
 
     if (err != ERR_OK) {

@@ -51,12 +51,25 @@ struct past_change {
 
 typedef enum err (*past_change_fn)(void *data, const struct past_change *change);
 
+/* What a walk needs of status updates (status_delta.h), which are most of the log. */
+enum past_status {
+    PAST_STATUS_REPORTED,
+    PAST_STATUS_APPLIED, /* They may go unreported, but the reported versions are exact. */
+    /* They may not even be read. The status and revision of the reported versions are undefined. */
+    PAST_STATUS_IGNORED
+};
+
+struct status_fields;
+
 struct past_walk {
     struct past_scope scope;
     uint64_t after;           /* Changes after this revision; 0: from the oldest retained one. */
     uint64_t to;              /* Last revision to include; 0: the latest. */
     bool is_newest_first;     /* Otherwise the oldest comes first. */
     struct author_filter who; /* Filters by author. */
+    enum past_status status;
+    /* With PAST_STATUS_APPLIED and `scope.key`, updates of these fields are reported anyway. */
+    const struct status_fields *fields;
     past_change_fn on_change;
     void *data;
 };

@@ -186,6 +186,7 @@ static enum err walk_part(
 
     CHECK(list_is_empty(&walker->buffered));
     CHECK(first <= last);
+    partial_replay.ignores_status = walker->walk->status == PAST_STATUS_IGNORED;
     walker->first = first;
     walker->dropped = 0;
     if (err != ERR_OK) {
@@ -312,7 +313,9 @@ static enum err walk_back(struct walker *walker, uint64_t first, uint64_t last)
     struct log_filter log_filter = {.log = walker->log,
         .entry_outcome = &walker->entry_outcome,
         .scope = &walk->scope,
-        .who = &walk->who};
+        .who = &walk->who,
+        .fields = walk->fields,
+        .skips_status = walk->status != PAST_STATUS_REPORTED};
     uint32_t batch_size = ROUND_MIN;
     enum err err = ERR_OK;
 
@@ -358,7 +361,7 @@ static enum err find_span(const struct past_log *log, const struct past_walk *wa
 enum err past_changes(const struct past_log *log, const struct past_walk *walk)
 {
     AUTO(past_cache_deinit) struct past_cache cache = {0};
-    const struct past_log cached = past_log_with_cache(log, &cache);
+    const struct past_log cached = past_log_for_scan(log, &cache);
     AUTO(walker_deinit) struct walker walker = {.log = &cached, .walk = walk};
     uint64_t before = 0, last = 0;
     enum err err = find_span(&cached, walk, &before, &last);

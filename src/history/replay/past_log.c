@@ -21,6 +21,9 @@ static enum err forward_entry(void *data, const struct archive_entry *entry)
     struct reader *reader = data;
     enum err err = memory_account_check();
 
+    if (entry->lacks_body_hash && !reader->log->skips_body_hashes) {
+        run_restore_body_hash(&entry->entry); /* In the cache's copy. */
+    }
     if (err == ERR_OK) {
         err = reader->on_entry(reader->data, entry);
     }

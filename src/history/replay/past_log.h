@@ -24,6 +24,7 @@ struct past_log {
     const struct beacon *stop; /* Cancellation flag: reads fail once it is not 0. May be NULL. */
     const struct effects *effects; /* Effects of the newest entries, from a server; NULL: none. */
     struct past_cache *cache;      /* NULL: each call decompresses what it reads. */
+    bool skips_body_hashes; /* Headers may have zeros instead, which is several times faster. */
 };
 
 /* Return a copy of `log` that uses `cache`, unless it already has a cache. */
@@ -33,6 +34,16 @@ static inline struct past_log past_log_with_cache(
     struct past_log cached = *log;
 
     cached.cache = log->cache != NULL ? log->cache : cache;
+    return cached;
+}
+
+/* The same, for a reader that hashes no headers. */
+static inline struct past_log past_log_for_scan(
+    const struct past_log *log, struct past_cache *cache)
+{
+    struct past_log cached = past_log_with_cache(log, cache);
+
+    cached.skips_body_hashes = true;
     return cached;
 }
 

@@ -181,6 +181,13 @@ bool author_is_user(const struct entry_header *header)
                                                    text_is(header->actor.method, MIRROR_BY_AUDIT));
 }
 
+bool author_is_routine(const struct entry_header *header, const struct object_key *key)
+{
+    return past_scope_is_periodic(key) && text_begins(header->actor.user, "system:") &&
+           !text_is(header->actor.method, "impersonation") &&
+           !text_begins(header->actor.method, MIRROR_BY_PREFIX);
+}
+
 bool author_filter_matches(
     const struct author_filter *who, const struct entry_header *header, struct bytes origin)
 {

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "history/replay/log_index_store.h"
+#include "history/replay/log_indexer.h"
 #include "history/replay/replay.h"
 #include "history/replay/snapshot_store.h"
 #include "log/entry.h"
@@ -15,7 +16,7 @@
 enum {
     /* Add a snapshot between two others only if they are more than this many changes apart. */
     GAP_MIN = 4 * SNAPSHOT_WRITER_CHANGES,
-    CHANGE_SIZE = 128,     /* Assumed log bytes per change, to estimate a gap's size. */
+    CHANGE_SIZE = 128,     /* Assumed bytes per change that is not indexed. */
     ENTRIES_MAX = 1 << 18, /* Limit on entries read to measure a log without indexes. */
     SECTION = 256 << 10,   /* A section ends once it has reached this size. */
     BATCH_PIECES = 32      /* Pieces stored per call. */
@@ -31,13 +32,13 @@ static enum err measure(void *data, const struct archive_entry *entry)
 
     totals->index = entry->index;
     totals->revision = entry->revision + entry->operations - 1;
-    totals->size += entry->entry.header.size + entry->entry.body.size;
     if (entry->entry.type != ENTRY_COMMAND) {
         return ERR_OK;
     }
     if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
         return ERR_CORRUPT;
     }
+    totals->size += log_indexer_weigh(entry, &header);
     totals->time_ms = header.time_ms > totals->time_ms ? header.time_ms : totals->time_ms;
     return ERR_OK;
 }
@@ -207,11 +208,18 @@ enum err snapshot_writer_begin(
 
 /* -- Gaps -------------------------------------------------------------------------------------- */
 
-static bool is_gap(const struct snapshot_header *here, const struct snapshot_header *next)
+static bool is_gap(const struct past_log *log, const struct snapshot_header *here,
+    const struct snapshot_header *next)
 {
-    uint64_t changes = next->revision - here->revision;
+    const struct log_index_totals bound = {
+        .index = next->index, .revision = UINT64_MAX, .time_ms = UINT64_MAX};
+    struct log_index_totals totals = {.index = here->index, .revision = here->revision};
 
-    return changes > GAP_MIN && changes * CHANGE_SIZE > here->size_packed * SNAPSHOT_WRITER_SHARE;
+    /* A snapshot is written a little after it is due, so only twice that distance is a gap. */
+    return next->revision - here->revision > GAP_MIN &&
+           log_index_store_skip(log, &bound, &totals) == ERR_OK &&
+           totals.size / 2 + (next->revision - totals.revision) * CHANGE_SIZE >
+               here->size_packed * SNAPSHOT_WRITER_SHARE;
 }
 
 /* From index `from`, find the next log range with enough changes to need another snapshot. It lies
@@ -228,7 +236,7 @@ static enum err find_gap(const struct past_log *log, uint64_t from,
     }
     while (err == ERR_OK) {
         err = snapshot_store_next(log, out_here->index + 1, out_next);
-        if (err == ERR_OK && is_gap(out_here, out_next)) {
+        if (err == ERR_OK && is_gap(log, out_here, out_next)) {
             return ERR_OK;
         }
         *out_here = *out_next;

@@ -7,7 +7,7 @@
  * Thread   one at a time: snapshot_writer_draft() on any thread that may read the archive,
  *          snapshot_writer_store() on the archive worker.
  * Limit    a snapshot takes at most 1/SNAPSHOT_WRITER_SHARE of the bytes of the entries since the
- *          previous snapshot. Those entries compress to about a fifth.
+ *          previous snapshot, as log_indexer_weigh() counts them.
  */
 #ifndef HISTORY_REPLAY_SNAPSHOT_WRITER_H
 #define HISTORY_REPLAY_SNAPSHOT_WRITER_H

@@ -50,7 +50,7 @@ static enum err delete_range(
     return err;
 }
 
-/* A segment keeps the count of a reference that is itself damaged, until the next rewrite. */
+/* A segment keeps the count of a reference that is itself damaged, until the next erasure. */
 static enum err release_segments(struct archive *archive, MDB_txn *txn, struct archive_state *state,
     uint64_t first, uint64_t end)
 {

@@ -66,6 +66,11 @@ struct level {
     size_t nodes, next;
 };
 
+/* A page uses its first `head` and its last `tail` bytes. */
+struct page_use {
+    uint16_t head, tail;
+};
+
 struct checker {
     struct env_file *file;
     uint64_t file_size;
@@ -75,6 +80,8 @@ struct checker {
     size_t current; /* The page that an error names. */
     struct tree_record tables[TABLES_MAX];
     size_t tables_count;
+    struct page_use *uses; /* Of LMDB_ERASE_PAGES pages from `uses_first` on; may be NULL. */
+    size_t uses_first;
 
     /* The tree that is being walked. */
     enum tree_kind kind;
@@ -90,6 +97,7 @@ static void checker_deinit(struct checker *checker)
     env_file_close(&checker->file);
     free(checker->seen);
     free(checker->pages);
+    free(checker->uses);
 }
 
 static enum err read_exactly(struct checker *checker, uint64_t offset, void *base, size_t size)
@@ -113,6 +121,24 @@ static bool claim(struct checker *checker, size_t first, size_t count)
         checker->seen[page / 8] |= (uint8_t)(1u << page % 8);
     }
     return true;
+}
+
+static void note_use(struct checker *checker, size_t page, size_t head, size_t tail)
+{
+    if (checker->uses != NULL && page >= checker->uses_first &&
+        page - checker->uses_first < LMDB_ERASE_PAGES) {
+        checker->uses[page - checker->uses_first] =
+            (struct page_use){(uint16_t)head, (uint16_t)tail};
+    }
+}
+
+/* `size` bytes are used from the start of `page` on. */
+static void note_extent(struct checker *checker, size_t page, size_t size)
+{
+    for (; size > checker->page_size; size -= checker->page_size) {
+        note_use(checker, page++, checker->page_size, 0);
+    }
+    note_use(checker, page, size, 0);
 }
 
 static size_t get_word(const uint8_t *at)
@@ -212,6 +238,7 @@ static enum err check_leaf_node(
             offset + node->size > checker->file_size) {
             return ERR_CORRUPT;
         }
+        note_extent(checker, first, sizeof(struct page_header) + node->size);
     } else if (node->flags != 0) {
         return ERR_CORRUPT;
     }
@@ -277,6 +304,7 @@ static enum err enter(struct checker *checker, size_t depth, size_t number, bool
         return ERR_CORRUPT;
     }
     level->nodes = (header.lower - sizeof header) / 2;
+    note_use(checker, number, header.lower, checker->page_size - header.upper);
     return check_nodes_fit(checker, level, &header) ? ERR_OK : ERR_CORRUPT;
 }
 
@@ -392,6 +420,7 @@ static enum err check_all(struct checker *checker)
     if (checker->seen == NULL || checker->pages == NULL) {
         return ERR_NO_MEMORY;
     }
+    note_extent(checker, 0, 2 * checker->page_size);
     err = check_tree(checker, TREE_MAIN, &meta.main);
     for (size_t i = 0; err == ERR_OK && i < checker->tables_count; i++) {
         err = check_tree(checker, TREE_TABLE, &checker->tables[i]);
@@ -442,4 +471,50 @@ const uint8_t *lmdb_check_find_map(size_t page_size, struct bytes value)
     const uint8_t *page = value.base - (uintptr_t)value.base % page_size;
 
     return page - get_word(page) * page_size;
+}
+
+/* -- Erasing ----------------------------------------------------------------------------------- */
+
+/* Bytes in use are never written, so neither a reader nor a power cut sees a difference. */
+static enum err erase_page(struct checker *checker, size_t number)
+{
+    static const uint8_t zeros[PAGE_SIZE_MAX];
+    const struct page_use use = checker->uses[number - checker->uses_first];
+    const uint64_t offset = (uint64_t)number * checker->page_size + use.head;
+    struct bytes unused = bytes_of(zeros, checker->page_size - use.head - use.tail);
+    enum err err = unused.size == 0 ? ERR_OK
+                                    : env_file_read(checker->file, offset, checker->pages,
+                                          unused.size, &unused.size);
+
+    return err == ERR_OK && memcmp(checker->pages, zeros, unused.size) != 0
+               ? env_file_write(checker->file, offset, &unused, 1)
+               : err;
+}
+
+enum err lmdb_check_erase(struct env *env, const char *path, uint64_t *page)
+{
+    AUTO(checker_deinit) struct checker checker = {.uses_first = (size_t)*page};
+    size_t next = checker.uses_first;
+    enum err err;
+
+    checker.uses = calloc(LMDB_ERASE_PAGES, sizeof *checker.uses);
+    err = checker.uses == NULL ? ERR_NO_MEMORY : env_file_open(env, path, 0, &checker.file, NULL);
+    if (err == ERR_OK) {
+        err = env_file_size(checker.file, &checker.file_size);
+    }
+    if (err == ERR_OK) {
+        err = check_all(&checker);
+    }
+    /* A commit that failed may have written beyond the last page, so the file's size counts. */
+    while (err == ERR_OK && next < *page + LMDB_ERASE_PAGES &&
+           (uint64_t)next * checker.page_size < checker.file_size) {
+        err = erase_page(&checker, next++);
+    }
+    if (err == ERR_OK) {
+        err = env_file_sync(checker.file);
+    }
+    if (err == ERR_OK) {
+        *page = (uint64_t)next * checker.page_size < checker.file_size ? next : 0;
+    }
+    return err;
 }

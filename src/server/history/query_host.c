@@ -44,7 +44,9 @@ static enum err run_query(struct past_job *job, const struct past_log *log)
     const size_t half = memory_budget_size() / 2;
     AUTO(arena_deinit) struct arena arena = {.size_max = half < ARENA_MAX ? half : ARENA_MAX};
     struct context context = {.request = request};
-    const struct history_query history_query = {.log = log,
+    struct past_cache cache = {0};
+    const struct past_log cached = past_log_for_scan(log, &cache);
+    const struct history_query history_query = {.log = &cached,
         .types = request->types,
         .has_state = true,
         .flags = request->flags,
@@ -60,6 +62,7 @@ static enum err run_query(struct past_job *job, const struct past_log *log)
     err = query_question_run(
         &request->question, &history_query, request->now_ms, &arena, &answer, &request->error);
     secret_reader_deinit(&context.reader);
+    past_cache_deinit(&cache);
     if (err == ERR_OK) {
         request->answer.size_max =
             half < request->answer.size_max ? half : request->answer.size_max;

@@ -7,6 +7,7 @@
 #include "base/trace.h"
 #include "history/redact/snapshot_redactor.h"
 #include "server/history/write_load.h"
+#include "state/level.h"
 
 enum {
     TICK_MS = 1000,
@@ -37,6 +38,7 @@ struct snapshot_writer_host {
     bool is_busy;        /* A snapshot is being built or stored. */
     bool is_bundling;    /* Old entries are being compressed. */
     bool is_bundled;     /* No entries are left to compress. */
+    bool has_columns;    /* The cluster level allows columnar bundles. */
     uint64_t revision;   /* The revision of the latest snapshot. */
     uint64_t attempted;  /* The revision at the last snapshot attempt. */
     uint64_t written;    /* Bytes written to the journal at the last attempt. */
@@ -137,8 +139,12 @@ static void on_drafted(struct past_job *job, enum err result)
 static enum err bundle(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    return snapshot_writer_compress_log(
-        ops, archive, &LIST_ITEM(job, struct snapshot_writer_host, bundling)->is_bundled);
+    struct snapshot_writer_host *host = LIST_ITEM(job, struct snapshot_writer_host, bundling);
+
+    if (host->has_columns && ops->enable_columns != NULL) {
+        ops->enable_columns(archive);
+    }
+    return snapshot_writer_compress_log(ops, archive, &host->is_bundled);
 }
 
 static void bundle_some(struct snapshot_writer_host *host);
@@ -158,10 +164,17 @@ static void on_bundled(struct store_job *job, enum err result)
     }
 }
 
-/* Compress one batch of about 1,000 old entries. Under write load this runs only once a second. */
+/* Compress one batch of old entries. Under write load this runs only once a second. */
 static void bundle_some(struct snapshot_writer_host *host)
 {
-    if (!host->is_closed && !host->is_bundling && !host->is_bundled) {
+    bool has_columns;
+
+    if (host->is_closed || host->is_bundling) {
+        return;
+    }
+    has_columns = state_stat(state_machine_state(host->options.machine)).level >= LEVEL_COLUMNS;
+    if (!host->is_bundled || has_columns != host->has_columns) {
+        host->has_columns = has_columns;
         host->is_bundling = true;
         host->bundling = (struct store_job){.run = bundle, .on_done = on_bundled};
         store_submit(host->options.store, &host->bundling, true);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "log/entry.h"
+#include "support/golden_file.h"
 #include "support/store_rig.h"
 #include "unit/unit.h"
 
@@ -63,5 +65,60 @@ TEST(a_bundle_round_trips_and_damage_is_detected)
         assert_int_equal(
             archive_bundle_decode(4711, buffer_bytes(&record), &read, NULL), ERR_CORRUPT);
         record.base[i] ^= 1;
+    }
+}
+
+TEST(the_golden_columnar_bundle_is_read)
+{
+    AUTO(buffer_deinit) struct buffer golden = golden_file_read("bundle-2.bin");
+    struct archive_reference read;
+
+    assert_bundle(buffer_bytes(&golden));
+    assert_int_equal(archive_bundle_decode(4711, buffer_bytes(&golden), &read, NULL), ERR_OK);
+    assert_true(read.is_columnar);
+}
+
+/* Computing the hash anew would hide the mismatch, and break the hash chain instead. */
+TEST(a_body_that_does_not_match_its_hash_is_not_stored_by_column)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = GOLDEN_MAX};
+    AUTO(run_unref) struct run *source = store_rig_run(4711, 1, 1, BODY);
+    AUTO(run_unref) struct run *run = run_create(0);
+    struct archive_reference read = head;
+    struct entry entry;
+
+    run_entry(source, 0, &entry);
+    entry.body.size--;
+    assert_int_equal(run_append(run, &entry), ERR_OK);
+    read.is_columnar = true;
+    assert_int_equal(archive_bundle_encode(&read, run, &record), ERR_OK);
+    assert_int_equal(archive_bundle_decode(4711, buffer_bytes(&record), &read, NULL), ERR_OK);
+    assert_false(read.is_columnar);
+}
+
+TEST(a_columnar_bundle_keeps_any_number_of_operations)
+{
+    static const uint32_t counts[] = {0, 1, 127, 128, 256, 257, ENTRY_OPERATIONS_MAX};
+
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        AUTO(buffer_deinit) struct buffer record = {.size_max = GOLDEN_MAX};
+        AUTO(buffer_deinit) struct buffer bytes = {.size_max = GOLDEN_MAX};
+        AUTO(run_unref) struct run *run = run_create(0);
+        struct entry_header header = {.kind = COMMAND_OBJECTS, .operations = counts[i]};
+        struct archive_entry read = {
+            .entry = {.type = ENTRY_COMMAND, .body = bytes_of_string("a salt and then a body")}};
+        struct archive_reference reference = {.first_index = 1, .is_columnar = true};
+        struct archive_tome_view view;
+
+        entry_body_hash(read.entry.body, header.body_hash);
+        assert_int_equal(entry_header_encode(&header, &bytes), ERR_OK);
+        read.entry.header = buffer_bytes(&bytes);
+        assert_int_equal(run_append(run, &read.entry), ERR_OK);
+        assert_int_equal(archive_bundle_encode(&reference, run, &record), ERR_OK);
+        assert_int_equal(
+            archive_bundle_decode(1, buffer_bytes(&record), &reference, &bytes), ERR_OK);
+        archive_tome_view_open(&view, &reference, buffer_bytes(&bytes));
+        assert_true(archive_tome_view_next(&view, &read));
+        assert_int_equal(read.operations, counts[i]);
     }
 }

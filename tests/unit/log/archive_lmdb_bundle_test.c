@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_bundle.h"
 
+#include "base/auto.h"
 #include "log/archive_bundle.h"
+#include "log/archive_lmdb_append.h"
+#include "log/archive_lmdb_env.h"
+#include "log/archive_lmdb_read.h"
+#include "log/erasure/archive_erasure.h"
 #include "support/dice.h"
 #include "support/tome_rig.h"
 #include "unit/unit.h"
@@ -136,7 +141,7 @@ static void live(struct archive_rig *rig, struct dice *dice)
     assert_int_equal(archive_lmdb_ops.stat(rig->archive, &stat), ERR_OK);
     count = stat.index_last - stat.index_first + 1;
     index = stat.index_first + dice_below(dice, (uint32_t)count);
-    switch (dice_below(dice, 6)) {
+    switch (dice_below(dice, 8)) {
     case 0:
         assert_int_equal(archive_lmdb_ops.purge_body(rig->archive, index), ERR_OK);
         break;
@@ -151,6 +156,12 @@ static void live(struct archive_rig *rig, struct dice *dice)
         break;
     case 3:
         assert_int_equal(archive_lmdb_ops.bundle(rig->archive, index, &is_done), ERR_OK);
+        break;
+    case 4:
+        archive_lmdb_ops.enable_columns(rig->archive);
+        break;
+    case 5:
+        assert_int_equal(archive_erasure_run(rig->archive), ERR_OK);
         break;
     default:
         assert_int_equal(archive_rig_append(rig, 1 + dice_below(dice, 500), BODY), ERR_OK);
@@ -191,4 +202,124 @@ TEST_WITH(segments_are_compressed_and_their_files_are_removed, tome_rig_setup, t
     assert_true(tome_rig_count_files(rig, "volume-") < before * 2 / 3);
     assert_int_equal(archive_rig_open(rig), ERR_OK);
     assert_int_equal(archive_rig_check(rig, 1, UINT64_MAX, &count), ERR_OK);
+}
+
+struct lookup {
+    uint64_t index;
+    struct archive_state state;
+    struct archive_view view;
+};
+
+static enum err look_up(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct lookup *lookup = data;
+
+    assert_int_equal(archive_state_get(archive, txn, &lookup->state), ERR_OK);
+    return archive_lmdb_group(archive, txn, lookup->index, NULL, &lookup->view);
+}
+
+static struct lookup group_of(struct archive_rig *rig, uint64_t index)
+{
+    struct lookup lookup = {.index = index};
+
+    assert_int_equal(archive_lmdb_read(rig->archive, look_up, &lookup), ERR_OK);
+    return lookup;
+}
+
+TEST_WITH(the_format_changes_only_with_the_first_columnar_bundle, begin, end)
+{
+    struct archive_rig *rig = *cmocka_state;
+
+    (void)pack(rig, 1000);
+    archive_lmdb_ops.enable_columns(rig->archive);
+    assert_int_equal(archive_rig_append(rig, 1, BODY), ERR_OK);
+    assert_false(group_of(rig, 1).state.has_columns);
+    (void)pack(rig, COUNT);
+    assert_whole(rig, 1, COUNT + 1);
+    assert_true(group_of(rig, 1).state.has_columns);
+    assert_false(group_of(rig, 1).view.reference.is_columnar);
+    assert_true(group_of(rig, 2000).view.reference.is_columnar);
+}
+
+static enum err copy_entry(void *run, const struct archive_entry *entry)
+{
+    return run_append(run, &entry->entry);
+}
+
+/* What a peer would send. */
+static struct run *copy_entries(struct archive_rig *rig, uint64_t first, uint64_t count)
+{
+    struct run *run = run_create(0);
+
+    run_set_first_index(run, first);
+    assert_int_equal(archive_lmdb_ops.read(rig->archive, first, count, copy_entry, run), ERR_OK);
+    return run;
+}
+
+static enum err damage(struct archive *archive, MDB_txn *txn, void *data)
+{
+    AUTO(buffer_deinit) struct buffer copy = {.size_max = RUN_SIZE_MAX};
+    struct archive_key key = archive_key_of(*(uint64_t *)data);
+    struct bytes record;
+
+    assert_int_equal(
+        archive_lmdb_get(txn, archive->headers, archive_key_val(&key), &record), ERR_OK);
+    assert_int_equal(buffer_append(&copy, record.base, record.size), ERR_OK);
+    copy.base[copy.size - 1] ^= 1;
+    return archive_lmdb_put(
+        archive, txn, archive->headers, archive_key_val(&key), buffer_bytes(&copy));
+}
+
+TEST_WITH(a_damaged_columnar_bundle_is_detected_and_replaced, begin, end)
+{
+    AUTO(run_unref) struct run *run = NULL;
+    struct archive_rig *rig = *cmocka_state;
+    struct archive_reference head;
+    uint64_t count;
+
+    archive_lmdb_ops.enable_columns(rig->archive);
+    (void)pack(rig, COUNT);
+    head = group_of(rig, 2000).view.reference;
+    run = copy_entries(rig, head.first_index, head.count);
+    assert_int_equal(archive_lmdb_write(rig->archive, damage, &head.first_index), ERR_OK);
+    assert_int_equal(archive_rig_check(rig, 1, UINT64_MAX, &count), ERR_CORRUPT);
+    assert_int_equal(
+        archive_lmdb_ops.replace(rig->archive,
+            &(struct archive_piece){.run = run, .count = head.count},
+            &(struct archive_floor){
+                .index = head.first_index, .revision = head.revision, .chain = head.before}),
+        ERR_OK);
+    (void)pack(rig, COUNT);
+    assert_true(group_of(rig, 2000).view.reference.is_columnar);
+    assert_whole(rig, 1, COUNT);
+}
+
+static enum err keep_floor(struct archive *archive, MDB_txn *txn, void *data)
+{
+    const struct archive_reference *head = data;
+
+    return archive_lmdb_floor_put(archive, txn, head->first_index, &head->before);
+}
+
+TEST_WITH(fetched_history_is_compressed_at_once, begin, end)
+{
+    AUTO(run_unref) struct run *run = NULL;
+    struct archive_rig *rig = *cmocka_state;
+    struct archive_reference head;
+    struct archive_floor floor;
+
+    archive_lmdb_ops.enable_columns(rig->archive);
+    (void)pack(rig, COUNT);
+    head = group_of(rig, 1000).view.reference;
+    run = copy_entries(rig, 1, head.first_index - 1);
+    for (bool is_done = false; !is_done;) {
+        assert_int_equal(archive_lmdb_ops.trim(rig->archive, head.first_index, &is_done), ERR_OK);
+    }
+    assert_int_equal(archive_lmdb_write(rig->archive, keep_floor, &head), ERR_OK);
+    assert_int_equal(archive_lmdb_ops.prepend(rig->archive,
+                         &(struct archive_piece){.run = run, .count = run_count(run)},
+                         &(struct chain){0}, &floor),
+        ERR_OK);
+    assert_true(group_of(rig, 1).view.reference.is_columnar);
+    assert_whole(rig, 1, COUNT);
 }

@@ -2,6 +2,7 @@
 #include "log/archive_lmdb_catalog.h"
 
 #include "base/auto.h"
+#include "log/erasure/archive_erasure.h"
 #include "support/archive_rig.h"
 #include "unit/unit.h"
 
@@ -86,7 +87,7 @@ TEST_WITH(a_log_index_survives_purges_and_is_dropped_with_its_last_entry, begin,
     put(64);
     put(129);
     assert_int_equal(archive_lmdb_ops.purge_body(rig.archive, 5), ERR_OK);
-    assert_int_equal(archive_lmdb_ops.rewrite(rig.archive), ERR_OK);
+    assert_int_equal(archive_erasure_run(rig.archive), ERR_OK);
     assert_int_equal(get(64, 0, 1), ERR_OK);
     while (!is_done) {
         assert_int_equal(archive_lmdb_ops.trim(rig.archive, 129, &is_done), ERR_OK);

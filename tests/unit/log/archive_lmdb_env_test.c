@@ -172,7 +172,7 @@ static void an_archive_of_a_later_format_or_of_another_size_is_not_opened(void *
     static const struct {
         struct state_form form;
         enum err err;
-    } cases[] = {{{4, 128}, ERR_VERSION}, {{0, 120}, ERR_VERSION}, {{1, 128}, ERR_CORRUPT},
+    } cases[] = {{{5, 128}, ERR_VERSION}, {{0, 120}, ERR_VERSION}, {{1, 128}, ERR_CORRUPT},
         {{3, 120}, ERR_CORRUPT}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_shelf.h"
 
+#include "log/erasure/archive_erasure.h"
 #include "support/archive_rig.h"
 #include "unit/unit.h"
 
@@ -95,7 +96,7 @@ TEST_WITH(the_base_snapshot_of_a_truncated_log_is_kept, begin, end)
     }
     assert_int_equal(archive_lmdb_ops.purge_body(rig.archive, 20), ERR_GONE);
     assert_has(80, 0, "head");
-    assert_int_equal(archive_lmdb_ops.rewrite(rig.archive), ERR_OK);
+    assert_int_equal(archive_erasure_run(rig.archive), ERR_OK);
     assert_has(70, 0, "head");
     assert_has(80, 0, NULL);
 }

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "log/erasure/archive_erasure.h"
 #include "support/archive_rig.h"
 
 static struct archive_rig rig_storage;
@@ -300,7 +301,7 @@ static void what_was_purged_is_in_no_byte_once_it_is_written_anew(void **cmocka_
     }
     assert_int_equal(archive_rig_image(rig, 100, 200000, false), ERR_OK);
     assert_int_equal(archive_lmdb_ops.purge_body(rig->archive, 77), ERR_OK);
-    assert_int_equal(archive_lmdb_ops.rewrite(rig->archive), ERR_OK);
+    assert_int_equal(archive_erasure_run(rig->archive), ERR_OK);
     assert_int_equal(count_bodies(rig, 77), 0);
     assert_int_equal(count_bodies(rig, 78), 1);
     assert_int_equal(archive_rig_append(rig, 5, 300), ERR_OK);

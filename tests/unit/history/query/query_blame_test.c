@@ -4,10 +4,13 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "history/query/query_blame.h"
+#include "history/replay/log_index.h"
 #include "schema/builtin.h"
+#include "schema/tree.h"
 #include "state/object_doc.h"
 #include "support/diff_rig.h"
 #include "support/history_rig.h"
+#include "support/packed.h"
 #include "support/wire_vector.h"
 #include "unit/unit.h"
 
@@ -241,4 +244,57 @@ TEST_WITH(fields_older_than_the_log_are_blamed_on_their_field_manager, set_up, t
     assert_who(&answer, "spec.replicas", "user", "kubectl");
     assert_who(&answer, "spec.replicas", "time", "2026-01-02T03:04:05Z");
     assert_who(&answer, "spec.paused", "user", "");
+}
+
+static uint64_t edit(const char *text)
+{
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = 1000};
+    struct operation operation = operation_delta("web", ANY_REVISION, packed(&delta, text));
+
+    operation.key = object_key_of("apps", "deployments", "default", "web");
+    assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
+    return past.changes.items[0].revision;
+}
+
+static void update_often(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        (void)edit(i % 2 == 0 ? "{'status': [2, {'readyReplicas': [1, 1]}]}"
+                              : "{'status': [2, {'readyReplicas': [1, 2]}]}");
+    }
+}
+
+static int64_t revision_of_field(const struct doc *answer, const char *path)
+{
+    const struct doc *items = tree_at(answer, "items");
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        if (text_is(tree_text(&items->elements[i], "path"), path)) {
+            return tree_int(tree_at(&items->elements[i], "who"), "revision");
+        }
+    }
+    return 0;
+}
+
+TEST_WITH(a_rare_status_update_is_found_among_frequent_ones, set_up, tear_down)
+{
+    const struct doc empty = doc_object();
+    uint64_t whole, rare;
+
+    history_rig_begin_batch(&past);
+    write(*cmocka_state, &empty);
+    whole = edit("{'status': [1, {'replicas': 1, 'updatedReplicas': 1}]}");
+    update_often(1000);
+    rare = edit("{'status': [2, {'replicas': [1, 2]}]}");
+    update_often(LOG_INDEX_ENTRIES);
+    history_rig_end_batch(&past);
+    for (int unindexed = 1; unindexed >= 0; unindexed--) {
+        const struct doc answer = blame(*cmocka_state, 0);
+
+        assert_int_equal(revision_of_field(&answer, "status.updatedReplicas"), whole);
+        assert_int_equal(revision_of_field(&answer, "status.replicas"), rare);
+        assert_int_equal(
+            revision_of_field(&answer, "status.readyReplicas"), rare + LOG_INDEX_ENTRIES);
+        assert_int_equal(history_rig_log_index(&past), unindexed);
+    }
 }

@@ -108,6 +108,30 @@ static void assert_terms(void)
     }
 }
 
+static void assert_edit_terms(void)
+{
+    AUTO(log_index_store_deinit) struct log_index_store store = {.log = &rig.log};
+    static const char updated[] = "\0configmaps\0default\0a";
+    static const char key[] = "\0pods\0shop\0web";
+    uint32_t blocks;
+
+    assert_int_equal(log_index_store_open(&store, 1), ERR_OK);
+    assert_true(log_index_store_has_edits(&store));
+    assert_int_equal(log_index_store_find(&store, (enum log_index_term_type)15,
+                         log_index_field_text(bytes_of(updated, sizeof updated - 1),
+                             bytes_of(NULL, 0), (uint8_t[8]){0}),
+                         &blocks),
+        ERR_OK);
+    assert_int_equal(blocks, 1);
+    for (int type = 11; type <= 14; type++) {
+        assert_int_equal(
+            log_index_store_find(&store, (enum log_index_term_type)type,
+                type == 11 ? bytes_of(key, sizeof key - 1) : bytes_of_string("shop"), &blocks),
+            ERR_OK);
+        assert_int_equal(blocks, 1);
+    }
+}
+
 TEST_WITH(the_golden_index_and_a_new_one_have_the_same_terms, begin, end)
 {
     const struct origin origin = {
@@ -128,6 +152,7 @@ TEST_WITH(the_golden_index_and_a_new_one_have_the_same_terms, begin, end)
     rig.user = user;
     (void)history_rig_put(&rig, "a", "{}");
     history_rig_redact(&rig, 2);
+    (void)history_rig_edit(&rig, "a", "{'status': [1, {}]}");
     history_rig_fill(&rig, LOG_INDEX_ENTRIES + 1);
     assert_int_equal(history_rig_log_index(&rig), 1);
     assert_terms();
@@ -140,4 +165,14 @@ TEST_WITH(the_golden_index_and_a_new_one_have_the_same_terms, begin, end)
         log_index_store_find(&store, (enum log_index_term_type)9, bytes_of_string("1"), &blocks),
         ERR_OK);
     assert_int_equal(blocks, 1u << 31);
+    /* That index predates the terms of edits, so it is built again. */
+    assert_false(log_index_store_has_edits(&store));
+    assert_int_equal(history_rig_log_index(&rig), 1);
+    assert_edit_terms();
+    buffer_deinit(&golden);
+    golden = golden_file_read("catalog-1-edits.bin");
+    assert_int_equal(
+        rig.log.ops->catalog_put(rig.log.archive, LOG_INDEX_ENTRIES, buffer_bytes(&golden)),
+        ERR_OK);
+    assert_edit_terms();
 }

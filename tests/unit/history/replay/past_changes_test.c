@@ -262,6 +262,19 @@ static void ask(void)
     }
 }
 
+/* Proofs and audit events hash the headers that they read. */
+static enum err expect_body_hash(void *data, const struct archive_entry *entry)
+{
+    uint8_t hash[ENTRY_HASH_SIZE];
+    struct entry_header header;
+
+    (void)data;
+    assert_int_equal(entry_header_decode(entry->entry.header, &header), ERR_OK);
+    entry_body_hash(entry->entry.body, hash);
+    assert_memory_equal(hash, header.body_hash, sizeof hash);
+    return ERR_OK;
+}
+
 TEST_WITH(the_past_is_the_same_however_its_effects_are_known, begin, end)
 {
     bool is_done = false;
@@ -273,12 +286,14 @@ TEST_WITH(the_past_is_the_same_however_its_effects_are_known, begin, end)
     ask();
     rig.log.effects = NULL;
     assert_int_equal(history_rig_log_index(&rig), 2);
+    rig.log.ops->enable_columns(rig.log.archive);
     while (!is_done) {
         assert_int_equal(
             snapshot_writer_compress_log(rig.log.ops, rig.log.archive, &is_done), ERR_OK);
     }
     ask();
     ask();
+    assert_int_equal(past_log_read(&rig.log, 1, expect_body_hash, NULL), ERR_OK);
     forget();
 }
 
