@@ -13,7 +13,9 @@ import sys
 KUBERNETES = "1.34"
 PACKAGES = {
     "actionlint": ["actionlint>=1.7,<2"],
+    "argocd": ["argocd-cli>=2.10,<4", "redis-server>=7"],
     "coredns": ["coredns>=1.8.4,<2"],
+    "duckdb": ["duckdb-cli>=1.1,<2"],
     "flux": ["flux>=2.6,<3"],
     "helm": ["kubernetes-helm>=4,<5"],
     "k9s": ["k9s>=0.50,<1"],
