@@ -185,7 +185,7 @@ def only_what_is_visible_is_drawn(here, view):
     if elements > 1000:
         raise SystemExit("the timeline has %d elements" % elements)
     view.press("/", "Escape", "End")
-    view.wait_for("w%03d default" % (WORKLOADS - 1))
+    view.wait_for("w%03d deployment" % (WORKLOADS - 1))
     view.press("/", "w123")
     view.wait_for("1 of %d workloads." % (WORKLOADS + 1))
     view.press("x")
@@ -202,7 +202,7 @@ def a_user_of_one_namespace_gets_updates(here, program, view):
         view.wait_for("enter it above")
         expect_not(view.text(), "Nothing is broken")
         view.run("location.hash = '#/health?namespace=default&q=w000'")
-        view.wait_for("w000 default")
+        view.wait_for("w000 deployment")
         here.k("delete", "deployment/w000")
         view.wait_for("Deleted")
 
