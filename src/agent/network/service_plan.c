@@ -12,6 +12,7 @@
 #include "schema/field/field.h"
 
 #define OTHER_PROXY "service.kubernetes.io/service-proxy-name"
+#define HEADLESS "service.kubernetes.io/headless"
 #define TIMEOUT_DEFAULT_S 10800
 #define TIMEOUT_MAX_S 86400
 #define FILTER_DIGITS 16
@@ -178,9 +179,12 @@ static void collect(struct plan *plan, const struct doc *port)
     for (uint32_t i = 0; i < input->slices_count && charge(plan, 1); i++) {
         const struct doc *slice = input->slices[i];
         const struct doc *list = GET(slice, EndpointSlice.endpoints);
-        uint16_t number = TEXT_IS(slice, EndpointSlice.addressType, input->family->name)
-                              ? find_port(plan, slice, port)
-                              : 0;
+        bool is_proxied =
+            doc_get(GET(slice, EndpointSlice.metadata.labels), bytes_of_string(HEADLESS)) == NULL;
+        uint16_t number =
+            is_proxied && TEXT_IS(slice, EndpointSlice.addressType, input->family->name)
+                ? find_port(plan, slice, port)
+                : 0;
 
         for (uint32_t k = 0; number != 0 && k < tree_count(list) && charge(plan, 1); k++) {
             if (all->count == room) {

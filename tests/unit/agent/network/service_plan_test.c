@@ -275,3 +275,13 @@ TEST_WITH(ready_endpoints_of_this_node_are_counted, set_up, tear_down)
 
     assert_int_equal(service_plan_count_local(&input), 1);
 }
+
+TEST_WITH(a_headless_slice_gets_no_traffic, set_up, tear_down)
+{
+    static const char slice[] =
+        "{\"metadata\":{\"labels\":{\"service.kubernetes.io/headless\":\"\"}},"
+        "\"addressType\":\"IPv4\",\"ports\":[{\"name\":\"web\",\"port\":8080}],"
+        "\"endpoints\":[" ENDPOINT("10.244.1.9", "here") "]}";
+
+    assert_null(strstr(plan(*cmocka_state, SPEC(WEB), slice), "10.244.1.9"));
+}
