@@ -217,24 +217,33 @@ static void schedule_check(struct certificates *certificates)
 {
     uint64_t due_ms = pki_identity_due_ms(&certificates->own);
     uint64_t now_ms = env_wall_ms(certificates->options.env);
+    uint64_t most_ms = authority_life_ms(certificates->options.authority) / 6;
     uint64_t left_ms = due_ms > now_ms + CHECK_MIN_MS && !certificates->needs_retry
                            ? due_ms - now_ms
                            : CHECK_MIN_MS;
 
-    env_timer_start(certificates->timer, left_ms < CHECK_MAX_MS ? left_ms : CHECK_MAX_MS, 0);
+    /* Two checks fall into the last third of the admin certificate's lifetime. */
+    most_ms = most_ms < CHECK_MAX_MS ? most_ms : CHECK_MAX_MS;
+    env_timer_start(certificates->timer, left_ms < most_ms ? left_ms : most_ms, 0);
 }
 
 /* A failure to renew the admin certificate is only logged, since the server can run without it. */
-static enum err renew(struct certificates *certificates, struct error *error)
+static void check_admin(struct certificates *certificates)
 {
     struct error failure = {0};
-    enum err err = renew_own(certificates, error);
 
-    certificates->issued_ms = env_wall_ms(certificates->options.env);
     if (renew_admin(&certificates->options, &failure) != ERR_OK) {
         trace(TRACE_WARNING, "server", "cannot renew pki/admin.crt: %s", failure.text);
         certificates->needs_retry = true;
     }
+}
+
+static enum err renew(struct certificates *certificates, struct error *error)
+{
+    enum err err = renew_own(certificates, error);
+
+    certificates->issued_ms = env_wall_ms(certificates->options.env);
+    check_admin(certificates);
     return err;
 }
 
@@ -378,6 +387,8 @@ static void on_timer_expired(void *data)
             trace(TRACE_WARNING, "server", "cannot renew the certificates: %s", error.text);
             certificates->needs_retry = true;
         }
+    } else {
+        check_admin(certificates); /* It may have been issued later than the server's. */
     }
     schedule_check(certificates);
 }
