@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The subject alternative names of an agent's certificate (decision 0260).
+ * The subject alternative names of an agent's certificate (decision 0261).
  *
  * Thread   any: a pure function.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides whether a node's certificate may name the node's IP address (decision 0260).
+ * Decides whether a node's certificate may name the node's IP address (decision 0261).
  *
  * Thread   any. A check reads the addresses of every Node.
  * Promise  the address is the one from which the request came, and belongs to no server and no
