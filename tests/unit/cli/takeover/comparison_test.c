@@ -97,7 +97,8 @@ TEST(a_repeated_comparison_checks_the_newer_objects_and_the_counts)
     copy.env = client.env;
     copy.client = client.client;
     assert_int_equal(cluster_copy_read(&copy, NULL, &error), ERR_OK);
-    comparison.expected = view = cluster_copy_view(&copy);
+    view = cluster_copy_view(&copy);
+    comparison.expected = view;
     comparison.compared_revision = copy.revision - 1;
     request("PUT", DEFAULT "configmaps/m0", "{\"metadata\":{\"name\":\"m0\"}}");
     request("PUT", DEFAULT "configmaps/m100", "{\"metadata\":{\"name\":\"m100\"}}");
