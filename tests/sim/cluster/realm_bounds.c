@@ -281,7 +281,9 @@ static void check_quotas(struct realm_look *look)
         struct quantity most = {0};
 
         CHECK(quantity_parse(tree_text(tree_at(&quota, "spec.hard"), "pods"), &most) == ERR_OK);
-        if (count * 1000 > quantity_millis(&most)) {
+        /* A pod that was admitted before a quota's creation may be stored just after it. */
+        if (object_revision(object) > object_created_revision(object) &&
+            count * 1000 > quantity_millis(&most)) {
             realm_report(look, "there are %" PRId64 " pods, and %.*s allows %.*s", count,
                 TEXT_OF(tree_text(tree_at(&quota, "metadata"), "name")),
                 TEXT_OF(tree_text(tree_at(&quota, "spec.hard"), "pods")));
