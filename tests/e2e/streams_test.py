@@ -272,7 +272,7 @@ def starting_agent(up):
         up.until(lambda: up.k("get", "--raw", "/api/v1/nodes/node%d/proxy/configz" % node,
                               code=None), "the new agent listens")
         for words in (["logs", "web", "-c", "web"], ["exec", "web", "-c", "web", "--", "true"]):
-            up.k(*words, code=1, expect="(ServiceUnavailable|upgrade).*agent is starting")
+            up.k(*words, code=1, expect="ServiceUnavailable.*agent is starting")
         subprocess.run([*nft, "delete table ip cut"], check=True)
     up.await_new_agent(node, old)
     up.k("exec", "web", "-c", "web", "--", "echo", "back", expect="back")
