@@ -5,7 +5,8 @@
  *
  * Owner    the caller's storage.
  * Thread   one; requests run the loop.
- * Promise  every difference is a finding. Findings name fields, never their values.
+ * Promise  every difference is a finding, except in objects up to `compared_revision`. Findings
+ *          name fields, never their values.
  */
 #ifndef CLI_TAKEOVER_COMPARISON_H
 #define CLI_TAKEOVER_COMPARISON_H
