@@ -18,7 +18,8 @@ struct certificates {
     struct env_timer *timer;
     struct pki_identity own;
     uint64_t issued_ms; /* Wall time when the API's in-memory certificates were last issued. */
-    bool needs_retry;   /* A write failed and must be retried soon. */
+    uint64_t admin_checked_ms;           /* Wall time when the admin certificate was last read. */
+    bool needs_retry;                    /* A write failed and must be retried soon. */
     const struct state_machine *machine; /* NULL until certificates_follow(). */
     struct state_machine_listener listener;
 };
@@ -232,6 +233,7 @@ static void check_admin(struct certificates *certificates)
 {
     struct error failure = {0};
 
+    certificates->admin_checked_ms = env_wall_ms(certificates->options.env);
     if (renew_admin(&certificates->options, &failure) != ERR_OK) {
         trace(TRACE_WARNING, "server", "cannot renew pki/admin.crt: %s", failure.text);
         certificates->needs_retry = true;
@@ -387,7 +389,8 @@ static void on_timer_expired(void *data)
             trace(TRACE_WARNING, "server", "cannot renew the certificates: %s", error.text);
             certificates->needs_retry = true;
         }
-    } else {
+    } else if (env_wall_ms(options->env) - certificates->admin_checked_ms >=
+               authority_life_ms(options->authority) / 12) {
         check_admin(certificates); /* It may have been issued later than the server's. */
     }
     schedule_check(certificates);

@@ -189,6 +189,21 @@ TEST_WITH(an_administrators_certificate_is_renewed_where_there_is_one, setup, te
     certificates_destroy(&certificates);
 }
 
+TEST_WITH(an_admin_certificate_that_is_newer_than_the_servers_never_expires, setup, teardown)
+{
+    struct certificates *certificates = begin();
+    struct pki_identity admin;
+
+    run_for_days(1);
+    assert_int_equal(certificates_make_admin(env, DIR_NAME, &authority, NULL), ERR_OK);
+    for (int month = 0; month < 18; month++) {
+        run_for_days(30);
+        read_file(DATA_FILE_ADMIN_CERTIFICATE, &admin);
+        assert_true(admin.not_after_ms > env_wall_ms(env) + 60 * DAY_MS);
+    }
+    certificates_destroy(&certificates);
+}
+
 TEST_WITH(an_administrators_certificate_without_its_key_is_replaced, setup, teardown)
 {
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
