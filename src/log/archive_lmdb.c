@@ -17,6 +17,7 @@
 #include "log/archive_lmdb_shelf.h"
 #include "log/archive_lmdb_tree.h"
 #include "log/erasure/archive_erasure.h"
+#include "log/journal_slot.h"
 #include "log/repair/archive_repair.h"
 #include "log/repair/lmdb_check.h"
 #include "log/transfer/archive_export.h"
@@ -220,6 +221,20 @@ static enum err open_environment(struct archive *archive, unsigned flags, uint64
     return archive_lmdb_err(code);
 }
 
+/* The newest entries may be in a journal file or a segment. */
+static enum err report_damage(struct archive *archive, struct error *error)
+{
+    struct journal_place place = archive_lmdb_tome_take_damaged(archive);
+    char name[64] = "archive";
+
+    if (place.tome != 0) {
+        journal_slot_name_file(archive->env, archive->dir, &place, name, sizeof name);
+    }
+    return error_set(error, ERR_CORRUPT,
+        "%s/%s: integrity check failed: %s newest entries are damaged", archive->dir, name,
+        place.tome != 0 ? "the archive's" : "its state or its");
+}
+
 struct opening {
     bool is_read_only;
     bool is_damaged; /* That is known: the end is not looked at. */
@@ -263,8 +278,7 @@ static enum err open_archive(struct env *env, const char *dir, const struct open
         archive_lmdb_tome_sweep(archive);
     }
     if (err == ERR_CORRUPT) {
-        return error_set(error, err,
-            "%s/archive: integrity check failed: its state or its newest entries are damaged", dir);
+        return report_damage(archive, error);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "%s/archive: %s", dir, err_text(err));

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/journal_slot.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "log/archive.h"
 
 #define PATH_SIZE JOURNAL_SLOT_PATH_SIZE
 
@@ -155,4 +157,39 @@ enum err journal_slots_open(struct env *env, const char *dir, bool is_read_only,
         slots[i].phase = JOURNAL_SLOT_FREE;
     }
     return is_found ? ERR_OK : ERR_NOT_FOUND;
+}
+
+uint64_t journal_slot_first_sequence(struct env *env, const char *dir, uint32_t slot)
+{
+    AUTO(env_file_close) struct env_file *file = NULL;
+    char path[JOURNAL_SLOT_PATH_SIZE];
+    uint8_t bytes[JOURNAL_RECORD_HEAD] = {0};
+    size_t got = 0;
+
+    if (journal_slot_path(dir, slot, "", path) != ERR_OK ||
+        env_file_open(env, path, ENV_FILE_READ_ONLY, &file, NULL) != ERR_OK ||
+        env_file_read(file, JOURNAL_BLOCK, bytes, sizeof bytes, &got) != ERR_OK) {
+        return 0;
+    }
+    return journal_record_head_sequence(bytes);
+}
+
+void journal_slot_name_file(struct env *env, const char *dir, const struct journal_place *place,
+    char *out_name, size_t name_size)
+{
+    AUTO(env_file_close) struct env_file *file = NULL;
+    uint64_t first = journal_slot_first_sequence(env, dir, place->slot);
+    char segment[32];
+    char path[PATH_SIZE];
+
+    snprintf(segment, sizeof segment, "volume-%016" PRIx64, place->tome);
+    snprintf(path, sizeof path, "%s/%s", dir, segment);
+    if (first == place->tome) {
+        snprintf(out_name, name_size, "journal-%02u", (unsigned)place->slot);
+    } else if (first > place->tome ||
+               env_file_open(env, path, ENV_FILE_READ_ONLY, &file, NULL) == ERR_OK) {
+        snprintf(out_name, name_size, "%s", segment);
+    } else {
+        snprintf(out_name, name_size, "%s or journal-%02u", segment, (unsigned)place->slot);
+    }
 }

@@ -52,4 +52,14 @@ MUST_USE enum err journal_slots_open(struct env *env, const char *dir, bool is_r
     struct journal_slot slots[JOURNAL_SLOTS_MAX], struct journal_slot_head *out_head,
     struct error *error);
 
+/* The sequence number of a journal file's first record, or 0. */
+uint64_t journal_slot_first_sequence(struct env *env, const char *dir, uint32_t slot);
+
+struct journal_place;
+
+/* Name the file that should hold the record at `place`. A journal file is renamed when it becomes a
+ * segment, so both names are given if neither file shows whether that has happened. */
+void journal_slot_name_file(struct env *env, const char *dir, const struct journal_place *place,
+    char *out_name, size_t name_size);
+
 #endif

@@ -226,7 +226,7 @@ void store_install_abort(struct store *store, struct store_install *install);
 
 /* -- Damage ---------------------------------------------------------------------------------- */
 
-#define STORE_FILE_NAME_SIZE 32
+#define STORE_FILE_NAME_SIZE 48
 
 /* The file in which a read of archived entries has just found damage. */
 void store_name_damaged_file(struct store *store, char out_name[STORE_FILE_NAME_SIZE]);

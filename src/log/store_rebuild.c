@@ -147,22 +147,6 @@ bool store_plan_rebuild(struct store *store, enum rebuild_scope scope, struct er
     return true;
 }
 
-/* The sequence number of a journal file's first record, or 0. */
-static uint64_t read_first_sequence(struct store *store, uint32_t slot)
-{
-    AUTO(env_file_close) struct env_file *file = NULL;
-    char path[JOURNAL_SLOT_PATH_SIZE];
-    uint8_t bytes[JOURNAL_RECORD_HEAD] = {0};
-    size_t got = 0;
-
-    if (journal_slot_path(store->dir, slot, "", path) != ERR_OK ||
-        env_file_open(store->env, path, ENV_FILE_READ_ONLY, &file, NULL) != ERR_OK ||
-        env_file_read(file, JOURNAL_BLOCK, bytes, sizeof bytes, &got) != ERR_OK) {
-        return 0;
-    }
-    return journal_record_head_sequence(bytes);
-}
-
 void store_name_damaged_file(struct store *store, char out_name[STORE_FILE_NAME_SIZE])
 {
     struct journal_place place = {0};
@@ -172,10 +156,8 @@ void store_name_damaged_file(struct store *store, char out_name[STORE_FILE_NAME_
     }
     if (place.tome == 0) {
         snprintf(out_name, STORE_FILE_NAME_SIZE, "archive");
-    } else if (read_first_sequence(store, place.slot) == place.tome) {
-        snprintf(out_name, STORE_FILE_NAME_SIZE, "journal-%02u", (unsigned)place.slot);
     } else {
-        snprintf(out_name, STORE_FILE_NAME_SIZE, "volume-%016" PRIx64, place.tome);
+        journal_slot_name_file(store->env, store->dir, &place, out_name, STORE_FILE_NAME_SIZE);
     }
 }
 
@@ -219,7 +201,7 @@ static enum err keep_segments(struct store *store)
     enum err err = ERR_OK;
 
     for (uint32_t slot = 0; err == ERR_OK && slot < JOURNAL_SLOTS_MAX; slot++) {
-        uint64_t sequence = read_first_sequence(store, slot);
+        uint64_t sequence = journal_slot_first_sequence(store->env, store->dir, slot);
         bool is_taken = false;
 
         err = sequence != 0 ? store->ops->take_slot(store->archive, slot, sequence, &is_taken)

@@ -108,6 +108,24 @@ static void a_missing_tome_is_corruption(void **cmocka_state)
     assert_int_equal(archive_rig_check(rig, 1, UINT64_MAX, &count), ERR_CORRUPT);
 }
 
+static void a_missing_journal_file_with_the_newest_entries_is_named(void **cmocka_state)
+{
+    struct archive_rig *rig = *cmocka_state;
+    struct error error = {0};
+    const char *name = "";
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK) {
+        archive_lmdb_ops.close(&rig->archive);
+        name = tome_rig_name(rig, "journal-");
+        assert_int_equal(env_path_remove(rig->rig.env, store_rig_path(&rig->rig, name)), ERR_OK);
+        err = archive_lmdb_open(
+            rig->rig.env, rig->rig.dir, true, rig->map_size, &rig->archive, &error);
+    }
+    assert_int_equal(err, ERR_CORRUPT);
+    assert_non_null(strstr(error.text, name));
+}
+
 /* A file may outlive its last entry where the process ends in between. */
 static void a_file_that_nothing_refers_to_goes_at_the_next_start(void **cmocka_state)
 {
@@ -159,6 +177,7 @@ int main(void)
         TEST(an_installed_image_leaves_no_tome),
         TEST(a_damaged_tome_is_corruption_and_what_is_left_can_be_told),
         TEST(a_missing_tome_is_corruption),
+        TEST(a_missing_journal_file_with_the_newest_entries_is_named),
         TEST(a_file_that_nothing_refers_to_goes_at_the_next_start),
         TEST(a_backup_is_one_whole_file),
     };
