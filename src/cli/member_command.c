@@ -209,7 +209,10 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
         return console_fail(&console, words, &error);
     }
     if (is_list) {
-        member_survey_print(&console, &record, arguments->json);
+        if (member_survey_print(&console, &record, arguments->json) != ERR_OK) {
+            error_set(&error, ERR_NO_MEMORY, "out of memory");
+            return console_fail(&console, words, &error);
+        }
     } else {
         backup_status_ask_leader(&console, &record);
         print_status(&record, fork, arguments->json);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/text_table.h"
 #include "history/diff/diff.h"
 #include "schema/field/field.h"
 
@@ -106,11 +107,38 @@ static struct row row_of_change(const struct plan_print *print, const struct doc
         .text = describe_change(print, change)};
 }
 
-static void print_table(const struct plan_print *print, const struct doc *items,
-    struct row (*row_of)(const struct plan_print *print, const struct doc *item))
+typedef struct row (*row_fn)(const struct plan_print *print, const struct doc *item);
+
+/* Fit the rows to the terminal. Nothing is printed on an error. */
+static enum err print_fitted(const struct plan_print *print, const struct doc *items, row_fn row_of)
+{
+    AUTO(text_table_deinit) struct text_table table = {0};
+
+    text_table_init(&table);
+    FOR_EACH (item, items) {
+        struct row row = row_of(print, item);
+
+        do {
+            struct bytes line = {0};
+
+            (void)text_next(&row.text, '\n', &line);
+            text_table_add(&table, row.label);
+            text_table_add(&table, row.name);
+            text_table_add(&table, text_trim(line));
+            text_table_end_line(&table);
+            row.label.size = row.name.size = 0;
+        } while (row.text.size > 0);
+    }
+    return text_table_print(&table);
+}
+
+static void print_table(const struct plan_print *print, const struct doc *items, row_fn row_of)
 {
     size_t width = 0;
 
+    if (terminal_style_of_stdout().columns > 0 && print_fitted(print, items, row_of) == ERR_OK) {
+        return;
+    }
     FOR_EACH (element, items) {
         size_t size = name_of(print, element).size;
         width = size > width ? size : width;

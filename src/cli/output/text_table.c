@@ -72,6 +72,14 @@ void text_table_format(struct text_table *table, const char *format, ...)
     text_table_add(table, bytes_of(cell, (size_t)size < sizeof cell ? (size_t)size : CELL_MAX - 1));
 }
 
+void text_table_add_line(struct text_table *table, const char *const *cells)
+{
+    for (; *cells != NULL; cells++) {
+        text_table_add(table, bytes_of_string(*cells));
+    }
+    text_table_end_line(table);
+}
+
 void text_table_end_line(struct text_table *table)
 {
     append(table, "\n");
@@ -154,6 +162,10 @@ static void write_line(
             make_room(
                 layout, column < WRAPPED_MIN && width <= column ? column : WRAPPED_MIN, INDENT);
             put_wrapped(layout, cell, colour);
+        } else if (i > 0 && layout->style.columns > 0 && INDENT + width > layout->style.columns) {
+            make_room(layout, WRAPPED_MIN, INDENT);
+            put_wrapped(layout, cell, colour);
+            pad(layout, GAP - 1);
         } else {
             make_room(layout, width > column ? width : column, INDENT);
             put_text(layout, cell, colour);

@@ -35,6 +35,9 @@ __attribute__((format(printf, 2, 3))) void text_table_format(
 
 void text_table_end_line(struct text_table *table);
 
+/* Add the cells up to NULL, and end the line. */
+void text_table_add_line(struct text_table *table, const char *const *cells);
+
 /* Append the aligned lines to `out`, without trailing spaces. Returns ERR_TOO_BIG or ERR_NO_MEMORY,
  * also if an earlier call on the table failed. */
 MUST_USE enum err text_table_write(const struct text_table *table, struct buffer *out);

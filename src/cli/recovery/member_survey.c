@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "cli/output/text_table.h"
 
 enum { MEMBER_TIMEOUT_S = 3, POLL_MS = 200, REPORT_MS = 2000 };
 
@@ -85,8 +86,8 @@ static void print_json(
 }
 
 /* `match` is the last entry that the leader knows the member to have, or 0. */
-static void print_row(const struct replica_member *member, const char *state,
-    const struct status_record *own, uint64_t match)
+static void add_row(struct text_table *table, const struct replica_member *member,
+    const char *state, const struct status_record *own, uint64_t match)
 {
     char last[24] = "-", history[64] = "-";
 
@@ -97,19 +98,21 @@ static void print_row(const struct replica_member *member, const char *state,
         snprintf(history, sizeof history, "from entry %" PRIu64 "%s%s", own->index_first,
             own->has_repair ? ", " : "", own->has_repair ? name_history(own) : "");
     }
-    printf("%-6" PRIu64 " %-28s %-8s %-9s %-11s %s\n", member->id, member->address,
-        member->is_voter ? "voter" : "learner", state, last, history);
+    text_table_format(table, "%" PRIu64, member->id);
+    text_table_add_line(
+        table, (const char *[]){member->address, member->is_voter ? "voter" : "learner", state,
+                   last, history, NULL});
 }
 
-void member_survey_print(
+enum err member_survey_print(
     const struct console *console, const struct status_record *asked, bool is_json)
 {
+    AUTO(text_table_deinit) struct text_table table = {0};
     const struct replica_status *status = &asked->replica;
 
-    if (!is_json) {
-        printf("%-6s %-28s %-8s %-9s %-11s %s\n", "ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX",
-            "HISTORY");
-    }
+    text_table_init(&table);
+    text_table_add_line(
+        &table, (const char *[]){"ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX", "HISTORY", NULL});
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct replica_member *member = &status->members[i];
         struct status_record record;
@@ -121,9 +124,10 @@ void member_survey_print(
         if (is_json) {
             print_json(member, state, own);
         } else {
-            print_row(member, state, own, status->match_index[i]);
+            add_row(&table, member, state, own, status->match_index[i]);
         }
     }
+    return is_json ? ERR_OK : text_table_print(&table);
 }
 
 /* -- member remove ----------------------------------------------------------------------------- */

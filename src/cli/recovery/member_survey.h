@@ -12,8 +12,8 @@
 /* Whether `holder` has all the history of `leaving`, which is NULL if it does not answer. */
 bool member_survey_covers(const struct status_record *holder, const struct status_record *leaving);
 
-/* Print the members that the server with status `asked` knows. */
-void member_survey_print(
+/* Print the members that the server with status `asked` knows. ERR_NO_MEMORY. */
+MUST_USE enum err member_survey_print(
     const struct console *console, const struct status_record *asked, bool is_json);
 
 /* Wait until another member has all the history of member `id`. ERR_FORBIDDEN if none has, and none

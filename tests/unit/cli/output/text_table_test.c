@@ -102,3 +102,18 @@ TEST(a_table_without_titles_is_wrapped_too)
     assert_string_equal(
         (const char *)written.base, "1  a  one two three four five six\n      seven eight\n");
 }
+
+TEST(a_long_cell_in_the_middle_is_wrapped)
+{
+    AUTO(text_table_deinit) struct text_table rows = {0};
+    AUTO(buffer_deinit) struct buffer written = {.size_max = 1024};
+
+    text_table_init(&rows);
+    text_table_add_line(
+        &rows, (const char *[]){"1", "one two three four five six seven eight", "ann", NULL});
+    assert_int_equal(
+        text_table_write_styled(&rows, (struct terminal_style){.columns = 34}, &written), ERR_OK);
+    assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
+    assert_string_equal(
+        (const char *)written.base, "1  one two three four five six\n   seven eight  ann\n");
+}
