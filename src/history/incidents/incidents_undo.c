@@ -185,7 +185,10 @@ static struct doc describe(const struct undo *undo)
             (unsigned long long)undo->until, undo->options.restarts ? " --restart" : "",
             undo->options.replaces ? " --replace" : ""));
     tree_set(tree, &result, "request", request);
-    tree_set_some(tree, &result, "note", undo->note);
+    tree_set_some(tree, &result, "note",
+        undo->note.size == 0 && undo->is_reapplied
+            ? bytes_of_string("a GitOps tool manages the object: suspend it first")
+            : undo->note);
     return result;
 }
 

@@ -39,20 +39,26 @@ static void wait_s(uint64_t seconds)
 }
 
 /* NULL deletes the object. Returns the revision. */
-static uint64_t put(enum builtin kind, const char *namespace, const char *name, const char *yaml)
+static uint64_t put_key(struct object_key key, const char *yaml)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
     struct operation operation;
 
     assert_true(yaml == NULL ||
                 doc_msgpack_encode(yaml_doc("%s", yaml), DOC_WALK_CANONICAL, &body) == ERR_OK);
-    operation = yaml == NULL ? operation_delete(name, ANY_REVISION)
-                             : operation_put(name, ANY_REVISION, buffer_bytes(&body));
-    operation.key = object_key_of(
-        builtin_kind(kind)->stored_group, builtin_kind(kind)->plural, namespace, name);
+    operation = yaml == NULL ? operation_delete("", ANY_REVISION)
+                             : operation_put("", ANY_REVISION, buffer_bytes(&body));
+    operation.key = key;
     wait_s(1);
     assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
     return past.revision_next - 1;
+}
+
+static uint64_t put(enum builtin kind, const char *namespace, const char *name, const char *yaml)
+{
+    return put_key(object_key_of(builtin_kind(kind)->stored_group, builtin_kind(kind)->plural,
+                       namespace, name),
+        yaml);
 }
 
 static uint64_t put_deployment(const struct app *app, const char *status)
@@ -545,6 +551,59 @@ TEST_WITH(the_upgrade_of_a_controller_explains_what_it_writes, setup, teardown)
     past.user = user;
     replace_pod(&db, false);
     expect_text(expect("data", change), "cause.undo.command", "deployment/tuner -n ops");
+}
+
+/* A tool syncs a bad setting with this `metadata`, and reports `status` in the object `source`. */
+static const struct doc *expect_sync(
+    struct object_key source, const char *metadata, const char *status)
+{
+    const char *user = past.user;
+    const struct doc *item;
+    uint64_t change;
+
+    (void)put(KIND_ROLE, "gitops", "sync",
+        "rules: [{apiGroups: ['*'], verbs: [patch], resources: ['*']}]");
+    (void)put(KIND_ROLE_BINDING, "gitops", "sync",
+        "{roleRef: {kind: Role, name: sync}, subjects: [{kind: ServiceAccount, name: sync, "
+        "namespace: gitops}]}");
+    (void)put_key(source, "spec: {path: shop}");
+    run(&web, CALLS_DB);
+    past.user = "system:serviceaccount:gitops:sync";
+    change = put(KIND_CONFIG_MAP, "shop", "settings",
+        FORMAT("{metadata: {%s}, data: {MODE: fsat}}", metadata));
+    (void)put_key(source, FORMAT("{spec: {path: shop}, status: {%s}}", status));
+    past.user = user;
+    replace_pod(&web, false);
+    item = expect("shop", change);
+    expect_text(item, "cause.gitops.commit", "4f9c2e1");
+    expect_text(item, "cause.warning", "will apply the change again");
+    expect_text(item, "cause.undo.note", "suspend it first");
+    assert_null(
+        strstr(json_of(ask((struct query_question){.verb = QUERY_INCIDENTS}, true)), "4f9c2e1"));
+    return item;
+}
+
+TEST_WITH(a_sync_by_argo_cd_names_the_application_and_the_commit, setup, teardown)
+{
+    const struct doc *item =
+        expect_sync(object_key_of("argoproj.io", "applications", "gitops", "store"),
+            "annotations: {argocd.argoproj.io/tracking-id: 'store:/ConfigMap:shop/settings'}, "
+            "managedFields: [{manager: argocd-controller, operation: Update}]",
+            "sync: {revision: 4f9c2e1}");
+
+    expect_text(item, "cause.gitops.suspend", "applications.argoproj.io/store -n gitops");
+}
+
+TEST_WITH(a_sync_by_flux_names_the_kustomization_and_the_commit, setup, teardown)
+{
+    const struct doc *item = expect_sync(
+        object_key_of("kustomize.toolkit.fluxcd.io", "kustomizations", "gitops", "store"),
+        "labels: {kustomize.toolkit.fluxcd.io/name: store, "
+        "kustomize.toolkit.fluxcd.io/namespace: gitops}, "
+        "managedFields: [{manager: kustomize-controller, operation: Update}]",
+        "lastAppliedRevision: 'main@sha1:4f9c2e1'");
+
+    expect_text(item, "cause.gitops.suspend", "kustomize.toolkit.fluxcd.io/store -n gitops");
 }
 
 /* -- Health over time -------------------------------------------------------------------------- */
