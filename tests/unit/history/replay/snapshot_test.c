@@ -30,7 +30,9 @@ TEST(the_golden_snapshot_of_format_1_is_read)
     assert_true(size > head.size);
     assert_memory_equal(golden, head.base, head.size);
     assert_int_equal(snapshot_header_decode(bytes_of(golden, head.size), &read), ERR_OK);
-    assert_memory_equal(&read, &golden_head, sizeof read);
+    assert_true(snapshot_header_is_same(&read, &golden_head));
+    assert_int_equal(read.revision, golden_head.revision);
+    assert_int_equal(read.time_ms, golden_head.time_ms);
     assert_int_equal(
         snapshot_decompress(bytes_of(golden + head.size, size - head.size), &piece), ERR_OK);
     assert_int_equal(piece.size, 1000);
