@@ -21,15 +21,20 @@ static enum err on_mask(void *data, const struct tombstone_mask *mask)
 static void search_text(struct bytes text)
 {
     static struct value_set set;
-    const struct value_search search = {
+    static struct value_search_cache cache;
+    struct value_search search = {
         .values = &set, .mode = VALUE_SET_WORD, .gunzip = gzip_decompress};
+    enum err result;
 
     if (set.values.count == 0) {
         value_set_init(&set, 1 << 20);
         CHECK(value_set_add(&set, bytes_of_string("swordfish")) == ERR_OK);
         CHECK(value_set_add(&set, bytes_of_string("admin")) == ERR_OK);
     }
-    CHECK(value_search_run(&search, text) == ERR_OK || text.size == 0 ||
+    result = value_search_run(&search, text);
+    search.cache = &cache;
+    CHECK(value_search_run(&search, text) == result);
+    CHECK(result == ERR_OK || text.size == 0 ||
           memmem(text.base, text.size, "swordfish", strlen("swordfish")) == NULL);
 }
 

@@ -27,6 +27,8 @@ void redaction_deinit(struct redaction *redaction)
     value_set_deinit(&redaction->values);
     value_set_deinit(&redaction->kept);
     arena_deinit(&redaction->arena);
+    free(redaction->cache);
+    redaction->cache = NULL;
 }
 
 static enum err scan_anew(struct redaction *redaction)
@@ -37,6 +39,9 @@ static enum err scan_anew(struct redaction *redaction)
     arena_reset(&redaction->arena);
     redaction->source_mask = (struct tombstone_mask){0};
     redaction->unlisted = redaction->unlisted_stripped = 0;
+    if (redaction->cache == NULL) {
+        redaction->cache = calloc(1, sizeof *redaction->cache); /* The search works without it. */
+    }
     return redaction_scan(redaction);
 }
 
@@ -139,8 +144,10 @@ enum err redaction_plan_again(struct redaction *redaction, struct error *error)
 
 bool redaction_may_show(struct redaction *redaction, struct bytes text)
 {
-    const struct value_search search = {
-        .values = &redaction->values, .mode = VALUE_SET_NEVER, .gunzip = redaction->options.gunzip};
+    const struct value_search search = {.values = &redaction->values,
+        .mode = VALUE_SET_NEVER,
+        .gunzip = redaction->options.gunzip,
+        .cache = redaction->cache};
 
     return !redaction_is_specific(redaction) || value_search_run(&search, text) != ERR_OK;
 }

@@ -94,8 +94,9 @@ struct redaction {
     uint64_t first_ms;
     bool has_current; /* One of the `fields` has a current value, which is kept. */
     bool is_mirror;
-    struct value_set values; /* Private. */
-    struct value_set kept;   /* Private: the keys of the objects that `keeps_live` leaves out. */
+    struct value_set values;          /* Private. */
+    struct value_search_cache *cache; /* Private: NULL until `values` is complete. */
+    struct value_set kept; /* Private: the keys of the objects that `keeps_live` leaves out. */
     struct buffer sources; /* Private: the ascending indexes of the entries that set the values. */
     struct arena arena;    /* Private. */
 };

@@ -137,7 +137,9 @@ enum err redaction_mask(
     AUTO(masker_deinit)
     struct masker masker = {.pass = pass,
         .masking = masking,
-        .search = {.values = &pass->redaction->values, .gunzip = pass->redaction->options.gunzip},
+        .search = {.values = &pass->redaction->values,
+            .gunzip = pass->redaction->options.gunzip,
+            .cache = pass->redaction->cache},
         .masked.size_max = REDACTION_SIZE_MAX,
         .strings.size_max = REDACTION_SIZE_MAX,
         .fields.size_max = REDACTION_SIZE_MAX,

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/redact/value_search.h"
 
+#include <xxhash.h>
+
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -39,6 +41,38 @@ static bool matches(const struct value_search *search, struct bytes text)
         mode = VALUE_SET_WHOLE;
     }
     return value_set_find(search->values, text, mode).size > 0;
+}
+
+/* -- The cache --------------------------------------------------------------------------------- */
+
+/* A slot's tag is one of these plus the search's mode. */
+enum { TAG_TEXT = 0x10, TAG_RUN = 0x20 };
+
+/* NULL if the text cannot be cached. */
+static struct value_search_miss *find_slot(
+    const struct value_search *search, uint8_t tag, struct bytes text)
+{
+    struct value_search_cache *cache = search->cache;
+
+    return cache == NULL || text.size > sizeof cache->slots[0].text
+               ? NULL
+               : &cache
+                      ->slots[(XXH3_64bits(text.base, text.size) + tag) % VALUE_SEARCH_CACHE_SLOTS];
+}
+
+static bool is_cached(const struct value_search_miss *slot, uint8_t tag, struct bytes text)
+{
+    return slot != NULL && slot->tag == tag &&
+           bytes_are_equal(bytes_of(slot->text, slot->size), text);
+}
+
+static void cache_miss(struct value_search_miss *slot, uint8_t tag, struct bytes text)
+{
+    if (slot != NULL) {
+        slot->tag = tag;
+        slot->size = (uint8_t)text.size;
+        memcpy(slot->text, text.base, text.size);
+    }
 }
 
 /* -- Escapes ----------------------------------------------------------------------------------- */
@@ -136,8 +170,13 @@ static bool unescape(struct buffer *text, uint8_t first, escape_fn read_escape)
     text->size = 0;
     for (size_t at = 0; at < size;) {
         uint8_t decoded[4] = {text->base[at]};
-        size_t count = 1, used = read_escape(bytes_of(text->base + at, size - at), decoded, &count);
+        size_t count = 1, used;
 
+        if (decoded[0] != first && decoded[0] != '%') { /* A query has both kinds of escape. */
+            text->base[text->size++] = text->base[at++];
+            continue;
+        }
+        used = read_escape(bytes_of(text->base + at, size - at), decoded, &count);
         memcpy(text->base + text->size, decoded, count);
         text->size += count;
         at += used > 0 ? used : 1;
@@ -316,6 +355,57 @@ static bool matches_segments(struct scan *scan, struct bytes digits)
 }
 
 /* Encoded text may follow other digits, such as a URL path, so try all four alignments. */
+static bool matches_aligned(struct scan *scan, struct bytes layer, size_t *at)
+{
+    const size_t start = *at;
+
+    if (matches_run(scan, layer, at, false)) {
+        return true;
+    }
+    if (scan->is_stream) {
+        return false;
+    }
+    if (matches_segments(scan, bytes_of(layer.base + start, *at - start))) {
+        return true;
+    }
+    for (size_t shift = 1; shift < 4 && *at - start > VALUE_SET_LONG; shift++) {
+        size_t shifted = start + shift;
+
+        if (matches_run(scan, layer, &shifted, true)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The same, but skip a run of one line that is too short, or is known to decode to noise. */
+static bool matches_digits(struct scan *scan, struct bytes layer, size_t *at)
+{
+    const uint8_t tag = (uint8_t)(TAG_RUN + scan->search->mode);
+    const size_t kept = scan->next.size;
+    struct bytes digits = bytes_of(layer.base + *at, 1);
+    struct value_search_miss *slot;
+    bool is_short;
+
+    while (digits.size < WRAPPED_MIN && *at + digits.size < layer.size &&
+           digit_of(digits.base[digits.size]) != NO_DIGIT) {
+        digits.size++;
+    }
+    is_short = digits.size * 3 / 4 < VALUE_SET_LONG && scan->search->values->short_sizes == 0;
+    slot = is_short || digits.size == WRAPPED_MIN ? NULL : find_slot(scan->search, tag, digits);
+    if (is_short || is_cached(slot, tag, digits)) {
+        *at += digits.size;
+        return false;
+    }
+    if (matches_aligned(scan, layer, at)) {
+        return true;
+    }
+    if (scan->next.size == kept && !scan->is_partial) {
+        cache_miss(slot, tag, digits);
+    }
+    return false;
+}
+
 static bool matches_decoded(struct scan *scan)
 {
     struct bytes layer = buffer_bytes(&scan->layer);
@@ -326,32 +416,14 @@ static bool matches_decoded(struct scan *scan)
         return false;
     }
     for (size_t at = 0; at < layer.size; at++) {
-        const size_t start = at;
-
-        if (digit_of(layer.base[at]) == NO_DIGIT) {
-            continue;
-        }
-        if (matches_run(scan, layer, &at, false)) {
+        if (digit_of(layer.base[at]) != NO_DIGIT && matches_digits(scan, layer, &at)) {
             return true;
-        }
-        if (scan->is_stream) {
-            continue;
-        }
-        if (matches_segments(scan, bytes_of(layer.base + start, at - start))) {
-            return true;
-        }
-        for (size_t shift = 1; shift < 4 && at - start > VALUE_SET_LONG; shift++) {
-            size_t shifted = start + shift;
-
-            if (matches_run(scan, layer, &shifted, true)) {
-                return true;
-            }
         }
     }
     return false;
 }
 
-enum err value_search_run(const struct value_search *search, struct bytes text)
+static enum err search_layers(const struct value_search *search, struct bytes text)
 {
     AUTO(scan_deinit)
     struct scan scan = {.search = search,
@@ -362,9 +434,6 @@ enum err value_search_run(const struct value_search *search, struct bytes text)
 
     if (matches(search, text)) {
         return ERR_OK;
-    }
-    if (text.size == 0 || (text.size < VALUE_SET_LONG && search->values->short_sizes == 0)) {
-        return ERR_NOT_FOUND; /* The text is too short to hold an encoded value. */
     }
     if (buffer_append(&scan.layer, text.base, text.size) != ERR_OK) {
         return ERR_TOO_BIG;
@@ -381,4 +450,24 @@ enum err value_search_run(const struct value_search *search, struct bytes text)
         buffer_clear(&scan.next);
     }
     return scan.is_partial ? ERR_TOO_BIG : ERR_NOT_FOUND;
+}
+
+enum err value_search_run(const struct value_search *search, struct bytes text)
+{
+    const uint8_t tag = (uint8_t)(TAG_TEXT + search->mode);
+    struct value_search_miss *slot;
+    enum err err;
+
+    if (text.size == 0 || (text.size < VALUE_SET_LONG && search->values->short_sizes == 0)) {
+        return ERR_NOT_FOUND;
+    }
+    slot = find_slot(search, tag, text);
+    if (is_cached(slot, tag, text)) {
+        return ERR_NOT_FOUND;
+    }
+    err = search_layers(search, text);
+    if (err == ERR_NOT_FOUND) {
+        cache_miss(slot, tag, text);
+    }
+    return err;
 }

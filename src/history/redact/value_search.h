@@ -18,10 +18,22 @@
 /* Append the decompressed data of a gzip stream, up to the limit of `out`. */
 typedef enum err (*value_search_gunzip_fn)(struct bytes compressed, struct buffer *out);
 
+#define VALUE_SEARCH_CACHE_SLOTS 4096
+
+/* Short texts that had no match. Names and keys recur in almost every entry of a log. A zeroed
+ * struct is empty. It is valid for one set of values, which must not change. */
+struct value_search_cache {
+    struct value_search_miss {
+        uint8_t tag, size;
+        uint8_t text[126];
+    } slots[VALUE_SEARCH_CACHE_SLOTS];
+};
+
 struct value_search {
     struct value_set *values;
     enum value_set_short mode;
     value_search_gunzip_fn gunzip;
+    struct value_search_cache *cache; /* May be NULL. */
 };
 
 /* ERR_OK: the text contains a value. ERR_NOT_FOUND; ERR_TOO_BIG: it was searched only in part. */

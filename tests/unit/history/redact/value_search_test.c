@@ -9,15 +9,28 @@
 #define VALUE "p<a\"ss w\xf0\x9f\x94\x91rd"
 #define ESCAPED "p\\u003ca\\\"ss w\\ud83d\\udd11rd"
 
+/* The result must be the same without a cache, and with one that other searches have filled. */
 static enum err search(const char *value, struct bytes text)
 {
+    static struct value_search_cache cache;
     AUTO(value_set_deinit) struct value_set set = {0};
-    const struct value_search search = {
+    struct value_search search = {
         .values = &set, .mode = VALUE_SET_WORD, .gunzip = gzip_decompress};
+    enum err result;
 
     value_set_init(&set, 1 << 20);
     assert_int_equal(value_set_add(&set, bytes_of_string(value)), ERR_OK);
-    return value_search_run(&search, text);
+    result = value_search_run(&search, text);
+    memset(&cache, 0, sizeof cache);
+    search.cache = &cache;
+    for (int i = 0; i < 3 && text.size < 1024; i++) {
+        enum err cached;
+
+        search.mode = i == 0 ? VALUE_SET_NEVER : VALUE_SET_WORD;
+        cached = value_search_run(&search, text);
+        assert_true(i == 0 || cached == result);
+    }
+    return result;
 }
 
 static void assert_found(const char *value, const char *text)
