@@ -18,6 +18,7 @@ enum {
 struct archive {
     struct console *console;
     struct error *error;
+    uint64_t last_index;
 };
 
 static enum err collect(void *data, struct bytes payload, struct error *error)
@@ -44,9 +45,14 @@ static enum err call_server(struct archive *archive, enum verb verb, const uint6
     }
     err = pack_writer_result(&writer);
     *archive->error = (struct error){0};
-    return err == ERR_OK ? console_ask(archive->console, verb, buffer_bytes(&arguments), collect,
-                               out, archive->error)
-                         : err;
+    if (err == ERR_OK) {
+        err = console_ask(
+            archive->console, verb, buffer_bytes(&arguments), collect, out, archive->error);
+    }
+    /* To the readers of a log, ERR_CANCELED means that they have read all that they need. */
+    return err == ERR_CANCELED || archive->console->is_interrupted
+               ? error_set(archive->error, ERR_SHUTDOWN, "interrupted")
+               : err;
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -85,6 +91,11 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
         wanted = wanted < BATCH ? wanted : BATCH;
         index += entry_counter.count;
         entries_max -= entry_counter.count;
+    }
+    /* After a lost connection, the console may have moved to a server that lags behind. */
+    if (err == ERR_OK && entries_max > 0 && index <= archive->last_index) {
+        return error_set(archive->error, ERR_UNAVAILABLE,
+            "the server does not have entry %llu yet: try again", (unsigned long long)index);
     }
     return err;
 }
@@ -202,7 +213,8 @@ enum err console_log_open(struct console *console, struct console_log *out_log, 
     if (out_log->log.archive == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    *out_log->log.archive = (struct archive){.console = console, .error = error};
+    *out_log->log.archive =
+        (struct archive){.console = console, .error = error, .last_index = out_log->log.last_index};
     return ERR_OK;
 }
 

@@ -70,3 +70,18 @@ TEST_WITH(a_live_log_is_read_up_to_its_initial_end, setup, teardown)
     /* No snapshot exists yet. */
     assert_int_equal(snapshot_store_first(&log.log, &head), ERR_NOT_FOUND);
 }
+
+TEST_WITH(an_interrupted_read_is_not_the_end_of_the_log, setup, teardown)
+{
+    AUTO(console_close) struct console console = {0};
+    AUTO(console_log_close) struct console_log log = {0};
+    const struct arguments arguments = {.data = rig.servers[1].data};
+    struct error error = {0};
+    struct seen seen = {0};
+
+    assert_int_equal(console_open(&console, &arguments, &error), ERR_OK);
+    assert_int_equal(console_log_open(&console, &log, &error), ERR_OK);
+    assert_int_equal(raise(SIGINT), 0);
+    assert_int_equal(past_log_read(&log.log, 1, on_entry, &seen), ERR_SHUTDOWN);
+    assert_string_equal(error.text, "interrupted");
+}
