@@ -134,6 +134,22 @@ static bool is_routine(const struct past_change *change, const struct author *au
 
 /* -- The walk ---------------------------------------------------------------------------------- */
 
+static bool is_excepted_entry(void *data, const struct entry_header *header, struct bytes encoded)
+{
+    struct search *search = data;
+    struct tree work = {.arena = &search->scratch};
+    struct past_change change = {.header = header};
+    struct origin origin;
+    struct author author;
+
+    if (encoded.size > 0 && origin_decode(encoded, &origin) == ERR_OK) {
+        change.origin = &origin;
+    }
+    arena_reset(&search->scratch);
+    author = find_author(search->compliance->query, &work, &change);
+    return work.err == ERR_OK && author.is_verified && is_excepted(search->compliance, &author);
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct search *search = data;
@@ -141,6 +157,7 @@ static enum err on_change(void *data, const struct past_change *change)
     struct tree work = {.arena = &search->scratch};
     struct author author;
     struct doc item;
+    bool is_omitted;
     enum err err;
 
     if (!query_is_visible(&search->unfiltered, change)) {
@@ -152,9 +169,12 @@ static enum err on_change(void *data, const struct past_change *change)
         (!(compliance->query->flags & QUERY_ALL) && is_routine(change, &author))) {
         return work.err;
     }
-    compliance_check_change(compliance, change);
+    is_omitted = is_excepted(compliance, &author);
+    if (!is_omitted || change->is_redacted) {
+        compliance_check_change(compliance, change);
+    }
     search->unverified += !author.is_verified && !author.is_automatic;
-    if (is_excepted(compliance, &author)) {
+    if (is_omitted) {
         return compliance->tree.err;
     }
     err = query_describe(compliance->query, &compliance->tree, &search->scratch, change, &item);
@@ -229,6 +249,7 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
         (compliance->query->types == NULL || !view_is_mirror(compliance->query->types))) {
         walk.who.skips_routine = true;
         walk.status = PAST_STATUS_IGNORED;
+        walk.ignores = compliance->question->except.size > 0 ? is_excepted_entry : NULL;
     }
     err = walk.after < walk.to ? past_changes(compliance->query->log, &walk) : ERR_OK;
     arena_deinit(&search.scratch);

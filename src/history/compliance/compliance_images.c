@@ -164,6 +164,13 @@ static void record_containers(struct search *search, const struct doc *pod, cons
     }
 }
 
+/* Much faster than decoding the pod. */
+static bool mentions(const struct object *object, struct bytes word)
+{
+    return word.size == 0 ||
+           memmem(object_body(object).base, object_body(object).size, word.base, word.size) != NULL;
+}
+
 /* Record the matching containers of one pod version. `end` is the time at which that version was
  * replaced; empty if it is current. */
 static enum err record_pod(struct search *search, struct object *object, struct bytes end)
@@ -177,8 +184,9 @@ static enum err record_pod(struct search *search, struct object *object, struct 
         return ERR_OK;
     }
     compliance_check_object(search->compliance, object);
-    if ((word.size > 0 && memmem(object_body(object).base, object_body(object).size, word.base,
-                              word.size) == NULL) ||
+    if (!mentions(object, word) ||
+        (!mentions(object, bytes_of_string("running")) &&
+            !mentions(object, bytes_of_string("startedAt"))) ||
         !compliance_may_read(search->compliance, object)) {
         return ERR_OK;
     }

@@ -223,15 +223,22 @@ static bool matches_unescaped(struct scan *scan)
 
 /* -- Base64 and gzip --------------------------------------------------------------------------- */
 
-/* Without branches, which compressed data would mispredict. */
+/* Consecutive numbers from `n` on. */
+#define FIVE(n) (n), (n) + 1, (n) + 2, (n) + 3, (n) + 4
+#define TEN(n) FIVE(n), FIVE((n) + 5)
+#define LETTERS(n) TEN(n), TEN((n) + 10), FIVE((n) + 20), (n) + 25
+
+/* A table has no branches, which compressed data would mispredict. */
 static uint8_t digit_of(uint8_t byte)
 {
-    const uint8_t upper = (uint8_t)(byte - 'A'), lower = (uint8_t)(byte - 'a');
-    const uint8_t number = (uint8_t)(byte - '0');
-    int plus_one = (upper < 26) * (upper + 1) + (lower < 26) * (lower + 27) +
-                   (number < 10) * (number + 53) + (byte == '+') * 63 + (byte == '/') * 64;
+    static const uint8_t digits[256] = {/* The digit's value plus 1. */
+        ['A'] = LETTERS(1),
+        ['a'] = LETTERS(27),
+        ['0'] = TEN(53),
+        ['+'] = 63,
+        ['/'] = 64};
 
-    return (uint8_t)(plus_one - 1); /* NO_DIGIT for 0. */
+    return (uint8_t)(digits[byte] - 1); /* NO_DIGIT for 0. */
 }
 
 /* Decode the base64 run at `*at` into `out`, which must have room, and advance `*at` past it. */

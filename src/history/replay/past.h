@@ -70,6 +70,9 @@ struct past_walk {
     enum past_status status;
     /* With PAST_STATUS_APPLIED and `scope.key`, updates of these fields are reported anyway. */
     const struct status_fields *fields;
+    /* Whether `on_change` would ignore the changes of this entry, so that a walk from the newest
+     * change need not replay them. `origin` is encoded. May be NULL. */
+    bool (*ignores)(void *data, const struct entry_header *header, struct bytes origin);
     past_change_fn on_change;
     void *data;
 };

@@ -203,6 +203,7 @@ static enum err walk_part(
 
 /* The next batch of a backward walk. */
 struct round {
+    const struct past_walk *walk;
     uint64_t oldest, newest; /* Range of the matching entries; 0 if there are none. */
     struct buffer keys;      /* Array of struct bytes, one key per change. */
     struct arena arena;      /* Holds the bytes of the keys. */
@@ -225,6 +226,10 @@ static enum err on_gathered(void *data, const struct log_filter_match *match)
     uint64_t index = match->entry->index;
     enum err err = ERR_OK;
 
+    if (round->walk->ignores != NULL && !match->entry->is_purged &&
+        round->walk->ignores(round->walk->data, match->header, match->origin)) {
+        return ERR_OK;
+    }
     round->oldest = round->oldest == 0 || index < round->oldest ? index : round->oldest;
     round->newest = index > round->newest ? index : round->newest;
     for (uint32_t i = 0; err == ERR_OK && i < match->count; i++) {
@@ -321,7 +326,8 @@ static enum err walk_back(struct walker *walker, uint64_t first, uint64_t last)
 
     while (err == ERR_OK && first <= last) {
         AUTO(round_deinit)
-        struct round round = {.keys.size_max = ROUND_SIZE_MAX, .arena.size_max = ROUND_SIZE_MAX};
+        struct round round = {
+            .walk = walk, .keys.size_max = ROUND_SIZE_MAX, .arena.size_max = ROUND_SIZE_MAX};
 
         err = gather(&log_filter, first, &last, batch_size, &round);
         if (err == ERR_OK && round.newest > 0) {
