@@ -57,6 +57,9 @@ void text_table_add(struct text_table *table, struct bytes text)
     }
     append(table, "\t");
     table->column++;
+    if (table->column > table->columns_used) {
+        table->columns_used = table->column;
+    }
 }
 
 void text_table_format(struct text_table *table, const char *format, ...)
@@ -200,7 +203,7 @@ enum err text_table_write_styled(
     enum err err = table->err;
 
     /* A list of labels and values may hold commands to copy, which must stay on one line. */
-    style = has_titles(rest) || table->widths[2] > 0 ? style : (struct terminal_style){0};
+    style = has_titles(rest) || table->columns_used > 2 ? style : (struct terminal_style){0};
     for (bool is_first = has_titles(rest); err == ERR_OK && text_next(&rest, '\n', &line);
          is_first = false) {
         struct layout layout = {.style = style, .out = out};

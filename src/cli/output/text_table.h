@@ -21,6 +21,7 @@
 struct text_table {
     struct buffer text; /* Escaped cells, each ended by a tab; lines end with a line feed. */
     unsigned widths[TEXT_TABLE_COLUMNS_MAX]; /* In characters. */
+    unsigned columns_used;                   /* The most cells in a line. */
     unsigned column;                         /* The column of the next cell. */
     enum err err;                            /* The first failure. */
 };

@@ -117,3 +117,18 @@ TEST(a_long_cell_in_the_middle_is_wrapped)
     assert_string_equal(
         (const char *)written.base, "1  one two three four five six\n   seven eight  ann\n");
 }
+
+TEST(a_column_whose_cells_are_all_too_wide_is_wrapped)
+{
+    AUTO(text_table_deinit) struct text_table rows = {0};
+    AUTO(buffer_deinit) struct buffer written = {.size_max = 1024};
+
+    text_table_init(&rows);
+    text_table_add_line(
+        &rows, (const char *[]){"1", "a",
+                   "one two three four five six seven eight nine ten eleven twelve", NULL});
+    assert_int_equal(
+        text_table_write_styled(&rows, (struct terminal_style){.columns = 62}, &written), ERR_OK);
+    assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
+    assert_non_null(strstr((const char *)written.base, "eleven\n      twelve\n"));
+}
