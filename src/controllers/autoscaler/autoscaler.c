@@ -270,12 +270,14 @@ static void add_status(struct scaling *scaling, const struct doc *metric,
 static int64_t tolerance_of(const struct scaling *scaling, field_id field)
 {
     const struct doc *value = field_get(&scaling->doc, field);
+    const int64_t most = INT64_MAX - AUTOSCALER_NANOS;
     struct quantity quantity;
 
-    return value != NULL && quantity_parse(doc_bytes(value), &quantity) == ERR_OK &&
-                   quantity.nanos <= AUTOSCALER_NANOS
-               ? (int64_t)quantity.nanos
-               : TOLERANCE;
+    if (value == NULL || quantity_parse(doc_bytes(value), &quantity) != ERR_OK ||
+        quantity.nanos < 0) {
+        return TOLERANCE;
+    }
+    return quantity.nanos < most ? (int64_t)quantity.nanos : most;
 }
 
 static struct resource read_resource(const struct scaling *scaling, const struct doc *metric)
@@ -695,7 +697,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 6,
+    .version = 7,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

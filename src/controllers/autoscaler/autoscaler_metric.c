@@ -273,8 +273,9 @@ static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, 
     __int128 one = AUTOSCALER_NANOS, base = is_average ? (__int128)desired * pods : desired;
     __int128 needed;
 
-    if (pods > 0 && (__int128)now * one <= base * (one + metric->more) &&
-        (__int128)now * one >= base * (one - metric->less)) {
+    /* The first comparison of each pair keeps a large tolerance from overflowing the second. */
+    if (pods > 0 && (now <= base || (__int128)now * one <= base * (one + metric->more)) &&
+        (metric->less > one || (__int128)now * one >= base * (one - metric->less))) {
         return metric->current;
     }
     needed = (__int128)now * (is_average || pods == 0 ? 1 : pods);

@@ -122,6 +122,25 @@ TEST_WITH(high_usage_scales_up, setup, teardown)
     assert_text("horizontalpodautoscalers", "status.conditions.1.status", "True");
 }
 
+TEST_WITH(a_tolerance_above_one_is_obeyed, setup, teardown)
+{
+    static const char *const cases[][2] = {{"1E", "2"}, {"10", "2"}, {"2", "5"}};
+    char yaml[600];
+
+    put_target(2);
+    put_pods(2, 200);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)snprintf(yaml, sizeof yaml,
+            "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, "
+            "spec: {minReplicas: 1, maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: "
+            "ReplicaSet, name: web}, metrics: [" HALF "], behavior: {scaleUp: {tolerance: '%s'}}}}",
+            cases[i][0]);
+        crew_rig_put(&rig, yaml);
+        crew_rig_settle(&rig);
+        assert_text("replicasets", "spec.replicas", cases[i][1]);
+    }
+}
+
 TEST_WITH(low_usage_scales_down_after_five_minutes, setup, teardown)
 {
     put_target(4);
