@@ -39,8 +39,9 @@ def queries(folder: pathlib.Path) -> Dict[str, List[str]]:
 
 def hashing(reckon: str, data: str, entries: int, path: pathlib.Path) -> List[str]:
     """The command that decompresses and hashes a sample of the log, repeated to the log's size."""
-    lines = subprocess.check_output(
-        [reckon, "log", "export", "--offline", "--data", data, "--last", str(SAMPLE)]).splitlines()
+    first = entries // 2  # The newest entries may be those of another measurement.
+    lines = subprocess.check_output([reckon, "log", "export", "--offline", "--data", data, "--from",
+                                     str(first), "--to", str(first + SAMPLE - 1)]).splitlines()
     path.write_bytes(subprocess.check_output(["zstd", "-1"], input=b"".join(
         base64.b64decode(entry[part]) for entry in map(json.loads, lines)
         for part in ("rawHeader", "rawBody"))))
