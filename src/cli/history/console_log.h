@@ -5,6 +5,7 @@
  *
  * Owner    open/close; the console outlives it.
  * Thread   one; blocking.
+ * Errors   ERR_SHUTDOWN after SIGINT or SIGTERM; ERR_UNAVAILABLE if the server lacks an entry.
  */
 #ifndef CLI_HISTORY_CONSOLE_LOG_H
 #define CLI_HISTORY_CONSOLE_LOG_H
