@@ -147,6 +147,14 @@ static bool read_usage(const struct resource *resource, struct measurement_pod *
     return is_found;
 }
 
+static bool is_pending(const struct object *pod)
+{
+    struct pod_facts facts;
+
+    pod_facts_read(pod, &facts);
+    return facts.phase_rank == 0;
+}
+
 /* Whether to ignore the pod's usage, because it may reflect startup or predate readiness. */
 static bool is_unready(const struct scaling *scaling, const struct resource *resource,
     const struct object *pod, uint64_t taken_ms, uint64_t window_ms)
@@ -156,9 +164,6 @@ static bool is_unready(const struct scaling *scaling, const struct resource *res
     struct pod_facts facts;
 
     pod_facts_read(pod, &facts);
-    if (facts.phase_rank == 0) {
-        return true;
-    }
     if (!resource->is_cpu) {
         return false;
     }
@@ -172,28 +177,46 @@ static bool is_unready(const struct scaling *scaling, const struct resource *res
                : !facts.is_ready && started_s + FIRST_READY_S > facts.ready_since;
 }
 
-/* Sum the pod's requests, in thousandths. Returns the name of the first selected container that has
- * no request, or empty if all have one. */
+/* Sum the requests of the selected containers and sidecars, in thousandths. Pod-level requests take
+ * precedence unless the metric names a container. Returns the name of the first selected container
+ * that has no request, or empty if all have one. */
 static struct bytes read_request(
-    const struct resource *resource, const struct doc *pod, int64_t *out_requested)
+    const struct resource *resource, const struct doc *spec, int64_t *out_requested)
 {
+    static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
+    struct bytes not_found = resource->container;
     char name[64];
 
-    *out_requested = 0;
     (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(resource->name));
-    FOR_EACH (container, GET_LIST(pod, Pod.spec.containers)) {
-        struct quantity amount;
+    if (resource->container.size == 0 && tree_count(GET(spec, PodSpec.resources.requests)) > 0) {
+        struct pod_resources total = pod_resources_of_pod(spec, "requests", name);
 
-        if (resource->container.size > 0 &&
-            !bytes_are_equal(resource->container, GET_TEXT(container, Container.name))) {
-            continue;
+        if (total.is_any) {
+            *out_requested = quantity_millis(&total.amount);
+            return not_found;
         }
-        if (!pod_resources_read(GET(container, Container.resources), "requests", name, &amount)) {
-            return GET_TEXT(container, Container.name);
-        }
-        *out_requested += quantity_millis(&amount);
     }
-    return bytes_of(NULL, 0);
+    *out_requested = 0;
+    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
+        FOR_EACH (container, field_get(spec, lists[k])) {
+            struct bytes own_name = GET_TEXT(container, Container.name);
+            struct bytes text = tree_text(GET(container, Container.resources.requests), name);
+            struct quantity amount;
+
+            if ((k > 0 && !TEXT_IS(container, Container.restartPolicy, "Always")) ||
+                (resource->container.size > 0 && !bytes_are_equal(resource->container, own_name))) {
+                continue;
+            }
+            if (text.size == 0 || quantity_parse(text, &amount) != ERR_OK) {
+                return own_name;
+            }
+            if (__builtin_add_overflow(*out_requested, quantity_millis(&amount), out_requested)) {
+                *out_requested = INT64_MAX;
+            }
+            not_found = bytes_of(NULL, 0);
+        }
+    }
+    return not_found;
 }
 
 /* Record why a metric is unavailable. Always returns false. */
@@ -222,7 +245,8 @@ static bool classify_pods(
                         read_usage(resource, &measured, &pods[i].used, &window_ms);
         struct doc pod;
 
-        pods[i].part = !is_known ? AUTOSCALER_MISSING
+        pods[i].part = is_pending(object) ? AUTOSCALER_UNREADY
+                       : !is_known        ? AUTOSCALER_MISSING
                        : is_unready(scaling, resource, object, measurement.taken_ms, window_ms)
                            ? AUTOSCALER_UNREADY
                            : AUTOSCALER_COUNTS;
@@ -230,7 +254,7 @@ static bool classify_pods(
                                                 scaling->input->arena, &pod) != ERR_OK) {
             continue;
         }
-        without_request = read_request(resource, &pod, &pods[i].requested);
+        without_request = read_request(resource, GET(&pod, Pod.spec), &pods[i].requested);
         if (without_request.size > 0) {
             return fail(scaling, "FailedGetResourceMetric",
                 tree_format(&scaling->tree,
@@ -697,7 +721,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 7,
+    .version = 8,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "schema/field/field.h"
 
-enum { PERCENT = 100, KEPT_S = 3600, UP_FACTOR = 2, UP_LEAST = 4, UP_PERIOD_S = 15 };
+enum { PERCENT = 100, UP_FACTOR = 2, UP_LEAST = 4, UP_PERIOD_S = 15 };
 
 /* -- Replica count ----------------------------------------------------------------------------- */
 
@@ -115,11 +115,17 @@ enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t count,
 
 /* -- Scaling history --------------------------------------------------------------------------- */
 
+static void remove_record(struct autoscaler_memory *memory, uint32_t i)
+{
+    memory->past_count--;
+    memmove(
+        &memory->past[i], &memory->past[i + 1], (memory->past_count - i) * sizeof memory->past[0]);
+}
+
 static void remember(struct autoscaler_memory *memory, struct autoscaler_past past)
 {
-    if (memory->past_count == AUTOSCALER_PAST_MAX) { /* Drop the oldest record. */
-        memory->past_count--;
-        memmove(&memory->past[0], &memory->past[1], memory->past_count * sizeof memory->past[0]);
+    if (memory->past_count == AUTOSCALER_PAST_MAX) { /* Only if compact() has not run. */
+        remove_record(memory, 0);
     }
     memory->past[memory->past_count++] = past;
 }
@@ -179,6 +185,74 @@ static void forget(struct autoscaler_memory *memory, int64_t before_s)
     memory->past_count = kept;
 }
 
+/* A recommendation between two later ones is never the highest or lowest of a window. */
+static void remove_redundant(struct autoscaler_memory *memory)
+{
+    int64_t lowest = memory->recommended, highest = memory->recommended;
+
+    for (uint32_t i = memory->past_count; i-- > 0;) {
+        const struct autoscaler_past *past = &memory->past[i];
+
+        if (past->is_change) {
+            continue;
+        }
+        if (past->replicas < lowest) {
+            lowest = past->replicas;
+        } else if (past->replicas > highest) {
+            highest = past->replicas;
+        } else {
+            remove_record(memory, i);
+        }
+    }
+}
+
+/* The next record of the same type and direction as record `i`, or past_count. */
+static uint32_t next_alike(const struct autoscaler_memory *memory, uint32_t i)
+{
+    for (uint32_t k = i + 1; k < memory->past_count; k++) {
+        const struct autoscaler_past *one = &memory->past[i], *other = &memory->past[k];
+        int64_t middle = one->is_change ? 0 : memory->recommended;
+
+        if (one->is_change == other->is_change &&
+            (one->replicas > middle) == (other->replicas > middle)) {
+            return k;
+        }
+    }
+    return memory->past_count;
+}
+
+/* Merge two records into one with the later time, so that neither expires early. A record stands
+ * for the time since the previous one of its type; the pair that covers the least time is chosen.
+ */
+static void merge_closest(struct autoscaler_memory *memory)
+{
+    struct autoscaler_past *past = memory->past;
+    int64_t shortest_s = INT64_MAX;
+    uint32_t earlier = 0, later = 0;
+
+    for (uint32_t i = 0; i < memory->past_count; i++) {
+        uint32_t second = next_alike(memory, i), third = next_alike(memory, second);
+
+        if (third < memory->past_count && past[third].at_s - past[i].at_s < shortest_s) {
+            shortest_s = past[third].at_s - past[i].at_s;
+            earlier = second;
+            later = third;
+        }
+    }
+    past[later].replicas =
+        past[earlier].replicas + (past[later].is_change ? past[later].replicas : 0);
+    remove_record(memory, earlier);
+}
+
+/* Make room for a scale event and the next recommendation. */
+static void compact(struct autoscaler_memory *memory)
+{
+    remove_redundant(memory);
+    while (memory->past_count + 2 > AUTOSCALER_PAST_MAX) {
+        merge_closest(memory);
+    }
+}
+
 void autoscaler_memory_record(struct autoscaler_memory *memory, int64_t change, int64_t now_s)
 {
     remember(
@@ -192,6 +266,24 @@ static int64_t window_of(const struct doc *rules, int64_t otherwise)
     const struct doc *window = GET(rules, HPAScalingRules.stabilizationWindowSeconds);
 
     return window == NULL ? otherwise : window->integer;
+}
+
+/* How long a record can matter: the longest stabilization window or policy period. */
+static int64_t retention_of(const struct doc *behavior)
+{
+    const struct doc *rules[] = {GET(behavior, HorizontalPodAutoscalerBehavior.scaleUp),
+        GET(behavior, HorizontalPodAutoscalerBehavior.scaleDown)};
+    int64_t longest_s = AUTOSCALER_WINDOW_S;
+
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        longest_s = window_of(rules[i], 0) > longest_s ? window_of(rules[i], 0) : longest_s;
+        FOR_EACH (policy, GET_LIST(rules[i], HPAScalingRules.policies)) {
+            int64_t period_s = GET_INT(policy, HPAScalingPolicy.periodSeconds);
+
+            longest_s = period_s > longest_s ? period_s : longest_s;
+        }
+    }
+    return longest_s;
 }
 
 /* Clamp `current` between the lowest recommendation of the scale-up window and the highest of the
@@ -281,7 +373,8 @@ struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memo
         remember(memory, (struct autoscaler_past){.replicas = before, .at_s = limits->now_s});
     }
     memory->recommended = wanted;
-    forget(memory, limits->now_s - KEPT_S);
+    forget(memory, limits->now_s - retention_of(limits->behavior));
+    compact(memory);
     decision = (struct autoscaler_decision){.replicas = stabilize(memory, limits, current, wanted)};
     decision.stabilized = decision.replicas > wanted   ? "ScaleDownStabilized"
                           : decision.replicas < wanted ? "ScaleUpStabilized"

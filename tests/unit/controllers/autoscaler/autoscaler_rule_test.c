@@ -144,3 +144,57 @@ TEST(the_scaling_history_is_stored_as_short_text)
     text = autoscaler_memory_write(&tree, &memory);
     assert_true(text_is(doc_bytes(&text), "=3 5<1797819300 +2@1797819310 -1@1797819320"));
 }
+
+enum { STEP_S = 5, STEPS = 1000 };
+
+static int64_t highest_of_last(const int64_t *wanted, int last, int seconds)
+{
+    int64_t highest = 0;
+
+    for (int i = last; i >= 0 && (last - i) * STEP_S <= seconds; i--) {
+        highest = wanted[i] > highest ? wanted[i] : highest;
+    }
+    return highest;
+}
+
+/* The load falls steadily, fluctuates between rare peaks, or does both. */
+TEST(a_full_history_does_not_shorten_the_stabilization_window)
+{
+    for (int shape = 1; shape <= 3; shape++) {
+        struct autoscaler_limits bounds = {.least = 1, .most = 100000, .now_s = 10000};
+        struct autoscaler_memory memory = {.recommended = -1};
+        int64_t wanted[STEPS], current = 0;
+
+        for (int i = 0; i < STEPS; i++, bounds.now_s += STEP_S) {
+            int64_t replicas;
+
+            wanted[i] = 5000 - (shape != 2 ? i : 0) +
+                        (shape == 1        ? 0
+                            : i % 200 == 0 ? 100
+                                           : i * 7 % 11);
+            current = i == 0 ? wanted[0] : current;
+            replicas = autoscaler_rule_decide(&memory, &bounds, current, wanted[i]).replicas;
+            assert_in_range(
+                replicas, highest_of_last(wanted, i, 300), highest_of_last(wanted, i, 345));
+            if (replicas != current) {
+                autoscaler_memory_record(&memory, replicas - current, bounds.now_s);
+            }
+            current = replicas;
+        }
+    }
+}
+
+TEST(a_full_history_does_not_shorten_the_period_of_a_policy)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 16};
+    struct tree tree = {.arena = &arena};
+    struct doc behavior = behavior_of(&tree, "Pods", 2, "Max");
+    struct autoscaler_limits bounds = {.least = 1, .most = 1000, .behavior = &behavior};
+    struct autoscaler_memory memory = {.recommended = -1};
+
+    autoscaler_memory_record(&memory, 2, 0);
+    for (; bounds.now_s <= 60; bounds.now_s++) {
+        assert_int_equal(autoscaler_rule_decide(&memory, &bounds, 5, 50 + bounds.now_s).replicas,
+            bounds.now_s < 60 ? 5 : 7);
+    }
+}

@@ -11,10 +11,13 @@
 #include "support/crew_rig.h"
 #include "unit/unit.h"
 
+#define CPU(amount) "resources: {requests: {cpu: " amount "}}"
+
 enum { WINDOW_MS = 10000 };
 
 static struct crew_rig rig;
 static uint64_t window_ms;
+static const char *pod_spec;
 static char ready_since[MOMENT_TEXT_MAX];
 
 static int setup(void **cmocka_state)
@@ -23,6 +26,7 @@ static int setup(void **cmocka_state)
 
     (void)cmocka_state;
     window_ms = WINDOW_MS;
+    pod_spec = "containers: [{name: c, image: i, " CPU("100m") "}]";
     (void)snprintf(ready_since, sizeof ready_since, "2020-01-01T00:00:09Z");
     crew_rig_lead(&rig, reactors, 1);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: n1}}");
@@ -65,7 +69,7 @@ static void put_autoscaler(const char *target, const char *metrics)
 #define HALF                                                                                       \
     "{type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}"
 
-/* Create pods that each use `millis` millicores and request 100. */
+/* Create pods that each use `millis` millicores in their container "c". */
 static void put_pods(int count, uint64_t millis)
 {
     AUTO(buffer_deinit) struct buffer figures = {.size_max = 4096};
@@ -85,10 +89,9 @@ static void put_pods(int count, uint64_t millis)
         assert_true(uuid_read(bytes_of_string(uid_text), uid));
         (void)snprintf(yaml, sizeof yaml,
             "{apiVersion: v1, kind: Pod, metadata: {name: web-%d, uid: %s, labels: {app: web}}, "
-            "spec: {nodeName: n1, containers: [{name: c, image: i, resources: {requests: {cpu: "
-            "100m}}}]}, status: {phase: Running, startTime: \"%s\", conditions: "
+            "spec: {nodeName: n1, %s}, status: {phase: Running, startTime: \"%s\", conditions: "
             "[{type: Ready, status: \"True\", lastTransitionTime: \"%s\"}]}}",
-            i, uid_text, ready_since, ready_since);
+            i, uid_text, pod_spec, ready_since, ready_since);
         crew_rig_put(&rig, yaml);
         measurement_write_pod(&writer, uid, 1);
         measurement_write_container(&writer, &container);
@@ -288,4 +291,49 @@ TEST_WITH(the_history_of_an_earlier_release_moves_into_the_status, setup, teardo
         "horizontalpodautoscalers", "status.conditions.3.type", "reckon.dev/ScalingHistory");
     doc = crew_rig_get(&rig, "horizontalpodautoscalers", "web");
     assert_null(doc_lookup(&doc, "metadata.annotations"));
+}
+
+#define HALF_OF_C                                                                                  \
+    "{type: ContainerResource, containerResource: {name: cpu, container: c, "                      \
+    "target: {type: Utilization, averageUtilization: 50}}}"
+#define SIDECAR                                                                                    \
+    "initContainers: [{name: once, image: i}, "                                                    \
+    "{name: c, image: i, restartPolicy: Always, " CPU("100m") "}], "
+#define MAIN(name, amount) "containers: [{name: " name ", image: i, " CPU(amount) "}]"
+
+TEST(utilization_counts_the_requests_of_sidecars_and_of_the_pod)
+{
+    static const char *const cases[][3] = {
+        {SIDECAR MAIN("m", "100m"), HALF, "40"},
+        {SIDECAR MAIN("m", "'0'"), HALF, "80"},
+        {SIDECAR MAIN("m", "300m"), HALF_OF_C, "80"},
+        {"containers: [{name: c, image: i}], " CPU("400m"), HALF, "20"},
+        {MAIN("c", "100m") ", " CPU("400m"), HALF, "20"},
+        {MAIN("c", "100m") ", " CPU("400m"), HALF_OF_C, "80"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)setup(NULL);
+        pod_spec = cases[i][0];
+        put_target(2);
+        put_pods(2, 80);
+        put_autoscaler("web", cases[i][1]);
+        assert_text("horizontalpodautoscalers",
+            strcmp(cases[i][1], HALF) == 0
+                ? "status.currentMetrics.0.resource.current.averageUtilization"
+                : "status.currentMetrics.0.containerResource.current.averageUtilization",
+            cases[i][2]);
+        (void)teardown(NULL);
+    }
+}
+
+TEST_WITH(a_pending_pod_does_not_prevent_scaling_down, setup, teardown)
+{
+    put_target(2);
+    put_pods(1, 10);
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Pod, metadata: {name: waits, labels: {app: web}}, "
+                       "status: {phase: Pending}, spec: {" MAIN("c", "100m") "}}");
+    put_autoscaler("web", HALF);
+    crew_rig_wait(&rig, 360000);
+    assert_text("replicasets", "spec.replicas", "1");
 }
