@@ -143,6 +143,7 @@ struct neighbors {
     bool is_shared;            /* Another pod has the same claim. */
     const struct doc *devices; /* The claim's devices if prepared since boot, or NULL. */
     struct bytes conflicting;  /* The UID of a pod with a conflicting claim. */
+    struct bytes replaced; /* The UID of a deleted claim with the same name that a pod still has. */
 };
 
 static struct neighbors find_neighbors(const struct device_work *work, const struct doc *part)
@@ -158,7 +159,10 @@ static struct neighbors find_neighbors(const struct device_work *work, const str
             if (bytes_are_equal(uid, work->pod_uid) || !has_same(part, other, "driver")) {
                 continue;
             }
-            if (conflicts(part, other)) {
+            if (has_same(part, other, "namespace") && has_same(part, other, "name") &&
+                !has_same(part, other, "uid")) {
+                found.replaced = tree_text(other, "uid");
+            } else if (conflicts(part, other)) {
                 found.conflicting = uid;
             } else if (has_same(part, other, "uid")) {
                 found.is_shared = true;
@@ -208,9 +212,14 @@ static enum err check_parts(
 {
     for (uint32_t i = 0; i < parts->count; i++) {
         const struct doc *part = &parts->elements[i];
-        struct bytes uid = find_neighbors(work, part).conflicting,
-                     driver = tree_text(part, "driver");
+        struct neighbors neighbors = find_neighbors(work, part);
+        struct bytes uid = neighbors.conflicting, driver = tree_text(part, "driver");
 
+        if (neighbors.replaced.size > 0) { /* Drivers may keep their state by the claim's name. */
+            return error_set(error, ERR_BUSY,
+                "old ResourceClaim with same name %.*s and different UID %.*s still exists",
+                TEXT_OF(tree_text(part, "name")), TEXT_OF(neighbors.replaced));
+        }
         if (uid.size > 0) {
             return error_set(error, ERR_BUSY,
                 "a device of ResourceClaim %.*s is still in use by the pod with UID %.*s",

@@ -12,7 +12,8 @@
 static struct {
     struct doc saved;
     const char *boot_id;
-    const char *failing; /* Calls of this method fail. */
+    const char *failing;    /* Calls of this method fail. */
+    const char *claim_name; /* NULL: the same as its UID. */
     bool is_disk_full;
     int prepared, unprepared;
 } node;
@@ -74,9 +75,9 @@ static enum err claim(const char *uid, const char *claim_uid, const char *result
     struct device_work work = work_for(uid);
 
     return device_work_prepare(&work, yaml_doc("{}"),
-        yaml_doc("{e: {metadata: {uid: %s}, status: {reservedFor: [{uid: p}, {uid: q}], "
+        yaml_doc("{e: {metadata: {uid: %s, name: %s}, status: {reservedFor: [{uid: p}, {uid: q}], "
                  "allocation: {devices: {results: [{pool: l, %s}]}}}}}",
-            claim_uid, result),
+            claim_uid, node.claim_name != NULL ? node.claim_name : claim_uid, result),
         &(struct error){0});
 }
 
@@ -159,4 +160,14 @@ TEST(a_shared_claim_is_prepared_once_per_boot)
     assert_int_equal(node.unprepared, 0);
     assert_int_equal(release("q"), ERR_OK);
     assert_int_equal(node.unprepared, 1);
+}
+
+TEST(a_claim_waits_for_a_deleted_one_with_its_name)
+{
+    reset();
+    node.claim_name = "same";
+    assert_int_equal(claim("p", "a", "driver: d.io, device: g"), ERR_OK);
+    assert_int_equal(claim("q", "b", "driver: d.io, device: h"), ERR_BUSY);
+    assert_int_equal(release("p"), ERR_OK);
+    assert_int_equal(claim("q", "b", "driver: d.io, device: h"), ERR_OK);
 }
