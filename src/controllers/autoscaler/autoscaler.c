@@ -619,6 +619,30 @@ static enum err apply_decision(struct scaling *scaling, struct autoscaler_memory
     return ERR_OK;
 }
 
+static void set_inactive(struct scaling *scaling, const char *reason, struct doc message)
+{
+    add_condition(scaling, "AbleToScale", true, "SucceededGetScale",
+        doc_text("the HPA controller was able to get the target's current scale"));
+    add_condition(scaling, "ScalingActive", false, reason, message);
+}
+
+/* Two HPAs with one target would undo each other's changes. Returns true if it has reported that.
+ */
+static bool report_duplicate(struct scaling *scaling)
+{
+    struct bytes other = autoscaler_find_duplicate(scaling);
+    struct doc message;
+
+    if (other.size == 0) {
+        return false;
+    }
+    message = tree_format(
+        &scaling->tree, "the target is also controlled by the HPA %.*s", TEXT_OF(other));
+    set_inactive(scaling, "AmbiguousSelector", message);
+    record_event(scaling, true, "AmbiguousSelector", doc_bytes(&message));
+    return true;
+}
+
 static enum err follow_metrics(
     struct scaling *scaling, struct autoscaler_memory *memory, int64_t *out_desired)
 {
@@ -632,9 +656,7 @@ static enum err follow_metrics(
     enum err err;
 
     if (replicas_needed < 0) {
-        add_condition(scaling, "AbleToScale", true, "SucceededGetScale",
-            doc_text("the HPA controller was able to get the target's current scale"));
-        add_condition(scaling, "ScalingActive", false, scaling->failure_reason,
+        set_inactive(scaling, scaling->failure_reason,
             tree_format(&scaling->tree, "the HPA was unable to compute the replica count: %.*s",
                 TEXT_OF(doc_bytes(&scaling->failure))));
         record_event(scaling, true, scaling->failure_reason, doc_bytes(&scaling->failure));
@@ -646,6 +668,9 @@ static enum err follow_metrics(
         return ERR_OK;
     }
     decision = autoscaler_rule_decide(memory, &limits, scaling->current, replicas_needed);
+    if (decision.replicas != scaling->current && report_duplicate(scaling)) {
+        return ERR_OK;
+    }
     *out_desired = decision.replicas;
     err = apply_decision(scaling, memory, &decision, NULL);
     add_condition(scaling, "ScalingActive", true, "ValidMetricFound",
@@ -700,9 +725,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     most = GET_INT(&scaling.doc, HorizontalPodAutoscaler.spec.maxReplicas);
     desired = scaling.current;
     if (scaling.current == 0 && least != 0) {
-        add_condition(&scaling, "AbleToScale", true, "SucceededGetScale",
-            doc_text("the HPA controller was able to get the target's current scale"));
-        add_condition(&scaling, "ScalingActive", false, "ScalingDisabled",
+        set_inactive(&scaling, "ScalingDisabled",
             doc_text("scaling is disabled since the replica count of the target is zero"));
     } else if (scaling.current > most || scaling.current < least) {
         struct autoscaler_decision decision = {.replicas = scaling.current > most ? most : least};

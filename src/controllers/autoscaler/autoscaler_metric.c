@@ -266,7 +266,7 @@ static enum err count_pods(const struct autoscaler_metric *metric, struct arena 
 }
 
 /* Compute the replica count of an Object or External metric from its value `now` and the target
- * `desired`. The tolerance does not apply if there are no pods. */
+ * `desired`. The tolerance does not apply at zero replicas. */
 static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, int64_t desired,
     int64_t pods, bool is_average)
 {
@@ -274,7 +274,8 @@ static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, 
     __int128 needed;
 
     /* The first comparison of each pair keeps a large tolerance from overflowing the second. */
-    if (pods > 0 && (now <= base || (__int128)now * one <= base * (one + metric->more)) &&
+    if (metric->current > 0 &&
+        (now <= base || (__int128)now * one <= base * (one + metric->more)) &&
         (metric->less > one || (__int128)now * one >= base * (one - metric->less))) {
         return metric->current;
     }

@@ -2,11 +2,14 @@
 /* Finds the scale target of a HorizontalPodAutoscaler and the target's pods. */
 #include "controllers/autoscaler/autoscaler.h"
 
+#include "base/auto.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
+#include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
@@ -132,4 +135,45 @@ enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *i
     scaling->namespace = key.namespace;
     err = find_target(scaling);
     return err == ERR_OK && scaling->target.type == DOC_OBJECT ? find_pods(scaling) : err;
+}
+
+static bool has_same_target(const struct scaling *scaling, const struct object *autoscaler)
+{
+    enum { DOC_MAX = 64 << 20 };
+    AUTO(arena_deinit) struct arena arena = {.size_max = DOC_MAX};
+    const struct schema_kind *kind;
+    struct doc doc;
+
+    if (object_doc_of(autoscaler, builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), 0, &arena, &doc) !=
+            ERR_OK ||
+        !bytes_are_equal(GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.name),
+            GET_TEXT(&scaling->target, Object.metadata.name))) {
+        return false;
+    }
+    kind = registry_kind_referenced(scaling->input->view,
+        GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.apiVersion),
+        GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.kind));
+    return kind != NULL && strcmp(kind->group, scaling->target_kind->group) == 0 &&
+           strcmp(kind->plural, scaling->target_kind->plural) == 0;
+}
+
+struct bytes autoscaler_find_duplicate(const struct scaling *scaling)
+{
+    struct bytes target = GET_TEXT(&scaling->target, Object.metadata.name);
+    const struct object *other;
+    struct view_list list;
+
+    lookup_list(&list, scaling->input->view, KIND_HORIZONTAL_POD_AUTOSCALER, scaling->namespace);
+    while ((other = view_list_next(&list)) != NULL) {
+        struct bytes packed = object_peek_value(other, "spec", "scaleTargetRef");
+        struct bytes name = lookup_key(other).name;
+
+        /* Searching for the name saves decoding most of them. */
+        if (packed.size > 0 && memmem(packed.base, packed.size, target.base, target.size) != NULL &&
+            !bytes_are_equal(name, GET_TEXT(&scaling->doc, Object.metadata.name)) &&
+            has_same_target(scaling, other)) {
+            return name;
+        }
+    }
+    return bytes_of(NULL, 0);
 }

@@ -38,7 +38,9 @@ static void pack(struct buffer *out, const struct doc *metric, const char *answe
     assert_int_equal(pack_writer_result(&writer), ERR_OK);
 }
 
-/* Return the desired replicas for `current` ready pods, or -1. `text` gets the status value or the
+static int64_t unready;
+
+/* Return the desired replicas for `current` pods, or -1. `text` gets the status value or the
  * error. */
 static int64_t count(const char *metric_json, const char *answer, int64_t current, char text[200])
 {
@@ -51,7 +53,7 @@ static int64_t count(const char *metric_json, const char *answer, int64_t curren
         .pods = pods,
         .names = name_texts,
         .pods_count = (uint32_t)current,
-        .ready = current,
+        .ready = current - unready,
         .current = current,
         .more = TENTH,
         .less = TENTH};
@@ -135,4 +137,15 @@ TEST(a_missing_metric_is_named)
     assert_int_equal(count(EACH, ITEMS(OF_POD("other", "1")), 2, text), -1);
     assert_string_equal(text, "unable to get pods metric m: did not receive metrics for targeted "
                               "pods (pods might be unready)");
+}
+
+TEST(a_value_on_target_keeps_the_replicas_while_no_pod_is_ready)
+{
+    char text[200];
+    int64_t replicas;
+
+    unready = PODS;
+    replicas = count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("10")), PODS, text);
+    unready = 0;
+    assert_int_equal(replicas, PODS);
 }

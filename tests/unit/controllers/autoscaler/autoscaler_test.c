@@ -337,3 +337,27 @@ TEST_WITH(a_pending_pod_does_not_prevent_scaling_down, setup, teardown)
     crew_rig_wait(&rig, 360000);
     assert_text("replicasets", "spec.replicas", "1");
 }
+
+#define SECOND(kind, name)                                                                         \
+    "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: second}, "       \
+    "spec: {minReplicas: 1, maxReplicas: 5, metrics: [" HALF                                       \
+    "], scaleTargetRef: {apiVersion: apps/v1, kind: " kind ", name: " name "}}}"
+
+TEST_WITH(two_autoscalers_of_one_target_do_not_scale_it, setup, teardown)
+{
+    put_target(2);
+    crew_rig_put(&rig, SECOND("ReplicaSet", "web"));
+    put_autoscaler("web", HALF);
+    put_pods(2, 80);
+    crew_rig_wait(&rig, 10000);
+    assert_text("replicasets", "spec.replicas", "2");
+    assert_text("horizontalpodautoscalers", "status.conditions.1.reason", "AmbiguousSelector");
+
+    crew_rig_put(&rig, SECOND("Deployment", "web"));
+    crew_rig_wait(&rig, 10000);
+    assert_text("replicasets", "spec.replicas", "4");
+    crew_rig_put(&rig, SECOND("ReplicaSet", "web-2"));
+    put_pods(4, 80);
+    crew_rig_wait(&rig, 30000);
+    assert_text("replicasets", "spec.replicas", "5");
+}
