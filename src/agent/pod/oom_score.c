@@ -65,10 +65,10 @@ int oom_score_of(const struct pod_spec *spec, uint32_t container, int64_t memory
     if (strcmp(class, "BestEffort") == 0) {
         return SCORE_MAX;
     }
-    request += share_of(spec);
     if (spec->containers[container].is_sidecar && least_served(spec) > request) {
         request = least_served(spec);
     }
+    request += share_of(spec);
     score = memory <= 0 || request > memory ? 0 : SCORE_MAX - SCORE_MAX * request / memory;
     /* A Burstable pod always ranks between Guaranteed and BestEffort. */
     return score < SCORE_MAX + SCORE_GUARANTEED ? SCORE_MAX + SCORE_GUARANTEED

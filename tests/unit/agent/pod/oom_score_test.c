@@ -32,6 +32,9 @@ TEST(pods_with_more_guaranteed_memory_are_killed_later)
         {"\"initContainers\":[{\"name\":\"s\",\"restartPolicy\":\"Always\"}],"
          "\"containers\":[{\"name\":\"c\"," ASKS("2Gi") "}]",
             0, 500},
+        {ASKS("3Gi") ",\"initContainers\":[{\"name\":\"s\",\"restartPolicy\":\"Always\"}],"
+                     "\"containers\":[{\"name\":\"c\"," ASKS("1Gi") "}]",
+            0, 500},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
