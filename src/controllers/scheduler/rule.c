@@ -167,6 +167,9 @@ enum err rule_choose(const struct rule_search *search, const struct rule_scores 
         for (uint32_t j = 0; j < count; j++) {
             scaled[j] = scores->of[i][nodes[j]];
         }
+        if (rules[i]->adjust != NULL) {
+            rules[i]->adjust(search->state[i], nodes, count, scaled);
+        }
         scale(scaled, count, rules[i]->scale);
         for (uint32_t j = 0; j < count; j++) {
             totals[j] += weights[i] * scaled[j];

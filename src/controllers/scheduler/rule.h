@@ -58,6 +58,9 @@ struct rule {
         struct rule_reasons *reasons);
     /* How well it suits. NULL: does not score. */
     int64_t (*score)(const struct rule_search *search, const void *state, uint32_t node);
+    /* Add what depends on other nodes to the scores of `nodes`. It runs for every pod, so the rule
+     * need not be wide. NULL: nothing. */
+    void (*adjust)(const void *state, const uint32_t *nodes, uint32_t count, int64_t *scores);
     /* A pod of the kin came to the one place that the kin has (`change` is 1), or left it (-1):
      * have the state say so. False: what it scores has to be prepared anew. NULL: it holds all the
      * same, unless the rule is wide. */

@@ -129,7 +129,9 @@ static bool is_counting(const struct rule_search *search, const struct spread *s
 static bool speaks_of(const struct rule_search *search, const struct constraint *constraint,
     const struct placement_kin *kin)
 {
-    return bytes_are_equal(kin->namespace, search->pod->kin.namespace) &&
+    /* As in Kubernetes, an empty selector counts no pods. */
+    return constraint->selector.count > 0 &&
+           bytes_are_equal(kin->namespace, search->pod->kin.namespace) &&
            label_selector_matches(&constraint->selector, kin->labels);
 }
 
@@ -306,33 +308,107 @@ const struct rule rule_spread = {
 
 /* -- Pods of one controller -------------------------------------------------------------------- */
 
-/* How many of them each node has. */
+/* Kubernetes' default constraints: spread the pods over nodes and, with less weight, over zones. */
+struct owned {
+    uint32_t *on_node;
+    const struct placement_topology *zones;
+    uint32_t *in_zone; /* The last is for nodes without a zone. NULL: zones do not matter. */
+};
+
+static uint32_t *zone_count(const struct owned *owned, uint32_t node)
+{
+    uint32_t zone = owned->zones->places[node];
+
+    return &owned->in_zone[zone == PLACEMENT_NOWHERE ? owned->zones->count : zone];
+}
+
+static enum err count_zones(struct rule_search *search, struct owned *owned)
+{
+    size_t size;
+    enum err err = node_cache_topology(
+        search->placement->cache, bytes_of_string("topology.kubernetes.io/zone"), &owned->zones);
+
+    if (err != ERR_OK || owned->zones->count < 2) {
+        return err;
+    }
+    size = (owned->zones->count + 1) * sizeof *owned->in_zone;
+    owned->in_zone = arena_alloc(search->arena, size);
+    if (owned->in_zone == NULL) {
+        return arena_refusal(search->arena, size);
+    }
+    memset(owned->in_zone, 0, size);
+    for (uint32_t i = 0; i < search->placement->nodes_count; i++) {
+        *zone_count(owned, i) += owned->on_node[i];
+    }
+    return ERR_OK;
+}
+
 static enum err prepare_owner(struct rule_search *search, void **out_state)
 {
-    uint32_t *counts;
+    struct owned *owned;
     enum err err;
 
     if (!search->pod->has_owner) {
         return ERR_OK;
     }
-    err = placement_count_owned(search->placement, search->pod->owner, &counts);
+    owned = arena_alloc(search->arena, sizeof *owned);
+    if (owned == NULL) {
+        return arena_refusal(search->arena, sizeof *owned);
+    }
+    *owned = (struct owned){0};
+    err = placement_count_owned(search->placement, search->pod->owner, &owned->on_node);
+    if (err == ERR_OK && tree_count(tree_at(search->pod->spec, "topologySpreadConstraints")) == 0) {
+        err = count_zones(search, owned);
+    }
     if (err == ERR_OK) {
-        *out_state = counts;
+        *out_state = owned;
     }
     return err;
 }
 
-static int64_t score_owner(const struct rule_search *search, const void *state, uint32_t node)
+/* Preemption also moves other pods, but it scores no nodes and puts them all back. */
+static bool follow_owner(
+    const struct rule_search *search, void *state, const struct placement_kin *kin, int change)
 {
-    const uint32_t *counts = state;
+    struct owned *owned = state;
 
     (void)search;
-    return counts[node];
+    if (owned->in_zone != NULL) {
+        *zone_count(owned, kin->places->node) += (uint32_t)change;
+    }
+    return true;
+}
+
+static int64_t score_owner(const struct rule_search *search, const void *state, uint32_t node)
+{
+    const struct owned *owned = state;
+
+    (void)search;
+    return 2 * (int64_t)owned->on_node[node];
+}
+
+static void add_zone_scores(
+    const void *state, const uint32_t *nodes, uint32_t count, int64_t *scores)
+{
+    const struct owned *owned = state;
+    uint32_t least = UINT32_MAX;
+
+    if (owned->in_zone == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        least = *zone_count(owned, nodes[i]) < least ? *zone_count(owned, nodes[i]) : least;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        scores[i] += *zone_count(owned, nodes[i]) - least;
+    }
 }
 
 const struct rule rule_owner = {
     .name = "SelectorSpread",
     .prepare = prepare_owner,
     .score = score_owner,
+    .adjust = add_zone_scores,
+    .follow = follow_owner,
     .scale = RULE_SCALE_LOWEST,
 };

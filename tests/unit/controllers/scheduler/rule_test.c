@@ -322,11 +322,12 @@ static void pods_spread_evenly_where_they_must(void **cmocka_state)
     scheduler_rig_deinit(&rig);
 }
 
+static const char *const owner =
+    "\"ownerReferences\":[{\"apiVersion\":\"apps/v1\",\"kind\":\"ReplicaSet\",\"name\":\"r\","
+    "\"uid\":\"c0ffee00-0000-4000-8000-000000000000\",\"controller\":true}],";
+
 static void pods_of_one_controller_spread_over_nodes(void **cmocka_state)
 {
-    static const char *const owner =
-        "\"ownerReferences\":[{\"apiVersion\":\"apps/v1\",\"kind\":\"ReplicaSet\",\"name\":\"r\","
-        "\"uid\":\"c0ffee00-0000-4000-8000-000000000000\",\"controller\":true}],";
     struct scheduler_rig rig;
     int counts[3] = {0};
 
@@ -351,6 +352,53 @@ static void pods_of_one_controller_spread_over_nodes(void **cmocka_state)
     assert_int_equal(counts[0], 3);
     assert_int_equal(counts[1], 3);
     assert_int_equal(counts[2], 3);
+    scheduler_rig_deinit(&rig);
+}
+
+static void pods_of_one_controller_spread_over_zones(void **cmocka_state)
+{
+    enum { ZONES = 5, PODS = 2 * ZONES };
+
+    (void)cmocka_state;
+    for (int batch = 1; batch <= PODS; batch *= PODS) {
+        struct scheduler_rig rig;
+        int counts[ZONES] = {0};
+        char name[32], label[64];
+
+        scheduler_rig_init(&rig, 1);
+        for (int i = 0; i < 8 * ZONES; i++) {
+            snprintf(name, sizeof name, "n%d-%d", i % ZONES, i);
+            snprintf(label, sizeof label, "\"topology.kubernetes.io/zone\":\"z%d\",", i % ZONES);
+            scheduler_rig_add_node(&rig, name, 4000, 4000, label, "");
+        }
+        for (int i = 1; i <= PODS; i++) {
+            snprintf(name, sizeof name, "p%d", i);
+            scheduler_rig_put_pod(&rig, name, owner, "{}", "");
+            if (i % batch == 0) {
+                paper_cluster_settle(&rig.cluster);
+            }
+        }
+        for (int i = 1; i <= PODS; i++) {
+            snprintf(name, sizeof name, "p%d", i);
+            assert_in_range(++counts[scheduler_rig_node_of(&rig, name)[1] - '0'], 1, 2);
+        }
+        scheduler_rig_deinit(&rig);
+    }
+}
+
+static void a_spread_constraint_with_an_empty_selector_counts_no_pods(void **cmocka_state)
+{
+    struct scheduler_rig rig;
+
+    (void)cmocka_state;
+    scheduler_rig_init(&rig, 1);
+    scheduler_rig_add_node(&rig, "large", 4000, 4000, "\"rack\":\"a\",", "");
+    scheduler_rig_add_node(&rig, "small", 100, 4000, "\"rack\":\"b\",", "");
+    scheduler_rig_add_pod(&rig, "a", "", "{\"cpu\":\"1\"}", "");
+    scheduler_rig_add_pod(&rig, "b", "", "{\"cpu\":\"1\"}",
+        "\"topologySpreadConstraints\":[{\"maxSkew\":1,\"topologyKey\":\"rack\","
+        "\"whenUnsatisfiable\":\"DoNotSchedule\",\"labelSelector\":{}}],");
+    scheduler_rig_assert(&rig, "b", "large", "");
     scheduler_rig_deinit(&rig);
 }
 
@@ -382,6 +430,8 @@ int main(void)
         cmocka_unit_test(pods_spread_evenly_where_they_must),
         cmocka_unit_test(pods_that_are_there_draw_others_or_keep_them_off),
         cmocka_unit_test(pods_of_one_controller_spread_over_nodes),
+        cmocka_unit_test(pods_of_one_controller_spread_over_zones),
+        cmocka_unit_test(a_spread_constraint_with_an_empty_selector_counts_no_pods),
         cmocka_unit_test(emptier_nodes_come_first),
     };
 
