@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The controller that deletes old CertificateSigningRequests: an hour after the last update of a
- * condition, or after a day if they have no conditions.
+ * condition, or after a day while they wait for an approval or a signer.
  */
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -27,16 +27,16 @@ static uint64_t end_ms_of(const struct doc *request)
 {
     const struct doc *conditions = GET(request, Object.status.conditions);
     int64_t latest = lookup_seconds(GET_TEXT(request, Object.metadata.creationTimestamp));
+    bool is_answered = GET_TEXT(request, CertificateSigningRequest.status.certificate).size > 0;
 
-    if (tree_count(conditions) == 0) {
-        return (uint64_t)(latest + PENDING_SECONDS) * MS_PER_S;
-    }
     FOR_EACH (condition, conditions) {
         int64_t updated =
             lookup_seconds(GET_TEXT(condition, CertificateSigningRequestCondition.lastUpdateTime));
         latest = updated > latest ? updated : latest;
+        is_answered = is_answered || TEXT_IS(condition, Condition.type, "Denied") ||
+                      TEXT_IS(condition, Condition.type, "Failed");
     }
-    return (uint64_t)(latest + ANSWERED_SECONDS) * MS_PER_S;
+    return (uint64_t)(latest + (is_answered ? ANSWERED_SECONDS : PENDING_SECONDS)) * MS_PER_S;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -59,7 +59,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor signing_expiry_reactor = {.name = "certificatesigningrequest-cleaner",
-    .version = 1,
+    .version = 2,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -17,14 +17,21 @@ TEST(requests_expire_an_hour_after_a_decision_or_a_day_without_one)
                        "metadata: {name: answered, creationTimestamp: '2026-01-01T00:00:00Z'}, "
                        "status: {conditions: [{type: Denied, status: 'True', "
                        "lastUpdateTime: '2026-01-01T00:30:00Z'}]}}");
+    crew_rig_put(&rig, "{apiVersion: certificates.k8s.io/v1, kind: CertificateSigningRequest, "
+                       "metadata: {name: unsigned, creationTimestamp: '2026-01-01T00:00:00Z'}, "
+                       "status: {conditions: [{type: Approved, status: 'True'}]}}");
+    crew_rig_put(&rig,
+        "{apiVersion: certificates.k8s.io/v1, kind: CertificateSigningRequest, "
+        "metadata: {name: signed, creationTimestamp: '2026-01-01T00:30:00Z'}, "
+        "status: {certificate: YQ==, conditions: [{type: Approved, status: 'True'}]}}");
     crew_mail_begin(&rig.mail);
     crew_rig_settle(&rig);
     crew_rig_wait(&rig, 5399000);
-    assert_int_equal(crew_rig_count(&rig, requests), 2);
+    assert_int_equal(crew_rig_count(&rig, requests), 4);
     crew_rig_wait(&rig, 1000);
-    assert_int_equal(crew_rig_count(&rig, requests), 1);
+    assert_int_equal(crew_rig_count(&rig, requests), 2);
     crew_rig_wait(&rig, 80999000);
-    assert_int_equal(crew_rig_count(&rig, requests), 1);
+    assert_int_equal(crew_rig_count(&rig, requests), 2);
     crew_rig_wait(&rig, 1000);
     assert_int_equal(crew_rig_count(&rig, requests), 0);
     assert_int_equal(rig.failures, 0);
