@@ -191,6 +191,8 @@ static const struct moot {
     {"v1.PodSpec", "preemptionPolicy", "no pod has to go for another one"},
     {"v1.EphemeralContainer", "resizePolicy", "it has no resources"},
     {"v1.PodSecurityContext", "seLinuxChangePolicy", "labels are refused"},
+    {"v1.PodSecurityContext", "windowsOptions", "the kubelet ignores it on Linux too"},
+    {"v1.SecurityContext", "windowsOptions", "the kubelet ignores it on Linux too"},
     {"v1.ObjectFieldSelector", "apiVersion", "there is one version"},
     {"v1.PodSchedulingGate", "name", "any gate keeps the pod waiting"},
 };
@@ -359,7 +361,7 @@ TEST(refused_fields_are_named)
             NULL},
         {"\"securityContext\":{\"windowsOptions\":{\"runAsUserName\":\"x\"}},"
          "\"containers\":[{\"name\":\"c\"}]",
-            "securityContext.windowsOptions: this node runs Linux"},
+            NULL},
         /* Fields of other containers are not checked. */
         {"\"containers\":[{\"name\":\"c\"},{\"name\":\"d\",\"volumeDevices\":[{}]}]", NULL},
     };
