@@ -59,11 +59,13 @@ static void on_started(void *data, const struct error *error)
     ((struct batch *)data)->running++;
 }
 
-static void on_created(void *data, const struct error *error, const char *id)
+static void on_created(
+    void *data, const struct error *error, const char *id, const struct process_user *user)
 {
     typeof(&((struct batch *)NULL)->pods[0]) pod = data;
     struct runtime *runtime = pod->batch->rig->runtime;
 
+    (void)user;
     check_ok(error);
     snprintf(pod->id, sizeof pod->id, "%s", id);
     if (pod->is_left) {

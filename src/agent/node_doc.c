@@ -240,6 +240,7 @@ struct doc node_doc_status(
     struct doc external = kubelet_flags_external_ips(tree, facts->flags);
     struct doc endpoints = doc_object();
     struct doc endpoint = doc_object();
+    struct doc features = doc_object();
 
     add_address(tree, &addresses, "InternalIP", facts->address);
     add_address(tree, &addresses, "InternalIP", facts->address6);
@@ -260,6 +261,8 @@ struct doc node_doc_status(
         tree_set(tree, &endpoints, "kubeletEndpoint", endpoint);
         tree_set(tree, &status, "daemonEndpoints", endpoints);
     }
+    tree_set(tree, &features, "supplementalGroupsPolicy", doc_bool(true));
+    tree_set(tree, &status, "features", features);
     tree_set(tree, &status, "nodeInfo", node_info(tree, facts->host));
     return status;
 }
@@ -288,7 +291,7 @@ static bool resources_differ(const struct doc *now, const struct doc *before)
 
 bool node_doc_differs(const struct doc *status, const struct doc *before)
 {
-    static const char *const plain[] = {"addresses", "daemonEndpoints", "nodeInfo"};
+    static const char *const plain[] = {"addresses", "daemonEndpoints", "features", "nodeInfo"};
     const struct doc *list = tree_at(status, "conditions");
 
     if (resources_differ(tree_at(status, "capacity"), tree_at(before, "capacity")) ||

@@ -30,6 +30,7 @@
 
 #include "agent/back_off.h"
 #include "agent/pod_spec.h"
+#include "agent/runtime/process_user.h"
 #include "base/arena.h"
 #include "schema/resize/pod_size.h"
 
@@ -81,6 +82,7 @@ struct pod_life_container {
     char image[POD_MESSAGE_MAX]; /* Of this attempt, as the spec called it; "" before the first. */
     char image_id[POD_MESSAGE_MAX];
     char repo_digest[POD_MESSAGE_MAX];
+    struct process_user user;
     uint64_t started_ms; /* Wall clock. */
     bool is_started;     /* Its startup probe succeeded, or it has none. */
     bool is_ready;
@@ -201,12 +203,13 @@ struct pod_input {
     enum pod_input_kind kind;
     uint64_t now_ms, wall_ms;
     uint32_t container;
-    uint32_t volume;      /* PULLING, PULLED: that of the order. */
-    enum err err;         /* Of an outcome. */
-    const char *text;     /* What for; NULL: nothing. */
-    const char *address6; /* PREPARED: beside the address in `text`; NULL or "": none. */
-    const char *reason;   /* Of a failure: the event's reason, or the waiting reason. */
-    const char *id;       /* CREATED, FOUND. */
+    uint32_t volume;                 /* PULLING, PULLED: that of the order. */
+    enum err err;                    /* Of an outcome. */
+    const char *text;                /* What for; NULL: nothing. */
+    const char *address6;            /* PREPARED: beside the address in `text`; NULL or "": none. */
+    const char *reason;              /* Of a failure: the event's reason, or the waiting reason. */
+    const char *id;                  /* CREATED, FOUND. */
+    const struct process_user *user; /* CREATED, FOUND; NULL: unknown. */
     const char *image_id, *repo_digest; /* PULLED, FOUND. */
     uint64_t size;                      /* PULLED: of the image. */
     bool was_pulled;                    /* PULLED. */

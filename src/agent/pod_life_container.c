@@ -345,6 +345,12 @@ void pod_life_on_pulled(struct step *step)
     pod_life_order(step, POD_ORDER_CREATE, input->container);
 }
 
+static void set_identity(struct pod_life_container *container, const struct pod_input *input)
+{
+    snprintf(container->id, sizeof container->id, "%s", input->id);
+    container->user = input->user != NULL ? *input->user : (struct process_user){0};
+}
+
 void pod_life_on_created(struct step *step)
 {
     struct pod_life_container *container = container_of(step);
@@ -366,7 +372,7 @@ void pod_life_on_created(struct step *step)
     }
     set_waiting(container, NULL, NULL); /* Until now the last failure is what is known. */
     pod_life_tell(step, false, input->container, "Created", "Container created");
-    snprintf(container->id, sizeof container->id, "%s", input->id);
+    set_identity(container, input);
     if (step->life->stage != POD_RUNNING) {
         move(container, CONTAINER_WAITING);
         return;
@@ -558,7 +564,7 @@ void pod_life_on_found(struct step *step)
     container->last = container->end;
     container->end = (struct container_end){0};
     step->life->has_sandbox = true;
-    snprintf(container->id, sizeof container->id, "%s", input->id);
+    set_identity(container, input);
     snprintf(container->image_id, sizeof container->image_id, "%s",
         input->image_id == NULL ? "" : input->image_id);
     snprintf(container->repo_digest, sizeof container->repo_digest, "%s",

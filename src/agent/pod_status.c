@@ -196,6 +196,17 @@ static void set_size(struct writer *writer, struct doc *status, uint32_t i)
     tree_set(writer->tree, status, "resources", pod_size_write(writer->tree, resources, &size));
 }
 
+static void set_user(struct tree *tree, struct doc *status, const struct process_user *user)
+{
+    struct doc doc = doc_object(), ids = doc_null();
+
+    if (user->is_known && tree->err == ERR_OK) {
+        tree->err = process_user_write(user, "supplementalGroups", tree->arena, &ids);
+        tree_set(tree, &doc, "linux", ids);
+        tree_set(tree, status, "user", doc);
+    }
+}
+
 /* As with the kubelet, a restart counts once its container has started. */
 static uint32_t restart_count(const struct pod_life_container *container)
 {
@@ -231,6 +242,7 @@ static struct doc container_status(struct writer *writer, uint32_t i)
         if (mounts.count > 0) {
             tree_set(tree, &doc, "volumeMounts", mounts);
         }
+        set_user(tree, &doc, &container->user);
     }
     tree_set(tree, &doc, "started",
         doc_bool(spec->is_init && !spec->is_sidecar ? false : container->is_started));

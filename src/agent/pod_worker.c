@@ -545,6 +545,7 @@ static struct pod_input input_of(
     return (struct pod_input){.kind = i < 0 ? POD_INPUTS : kind,
         .container = i < 0 ? 0 : (uint32_t)i,
         .id = status->id,
+        .user = &status->user,
         .image_id = status->image_id,
         .text = status->message,
         .is_running = status->phase == RUNTIME_RUNNING,
@@ -599,7 +600,7 @@ void pod_worker_found(struct pod_worker *worker, const struct runtime_status *st
 }
 
 /* A pod that the scheduler no longer counts does not count here either. */
-const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor)
+const struct pod_worker *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor)
 {
     const struct pod_worker_shared *shared = &worker->shared;
     const struct pod_worker *other;
@@ -608,7 +609,7 @@ const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, u
            (other = shared->next_worker(shared->data, cursor)) != NULL) {
         if (other != worker && other->life.stage <= POD_STOPPING && !other->life.is_over &&
             !other->life.is_vanished && !other->copy->spec.is_finished) {
-            return &other->copy->spec;
+            return other;
         }
     }
     return NULL;
@@ -616,11 +617,11 @@ const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, u
 
 static bool has_port_conflict(const struct pod_worker *worker)
 {
-    const struct pod_spec *other;
+    const struct pod_worker *other;
     uint32_t cursor = 0;
 
     while ((other = pod_worker_next_active(worker, &cursor)) != NULL) {
-        if (pod_admission_ports_conflict(&worker->copy->spec, other)) {
+        if (pod_admission_ports_conflict(&worker->copy->spec, &other->copy->spec)) {
             return true;
         }
     }

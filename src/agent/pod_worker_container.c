@@ -39,7 +39,8 @@ static void fail_create(struct pod_call *call, const struct error *error, const 
     pod_worker_fail_later(worker, POD_INPUT_CREATED, call->container, &shown, reason);
 }
 
-static void on_created(void *data, const struct error *error, const char *id)
+static void on_created(
+    void *data, const struct error *error, const char *id, const struct process_user *user)
 {
     struct pod_call *call = data;
     const struct error shown = hide_secrets(call, error);
@@ -48,7 +49,8 @@ static void on_created(void *data, const struct error *error, const char *id)
         .err = shown.code,
         .text = shown.code != ERR_OK ? shown.text : NULL,
         .reason = "CreateContainerError",
-        .id = id};
+        .id = id,
+        .user = user};
 
     if (call->worker != NULL) {
         pod_worker_step(call->worker, &input);

@@ -125,7 +125,7 @@ bool pod_worker_replace_copy(
     struct pod_worker *worker, const struct doc *pod, const struct doc *allocated);
 
 /* The next other pod that counts against the node's resources and ports; NULL after the last. */
-const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor);
+const struct pod_worker *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor);
 
 /* Record an event about the pod. */
 void pod_worker_tell(

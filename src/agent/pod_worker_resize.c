@@ -50,6 +50,7 @@ static void set_pending(struct pod_worker *worker, const char *reason, const cha
     struct pod_resize *resize = &worker->resize;
 
     if (reason != NULL && reason != resize->pending) {
+        resize->pending_since_ms = env_now_ms(worker->shared.env);
         pod_worker_tell(worker, true,
             strcmp(reason, "Deferred") == 0 ? "ResizeDeferred" : "ResizeInfeasible", message);
     }
@@ -82,11 +83,11 @@ static bool accept_size(struct pod_worker *worker)
 static struct pod_resize_requests requests_of_others(const struct pod_worker *worker)
 {
     struct pod_resize_requests others = {0};
-    const struct pod_spec *other;
+    const struct pod_worker *other;
     uint32_t cursor = 0;
 
     while ((other = pod_worker_next_active(worker, &cursor)) != NULL) {
-        pod_resize_add(&others, GET(other->pod, Pod.spec));
+        pod_resize_add(&others, GET(&other->copy->doc, Pod.spec));
     }
     return others;
 }
@@ -110,15 +111,43 @@ const char *pod_worker_check_fit(
     return pod_resize_check_new(worker->shared.host, &others, &wanted, out_message);
 }
 
-static void allocate(struct pod_worker *worker)
+static const char *check_resize(
+    const struct pod_worker *worker, char out_message[POD_RESIZE_MESSAGE_MAX])
 {
     struct pod_resize_requests others = requests_of_others(worker);
-    char message[POD_RESIZE_MESSAGE_MAX] = "";
-    const char *reason = NULL;
 
-    if (worker->shared.host != NULL) {
-        reason = pod_resize_check(worker->shared.host, &others, GET(&worker->copy->doc, Pod.spec),
-            &worker->copy->desired, message);
+    return worker->shared.host == NULL
+               ? NULL
+               : pod_resize_check(worker->shared.host, &others, GET(&worker->copy->doc, Pod.spec),
+                     &worker->copy->desired, out_message);
+}
+
+/* Whether another pod's deferred resize comes first and fits now. Its own timer allocates it. */
+static bool must_yield(const struct pod_worker *worker)
+{
+    char message[POD_RESIZE_MESSAGE_MAX];
+    const struct pod_worker *other;
+    uint32_t cursor = 0;
+
+    while ((other = pod_worker_next_active(worker, &cursor)) != NULL) {
+        if (other->life.stage <= POD_RUNNING && other->copy->is_resized &&
+            pod_resize_precedes(
+                &other->resize, &other->copy->desired, &worker->resize, &worker->copy->desired) &&
+            check_resize(other, message) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void allocate(struct pod_worker *worker)
+{
+    char message[POD_RESIZE_MESSAGE_MAX] = "";
+    const char *reason = check_resize(worker, message);
+
+    if (reason == NULL && must_yield(worker)) {
+        env_timer_start(worker->resize_timer, DEFERRED_MS, 0);
+        return;
     }
     set_pending(worker, reason, message);
     if (reason == NULL ? !accept_size(worker) : strcmp(reason, "Deferred") == 0) {

@@ -44,6 +44,14 @@ def expect_size(here, name, resources, restarts=0):
     same(status(here, name)["containerStatuses"][0]["restartCount"], restarts)
 
 
+def fill_node(here, free_millis):
+    cpus = here.get("node", "node1")["status"]["allocatable"]["cpu"]
+    millis = int(cpus[:-1]) if cpus.endswith("m") else int(cpus) * 1000
+    pod(here, "filler", {"resources": {"requests": {"cpu": "%dm" % (millis - free_millis)}}})
+    ready(here, "filler")
+    return millis - free_millis
+
+
 def resizes(here):
     pod(here, "sized", {"resources": size("100m", "32Mi")})
     ready(here, "sized")
@@ -58,10 +66,7 @@ def resizes(here):
     resize(here, "sized", size("200m", "1Pi"), code=1, expect="allocatable resources: memory")
     expect_size(here, "sized", size("200m", "48Mi"))
 
-    cpus = here.get("node", "node1")["status"]["allocatable"]["cpu"]
-    millis = int(cpus[:-1]) if cpus.endswith("m") else int(cpus) * 1000
-    pod(here, "filler", {"resources": {"requests": {"cpu": "%dm" % (millis - 300)}}})
-    ready(here, "filler")
+    fill_node(here, 300)
     resize(here, "sized", size("400m", "48Mi"))
     here.until(lambda: resize_conditions(here, "sized") == [("PodResizePending", "Deferred")],
                "the resize is deferred")
@@ -81,6 +86,30 @@ def resizes(here):
     expect_size(here, "small", size("50m", "40Mi"), restarts=1)
     same(inside(here, "small", LIMITS), "%d\n5000" % (40 << 20))
     here.k("delete", "pod", "sized", "small")
+
+
+def deferred_resizes_go_in_order(here):
+    def sized(name, cpu):
+        return size(cpu, "32Mi") if name == "guaranteed" else {"requests": {"cpu": cpu}}
+
+    names = ("early", "late", "guaranteed", "important")
+    here.k("create", "priorityclass", "important", "--value=10")
+    for name in names:
+        pod(here, name, {"resources": sized(name, "100m")},
+            priorityClassName=name if name == "important" else "")
+    filled = fill_node(here, 400)
+    for name in names:
+        ready(here, name)
+    for name in names:
+        resize(here, name, sized(name, "200m"))
+        here.until(lambda: resize_conditions(here, name) == [("PodResizePending", "Deferred")],
+                   "the resize is deferred")
+    for name in ("important", "guaranteed", "early", "late"):
+        filled -= 100
+        resize(here, "filler", sized("filler", "%dm" % filled))
+        expect_size(here, name, sized(name, "200m"))
+    here.k("delete", "pod", "filler", *names)
+    here.k("delete", "priorityclass", "important")
 
 
 def resizes_within_limits(here):
@@ -126,6 +155,25 @@ def user_namespaces(here):
             restart_agent(here)
     same(len(starts), 2)
     here.k("delete", "pod", "first", "second")
+
+
+def status_names_the_user(here):
+    def expect_user(is_ready):
+        here.k("wait", "--for=condition=Ready=%s" % is_ready, "pod/user", WAIT)
+        same(status(here, "user")["containerStatuses"][0].get("user"),
+             {"linux": {"uid": 7, "gid": 8, "supplementalGroups": [8, 9]}})
+
+    same(here.get("node", "node1")["status"].get("features"), {"supplementalGroupsPolicy": True})
+    probe = {"exec": {"command": ["sh", "-c", "[ ! -e /dev/shm/stop ]"]},
+             "periodSeconds": 1, "timeoutSeconds": 30, "failureThreshold": 1}
+    pod(here, "user", {"readinessProbe": probe},
+        securityContext={"runAsUser": 7, "runAsGroup": 8, "fsGroup": 9})
+    expect_user(True)
+    same(inside(here, "user", "id -u; id -G"), "7\n8 9")
+    restart_agent(here)
+    inside(here, "user", "touch /dev/shm/stop")
+    expect_user(False)  # This status is from the new agent.
+    here.k("delete", "pod", "user")
 
 
 def seccomp(here):
@@ -185,5 +233,6 @@ def like_the_kubelet(here):
 
 
 def run(here):
-    for check in (resizes, resizes_within_limits, user_namespaces, seccomp, like_the_kubelet):
+    for check in (resizes, deferred_resizes_go_in_order, resizes_within_limits, user_namespaces,
+                  status_names_the_user, seccomp, like_the_kubelet):
         check(here)

@@ -11,8 +11,10 @@ static void on_done(void *data, const struct error *error)
     ++*(int *)data;
 }
 
-static void on_created(void *data, const struct error *error, const char *id)
+static void on_created(
+    void *data, const struct error *error, const char *id, const struct process_user *user)
 {
+    (void)user;
     CHECK(strcmp(id, "c1") == 0);
     on_done(data, error);
 }

@@ -409,7 +409,7 @@ static void on_due(void *data)
         break;
     case RUNTIME_PAPER_CONTAINER_CREATE:
         call->on_created(call->data, error.code == ERR_OK ? NULL : &error,
-            error.code == ERR_OK ? call->id : NULL);
+            error.code == ERR_OK ? call->id : NULL, &(struct process_user){0});
         break;
     case RUNTIME_PAPER_CONTAINER_MEASURE:
         call->on_measured(call->data, error.code == ERR_OK ? NULL : &error,

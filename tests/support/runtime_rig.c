@@ -57,10 +57,12 @@ static void on_image(void *data, const struct error *error, const char *image_id
     take(rig, error);
 }
 
-static void on_created(void *data, const struct error *error, const char *id)
+static void on_created(
+    void *data, const struct error *error, const char *id, const struct process_user *user)
 {
     struct runtime_rig *rig = data;
 
+    (void)user;
     if (error == NULL) {
         snprintf(rig->id, sizeof rig->id, "%s", id);
     }

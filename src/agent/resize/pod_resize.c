@@ -60,6 +60,29 @@ const char *pod_resize_check_new(const struct host_facts *host,
     return NULL;
 }
 
+static bool is_guaranteed(const struct doc *spec)
+{
+    return strcmp(pod_resources_class(spec), "Guaranteed") == 0;
+}
+
+bool pod_resize_precedes(const struct pod_resize *resize, const struct doc *spec,
+    const struct pod_resize *other, const struct doc *other_spec)
+{
+    int64_t priority = GET_INT(spec, PodSpec.priority);
+    int64_t other_priority = GET_INT(other_spec, PodSpec.priority);
+
+    if (resize->pending == NULL || strcmp(resize->pending, "Deferred") != 0) {
+        return false;
+    }
+    if (priority != other_priority) {
+        return priority > other_priority;
+    }
+    if (is_guaranteed(spec) != is_guaranteed(other_spec)) {
+        return is_guaranteed(spec);
+    }
+    return other->pending == NULL || resize->pending_since_ms < other->pending_since_ms;
+}
+
 bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size)
 {
     struct pod_size allocated = pod_size_read(GET(container, Container.resources));

@@ -18,7 +18,8 @@
 #define POD_RESIZE_MESSAGE_MAX 512
 
 struct pod_resize {
-    const char *pending; /* "Deferred" or "Infeasible"; NULL: neither. */
+    const char *pending;       /* "Deferred" or "Infeasible"; NULL: neither. */
+    uint64_t pending_since_ms; /* Loop clock. */
     char pending_message[POD_RESIZE_MESSAGE_MAX];
     bool is_in_progress;                /* The allocated size is not yet in effect. */
     char error[POD_RESIZE_MESSAGE_MAX]; /* The last attempt's error, or "". */
@@ -44,6 +45,11 @@ const char *pod_resize_check(const struct host_facts *host,
 const char *pod_resize_check_new(const struct host_facts *host,
     const struct pod_resize_requests *others, const struct pod_resize_requests *wanted,
     char out_message[POD_RESIZE_MESSAGE_MAX]);
+
+/* Whether `resize` is deferred and gets free resources before `other`. As with the kubelet, the
+ * order is: higher priority, QoS class Guaranteed, longer wait. The specs are those of the pods. */
+bool pod_resize_precedes(const struct pod_resize *resize, const struct doc *spec,
+    const struct pod_resize *other, const struct doc *other_spec);
 
 /* Whether the container's resizePolicy requires a restart to change from `size` to its allocated
  * size. */

@@ -267,7 +267,8 @@ static enum err find_paths(struct engine *engine, const char *id, struct pod_pat
 }
 
 static enum err write_config(struct engine *engine, const struct runtime_container *container,
-    const char *id, const struct image_config *image, struct error *error)
+    const char *id, const struct image_config *image, struct process_user *out_user,
+    struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     AUTO(buffer_deinit) struct buffer text = {0};
@@ -319,7 +320,7 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         err = find_devices(&devices, &config, error);
     }
     if (err == ERR_OK) {
-        err = oci_config_write(&config, &text, error);
+        err = oci_config_write(&config, &text, out_user, error);
     }
     if (err == ERR_OK) {
         err = engine_write_config(engine, container, id, buffer_bytes(&text), error);
@@ -413,6 +414,17 @@ static enum err make_record(struct engine *engine, const struct runtime_containe
     return engine_write_container(engine, &record, error);
 }
 
+/* The user is known only once the image is mounted, which needs the record. */
+static enum err record_user(struct engine *engine, const struct runtime_status *status,
+    struct arena *arena, struct error *error)
+{
+    struct runtime_record record;
+    enum err err = engine_read_container(engine, status->id, arena, &record, error);
+
+    record.status.user = status->user;
+    return err == ERR_OK ? engine_write_container(engine, &record, error) : err;
+}
+
 enum err engine_container_create(struct engine *engine, const struct runtime_container *container,
     const char *id, struct engine_status *out_status, struct error *error)
 {
@@ -451,7 +463,10 @@ enum err engine_container_create(struct engine *engine, const struct runtime_con
         err = engine_have_volumes(engine, id, &image, &arena, &with_volumes, error);
     }
     if (err == ERR_OK) {
-        err = write_config(engine, &with_volumes, id, &image, error);
+        err = write_config(engine, &with_volumes, id, &image, &out_status->status.user, error);
+    }
+    if (err == ERR_OK) {
+        err = record_user(engine, &out_status->status, &arena, error);
     }
     if (err != ERR_OK) {
         (void)!engine_drop_container(engine, id, &ignored); /* What stays is found by a scan. */

@@ -669,7 +669,8 @@ static enum err check(const struct oci_config *config, struct error *error)
     return ERR_OK;
 }
 
-enum err oci_config_write(const struct oci_config *config, struct buffer *out, struct error *error)
+enum err oci_config_write(const struct oci_config *config, struct buffer *out,
+    struct process_user *out_user, struct error *error)
 {
     struct writer writer = {.config = config};
     struct doc doc = doc_object();
@@ -691,6 +692,9 @@ enum err oci_config_write(const struct oci_config *config, struct buffer *out, s
         writer.err = cdi_apply(&config->device_edits, &writer.arena, &doc, &writer.error);
     }
     err = writer.err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, out) : writer.err;
+    if (err == ERR_OK) {
+        *out_user = process_user_read(doc_lookup(&doc, "process.user"));
+    }
     arena_deinit(&writer.arena);
     if (writer.error.code != ERR_OK) {
         return error_set(error, err, "%s", writer.error.text);

@@ -61,10 +61,10 @@ struct oci_config {
     struct doc device_edits; /* For cdi_apply(); null: none. */
 };
 
-/* Append the text. ERR_INVALID: there is nothing to run, or an option is none; ERR_TOO_BIG,
- * ERR_NO_MEMORY. */
-MUST_USE enum err oci_config_write(
-    const struct oci_config *config, struct buffer *out, struct error *error);
+/* Append the text, and return the user that it names, with the groups of devices. ERR_INVALID:
+ * there is nothing to run, or an option is none; ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err oci_config_write(const struct oci_config *config, struct buffer *out,
+    struct process_user *out_user, struct error *error);
 
 /* Whether a container with this security context runs under a seccomp profile. */
 bool oci_config_has_seccomp(const struct runtime_security *security);

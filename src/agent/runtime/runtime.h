@@ -18,6 +18,7 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
+#include "agent/runtime/process_user.h"
 #include "agent/runtime/runtime_limits.h"
 #include "base/bytes.h"
 #include "base/env.h"
@@ -158,10 +159,13 @@ struct runtime_status {
     const char *image_id; /* Lives until the callback returns, as the next one. */
     /* EXITED: why it could not be started (exit code 128), or what it said last; "" otherwise. */
     const char *message;
+    struct process_user user;
 };
 
 typedef void (*runtime_done_fn)(void *data, const struct error *error);
-typedef void (*runtime_created_fn)(void *data, const struct error *error, const char *id);
+/* `id` and `user` are valid only without an error. */
+typedef void (*runtime_created_fn)(
+    void *data, const struct error *error, const char *id, const struct process_user *user);
 typedef void (*runtime_exited_fn)(void *data, const struct runtime_status *status);
 /* Called for each sandbox, which has neither id nor name and is EXITED where the machine has
  * restarted since, then for each container, and at the end once with NULL. */

@@ -332,8 +332,8 @@ static void answer_create(struct call *call, const struct error *error)
     if (!call->oci->is_closing) {
         bool has_failed = call->error.code != ERR_OK;
 
-        call->on_created(
-            call->data, has_failed ? &call->error : NULL, has_failed ? NULL : call->id);
+        call->on_created(call->data, has_failed ? &call->error : NULL, has_failed ? NULL : call->id,
+            &call->status.status.user);
     }
 }
 

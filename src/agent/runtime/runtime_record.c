@@ -110,6 +110,12 @@ enum err runtime_record_encode(const struct runtime_record *record, struct buffe
     if (record->images != NULL) {
         put_list(&writer, "images", record->images);
     }
+    if (status->user.is_known && writer.err == ERR_OK) {
+        struct doc user = doc_null();
+
+        writer.err = process_user_write(&status->user, "additionalGids", &writer.arena, &user);
+        put(&writer, "user", user);
+    }
     return finish(&writer, out);
 }
 
@@ -237,6 +243,7 @@ enum err runtime_record_decode(
     status->pid = (int)get_number(&reader, "pid", INT_MAX);
     status->image_id = get_text(&reader, "imageId");
     status->message = get_text(&reader, "message");
+    status->user = process_user_read(doc_lookup(&reader.doc, "user"));
     record.start_ticks = (uint64_t)get_number(&reader, "startTicks", INT64_MAX);
     record.stop_signal = (int)get_number(&reader, "stopSignal", 64);
     record.has_tty = get_bool(&reader, "hasTty");

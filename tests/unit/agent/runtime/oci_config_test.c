@@ -61,7 +61,7 @@ static enum err write_config(struct scene *scene)
     enum err err;
 
     buffer_init(&text, OCI_CONFIG_SIZE_MAX);
-    err = oci_config_write(&scene->config, &text, &scene->error);
+    err = oci_config_write(&scene->config, &text, &(struct process_user){0}, &scene->error);
     if (err == ERR_OK) {
         assert_int_equal(
             doc_json_decode(buffer_bytes(&text), &scene->arena, &scene->doc, NULL), ERR_OK);

@@ -43,10 +43,12 @@ static void on_image(void *data, const struct error *error, const char *image_id
     take(data, error);
 }
 
-static void on_created(void *data, const struct error *error, const char *id)
+static void on_created(
+    void *data, const struct error *error, const char *id, const struct process_user *user)
 {
     struct scene *scene = data;
 
+    (void)user;
     take(scene, error);
     snprintf(scene->id, sizeof scene->id, "%s", id);
 }
