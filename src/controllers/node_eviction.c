@@ -14,6 +14,7 @@
 #include "controllers/roster.h"
 #include "controllers/scheduler/taint.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -55,12 +56,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
-/* How many seconds `tolerations` endure the taint; NEVER drives it off where they always do. */
+/* How many seconds the first matching toleration allows; NEVER if it has no limit. */
 static int64_t endurance(const struct taint *taint, const struct doc *tolerations)
 {
-    int64_t least = NEVER;
-    bool is_tolerated = false;
-
     for (uint32_t i = 0; i < tree_count(tolerations); i++) {
         struct doc one = *tolerations;
         const struct doc *seconds;
@@ -69,13 +67,23 @@ static int64_t endurance(const struct taint *taint, const struct doc *toleration
         if (!taint_is_tolerated(taint, &one)) {
             continue;
         }
-        is_tolerated = true;
         seconds = tree_at(&tolerations->elements[i], "tolerationSeconds");
-        if (seconds != NULL && seconds->type == DOC_INT && seconds->integer < least) {
-            least = seconds->integer > 0 ? seconds->integer : 0;
+        if (seconds == NULL || seconds->type != DOC_INT || seconds->integer > NEVER) {
+            return NEVER;
         }
+        return seconds->integer > 0 ? seconds->integer : 0;
     }
-    return is_tolerated ? least : 0;
+    return 0;
+}
+
+/* When the pod was assigned to its node, in seconds since 1970. */
+static int64_t arrival_of(const struct doc *pod)
+{
+    int64_t created = lookup_seconds(tree_text(tree_at(pod, "metadata"), "creationTimestamp"));
+    int64_t bound =
+        lookup_seconds(tree_text(condition_find(pod, "PodScheduled"), "lastTransitionTime"));
+
+    return bound > created ? bound : created;
 }
 
 /* When the pod has to go, in seconds since 1970; INT64_MAX: it may stay. */
@@ -92,6 +100,9 @@ static int64_t end_of(const struct doc *taints, const struct doc *pod)
             continue;
         }
         seconds = endurance(&taint, tolerations);
+        if (seconds > 0 && arrival_of(pod) > since) {
+            since = arrival_of(pod);
+        }
         if (seconds != NEVER && since + seconds < end) {
             end = since + seconds;
         }
@@ -118,7 +129,10 @@ static enum err judge(const struct reactor_input *input, const struct doc *taint
     const struct object *object, struct reaction *reaction)
 {
     static const struct pick spec[] = {{"tolerations", NULL}, {NULL, NULL}};
-    static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
+    static const struct pick metadata[] = {{"creationTimestamp", NULL}, {NULL, NULL}};
+    static const struct pick status[] = {{"conditions", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {
+        {"metadata", metadata}, {"spec", spec}, {"status", status}, {NULL, NULL}};
     struct arena_mark mark = arena_mark(input->arena);
     struct object_key key = lookup_key(object);
     struct doc pod;
@@ -180,4 +194,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_eviction_reactor = {
-    .name = "taint-eviction-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "taint-eviction-controller", .version = 4, .on_change = on_change, .react = react};

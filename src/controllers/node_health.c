@@ -9,6 +9,7 @@
  */
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/node/eviction_rate.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
@@ -18,8 +19,6 @@
 #include "state/object_peek.h"
 
 #define LEASES "kube-node-lease"
-#define NOT_READY "node.kubernetes.io/not-ready"
-#define UNREACHABLE_TAINT "node.kubernetes.io/unreachable"
 #define NO_SCHEDULE "NoSchedule"
 #define NO_EXECUTE "NoExecute"
 
@@ -90,6 +89,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
     if (is_node) {
         reactor_touch(touch, change_key(change));
+        eviction_rate_on_change(change, touch);
     }
 }
 
@@ -172,10 +172,10 @@ static bool is_wanted(
     bool is_unknown = has_status(node, "Ready", "Unknown");
 
     *out_is_ours = true;
-    if (text_is(key, NOT_READY)) {
+    if (text_is(key, TAINT_NOT_READY)) {
         return !is_ready && !is_unknown;
     }
-    if (text_is(key, UNREACHABLE_TAINT)) {
+    if (text_is(key, TAINT_UNREACHABLE)) {
         return is_unknown;
     }
     *out_is_ours = text_is(effect, NO_SCHEDULE);
@@ -241,6 +241,8 @@ static void keep_taint(struct watching *watching, struct doc *taints, const stru
 static void set_taints(struct watching *watching)
 {
     static const char *const effects[] = {NO_SCHEDULE, NO_EXECUTE};
+    /* The first NoExecute taint is up to eviction_rate.c. Here it only follows the condition. */
+    unsigned effects_count = eviction_rate_find_taint(&watching->node) != NULL ? 2 : 1;
     struct doc *spec = tree_object_in(&watching->tree, &watching->node, "spec");
     const struct doc *old = spec == NULL ? NULL : tree_at(spec, "taints");
     struct doc taints = doc_array();
@@ -248,9 +250,9 @@ static void set_taints(struct watching *watching)
     for (uint32_t i = 0; i < tree_count(old); i++) {
         keep_taint(watching, &taints, &old->elements[i]);
     }
-    for (unsigned i = 0; i < 2; i++) {
-        want_taint(watching, &taints, NOT_READY, effects[i]);
-        want_taint(watching, &taints, UNREACHABLE_TAINT, effects[i]);
+    for (unsigned i = 0; i < effects_count; i++) {
+        want_taint(watching, &taints, TAINT_NOT_READY, effects[i]);
+        want_taint(watching, &taints, TAINT_UNREACHABLE, effects[i]);
     }
     want_taint(watching, &taints, UNSCHEDULABLE, NO_SCHEDULE);
     for (unsigned i = 0; i < PRESSURES; i++) {
@@ -339,6 +341,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     enum err err = object_key_decode(input->key, &watching.key);
 
+    if (err == ERR_OK && !text_is(watching.key.resource, "nodes")) {
+        return eviction_rate_reconcile(input, out_reaction);
+    }
     tree_init(&watching.tree, input->arena);
     if (err == ERR_OK) {
         err = lookup_object(input, &watching.key, &watching.node, &object);
@@ -373,7 +378,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_health_reactor = {.name = "node-controller",
-    .version = 3,
+    .version = 4,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .on_heard = on_heard,

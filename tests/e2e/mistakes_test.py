@@ -182,8 +182,9 @@ def outlast_slow_clients_and_a_node_that_dies(here):
         here.k("logs", "web", code=1, expect=r"[\d.]+:\d+ is not responding")
         here.until(lambda: not is_ready(here), "the node is lost")
         here.await_output("describe", "node", "node1", expect=(
-            r"node.kubernetes.io/unreachable:NoExecute.*Ready +Unknown .*NodeStatusUnknown +"
+            r"node.kubernetes.io/unreachable:NoSchedule.*Ready +Unknown .*NodeStatusUnknown +"
             r"Kubelet stopped posting node status.*Node node1 status is now: NodeNotReady"))
+        here.await_output("describe", "node", "node1", expect="EvictionPaused.*no node is ready")
         here.await_output("describe", "pod", "web",
                           expect=r"Ready +False.*NodeNotReady.*Node is not ready")
     finally:

@@ -62,9 +62,10 @@ static void pods_go_when_they_tolerate_it_no_longer(void **cmocka_state)
     (void)cmocka_state;
     put_pod("never", "");
     put_pod("other", "{key: b, operator: Exists}");
-    put_pod("always", "{key: a, operator: Exists, effect: NoExecute}");
-    put_pod("short", "{operator: Exists, tolerationSeconds: 60, effect: NoExecute}, {key: a, "
-                     "operator: Exists, tolerationSeconds: 30, effect: NoExecute}");
+    put_pod("always", "{key: a, operator: Exists, effect: NoExecute}, {operator: Exists, effect: "
+                      "NoExecute, tolerationSeconds: 1}");
+    put_pod("short", "{operator: Exists, tolerationSeconds: 30, effect: NoExecute}, {key: a, "
+                     "operator: Exists, tolerationSeconds: 10, effect: NoExecute}");
     put_pod("long", "{key: a, operator: Exists, tolerationSeconds: 300, effect: NoExecute}");
     put_node("{key: a, effect: NoSchedule}, {key: c, effect: PreferNoSchedule}");
     crew_rig_settle(&rig);
@@ -107,6 +108,24 @@ static void a_pod_that_comes_to_a_tainted_node_is_judged_as_well(void **cmocka_s
     assert_true(is_going("late"));
 }
 
+static void a_toleration_runs_from_the_arrival_of_the_pod(void **cmocka_state)
+{
+#define POD(name, created, conditions)                                                             \
+    "{apiVersion: v1, kind: Pod, metadata: {name: " name ", creationTimestamp: '" created "'}, "   \
+    "spec: {nodeName: node1, containers: [{name: c, image: i}], tolerations: [{operator: Exists, " \
+    "effect: NoExecute, tolerationSeconds: 60}]}, status: {conditions: [" conditions "]}}"
+    (void)cmocka_state;
+    put_node("{key: a, effect: NoExecute, timeAdded: '2025-01-01T00:00:00Z'}");
+    crew_rig_put(&rig, POD("created", "2026-01-01T00:00:00Z", ""));
+    crew_rig_put(&rig,
+        POD("bound", "2025-01-01T00:00:00Z",
+            "{type: PodScheduled, status: 'True', lastTransitionTime: '2026-01-01T00:00:00Z'}"));
+    crew_rig_wait(&rig, 59000);
+    assert_false(is_going("created") || is_going("bound"));
+    crew_rig_wait(&rig, 1000);
+    assert_true(is_going("created") && is_going("bound"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -114,6 +133,7 @@ int main(void)
         TEST(pods_go_when_they_tolerate_it_no_longer),
         TEST(a_taint_that_goes_in_time_spares_the_pods),
         TEST(a_pod_that_comes_to_a_tainted_node_is_judged_as_well),
+        TEST(a_toleration_runs_from_the_arrival_of_the_pod),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,6 +54,13 @@ static void put_node(const char *ready, const char *spec)
     crew_rig_put(&rig, (const char *)yaml.base);
 }
 
+/* Without a ready node, there are no NoExecute taints. */
+static void put_second_node(void)
+{
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: node2}, status: {conditions: "
+                       "[{type: Ready, status: 'True'}]}}");
+}
+
 static void renew(void)
 {
     struct moment moment = {.seconds = (int64_t)(rig.now_ms / 1000)};
@@ -188,6 +195,7 @@ static void a_silent_node_becomes_unknown_and_tainted(void **cmocka_state)
     put_node("True", "taints: [{key: mine, effect: NoSchedule}]");
     renew();
     crew_rig_wait(&rig, 39000);
+    put_second_node();
     assert_string_equal(condition("Ready", "status"), "True");
     crew_rig_wait(&rig, 1000);
     assert_string_equal(condition("Ready", "status"), "Unknown");
@@ -237,17 +245,18 @@ static void its_pods_are_not_ready_either(void **cmocka_state)
     assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.status"), "False");
     pod = crew_rig_get(&rig, "pods", "b");
     assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.status"), "True");
-    assert_int_equal(crew_rig_count(&rig, "events"), 2);
+    assert_int_equal(crew_rig_count_events(&rig, "NodeNotReady"), 2);
 }
 
 static void conditions_and_cordons_become_taints(void **cmocka_state)
 {
     (void)cmocka_state;
+    put_second_node();
     put_node("False", "unschedulable: true");
     crew_rig_settle(&rig);
     assert_string_equal(taints(), "node.kubernetes.io/not-ready:NoSchedule "
-                                  "node.kubernetes.io/not-ready:NoExecute "
-                                  "node.kubernetes.io/unschedulable:NoSchedule");
+                                  "node.kubernetes.io/unschedulable:NoSchedule "
+                                  "node.kubernetes.io/not-ready:NoExecute");
     put_node("True", "taints: [{key: node.kubernetes.io/unschedulable, effect: NoSchedule}]");
     crew_rig_settle(&rig);
     assert_string_equal(taints(), "");
