@@ -14,6 +14,7 @@
 #include "controllers/node/pod_disruption.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
+#include "controllers/scheduler/taint.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -33,9 +34,9 @@ static bool needs_final_phase(const struct object *pod)
            !text_is(phase, "Succeeded");
 }
 
-static bool is_out_of_service(const struct object *node)
+static bool may_be_out_of_service(const struct object *node)
 {
-    static const char key[] = "node.kubernetes.io/out-of-service";
+    static const char key[] = TAINT_OUT_OF_SERVICE;
     struct bytes taints = object_peek_value(node, "spec", "taints");
 
     return taints.size > 0 && memmem(taints.base, taints.size, key, sizeof key - 1) != NULL;
@@ -50,7 +51,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     if (kind->builtin == KIND_NODE && change->after == NULL) {
         reactor_hear(touch, change_key(change));
-    } else if (kind->builtin == KIND_NODE && is_out_of_service(change->after)) {
+    } else if (kind->builtin == KIND_NODE && may_be_out_of_service(change->after)) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_POD && change->after != NULL && change->before != NULL &&
                needs_final_phase(change->before) &&
@@ -63,7 +64,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
         key.name = object_peek_text(change->after, "spec", "nodeName");
         node = key.name.size == 0 ? NULL : view_get(view, &key);
-        if (node != NULL && is_out_of_service(node)) {
+        if (node != NULL && may_be_out_of_service(node)) {
             lookup_touch(touch, &key);
         }
     } else if (kind->builtin == KIND_POD && change->after != NULL &&
@@ -99,11 +100,11 @@ static enum err find_off(const struct reactor_input *input, const struct object 
 {
     const struct doc *conditions;
     struct doc doc;
-    enum err err = is_out_of_service(node)
+    enum err err = may_be_out_of_service(node)
                        ? object_doc_of(node, builtin_kind(KIND_NODE), 0, input->arena, &doc)
                        : ERR_NOT_FOUND;
 
-    *out_is = err == ERR_OK;
+    *out_is = err == ERR_OK && taint_is_out_of_service(&doc);
     conditions = err == ERR_OK ? tree_at(&doc, "status.conditions") : NULL;
     for (uint32_t i = 0; i < tree_count(conditions); i++) {
         *out_is = *out_is && !(text_is(tree_text(&conditions->elements[i], "type"), "Ready") &&
@@ -149,4 +150,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor pod_garbage_reactor = {
-    .name = "pod-garbage-collector", .version = 5, .on_change = on_change, .react = react};
+    .name = "pod-garbage-collector", .version = 6, .on_change = on_change, .react = react};

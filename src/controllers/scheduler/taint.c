@@ -2,6 +2,7 @@
 #include "controllers/scheduler/taint.h"
 
 #include "base/text.h"
+#include "schema/field/field.h"
 #include "schema/tree.h"
 
 static const char *const effects[] = {
@@ -43,4 +44,14 @@ bool taint_is_tolerated(const struct taint *taint, const struct doc *tolerations
         }
     }
     return taint->effect == TAINT_NO_EFFECT;
+}
+
+bool taint_is_out_of_service(const struct doc *node)
+{
+    FOR_EACH (taint, GET_LIST(node, Node.spec.taints)) {
+        if (TEXT_IS(taint, Taint.key, TAINT_OUT_OF_SERVICE)) {
+            return true;
+        }
+    }
+    return false;
 }

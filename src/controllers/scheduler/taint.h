@@ -9,6 +9,8 @@
 
 #include "base/doc.h"
 
+#define TAINT_OUT_OF_SERVICE "node.kubernetes.io/out-of-service"
+
 enum taint_effect {
     TAINT_NO_SCHEDULE,
     TAINT_PREFER_NO_SCHEDULE,
@@ -27,5 +29,8 @@ struct taint taint_of(const struct doc *doc);
 
 /* Whether one of `tolerations`, a list or NULL, tolerates it. */
 bool taint_is_tolerated(const struct taint *taint, const struct doc *tolerations);
+
+/* Whether the Node has the taint that confirms that it is shut down. */
+bool taint_is_out_of_service(const struct doc *node);
 
 #endif

@@ -20,6 +20,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
+#include "controllers/scheduler/taint.h"
 #include "controllers/volume/volume_claim.h"
 #include "controllers/volume/volume_needs.h"
 #include "schema/builtin.h"
@@ -30,7 +31,6 @@
 #include "state/object_peek.h"
 
 #define GROUP "storage.k8s.io"
-#define OUT_OF_SERVICE "node.kubernetes.io/out-of-service"
 
 enum { FORCED_MS = 360000, RETRY_MS = 5000, TOUCH_MAX = 1 << 20, MS_PER_S = 1000 };
 
@@ -263,7 +263,8 @@ static enum err read_claim(
     bool needs = false;
     enum err err;
 
-    if (claim == NULL || object_peek_text(claim, "spec", "volumeName").size == 0) {
+    /* Any claim can name any volume. */
+    if (claim == NULL || !text_is(object_peek_text(claim, "status", "phase"), "Bound")) {
         requeue_after(pass, RETRY_MS);
         return ERR_OK;
     }
@@ -388,16 +389,6 @@ static int64_t unready_since(const struct doc *node)
                : lookup_seconds(GET_TEXT(ready, NodeCondition.lastTransitionTime));
 }
 
-static bool is_out_of_service(const struct doc *node)
-{
-    FOR_EACH (taint, GET_LIST(node, Node.spec.taints)) {
-        if (TEXT_IS(taint, Taint.key, OUT_OF_SERVICE)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Return the time left until volumes may be force-detached; UINT64_MAX while the node is ready. */
 static uint64_t force_detach_in_ms(const struct pass *pass)
 {
@@ -429,7 +420,7 @@ static bool may_detach(struct pass *pass, struct bytes volume)
 {
     uint64_t left_ms;
 
-    if (!is_in_use(pass, volume) || is_out_of_service(&pass->doc)) {
+    if (!is_in_use(pass, volume) || taint_is_out_of_service(&pass->doc)) {
         return true;
     }
     left_ms = force_detach_in_ms(pass);
@@ -441,7 +432,26 @@ static bool may_detach(struct pass *pass, struct bytes volume)
 
 /* -- The node ---------------------------------------------------------------------------------- */
 
-/* Get the volume's unique name as used in the Node's status; empty if the volume is gone. */
+/* The entry of status.volumesInUse, "kubernetes.io/csi/DRIVER^HANDLE", for which the attachment was
+ * made. */
+static struct bytes find_in_use(const struct pass *pass, const struct doc *attachment)
+{
+    FOR_EACH (entry, GET_LIST(&pass->doc, Node.status.volumesInUse)) {
+        struct bytes handle = doc_bytes(entry), prefix;
+        char name[ATTACHMENT_NAME_SIZE];
+
+        if (text_next(&handle, '^', &prefix) && handle.size > 0) {
+            attachment_name(
+                handle, GET_TEXT(attachment, VolumeAttachment.spec.attacher), pass->node, name);
+            if (TEXT_IS(attachment, VolumeAttachment.metadata.name, name)) {
+                return doc_bytes(entry);
+            }
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Get the volume's unique name as used in the Node's status; empty if it is gone and not in use. */
 static enum err name_volume(
     const struct pass *pass, const struct doc *attachment, struct bytes *out_name)
 {
@@ -454,7 +464,7 @@ static enum err name_volume(
     csi = err == ERR_OK ? GET(&volume, PersistentVolume.spec.csi) : NULL;
     *out_name =
         csi == NULL
-            ? bytes_of(NULL, 0)
+            ? find_in_use(pass, attachment)
             : attachment_name_of_volume(GET_TEXT(csi, CSIPersistentVolumeSource.volumeHandle),
                   GET_TEXT(csi, CSIPersistentVolumeSource.driver), pass->input->arena);
     return err;
@@ -593,4 +603,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 5, .on_change = on_change, .react = react};

@@ -105,7 +105,9 @@ enum err volume_binding_bind(const struct reactor_input *input, struct reaction 
     SET_FIELD(&tree, &doc, PersistentVolume.spec, spec);
     SET_FIELD(&tree, &doc, PersistentVolume.status, bound_status(&tree));
     return decide_pair(&tree, reaction, DECISION_UPDATE, doc,
-        bound_claim(&tree, claim, name, &spec, bytes_of(NULL, 0)));
+        claim->phase == VOLUME_CLAIM_BOUND
+            ? claim->doc /* A resize may be under way. */
+            : bound_claim(&tree, claim, name, &spec, bytes_of(NULL, 0)));
 }
 
 /* -- Local volumes ----------------------------------------------------------------------------- */

@@ -23,7 +23,12 @@
 #include "state/occupancy.h"
 #include "writer/admission/admission_volume.h"
 
-enum { PICK_MAX = 64 << 20 };
+enum {
+    PICK_MAX = 64 << 20,
+    /* Kubernetes restores a removed claimRef only at its next resync. A script that removes it and
+     * then deletes the claim expects the volume to stay, whatever its reclaim policy. */
+    REBIND_MS = 15000
+};
 
 /* The state of one reconcile of a claim. */
 struct pass {
@@ -35,10 +40,17 @@ struct pass {
 
 /* -- Change handlers --------------------------------------------------------------------------- */
 
-/* Enqueue the pending claims that have this StorageClass or none, because they may be bindable
- * now. */
+/* The claim's own volume has changed. It goes before other claims, and REBIND_MS starts. */
+static void enqueue_for_volume(struct bytes claim, struct reactor_touch *touch)
+{
+    reactor_hear(touch, claim);
+    reactor_touch_first(touch, claim);
+}
+
+/* Enqueue the claims that may be bindable now: the pending ones that have this StorageClass or
+ * none, and those that name `volume`, unless that is empty. */
 static void enqueue_open(
-    const struct view *view, struct bytes class, bool is_volume, struct reactor_touch *touch)
+    const struct view *view, struct bytes class, struct bytes volume, struct reactor_touch *touch)
 {
     struct view_list list;
     const struct object *claim;
@@ -47,9 +59,31 @@ static void enqueue_open(
     while ((claim = view_list_next(&list)) != NULL) {
         struct bytes named = object_peek_text(claim, "spec", "storageClassName");
 
-        if (text_is(object_peek_text(claim, "status", "phase"), "Pending") &&
-            (bytes_are_equal(named, class) || named.size == 0 || (is_volume && class.size == 0))) {
+        if (volume.size > 0 &&
+            bytes_are_equal(object_peek_text(claim, "spec", "volumeName"), volume)) {
+            enqueue_for_volume(object_key_encoded(claim), touch);
+        } else if (text_is(object_peek_text(claim, "status", "phase"), "Pending") &&
+                   (bytes_are_equal(named, class) || named.size == 0 ||
+                       (volume.size > 0 && class.size == 0))) {
             reactor_touch(touch, object_key_encoded(claim));
+        }
+    }
+}
+
+static void enqueue_holder(const struct object *volume, struct reactor_touch *touch)
+{
+    static const struct pick requested[] = {{"namespace", NULL}, {"name", NULL}, {NULL, NULL}};
+    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
+    struct bytes holder = object_peek_value(volume, "spec", "claimRef");
+    AUTO(arena_deinit) struct arena arena = {.size_max = PICK_MAX};
+    struct object_key_bytes encoded;
+    struct doc doc;
+
+    if (holder.size > 0 && pick_read(holder, requested, &arena, &doc) == ERR_OK) {
+        key.namespace = GET_TEXT(&doc, ObjectReference.namespace);
+        key.name = GET_TEXT(&doc, ObjectReference.name);
+        if (object_key_encode(&key, &encoded) == ERR_OK) {
+            enqueue_for_volume(object_key_bytes_of(&encoded), touch);
         }
     }
 }
@@ -57,23 +91,16 @@ static void enqueue_open(
 static void on_volume_changed(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
-    static const struct pick requested[] = {{"namespace", NULL}, {"name", NULL}, {NULL, NULL}};
-    const struct object *volume = change->after != NULL ? change->after : change->before;
-    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
-    struct bytes holder = object_peek_value(volume, "spec", "claimRef");
-    AUTO(arena_deinit) struct arena arena = {.size_max = PICK_MAX};
-    struct doc doc;
+    const struct object *after = change->after;
 
-    if (holder.size == 0) {
-        if (change->after != NULL) {
-            enqueue_open(view, object_peek_text(volume, "spec", "storageClassName"), true, touch);
-        }
-        return;
+    if (after != NULL && object_peek_has(after, "spec", "claimRef")) {
+        enqueue_holder(after, touch);
+    } else if (after != NULL) {
+        enqueue_open(view, object_peek_text(after, "spec", "storageClassName"),
+            lookup_key(after).name, touch);
     }
-    if (pick_read(holder, requested, &arena, &doc) == ERR_OK) {
-        key.namespace = GET_TEXT(&doc, ObjectReference.namespace);
-        key.name = GET_TEXT(&doc, ObjectReference.name);
-        lookup_touch(touch, &key);
+    if (change->before != NULL) {
+        enqueue_holder(change->before, touch);
     }
 }
 
@@ -105,7 +132,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     } else if (kind->builtin == KIND_PERSISTENT_VOLUME) {
         on_volume_changed(change, view, touch);
     } else if (kind->builtin == KIND_STORAGE_CLASS && change->after != NULL) {
-        enqueue_open(view, lookup_key(change->after).name, false, touch);
+        enqueue_open(view, lookup_key(change->after).name, bytes_of(NULL, 0), touch);
     } else if (kind->builtin == KIND_POD) {
         on_pod_changed(change, touch);
     }
@@ -183,21 +210,61 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     return err == ERR_OK ? update(pass, doc) : err;
 }
 
-static enum err sync_bound(struct pass *pass)
+/* Whether the volume lacks a claimRef although a claim is still bound to it (volume_phase.c). */
+static bool is_held(const struct doc *volume)
+{
+    return !HAS(volume, PersistentVolume.spec.claimRef) &&
+           TEXT_IS(volume, PersistentVolume.status.phase, "Bound");
+}
+
+static enum err set_lost(struct pass *pass, const char *reason, const char *message)
 {
     struct tree *tree = &pass->tree;
-    struct doc volume, doc;
-    enum err err =
-        volume_claim_volume(pass->input->view, pass->claim.volume, pass->input->arena, &volume);
+    struct doc doc = tree_shallow(tree, &pass->claim.doc);
+    struct doc status = tree_shallow(tree, GET(&doc, PersistentVolumeClaim.status));
 
-    if (err != ERR_OK || volume.type != DOC_NULL) {
-        return err == ERR_OK ? grow(pass, &volume) : err;
+    if (pass->claim.phase == VOLUME_CLAIM_LOST) {
+        return ERR_OK;
     }
-    doc = tree_shallow(tree, &pass->claim.doc);
-    SET_STATUS(tree, &doc, PersistentVolumeClaimStatus.phase, doc_text("Lost"));
-    record_text(pass, "ClaimLost", true,
-        "Bound claim has lost its PersistentVolume. Data on the volume is lost!");
+    SET_FIELD(tree, &status, PersistentVolumeClaimStatus.phase, doc_text("Lost"));
+    (void)doc_object_remove(&status, bytes_of_string("accessModes"));
+    (void)doc_object_remove(&status, bytes_of_string("capacity"));
+    SET_FIELD(tree, &doc, PersistentVolumeClaim.status, status);
+    record_text(pass, reason, true, message);
     return update(pass, doc);
+}
+
+/* A claim that was bound once follows its volume: it is lost without it, and binds it again. */
+static enum err sync_bound(struct pass *pass)
+{
+    const struct reactor_input *input = pass->input;
+    bool is_bound = pass->claim.phase == VOLUME_CLAIM_BOUND;
+    const struct doc *holder;
+    struct doc volume;
+    enum err err = volume_claim_volume(input->view, pass->claim.volume, input->arena, &volume);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (volume.type == DOC_NULL) {
+        return set_lost(pass, "ClaimLost",
+            "Bound claim has lost its PersistentVolume. Data on the volume is lost!");
+    }
+    holder = GET(&volume, PersistentVolume.spec.claimRef);
+    if (holder != NULL && !volume_claim_matches_reference(&pass->claim, holder)) {
+        return set_lost(
+            pass, "ClaimMisbound", "The claimRef of its PersistentVolume names another claim");
+    }
+    if (is_bound && GET_TEXT(holder, ObjectReference.uid).size > 0) {
+        return grow(pass, &volume);
+    }
+    if (is_bound && input->silent_ms < REBIND_MS) {
+        pass->reaction->again_ms = input->now_ms + REBIND_MS - input->silent_ms;
+        return ERR_OK;
+    }
+    return !is_bound && is_held(&volume)
+               ? ERR_OK
+               : volume_binding_bind(input, pass->reaction, &pass->claim, &volume);
 }
 
 /* -- Unbound claims ---------------------------------------------------------------------------- */
@@ -231,8 +298,9 @@ static enum err bind_named(struct pass *pass)
         return err; /* The volume may be created later. */
     }
     holder = GET(&volume, PersistentVolume.spec.claimRef);
-    mismatch = volume_claim_mismatch(&pass->claim, &volume);
-    if (holder != NULL && !volume_claim_matches_reference(&pass->claim, holder)) {
+    mismatch = holder != NULL ? NULL : volume_claim_mismatch(&pass->claim, &volume);
+    if (is_held(&volume) ||
+        (holder != NULL && !volume_claim_matches_reference(&pass->claim, holder))) {
         record_event(pass, "FailedBinding", true,
             text_format(arena, "volume \"%.*s\" already bound to a different claim.",
                 TEXT_OF(pass->claim.volume)));
@@ -345,17 +413,16 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (err == ERR_OK) {
         err = volume_claim_read(input->view, key.namespace, key.name, input->arena, &pass.claim);
     }
-    if (err != ERR_OK || pass.claim.phase == VOLUME_CLAIM_MISSING ||
-        pass.claim.phase == VOLUME_CLAIM_LOST) {
-        return err != ERR_OK || !pass.claim.is_going ? err : remove_finalizer(&pass);
+    if (err != ERR_OK || pass.claim.phase == VOLUME_CLAIM_MISSING) {
+        return err;
     }
-    return pass.claim.is_going                      ? remove_finalizer(&pass)
-           : pass.claim.phase == VOLUME_CLAIM_BOUND ? sync_bound(&pass)
-                                                    : find_volume(&pass);
+    return pass.claim.is_going                     ? remove_finalizer(&pass)
+           : pass.claim.phase == VOLUME_CLAIM_OPEN ? find_volume(&pass)
+                                                   : sync_bound(&pass);
 }
 
 const struct reactor volume_claims_reactor = {.name = "persistent-volume-binder",
-    .version = 4,
+    .version = 5,
     .component = "persistentvolume-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

@@ -467,6 +467,31 @@ static bool is_too_late(const struct volume_needs *needs, const struct placement
     return assign_all(needs, node, assignment) != NULL;
 }
 
+/* Find whether this pass has bound another pod that uses the claim. The view does not show it yet.
+ */
+static enum err find_new_user(const struct reactor_input *input, const struct reaction *reaction,
+    const struct volume_claim *claim, bool *out_is_found)
+{
+    enum err err = ERR_OK;
+
+    *out_is_found = false;
+    for (uint32_t i = 0; i < reaction->decisions_count && err == ERR_OK && !*out_is_found; i++) {
+        const struct doc *doc = &reaction->decisions[i].doc;
+        struct object_key key =
+            lookup_key_in(KIND_POD, claim->namespace, GET_TEXT(doc, Pod.metadata.name));
+        struct arena_mark mark = arena_mark(input->arena);
+        struct volume_needs_names names;
+
+        if (reaction->decisions[i].kind == DECISION_BIND &&
+            bytes_are_equal(GET_TEXT(doc, Pod.metadata.namespace), claim->namespace)) {
+            err = volume_needs_names(view_get(input->view, &key), input->arena, &names);
+            *out_is_found = err == ERR_OK && is_named(&names, claim->name);
+        }
+        arena_release(input->arena, mark);
+    }
+    return err;
+}
+
 static enum err settle_all(const struct reactor_input *input, struct reaction *reaction,
     const struct volume_needs *needs, const struct assignment *assignment, struct bytes node,
     bool is_waiting)
@@ -494,7 +519,12 @@ enum err volume_needs_settle(const struct reactor_input *input, struct reaction 
     enum err err = volume_needs_read(input->view, pod, input->arena, &needs);
 
     *out_is_waiting = err != ERR_OK || is_too_late(&needs, node, &assignment);
-    if (*out_is_waiting) {
+    for (uint32_t i = 0; err == ERR_OK && !*out_is_waiting && i < needs.count; i++) {
+        if (volume_claim_is_single_pod(&needs.items[i].claim)) {
+            err = find_new_user(input, reaction, &needs.items[i].claim, out_is_waiting);
+        }
+    }
+    if (err != ERR_OK || *out_is_waiting) {
         return err; /* If an earlier pod took the claim or volume, that write triggers a retry. */
     }
     for (uint32_t i = 0; i < needs.count; i++) {

@@ -49,6 +49,23 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 /* -- Phase ------------------------------------------------------------------------------------- */
 
+/* Whether a bound claim names the volume. */
+static bool is_claimed(const struct pass *pass)
+{
+    struct bytes name = GET_TEXT(&pass->volume, PersistentVolume.metadata.name);
+    const struct object *claim;
+    struct view_list list;
+
+    lookup_list_all(&list, pass->input->view, KIND_PERSISTENT_VOLUME_CLAIM);
+    while ((claim = view_list_next(&list)) != NULL) {
+        if (bytes_are_equal(object_peek_text(claim, "spec", "volumeName"), name) &&
+            text_is(object_peek_text(claim, "status", "phase"), "Bound")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Derive the phase from the volume's claim: Available, Bound, or Released if the claim is gone. */
 static enum err find_phase(struct pass *pass, const char **out_phase)
 {
@@ -57,6 +74,10 @@ static enum err find_phase(struct pass *pass, const char **out_phase)
     enum err err;
 
     *out_phase = "Available";
+    if (holder == NULL && TEXT_IS(&pass->volume, PersistentVolume.status.phase, "Bound") &&
+        is_claimed(pass)) {
+        *out_phase = "Bound"; /* No other claim may get its data. */
+    }
     if (GET_TEXT(holder, ObjectReference.uid).size == 0) {
         return ERR_OK; /* A claimRef without a UID only reserves the volume; it is not bound. */
     }
@@ -181,7 +202,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_phase_reactor = {.name = "persistent-volume-controller",
-    .version = 1,
+    .version = 2,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -94,8 +94,9 @@ static void who_is_to_end_on_a_node_that_is_off_has_ended(void **cmocka_state)
         "{apiVersion: v1, kind: Pod, metadata: {name: b, deletionTimestamp: "
         "'2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 30}, spec: {nodeName: node1, "
         "containers: [{name: c, image: i}]}}");
-    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: node1}, status: {conditions: "
-                       "[{type: Ready, status: 'Unknown'}]}}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: node1}, spec: {taints: "
+                       "[{key: node.kubernetes.io/out-of-service-soon, effect: NoSchedule}]}, "
+                       "status: {conditions: [{type: Ready, status: 'Unknown'}]}}");
     crew_rig_wait(&rig, 100000);
     assert_int_equal(crew_rig_count(&rig, "pods"), 2);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: node1}, spec: {taints: "

@@ -212,3 +212,23 @@ TEST_WITH(an_ephemeral_volume_is_attached_after_another_node_detaches_it, setup,
     attachment = crew_rig_nth(&rig, ATTACHMENTS, 0);
     assert_string_equal(crew_rig_text(&rig, &attachment, "spec.nodeName"), "n2");
 }
+
+TEST_WITH(a_claim_that_only_names_a_volume_does_not_attach_it, setup, teardown)
+{
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: e}, spec: "
+                       "{accessModes: [ReadWriteOnce], volumeName: pv, resources: {requests: "
+                       "{storage: 1Gi}}}, status: {phase: Pending}}");
+    volume_rig_pod(&rig, "p", "e", ", nodeName: n1");
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
+}
+
+TEST_WITH(a_mounted_volume_stays_attached_without_its_persistent_volume, setup, teardown)
+{
+    volume_rig_pod(&rig, "p", "c", ", nodeName: n1");
+    crew_rig_drop(&rig, "persistentvolumes", "pv");
+    answer("attached", doc_bool(true));
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
+    volume_rig_assert(&rig, "nodes", "n1", "status.volumesAttached.0.name", IN_USE);
+    unmount("n1");
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
+}

@@ -5,6 +5,7 @@
 #include "schema/builtin.h"
 #include "schema/tree.h"
 #include "support/volume_rig.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 static struct crew_rig rig;
@@ -83,13 +84,16 @@ TEST_WITH(a_local_volume_grows_with_its_claim, setup, teardown)
     assert_string_equal(crew_rig_text(&rig, &volume, "spec.capacity.storage"), "3Gi");
 }
 
-TEST_WITH(a_claim_whose_volume_is_gone_is_lost, setup, teardown)
+TEST_WITH(a_claim_is_lost_until_its_volume_is_back, setup, teardown)
 {
     volume_rig_volume(&rig, "v", "shelf", "1Gi");
     volume_rig_claim(&rig, "data", "shelf", "1Gi");
     crew_rig_drop(&rig, "persistentvolumes", "v");
     crew_rig_settle(&rig);
     volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Lost");
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Bound");
+    volume_rig_assert(&rig, "persistentvolumes", "v", "spec.claimRef.name", "data");
 }
 
 TEST_WITH(a_claim_stays_while_a_pod_has_it, setup, teardown)
@@ -124,4 +128,69 @@ TEST_WITH(a_reserved_volume_is_bound_whatever_its_class, setup, teardown)
     volume_rig_claim(&rig, "data", "local", "1Gi");
     volume_rig_assert(&rig, "persistentvolumeclaims", "other", "spec.volumeName", "");
     volume_rig_assert(&rig, "persistentvolumeclaims", "data", "spec.volumeName", "v");
+}
+
+static void set_claim_ref(const char *yaml)
+{
+    struct tree tree = {.arena = &rig.arena};
+    struct doc volume = crew_rig_get(&rig, "persistentvolumes", "v");
+    struct doc *spec = tree_object_in(&tree, &volume, "spec");
+
+    (void)doc_object_remove(spec, bytes_of_string("claimRef"));
+    if (yaml != NULL) {
+        tree_set(&tree, spec, "claimRef", *yaml_doc("%s", yaml));
+    }
+    crew_rig_put_doc(&rig, builtin_kind(KIND_PERSISTENT_VOLUME), volume);
+    crew_rig_settle(&rig);
+}
+
+#define NAMING_V(name, size)                                                                       \
+    "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: " name                         \
+    "}, spec: {accessModes: "                                                                      \
+    "[ReadWriteOnce], storageClassName: shelf, volumeName: v, resources: {requests: "              \
+    "{storage: " size "}}}}"
+
+TEST_WITH(a_volume_that_lost_its_claim_ref_goes_to_no_other_claim, setup, teardown)
+{
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    volume_rig_claim(&rig, "data", "shelf", "1Gi");
+    volume_rig_claim(&rig, "any", "shelf", "1Gi");
+    crew_rig_put(&rig, NAMING_V("by-name", "1Gi"));
+    set_claim_ref(NULL);
+    crew_rig_wait(&rig, 15000);
+    volume_rig_assert(&rig, "persistentvolumes", "v", "spec.claimRef.name", "data");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Bound");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "any", "status.phase", "Pending");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "by-name", "status.phase", "Pending");
+}
+
+TEST_WITH(clearing_the_claim_ref_just_before_deleting_the_claim_keeps_the_volume, setup, teardown)
+{
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    volume_rig_claim(&rig, "data", "shelf", "1Gi");
+    set_claim_ref(NULL);
+    crew_rig_wait(&rig, 14000);
+    crew_rig_drop(&rig, "persistentvolumeclaims", "data");
+    crew_rig_settle(&rig);
+    volume_rig_assert(&rig, "persistentvolumes", "v", "status.phase", "Available");
+}
+
+TEST_WITH(a_claim_is_lost_while_its_volume_names_another, setup, teardown)
+{
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    volume_rig_claim(&rig, "data", "shelf", "1Gi");
+    set_claim_ref("{namespace: default, name: other}");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Lost");
+    assert_int_equal(crew_rig_count_events(&rig, "ClaimMisbound"), 1);
+    set_claim_ref("{namespace: default, name: data}");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Bound");
+}
+
+TEST_WITH(a_volume_and_a_claim_that_name_each_other_bind_whatever_their_sizes, setup, teardown)
+{
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    set_claim_ref("{namespace: default, name: data}");
+    crew_rig_put(&rig, NAMING_V("data", "2Gi"));
+    crew_rig_settle(&rig);
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.capacity.storage", "1Gi");
 }

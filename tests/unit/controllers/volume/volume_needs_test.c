@@ -118,6 +118,14 @@ TEST_WITH(a_read_write_once_pod_claim_blocks_other_pods, setup, teardown)
     crew_rig_drop(&rig, "pods", "a");
     crew_rig_settle(&rig);
     volume_rig_assert(&rig, "pods", "b", "status.conditions.0.status", "True");
+
+    /* One pass of the scheduler sees both waiting pods and a free claim. */
+    volume_rig_pod(&rig, "c", "data", ", priority: 0");
+    volume_rig_pod(&rig, "d", "data", ", priority: -1");
+    crew_rig_drop(&rig, "pods", "b");
+    crew_rig_settle(&rig);
+    volume_rig_assert(&rig, "pods", "c", "status.conditions.0.status", "True");
+    volume_rig_assert(&rig, "pods", "d", "spec.nodeName", "");
 }
 
 TEST_WITH(an_external_provisioner_is_given_the_selected_node, setup, teardown)
