@@ -137,6 +137,17 @@ static enum err expire(struct job_pass *pass)
     return err;
 }
 
+/* The TTL also applies to a Job that another controller manages. */
+static enum err expire_foreign(struct job_pass *pass)
+{
+    const struct doc *conditions = GET(&pass->job, Job.status.conditions);
+
+    pass->spec = GET(&pass->job, Job.spec);
+    pass->conditions = conditions == NULL ? doc_array() : *conditions;
+    return end_of(pass) == 0 || HAS(&pass->job, Job.metadata.deletionTimestamp) ? ERR_OK
+                                                                                : expire(pass);
+}
+
 /* -- Reconcile --------------------------------------------------------------------------------- */
 
 static enum err read_indexes(struct job_pass *pass, struct bytes text, struct index_set *out_set)
@@ -242,8 +253,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     pass.namespace = key.namespace;
     err = object_doc_of(object, pass.kind, 0, input->arena, &pass.job);
     manager = err == ERR_OK ? GET_TEXT(&pass.job, Job.spec.managedBy) : bytes_of(NULL, 0);
-    if (err != ERR_OK || (manager.size > 0 && !text_is(manager, OWN_NAME))) {
+    if (err != ERR_OK) {
         return err;
+    }
+    if (manager.size > 0 && !text_is(manager, OWN_NAME)) {
+        return expire_foreign(&pass);
     }
     err = begin(&pass);
     if (err == ERR_OK) {
@@ -261,4 +275,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor job_reactor = {
-    .name = "job-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "job-controller", .version = 4, .on_change = on_change, .react = react};

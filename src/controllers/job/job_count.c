@@ -6,6 +6,7 @@
 
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/uuid.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -98,6 +99,26 @@ static void read_pod(struct job_pass *pass, struct job_pod *pod)
     pass->terminating += pod->is_ending;
 }
 
+/* Kubernetes counts a pod after it has removed the finalizer, and lists its UID in between. A
+ * takeover can come at that time. Returns the number of listed pods that have no finalizer left. */
+static int64_t count_released(struct job_pass *pass, const struct doc *uids)
+{
+    struct doc listed = doc_object();
+    int64_t count;
+
+    FOR_EACH (uid, uids) {
+        tree_set_bytes(&pass->tree, &listed, doc_bytes(uid), doc_bool(true));
+    }
+    count = listed.count;
+    for (uint32_t i = 0; i < pass->count && count > 0; i++) {
+        char uid[UUID_TEXT_SIZE + 1];
+
+        uuid_write(object_uid(pass->pods[i].object), uid);
+        count -= pass->pods[i].is_tracked && doc_get(&listed, bytes_of_string(uid)) != NULL;
+    }
+    return count;
+}
+
 enum err job_count_read(struct job_pass *pass, const struct object *job)
 {
     struct arena *arena = pass->input->arena;
@@ -127,6 +148,12 @@ enum err job_count_read(struct job_pass *pass, const struct object *job)
             (struct job_pod){.object = owned.items[i].object, .facts = owned.items[i].facts};
         read_pod(pass, &pass->pods[i]);
         pass->count++;
+    }
+    pass->failed +=
+        count_released(pass, GET(&pass->job, Job.status.uncountedTerminatedPods.failed));
+    if (!pass->is_indexed) {
+        pass->succeeded +=
+            count_released(pass, GET(&pass->job, Job.status.uncountedTerminatedPods.succeeded));
     }
     return pass->tree.err;
 }

@@ -9,6 +9,7 @@
 #include "schema/tree.h"
 #include "support/crew_rig.h"
 #include "support/wire_vector.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 enum { SECOND = 1000 };
@@ -329,6 +330,19 @@ TEST_WITH(a_job_of_another_manager_is_left_alone, setup, teardown)
     assert_string_equal(job("status.startTime"), "");
 }
 
+TEST_WITH(a_job_of_another_manager_is_deleted_after_its_ttl, setup, teardown)
+{
+    put_job("managedBy: example.com/queue, ttlSecondsAfterFinished: 0,");
+    crew_rig_wait(&rig, 60 * SECOND);
+    assert_int_equal(rig.entries, 0);
+    crew_rig_put(&rig, "{apiVersion: batch/v1, kind: Job, metadata: {name: j}, spec: {managedBy: "
+                       "example.com/queue, ttlSecondsAfterFinished: 60}, "
+                       "status: {conditions: [{type: Complete, status: 'True', lastTransitionTime: "
+                       "'2020-01-01T00:00:00Z'}]}}");
+    crew_rig_settle(&rig);
+    assert_string_not_equal(job("metadata.deletionTimestamp"), "");
+}
+
 TEST_WITH(pods_left_by_a_job_lose_their_finalizer, setup, teardown)
 {
     struct doc pod;
@@ -364,4 +378,24 @@ TEST_WITH(a_failure_to_create_pods_is_reported_until_it_clears, setup, teardown)
     crew_rig_wait(&rig, 30000);
     assert_int_equal(crew_rig_count(&rig, "pods"), 2);
     assert_string_equal(job("status.active"), "2");
+}
+
+/* Kubernetes has removed the finalizers of the pods x and y, but not yet that of a third one. */
+TEST_WITH(pods_that_kubernetes_left_uncounted_count_once, setup, teardown)
+{
+    struct tree tree = {.arena = &rig.arena};
+    struct doc doc, pod;
+
+    put_job("parallelism: 1, completions: 2,");
+    finish_pod(-1, 0);
+    pod = crew_rig_nth(&rig, "pods", 0);
+    doc = crew_rig_get(&rig, "jobs", "j");
+    tree_set(&tree, &doc, "status",
+        *yaml_doc("{uncountedTerminatedPods: {succeeded: [x, '%s'], failed: ['y']}}",
+            crew_rig_text(&rig, &pod, "metadata.uid")));
+    crew_rig_put_doc(&rig, builtin_kind(KIND_JOB), doc);
+    crew_rig_settle(&rig);
+    assert_string_equal(job("status.succeeded"), "2");
+    assert_string_equal(job("status.failed"), "1");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 1);
 }
