@@ -196,6 +196,15 @@ static void make_tolerations(struct round *round)
         SET_FIELD(&round->tree, &toleration, Toleration.key, doc_text(usual[i].key));
         SET_FIELD(&round->tree, &toleration, Toleration.operator, doc_text("Exists"));
         SET_FIELD(&round->tree, &toleration, Toleration.effect, doc_text(usual[i].effect));
+        for (uint32_t k = 0; k < round->tolerations.count; k++) {
+            struct doc *own = &round->tolerations.elements[k];
+
+            if (TEXT_IS(own, Toleration.key, usual[i].key) &&
+                TEXT_IS(own, Toleration.operator, "Exists") &&
+                TEXT_IS(own, Toleration.effect, usual[i].effect)) {
+                *own = toleration; /* Without its tolerationSeconds. */
+            }
+        }
         if (!tree_has(&round->tolerations, &toleration)) {
             tree_append(&round->tree, &round->tolerations, toleration);
         }
@@ -249,7 +258,7 @@ static enum err read_nodes(struct round *round)
         check_node(round, &doc, node);
         /* Nodes and pods are both sorted by node name. */
         while (pod < round->owned.count && bytes_compare(round->pods[pod].node, node->name) < 0) {
-            pod++; /* pod_garbage.c deletes the pods of missing nodes. */
+            pod++;
         }
         node->first = pod;
         while (pod < round->owned.count && bytes_are_equal(round->pods[pod].node, node->name)) {
@@ -507,6 +516,23 @@ static enum err surge(struct round *round, int64_t surge_max)
     return err;
 }
 
+/* Delete the unscheduled pods for nodes that are gone. pod_garbage.c deletes the scheduled ones. */
+static enum err delete_without_node(struct round *round)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < round->owned.count && err == ERR_OK; i++) {
+        struct daemon_pod *pod = &round->pods[i];
+        struct object_key key = lookup_cluster_key(KIND_NODE, pod->node);
+
+        if (pod->pod->facts.node.size == 0 && pod->node.size > 0 &&
+            view_get(round->input->view, &key) == NULL) {
+            err = delete_pod(round, pod);
+        }
+    }
+    return err;
+}
+
 static enum err manage(struct round *round)
 {
     const struct doc *strategy = GET(round->spec, DaemonSetSpec.updateStrategy);
@@ -514,7 +540,7 @@ static enum err manage(struct round *round)
                                     ? GET(strategy, DaemonSetUpdateStrategy.rollingUpdate)
                                     : NULL;
     int64_t desired = 0, more, fewer;
-    enum err err = ERR_OK;
+    enum err err = delete_without_node(round);
 
     for (uint32_t i = 0; i < round->nodes_count; i++) {
         desired += round->nodes[i].should_run;
@@ -654,7 +680,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor daemonset_reactor = {.name = "daemonset-controller",
-    .version = 4,
+    .version = 5,
     .user = "system:serviceaccount:kube-system:daemon-set-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

@@ -294,3 +294,33 @@ TEST_WITH(a_failure_to_create_pods_is_reported_until_it_clears, setup, teardown)
     crew_rig_wait(&rig, 30000);
     assert_int_equal(crew_rig_count(&rig, "pods"), 2);
 }
+
+TEST_WITH(unscheduled_pods_for_deleted_nodes_are_deleted, setup, teardown)
+{
+    put_node("n1", "");
+    put_node("n2", "");
+    put_node("n3", "");
+    put_set("", "i");
+    crew_rig_drop(&rig, "nodes", "n1");
+    crew_rig_drop(&rig, "nodes", "n3");
+    crew_rig_settle(&rig);
+    assert_int_equal(count_staying(), 1);
+    (void)find_pod("n2", "i");
+}
+
+TEST_WITH(the_default_tolerations_replace_those_with_a_time_limit, setup, teardown)
+{
+    struct doc pod;
+
+    put_node("n1", "");
+    crew_rig_put(&rig, "{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: ds}, spec: "
+                       "{selector: {matchLabels: {app: ds}}, "
+                       "template: {metadata: {labels: {app: ds}}, spec: {containers: [{name: c, "
+                       "image: i}], tolerations: "
+                       "[{key: node.kubernetes.io/unreachable, operator: Exists, effect: "
+                       "NoExecute, tolerationSeconds: 5}]}}}}");
+    crew_rig_settle(&rig);
+    pod = find_pod("n1", "i");
+    assert_int_equal(tree_count(tree_at(&pod, "spec.tolerations")), 6);
+    assert_null(tree_at(&pod, "spec.tolerations.0.tolerationSeconds"));
+}
