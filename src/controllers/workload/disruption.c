@@ -57,8 +57,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 /* -- Counting ---------------------------------------------------------------------------------- */
 
-/* Return the scalable object that controls the pod, directly or through one intermediate owner, or
- * NULL. */
+/* Return the scalable controller of the pod, or the Deployment of its ReplicaSet, or NULL. */
 static const struct object *find_scaled(const struct tally *tally, const struct object *pod)
 {
     const struct object *found = pod, *next = pod;
@@ -69,7 +68,8 @@ static const struct object *find_scaled(const struct tally *tally, const struct 
         const struct schema_kind *kind =
             registry_kind_referenced(tally->input->view, owner.version, owner.kind);
 
-        if (kind == NULL) {
+        if (kind == NULL || (i > 0 && (kind->builtin != KIND_DEPLOYMENT ||
+                                          !text_is(lookup_key(next).resource, "replicasets")))) {
             break;
         }
         key.group = bytes_of_string(kind->group);
@@ -209,7 +209,8 @@ static void resolve(const struct tally *tally, int64_t *out_expected, int64_t *o
 
     *out_expected = missing != NULL || (available != NULL && available->type == DOC_STRING)
                         ? tally->owner_replicas
-                        : tally->pods;
+                    : available != NULL ? tally->pods
+                                        : 0;
     *out_desired = missing != NULL     ? *out_expected - share_of(missing, *out_expected)
                    : available != NULL ? share_of(available, *out_expected)
                                        : 0;
@@ -309,7 +310,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor disruption_reactor = {.name = "disruption-controller",
-    .version = 5,
+    .version = 6,
     .component = "controllermanager",
     .on_change = on_change,
     .react = react};

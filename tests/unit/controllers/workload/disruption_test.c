@@ -157,3 +157,27 @@ TEST_WITH(a_pod_that_a_client_lists_as_disrupted_is_unhealthy_for_two_minutes, s
     crew_rig_wait(&rig, 1000);
     assert_status("1", "2", "1", "2");
 }
+
+/* An operator's scale may count shards or groups, and not pods. */
+TEST_WITH(the_scale_of_a_stateful_sets_owner_does_not_count, setup, teardown)
+{
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: ReplicationController, metadata: {name: shards, uid: "
+        "22222222-2222-4222-8222-222222222222}, spec: {replicas: 1}}");
+    crew_rig_put(&rig,
+        "{apiVersion: apps/v1, kind: StatefulSet, spec: {replicas: 2}, metadata: {name: db, uid: "
+        "11111111-1111-4111-8111-111111111111, ownerReferences: [{apiVersion: v1, kind: "
+        "ReplicationController, "
+        "name: shards, controller: true, uid: 22222222-2222-4222-8222-222222222222}]}}");
+    put_budget("maxUnavailable: 1");
+    put_pod(0, "True");
+    put_pod(1, "True");
+    assert_status("1", "2", "1", "2");
+}
+
+TEST_WITH(a_budget_without_a_bound_allows_nothing, setup, teardown)
+{
+    put_budget("unhealthyPodEvictionPolicy: IfHealthyBudget");
+    put_pod(0, "True");
+    assert_status("0", "1", "0", "0");
+}
