@@ -165,6 +165,27 @@ static enum err complete_nodes(
     return ERR_OK;
 }
 
+/* As in containerd, the missing source of a device plugin's mount becomes an empty directory. */
+static enum err create_sources(const struct doc *mounts, struct error *error)
+{
+    FOR_EACH (mount, mounts) {
+        char path[FOLDER_PATH_MAX];
+        enum err err =
+            folder_path(path, error, "%.*s", TEXT_OF(GET_TEXT(mount, CDIMount.hostPath)));
+
+        if (err == ERR_OK && path[0] == '/' && !folder_has(path)) {
+            err = folder_make(path, error);
+            if (err == ERR_OK && chmod(path, 0755) != 0) {
+                err = folder_fail(error, "chmod", path);
+            }
+        }
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err add_edits(
     struct resolver *resolver, const struct doc *edits, bool is_cdi, struct error *error)
 {
@@ -173,6 +194,9 @@ static enum err add_edits(
     enum err err =
         tree_count(nodes) > 0 ? complete_nodes(&resolver->tree, nodes, is_cdi, error) : ERR_OK;
 
+    if (err == ERR_OK && !is_cdi) {
+        err = create_sources(GET_LIST(edits, CDIEdits.mounts), error);
+    }
     if (edits != NULL) {
         tree_append(&resolver->tree, &resolver->edits, copy);
     }

@@ -17,6 +17,7 @@
 
 /* `text` is a JSON array of containerEdits, which may also name CDI devices in "cdiDevices". The
  * result is ready for cdi_apply(). Later `directories` take precedence; the list ends with NULL.
+ * The missing sources of the mounts in `text` are created.
  * ERR_NOT_FOUND names the device, and a spec file that could not be read; ERR_CONFLICT: two files
  * of a directory define it; ERR_INVALID, ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err cdi_linux_resolve(struct bytes text, const char *const *directories,

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/cdi.h"
@@ -59,4 +60,20 @@ TEST(a_directory_stands_for_its_nodes)
                  tree_at(&nodes->elements[i], "uid") != NULL;
     }
     assert_int_equal(found, 1);
+}
+
+TEST(the_missing_source_of_a_mount_is_created)
+{
+    char parent[] = "/tmp/reckon-cdi-XXXXXX", path[64], text[200];
+    struct stat status;
+    struct doc edits;
+
+    assert_non_null(mkdtemp(parent));
+    snprintf(path, sizeof path, "%s/new", parent);
+    snprintf(text, sizeof text, "[{\"mounts\":[{\"hostPath\":\"%s\"},{\"hostPath\":\"%s\"}]}]",
+        parent, path);
+    assert_int_equal(resolve(text, &edits), ERR_OK);
+    assert_true(stat(path, &status) == 0 && status.st_mode == (S_IFDIR | 0755));
+    assert_true(stat(parent, &status) == 0 && status.st_mode == (S_IFDIR | 0700));
+    assert_int_equal(folder_remove(parent, NULL), ERR_OK);
 }
