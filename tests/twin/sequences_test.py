@@ -48,7 +48,7 @@ def batches(options, resources):
     sequences = [generate.sequence(objects.WORKLOADS[number % len(objects.WORKLOADS)], resources,
                                    options.steps, options.moves * (number % 3 != 2), dice(number))
                  for number in range(options.sequences)]
-    return [sequences, tours]
+    return [sequences, tours + generate.broken_bindings() + generate.unusual_budgets()]
 
 
 def main():

@@ -37,6 +37,26 @@ def tour(kind, dice):
             ["hold", target, False]]
 
 
+def broken_bindings():
+    """A bound volume is created again, or its claimRef is changed."""
+    volume, claim = target_of("PersistentVolume"), target_of("PersistentVolumeClaim")
+    bind = [["create", volume], ["create", claim]]
+    clear = ["update", volume, {"spec": {"claimRef": None}}]
+    return [bind + [["delete", volume, None], ["update", volume, {"metadata": {"finalizers": []}}],
+                    ["create", volume]],
+            bind + [["update", volume, {"spec": {"claimRef": {"name": "other", "uid": None}}}],
+                    clear]]
+
+
+def unusual_budgets():
+    """A budget without a bound, and one whose workload has a scalable controller."""
+    budget, workload = target_of("PodDisruptionBudget"), target_of("StatefulSet")
+    owner = target_of("ReplicationController")
+    return [[["create", workload], ["create", budget, {}], ["evict", "Pod/", 0]],
+            [["create", workload], ["create", owner], ["scale", owner, 0],
+             ["own", workload, owner, True, True], ["create", budget, {"maxUnavailable": 1}]]]
+
+
 def next_step(kinds, resources, dice):
     """A step for one of `kinds`, of which the first is a workload."""
     kind = dice.choice([kinds[0], dice.choice(kinds)])

@@ -77,11 +77,13 @@ class Actor:
             others = [name for name in one["metadata"].get("finalizers", []) if name != FINALIZER]
             self.request("PATCH", one, {"metadata": {"finalizers": others + [FINALIZER] * is_held}})
 
-    def own(self, target, owner_target, is_blocking):
+    def own(self, target, owner_target, is_blocking, is_controller=False):
         for owner in self.pick(owner_target):
             reference = {"apiVersion": self.plane.resources[owner["kind"]]["apiVersion"],
                          "kind": owner["kind"], "name": owner["metadata"]["name"],
                          "uid": owner["metadata"]["uid"], "blockOwnerDeletion": is_blocking}
+            if is_controller:
+                reference["controller"] = True
             for one in self.find(target):
                 others = [other for other in one["metadata"].get("ownerReferences", [])
                           if other["uid"] != reference["uid"]]
