@@ -63,20 +63,25 @@ struct figures {
     int64_t memory_limit;           /* Bytes. */
 };
 
-static struct figures read_figures(const struct doc *container)
+/* As with the kubelet, a missing limit is the pod's. Runtimes such as the JVM size themselves by
+ * their own cgroup, and cannot see the pod's. */
+static struct figures read_figures(const struct pod_spec *spec, uint32_t index)
 {
-    const struct doc *resources = tree_at(container, "resources");
+    const struct doc *of_pod = tree_at(spec->pod, "spec.resources");
+    const struct doc *resources = tree_at(spec->containers[index].doc, "resources");
     struct figures figures = {0};
     struct quantity quantity;
 
-    if (pod_resources_read(resources, "limits", "cpu", &quantity)) {
+    if (pod_resources_read(resources, "limits", "cpu", &quantity) ||
+        pod_resources_read(of_pod, "limits", "cpu", &quantity)) {
         figures.cpu_limit = quantity_millis(&quantity);
         figures.cpu_request = figures.cpu_limit;
     }
     if (pod_resources_read(resources, "requests", "cpu", &quantity)) {
         figures.cpu_request = quantity_millis(&quantity);
     }
-    if (pod_resources_read(resources, "limits", "memory", &quantity)) {
+    if (pod_resources_read(resources, "limits", "memory", &quantity) ||
+        pod_resources_read(of_pod, "limits", "memory", &quantity)) {
         figures.memory_limit = quantity_units(&quantity);
     }
     return figures;
@@ -267,7 +272,7 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     struct bytes dir = tree_text(container, "workingDir");
     struct bytes message = tree_text(container, "terminationMessagePath");
     struct bytes signal = tree_text(tree_at(container, "lifecycle"), "stopSignal");
-    struct runtime_limits limits = container_config_limits(container);
+    struct runtime_limits limits = container_config_limits(spec, i);
     struct runtime_container *out = out_container;
     enum err err;
 
@@ -302,9 +307,9 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     return err == ERR_OK ? read_apparmor(spec, container, arena, &out->security, error) : err;
 }
 
-struct runtime_limits container_config_limits(const struct doc *container)
+struct runtime_limits container_config_limits(const struct pod_spec *spec, uint32_t index)
 {
-    struct figures figures = read_figures(container);
+    struct figures figures = read_figures(spec, index);
 
     return (struct runtime_limits){.cpu_shares = shares_of(figures.cpu_request),
         .cpu_quota_us = quota_of(figures.cpu_limit),

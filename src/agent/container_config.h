@@ -25,7 +25,7 @@ MUST_USE enum err container_config_fill_sandbox(const struct pod_spec *spec, str
 
 /* The cgroup limits of a container in a pod's spec, without id and name, and those of a pod's spec.
  */
-struct runtime_limits container_config_limits(const struct doc *container);
+struct runtime_limits container_config_limits(const struct pod_spec *spec, uint32_t index);
 struct runtime_limits container_config_pod_limits(const struct doc *spec);
 
 /* A NUL-ended copy. NULL without memory. */

@@ -248,7 +248,7 @@ static void apply(struct pod_worker *worker, bool only_grows)
 
         if (worker->life.containers[i].stage == CONTAINER_RUNNING &&
             step_of(worker, i) != RESTART) {
-            *limits = container_config_limits(spec->containers[i].doc);
+            *limits = container_config_limits(spec, i);
             (void)snprintf(limits->id, sizeof limits->id, "%s", worker->life.containers[i].id);
             (void)snprintf(
                 limits->name, sizeof limits->name, "%.*s", TEXT_OF(spec->containers[i].name));

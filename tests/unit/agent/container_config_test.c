@@ -92,6 +92,19 @@ static enum err fill(const char *more, struct runtime_container *out, struct err
     return err;
 }
 
+static void a_missing_limit_is_the_pods(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"resources\":{\"limits\":{\"cpu\":\"2\",\"memory\":\"8Mi\"}},\"containers\":[{\"name\":"
+          "\"c\"},"
+          "{\"name\":\"d\",\"resources\":{\"limits\":{\"cpu\":\"1\",\"memory\":\"4Mi\"}}}]");
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(container_config_limits(&spec, i).memory_max, (8 << 20) >> i);
+        assert_int_equal(container_config_limits(&spec, i).cpu_quota_us, 200000 >> i);
+    }
+    arena_deinit(&arena);
+}
+
 static void a_localhost_seccomp_profile_is_passed_on(void **cmocka_state)
 {
     struct runtime_container container;
@@ -283,6 +296,7 @@ int main(void)
         cmocka_unit_test(apparmor_comes_from_the_container_then_its_annotation_then_the_pod),
         cmocka_unit_test(a_container_gets_what_its_spec_says),
         cmocka_unit_test(a_container_that_says_nothing_is_the_images),
+        cmocka_unit_test(a_missing_limit_is_the_pods),
         cmocka_unit_test(a_localhost_seccomp_profile_is_passed_on),
         cmocka_unit_test(wishes_for_the_runtime_are_handed_on),
         cmocka_unit_test(a_containers_own_profile_wins),
