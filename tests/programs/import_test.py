@@ -127,7 +127,7 @@ def fill_other(side):
     side.ask("POST", "/api/v1/namespaces", named("other"))
     old = labelled("old", replicas=0)
     old["spec"]["template"]["spec"].update(
-        securityContext={"windowsOptions": {"runAsUserName": "a"}}, volumes=[
+        securityContext={"seLinuxOptions": {"type": "container_t"}}, volumes=[
             {"name": "a", "iscsi": {"targetPortal": "192.0.2.1", "iqn": "iqn.2001-04.com.example:a",
                                     "lun": 0}},
             {"name": "b", "hostPath": {"path": "/var/cache/old"}}])
@@ -235,7 +235,7 @@ def check_cluster(cluster, run, ours):
         "clusterIP": "10.96.200.200", "ports": [{"port": 80}]}))
     said = run(code=1, says="nothing was imported")
     for line in ["service/taken -n other: spec.clusterIPs", "of-service -n other: its owner taken",
-                 "windowsOptions: this node runs Linux", "volumes of type iscsi are not mounted",
+                 "SELinux labels are not supported", "volumes of type iscsi are not mounted",
                  "hostPath /var/cache/old", "gate.example.com fail until", "2 cannot be imported"]:
         expect(line in said, "the dry run says %r" % line)
     expect(cluster.ask("GET", "/api/v1/namespaces/other")[0] == 404, "nothing was imported")

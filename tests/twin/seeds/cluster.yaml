@@ -36,10 +36,11 @@ spec:
   podCIDR: 10.244.200.0/24
   podCIDRs: [10.244.200.0/24, "2001:db8::/64"]
   providerID: a
+  # Only reckon runs a node controller in this test, so these are taints that it leaves unchanged.
   taints:
   - {key: a, value: a, effect: PreferNoSchedule}
   - {key: node.kubernetes.io/not-ready, effect: NoSchedule}
-  - {key: node.kubernetes.io/not-ready, effect: NoExecute, timeAdded: "2020-01-01T00:00:00Z"}
+  - {key: a, effect: NoExecute, timeAdded: "2020-01-01T00:00:00Z"}
 status:
   capacity: {cpu: "2", pods: "10"}
   allocatable: {cpu: "1", example.com/gpu: "1"}
