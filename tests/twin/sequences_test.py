@@ -48,7 +48,8 @@ def batches(options, resources):
     sequences = [generate.sequence(objects.WORKLOADS[number % len(objects.WORKLOADS)], resources,
                                    options.steps, options.moves * (number % 3 != 2), dice(number))
                  for number in range(options.sequences)]
-    return [sequences, tours + generate.broken_bindings() + generate.unusual_budgets()]
+    fixed = generate.broken_bindings() + generate.volume_zones() + generate.unusual_budgets()
+    return [sequences, tours + fixed]
 
 
 def main():

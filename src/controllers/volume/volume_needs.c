@@ -10,6 +10,7 @@
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_binding.h"
+#include "controllers/volume/volume_zone.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -165,6 +166,7 @@ static enum err read_bound(const struct view *view, struct arena *arena, struct 
             bytes_of_string(
                 "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"));
     }
+    need->labels = GET(&volume, PersistentVolume.metadata.labels);
     return volume_claim_node_affinity(&volume, arena, &need->reach);
 }
 
@@ -389,9 +391,12 @@ static const char *assign_one(const struct volume_needs *needs, uint32_t index,
 
     assignment->of[index] = NULL;
     if (need->claim.phase == VOLUME_CLAIM_BOUND) {
-        return node_match_allows(&need->reach, node)
+        if (!node_match_allows(&need->reach, node)) {
+            return "node(s) didn't match PersistentVolume's node affinity";
+        }
+        return volume_zone_allows(need->labels, node->labels)
                    ? NULL
-                   : "node(s) didn't match PersistentVolume's node affinity";
+                   : "node(s) had no available volume zone";
     }
     for (uint32_t i = 0; i < need->offers_count; i++) {
         const struct volume_claim_offer *offer = &need->offers[i];

@@ -19,6 +19,7 @@
 struct volume_need {
     struct volume_claim claim;
     struct node_match reach;           /* Bound claim: the nodes that can access its volume. */
+    const struct doc *labels;          /* Bound claim: those of its volume; may be NULL. */
     struct volume_claim_offer *offers; /* Unbound claim: the matching volumes. */
     uint32_t offers_count;
     struct bytes selected; /* The node for which a volume was requested; empty: none. */

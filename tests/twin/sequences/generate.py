@@ -48,6 +48,18 @@ def broken_bindings():
                     clear]]
 
 
+def volume_zones():
+    """A pod waits until the nodes are in a zone that its volume's label lists."""
+    def label(target, key, zones):
+        return ["update", target, {"metadata": {"labels": {key + ".kubernetes.io/zone": zones}}}]
+
+    volume, claim = target_of("PersistentVolume"), target_of("PersistentVolumeClaim")
+    source = {"name": "data", "persistentVolumeClaim": {"claimName": claim.partition("/")[2]}}
+    return [[["create", volume], ["create", claim], label(volume, key, "a__b"),
+             label("Node/", "topology", "c"), ["create", target_of("Pod"), {"volumes": [source]}],
+             label("Node/", "topology", "b")] for key in ("topology", "failure-domain.beta")]
+
+
 def unusual_budgets():
     """A budget without a bound, and one whose workload has a scalable controller."""
     budget, workload = target_of("PodDisruptionBudget"), target_of("StatefulSet")
