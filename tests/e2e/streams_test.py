@@ -271,8 +271,12 @@ def starting_agent(up):
         up.until(lambda: old not in up.agents(), "the old agent has exited")
         up.until(lambda: up.k("get", "--raw", "/api/v1/nodes/node%d/proxy/configz" % node,
                               code=None), "the new agent listens")
-        for words in (["logs", "web", "-c", "web"], ["exec", "web", "-c", "web", "--", "true"]):
-            up.k(*words, code=1, expect="ServiceUnavailable.*agent is starting")
+        up.k("logs", "web", "-c", "web", code=1, expect="ServiceUnavailable.*agent is starting")
+        # From 1.36 on, kubectl prints the message of a refused upgrade without its reason.
+        is_new = machine.version(up.kubectl) >= [1, 36]
+        prefix = "unable to upgrade" if is_new else "ServiceUnavailable"
+        up.k("exec", "web", "-c", "web", "--", "true", code=1,
+             expect=prefix + ".*agent is starting")
         subprocess.run([*nft, "delete table ip cut"], check=True)
     up.await_new_agent(node, old)
     up.k("exec", "web", "-c", "web", "--", "echo", "back", expect="back")
