@@ -79,6 +79,8 @@ static struct figures read_figures(const struct pod_spec *spec, uint32_t index)
     }
     if (pod_resources_read(resources, "requests", "cpu", &quantity)) {
         figures.cpu_request = quantity_millis(&quantity);
+    } else if (tree_text(tree_at(resources, "requests"), "cpu").size > 0) {
+        figures.cpu_request = 0; /* Only a missing request defaults to the limit. */
     }
     if (pod_resources_read(resources, "limits", "memory", &quantity) ||
         pod_resources_read(of_pod, "limits", "memory", &quantity)) {

@@ -17,6 +17,17 @@ static struct bytes text_at(const struct doc *doc, const char *path)
     return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
 }
 
+/* A missing amount is 0. */
+static enum err read_amount(
+    const struct doc *amounts, struct bytes name, struct quantity *out_value)
+{
+    const struct doc *value = doc_get(amounts, name);
+
+    *out_value = (struct quantity){0};
+    return value != NULL && value->type == DOC_STRING ? quantity_parse(doc_bytes(value), out_value)
+                                                      : ERR_OK;
+}
+
 /* As Go's %q writes it. */
 static enum err append_quoted(struct buffer *buffer, struct bytes text)
 {
@@ -147,21 +158,20 @@ enum err volume_downward_resource(const struct doc *pod, const struct doc *conta
     static const struct host_facts nothing;
     struct bytes name = resource;
     struct bytes list;
-    const struct doc *value;
     bool is_limit;
+    enum err err;
 
     host = host == NULL ? &nothing : host;
     if (container == NULL || !text_next(&name, '.', &list) || name.size == 0) {
         return ERR_UNSUPPORTED;
     }
     is_limit = text_is(list, "limits");
-    value = doc_get(doc_get(doc_lookup(container, "resources"), list), name);
-    if (value == NULL && is_limit) {
-        value = doc_get(doc_lookup(pod, "spec.resources.limits"), name);
+    err = read_amount(doc_get(doc_lookup(container, "resources"), list), name, out_value);
+    if (err == ERR_OK && out_value->nanos == 0 && is_limit) {
+        err = read_amount(doc_lookup(pod, "spec.resources.limits"), name, out_value);
     }
-    *out_value = (struct quantity){0};
-    if (value != NULL && value->type == DOC_STRING) {
-        return quantity_parse(doc_bytes(value), out_value);
+    if (err != ERR_OK || out_value->nanos != 0) {
+        return err;
     }
     if (is_limit && text_is(name, "cpu")) {
         out_value->nanos = (__int128)host_facts_allocatable_cpu(host) * 1000000;

@@ -105,6 +105,15 @@ static void a_missing_limit_is_the_pods(void **cmocka_state)
     arena_deinit(&arena);
 }
 
+static void a_cpu_request_of_zero_gets_the_lowest_weight(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"containers\":[{\"name\":\"c\",\"resources\":{\"limits\":{\"cpu\":\"1\"},"
+          "\"requests\":{\"cpu\":\"0\"}}}]");
+    assert_int_equal(container_config_limits(&spec, 0).cpu_shares, 2);
+    arena_deinit(&arena);
+}
+
 static void a_localhost_seccomp_profile_is_passed_on(void **cmocka_state)
 {
     struct runtime_container container;
@@ -297,6 +306,7 @@ int main(void)
         cmocka_unit_test(a_container_gets_what_its_spec_says),
         cmocka_unit_test(a_container_that_says_nothing_is_the_images),
         cmocka_unit_test(a_missing_limit_is_the_pods),
+        cmocka_unit_test(a_cpu_request_of_zero_gets_the_lowest_weight),
         cmocka_unit_test(a_localhost_seccomp_profile_is_passed_on),
         cmocka_unit_test(wishes_for_the_runtime_are_handed_on),
         cmocka_unit_test(a_containers_own_profile_wins),

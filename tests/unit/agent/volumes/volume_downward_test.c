@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/doc_json.h"
+#include "support/yaml_doc.h"
 
 #define POD                                                                                        \
     "{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\",\"uid\":\"u\","                             \
@@ -110,6 +111,24 @@ static void the_limit_of_the_pod_comes_before_that_of_the_node(void **cmocka_sta
     assert_int_equal(quantity_units(&value), 64 << 20);
 }
 
+static void a_limit_of_zero_counts_as_unset(void **cmocka_state)
+{
+    const struct doc *pod = yaml_doc("spec: {resources: {limits: {memory: 64Mi}}}");
+    const struct doc *container =
+        yaml_doc("resources: {limits: {memory: '0', ephemeral-storage: '0'}}");
+    struct quantity value;
+    (void)cmocka_state;
+
+    assert_int_equal(
+        volume_downward_resource(pod, container, bytes_of_string("limits.memory"), &host, &value),
+        ERR_OK);
+    assert_int_equal(quantity_units(&value), 64 << 20);
+    assert_int_equal(volume_downward_resource(pod, container,
+                         bytes_of_string("limits.ephemeral-storage"), &host, &value),
+        ERR_OK);
+    assert_int_equal(quantity_units(&value), 1 << 20);
+}
+
 static void what_is_not_there_is_said(void **cmocka_state)
 {
     struct bytes content;
@@ -153,6 +172,7 @@ static void what_a_container_does_not_say_is_what_the_node_has(void **cmocka_sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_limit_of_zero_counts_as_unset),
         cmocka_unit_test_setup_teardown(
             what_a_container_does_not_say_is_what_the_node_has, set_up, tear_down),
         cmocka_unit_test_setup_teardown(fields_of_the_pod_are_written, set_up, tear_down),
