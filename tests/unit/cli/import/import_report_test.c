@@ -36,3 +36,18 @@ TEST(differences_and_volumes_are_listed_once)
         &report.volumes, "['persistentvolume/disk: no claim, 1Gi, csi h of the driver d']");
     yaml_doc_assert(&report.left_out, "['1: reckon has its own']");
 }
+
+TEST(a_field_that_all_nodes_refuse_is_reported)
+{
+    AUTO(import_plan_deinit) struct import_plan plan = {0};
+    const struct doc *objects = yaml_doc("[" OBJECT("v1", "Pod", "pod", SHOP,
+        ", spec: {schedulingGroup: {podGroupName: a}, containers: [{name: c}]}") "]");
+    struct import_report report;
+
+    assert_int_equal(
+        import_plan_init(&plan, objects, bytes_of(NULL, 0), seed, yaml_doc_arena()), ERR_OK);
+    plan.order[0]->result = *yaml_doc("outcome: created");
+    import_report_make(&plan, &report);
+    yaml_doc_assert(&report.differences, "['pod/pod -n shop: nodes refuse schedulingGroup: "
+                                         "scheduling groups are not supported']");
+}
