@@ -141,6 +141,8 @@ struct core_catchup {
     struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
     uint64_t after;     /* Those behind this revision, */
     struct object_key_range range; /* of these objects, the oldest first. */
+    /* If set, its pending lookups are answered instead, and `changes` stays empty. */
+    struct rollback_history *history;
     core_catchup_fn on_done;
     enum err result;            /* ERR_GONE: some of them are no longer kept. */
     struct change_list changes; /* The caller's. A bounded number: */
