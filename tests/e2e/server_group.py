@@ -60,12 +60,18 @@ class Group:
     def data(self, number):
         return "%s/%d/data" % (self.folder, number)
 
+    def ip(self, number):
+        return "127.0.0.%d" % number
+
     def address(self, number):
-        return "127.0.0.%d:7420" % number
+        return self.ip(number) + ":7420"
+
+    def reckon_command(self, number, *words):
+        return [self.reckon, *words]
 
     def run(self, number, *words, check=True):
-        return subprocess.run([self.reckon, *words, "--data", self.data(number)], check=check,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
+        return subprocess.run(self.reckon_command(number, *words, "--data", self.data(number)),
+                              check=check, capture_output=True, text=True, timeout=PATIENCE_S)
 
     def status(self, number):
         return json.loads(self.run(number, "status", "--json").stdout)
@@ -77,8 +83,9 @@ class Group:
         """Whether the server serves. If not, it is exiting."""
         os.makedirs(os.path.dirname(self.data(number)), exist_ok=True)
         self.processes[number] = daemon.Daemon(
-            [self.reckon, "server", "--data", self.data(number), "--listen", self.address(number),
-             *self.flags, *flags], "%s/%d.log" % (self.folder, number))
+            self.reckon_command(number, "server", "--data", self.data(number), "--listen",
+                                self.address(number), *self.flags, *flags),
+            "%s/%d.log" % (self.folder, number))
         return self.processes[number].becomes_ready()
 
     def begin(self, count):
@@ -100,10 +107,10 @@ class Group:
         for number in numbers:
             self.processes.pop(number).wait()
 
-    def connect(self, number=1, token=None):
+    def connect(self, number=1, token=None, timeout=https.TIMEOUT_S):
         """A client of that server, for the administrator or for the token's user."""
         tls = self.tls if token is None else https.anonymous_context(self.data(1))
-        return https.Client("127.0.0.%d:6443" % number, tls, token)
+        return https.Client(self.ip(number) + ":6443", tls, token, timeout=timeout)
 
     def ask(self, number, method, path, body=None):
         """The status code and the text of the response."""
@@ -117,7 +124,7 @@ class Group:
 
     def kubectl_command(self, number, *words):
         return [machine.kubectls()[-1], "--kubeconfig", self.folder + "/kubeconfig", "--cache-dir",
-                self.folder + "/cache", "--server", "https://127.0.0.%d:6443" % number, *words]
+                self.folder + "/cache", "--server", "https://%s:6443" % self.ip(number), *words]
 
     def kubectl(self, number, *words):
         return subprocess.run(self.kubectl_command(number, *words), check=True,

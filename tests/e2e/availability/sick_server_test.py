@@ -1,0 +1,66 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""With default timeouts, writes go on when the leader's disk hangs and when links are slow.
+
+    sick_server_test.py RECKON
+"""
+
+import sys
+import tempfile
+
+from tests.e2e.availability import faulty_group
+from tests.e2e.availability.faulty_group import SERVERS, FaultyGroup, others
+from tests.e2e.availability.faulty_network import Link, between
+from tests.e2e.server_group import wait_for
+
+CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+RETRY_S = 10
+
+
+def write(group, number):
+    """Retry until the server acknowledges a new ConfigMap, and return its name."""
+    def attempt():
+        with group.connect(number, timeout=RETRY_S) as client:
+            code, body = client.send("POST", CONFIG_MAPS, {"metadata": {"generateName": "write-"}})
+        return code == 201 and body["metadata"]["name"]
+
+    return wait_for("server %d acknowledges a write" % number, attempt)
+
+
+def await_status(group, number, path, *codes):
+    wait_for("server %d answers %s with one of %s" % (number, path, codes),
+             lambda: group.ask(number, "GET", path)[0] in codes)
+
+
+def a_leader_with_a_hung_disk_is_replaced(group):
+    sick, _ = group.leader_and_term()
+    await_status(group, sick, "/readyz", 200)
+    with group.disks[sick].hung():
+        names = [write(group, number) for number in others(sick)]
+        group.leader_and_term(among=others(sick))
+        await_status(group, sick, "/readyz", 500, 503)
+        for number in others(sick):
+            await_status(group, number, "/readyz", 200)
+    await_status(group, sick, "/readyz", 200)
+    return [*names, write(group, sick)]
+
+
+def writes_succeed_with_a_round_trip_of_260_ms(group):
+    with group.network.impaired(between(*SERVERS), Link(delay_s=0.13)):
+        return [write(group, number) for number in 2 * SERVERS]
+
+
+def main():
+    faulty_group.enter()
+    with tempfile.TemporaryDirectory() as folder, FaultyGroup(sys.argv[1], folder) as group:
+        group.begin(len(SERVERS))
+        for case in (a_leader_with_a_hung_disk_is_replaced,
+                     writes_succeed_with_a_round_trip_of_260_ms):
+            print(case.__name__, flush=True)
+            for name in case(group):
+                for number in SERVERS:
+                    await_status(group, number, CONFIG_MAPS + "/" + name, 200)
+
+
+if __name__ == "__main__":
+    main()
