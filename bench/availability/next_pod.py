@@ -85,10 +85,13 @@ def fill(api: Api, pods: int) -> None:
             wait_for(name + " has its pods", lambda: client.get(DEPLOYMENTS + "/" + name).get(
                 "status", {}).get("replicas") == replicas)
 
+    def is_all_scheduled() -> bool:
+        page = api.get(PODS + "?limit=1&fieldSelector=spec.nodeName%3D")
+        return page.get("items") == [] and not page["metadata"].get("continue")
+
     with concurrent.futures.ThreadPoolExecutor(PARALLEL_ROLLOUTS) as pool:
         list(pool.map(roll_out, range(0, pods, PODS_PER_DEPLOYMENT)))
-    wait_for("all pods are scheduled",
-             lambda: api.get(PODS + "?fieldSelector=spec.nodeName%3D").get("items") == [])
+    wait_for("all pods are scheduled", is_all_scheduled)
 
 
 def elapsed_ms(start: float, what: str, condition: Callable[[], bool]) -> float:
@@ -122,4 +125,5 @@ def measure(system: Reckon, pods: int) -> dict[str, dict[str, float]]:
     api = Api(system, 6443, 1)
     with simulated_nodes(api, math.ceil(pods / PODS_PER_NODE)):
         fill(api, pods)
-        return {case: fail_over(system, case) for case in ("leader-silent", "leader-killed")}
+        # In this order, because a link that was impaired stays on the slower, emulated path.
+        return {case: fail_over(system, case) for case in ("leader-killed", "leader-silent")}
