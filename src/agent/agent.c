@@ -413,6 +413,11 @@ static void on_pressure_changed(void *data)
     node_hurry(((struct agent *)data)->node);
 }
 
+static bool on_disk_measured(void *data, bool has_pressure)
+{
+    return trash_purge_step(&((struct agent *)data)->trash, has_pressure);
+}
+
 static enum err create_eviction_manager(struct agent *agent)
 {
     const struct eviction_manager_options options = {.env = agent->options.env,
@@ -424,8 +429,13 @@ static enum err create_eviction_manager(struct agent *agent)
         .load_data = agent->options.load_data,
         .on_pod_wanted = next_worker,
         .on_pressure_changed = on_pressure_changed,
+        .on_disk_measured = on_disk_measured,
         .data = agent};
 
+    agent->trash = (struct trash_purge){.env = options.env,
+        .client = agent->options.client,
+        .reclaim = agent->reclaim,
+        .node = options.node};
     return options.on_load_read == NULL
                ? ERR_OK
                : eviction_manager_create(&options, &agent->eviction_manager);
@@ -652,6 +662,7 @@ void agent_destroy(struct agent **pointer)
     node_destroy(&agent->node);
     csi_node_destroy(&agent->csi_node);
     tls_context_destroy(&agent->tls);
+    trash_purge_deinit(&agent->trash);
     reclaim_destroy(&agent->reclaim);
     attachments_destroy(&agent->attachments);
     object_source_destroy(&agent->source);

@@ -35,6 +35,7 @@
 #include "agent/volumes/attachments.h"
 #include "agent/volumes/csi_node.h"
 #include "agent/volumes/reclaim.h"
+#include "agent/volumes/trash_purge.h"
 #include "api/client/reflector.h"
 #include "base/map.h"
 
@@ -51,6 +52,7 @@ struct agent {
     struct event_recorder *recorder;
     struct object_source *source;
     struct reclaim *reclaim;
+    struct trash_purge trash;
     struct node *node;
     struct csi_node *csi_node;      /* NULL if driver registration is disabled. */
     struct device_manager *devices; /* NULL if device support is disabled. */

@@ -15,6 +15,7 @@
 #include "state/object_doc.h"
 #include "state/view_config.h"
 #include "writer/admission/service_alloc.h"
+#include "writer/admission/trash_retention.h"
 #include "writer/writing.h"
 
 enum { WORK_MAX = 32 << 20, BODY_MAX = 64 << 10, OPERATIONS_MAX = 256 };
@@ -253,6 +254,7 @@ static enum err add_storage_class(struct genesis *genesis)
         return ERR_OK;
     }
     tree_set(tree, &notes, "storageclass.kubernetes.io/is-default-class", doc_text("true"));
+    tree_set(tree, &notes, TRASH_RETENTION, doc_text(TRASH_RETENTION_DEFAULT));
     tree_set(tree, &metadata, "name", doc_string(key.name));
     tree_set(tree, &metadata, "annotations", notes);
     tree_set(tree, &doc, "metadata", metadata);

@@ -584,6 +584,21 @@ static bool allows_devices(const struct view *view, struct bytes node,
            selects_node(field_selector, node);
 }
 
+/* A node empties its own trash under disk pressure. */
+static bool allows_trash(const struct view *view, struct bytes node,
+    const struct rbac_action *action, struct bytes field_selector)
+{
+    struct object_key key = {
+        .group = action->group, .resource = action->resource, .name = action->name};
+    const struct object *object = action->name.size == 0 ? NULL : view_get(view, &key);
+
+    if (text_is(action->verb, "list")) {
+        return selects_node(field_selector, node);
+    }
+    return text_is(action->verb, "delete") && object != NULL &&
+           bytes_are_equal(object_peek_text(object, "spec", "nodeName"), node);
+}
+
 bool node_rights_allow(const struct view *view, struct bytes node, const struct rbac_action *action,
     struct bytes field_selector, struct arena *arena)
 {
@@ -627,6 +642,9 @@ bool node_rights_allow(const struct view *view, struct bytes node, const struct 
         return text_is(action->verb, "create") ||
                ((text_is(action->verb, "get") || is_writing(action)) &&
                    bytes_are_equal(action->name, node));
+    }
+    if (text_is(action->resource, "trashedvolumes") && text_is(action->group, "reckon.dev")) {
+        return allows_trash(view, node, action, field_selector);
     }
     if (text_is(action->resource, "contentreviews")) {
         return text_is(action->group, "reckon.dev") && text_is(action->verb, "create");

@@ -3,7 +3,7 @@
 
 A pod writes to a claim and is deleted, the node's agent is killed, and the next pod reads the data
 on the same node. Each pod of a StatefulSet keeps its own volume. A claim that cannot be provisioned
-reports why.
+reports why. Undelete brings a deleted claim or namespace back with its data.
 """
 
 import json
@@ -88,8 +88,34 @@ def a_set_keeps_its_data(here):
     here.k("delete", "statefulset/db", expect="deleted")
 
 
+def undelete_brings_the_data_back(here):
+    """A mounted claim is rescued. A namespace's volume returns from the trash of a new agent."""
+    def k(*words, **options):
+        return here.k("-n", "orders", *words, **options)
+
+    def undelete(*words):
+        return here.run("undelete", "--data", here.server(1), *words)
+
+    here.k("create", "namespace", "orders")
+    k("create", "-f", os.path.join(here.folder, "db.json"))
+    k("rollout", "status", "statefulset/db", WAIT)
+    k("exec", "db-0", "--", "sh", "-c", "echo committed > /data/row")
+    node = k("get", "pod", "db-0", "-o", "jsonpath={.spec.nodeName}")
+    k("delete", "pvc", "data-db-0", "--wait=false")
+    undelete("pvc/data-db-0", "-n", "orders")
+    k("get", "pvc", "data-db-0", expect="Bound")
+
+    here.k("delete", "namespace", "orders", WAIT)
+    here.await_output("get", "trashedvolumes", expect="orders/data-db-0 +" + node)
+    os.kill(here.agent(int(node[-1])), signal.SIGKILL)
+    if "with its data, which is in the trash of node " + node not in undelete("ns/orders"):
+        raise SystemExit("the plan does not mention the trash")
+    here.await_output("-n", "orders", "exec", "db-0", "--", "cat", "/data/row", expect="committed")
+    here.k("delete", "namespace", "orders", "--wait=false")
+
+
 def goes_with_its_claim(here):
-    """A deleted claim remains while a pod uses it. Then it is removed with its directory."""
+    """A deleted claim remains while a pod uses it. Its directory goes with the trash."""
     volume = here.get("pvc", "data")["spec"]["volumeName"]
     folders = [os.path.join(here.data, "node%d" % number, "persistent", volume)
                for number in (1, 2)]
@@ -100,6 +126,10 @@ def goes_with_its_claim(here):
     here.k("exec", "reader", "--", "cat", "/data/page", expect="kept")
     here.k("delete", "pod", "reader", expect="deleted")
     here.until(lambda: not here.get("pvc") and not here.get("pv"), "claim and volume are gone")
+    if not any(map(os.path.exists, folders)):
+        raise SystemExit("the trash did not keep the folder of the volume")
+    here.k("delete", "trashedvolumes", "--all", WAIT, expect=volume)
+    here.until(lambda: not here.get("pv"), "the nodes have erased the volumes")
     if any(map(os.path.exists, folders)):
         raise SystemExit("the folder of the volume is still there")
 
@@ -119,4 +149,5 @@ def run(here):
     data_comes_back(here)
     says_why(here)
     a_set_keeps_its_data(here)
+    undelete_brings_the_data_back(here)
     goes_with_its_claim(here)

@@ -309,11 +309,16 @@ def check_apply_to_source(source, mirror):
     expect(state() == good, state())
     for name in ("changed", "deleted"):
         release(name, "fixed")  # The fields are back with their manager, so this is no conflict.
+    account = "/api/v1/namespaces/store/serviceaccounts/default"
+    mirror.wait("the default account exists", account)
+    admin.ask("PATCH", account, {"imagePullSecrets": [{"name": "registry"}]})
+    mirror.wait("the mirror has the pull secret", account, lambda one: "imagePullSecrets" in one)
     before, good = catch_up(source, mirror), state()
     admin.ask("DELETE", "/api/v1/namespaces/store")
     wait_for("the namespace is gone", lambda: not mirror.find("/api/v1/namespaces/store"))
     roll_back("ann")
     wait_for("the namespace is restored", lambda: state() == good)
+    expect(admin.get(account).get("imagePullSecrets") == [{"name": "registry"}], "the pull secret")
 
 
 def apply_saved_plan(source, mirror, plan):

@@ -186,7 +186,7 @@ void rollback_rig_settle(void)
         &account_secret_reactor, &deployment_reactor, &garbage_reactor, &job_reactor,
         &namespace_content_reactor, &replicaset_reactor, &scheduler_reactor,
         &service_account_reactor, &statefulset_reactor, &volume_claims_reactor,
-        &volume_ephemeral_reactor, &volume_phase_reactor};
+        &volume_ephemeral_reactor, &volume_phase_reactor, &volume_trash_reactor};
     AUTO(crew_destroy) struct crew *crew = NULL;
     uint64_t now_ms = env_wall_ms(rollback_rig.api.world.env);
 

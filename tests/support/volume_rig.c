@@ -47,7 +47,7 @@ static void put_class(
 void volume_rig_init(struct crew_rig *rig)
 {
     static const struct reactor *const reactors[] = {
-        &scheduler_reactor, &volume_claims_reactor, &volume_phase_reactor};
+        &scheduler_reactor, &volume_claims_reactor, &volume_phase_reactor, &volume_trash_reactor};
 
     crew_rig_lead(rig, reactors, sizeof reactors / sizeof reactors[0]);
     put_node(rig, "n1");

@@ -53,7 +53,7 @@ MAY_INCLUDE = {
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",
                 "controllers/pod_facts", "controllers/reaction", "controllers/seeded_random",
                 "controllers/scheduler/node_match", "controllers/scheduler/taint",
-                "controllers/volume/volume_claim"],
+                "controllers/volume/volume_claim", "controllers/volume/volume_trash"],
     "server": ["base", "schema", "cel", "security", "log", "state", "writer", "api", "controllers",
                "history"],
     "cli": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",

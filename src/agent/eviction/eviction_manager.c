@@ -30,6 +30,7 @@ struct eviction_manager {
     uint64_t leaving_ms;     /* When the wait for evicted pods to stop began, or 0. */
     enum pressure_kind kind; /* The resource being measured. */
     bool has_pruned;         /* Images were pruned since disk pressure began. */
+    bool is_emptying_trash;
 };
 
 /* -- Events ------------------------------------------------------------------------------------ */
@@ -107,6 +108,18 @@ static void prune_images(struct eviction_manager *eviction_manager)
     eviction_manager->prune_again_ms =
         now_ms + (eviction_manager->free_target != 0 ? PRUNE_SOON_MS : PRUNE_MS);
     runtime->ops->images_prune(runtime, eviction_manager->free_target, on_pruned, eviction_manager);
+}
+
+/* Unused images go first, because they can be pulled again. */
+static void empty_trash(struct eviction_manager *eviction_manager)
+{
+    const struct eviction_manager_options *options = &eviction_manager->options;
+
+    eviction_manager->is_emptying_trash =
+        options->on_disk_measured != NULL &&
+        options->on_disk_measured(
+            options->data, eviction_manager->has_pruned &&
+                               options->pressure->needs[PRESSURE_DISK] != PRESSURE_NEEDS_NOTHING);
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
@@ -217,7 +230,8 @@ static enum pressure_kind find_need(const struct eviction_manager *eviction_mana
     for (unsigned need = PRESSURE_NEEDS_HARD_EVICTION; need != PRESSURE_NEEDS_NOTHING; need--) {
         for (unsigned i = 0; i < PRESSURE_KINDS; i++) {
             if (eviction_manager->options.pressure->needs[i] == need &&
-                (i != PRESSURE_DISK || eviction_manager->has_pruned)) {
+                (i != PRESSURE_DISK ||
+                    (eviction_manager->has_pruned && !eviction_manager->is_emptying_trash))) {
                 return i;
             }
         }
@@ -264,6 +278,7 @@ static void on_check_due(void *data)
     }
     eviction_manager->has_pruned = eviction_manager->has_pruned && before.is_short[PRESSURE_DISK];
     prune_images(eviction_manager);
+    empty_trash(eviction_manager);
     relieve(eviction_manager);
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The node-pressure eviction manager: keeps a node from running out of memory, disk space and PIDs.
- * It checks every two seconds, removes unused images first, and then evicts pods one at a time
- * until the pressure is gone.
+ * It checks every two seconds, removes unused images and trashed volumes first, and then evicts
+ * pods one at a time until the pressure is gone.
  *
  *   normal ──▶ pressure ──▶ remove images (disk) ──▶ rank pods ──▶ evict one ──▶ gone ─┐
  *     ▲                                                 ▲                              │
@@ -34,6 +34,8 @@ struct eviction_manager_options {
     /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void (*on_pressure_changed)(void *data);
+    /* Empties the volume trash; returns whether evictions should wait for that. May be NULL. */
+    bool (*on_disk_measured)(void *data, bool has_pressure);
     void *data;
 };
 

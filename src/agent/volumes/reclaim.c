@@ -26,6 +26,8 @@ struct reclaim {
     const char *names[RECLAIM_DIRECTORIES_MAX];
     bool is_unreported[RECLAIM_DIRECTORIES_MAX]; /* Removed, but the API does not know yet. */
     size_t count, next;
+    bool is_busy;
+    char last[NAME_MAX_SIZE]; /* Where a round that reached its limit ended; else empty. */
     struct env_job job;
     struct error error; /* The job's result. */
 };
@@ -137,6 +139,7 @@ static void check_next(struct reclaim *reclaim)
             return;
         }
     }
+    reclaim->is_busy = false;
     env_timer_start(reclaim->timer, ROUND_MS, 0);
 }
 
@@ -154,7 +157,11 @@ static void add_name(struct reclaim *reclaim, const char *name, bool is_unreport
 
 static void on_listed(void *data, const char *name)
 {
-    add_name(data, name, false);
+    struct reclaim *reclaim = data;
+
+    if (strcmp(name, reclaim->last) > 0) {
+        add_name(reclaim, name, false);
+    }
 }
 
 /* Drop the last round's names, except for unreported removals, whose directories can no longer be
@@ -179,9 +186,12 @@ static void on_time(void *data)
     struct reclaim *reclaim = data;
 
     reclaim->next = 0;
+    reclaim->is_busy = true;
     keep_unreported(reclaim);
     /* The directory does not exist until the first volume is created. */
     (void)!env_dir_list(reclaim->env, reclaim->dir, on_listed, reclaim);
+    (void)snprintf(reclaim->last, sizeof reclaim->last, "%s",
+        reclaim->count == RECLAIM_DIRECTORIES_MAX ? reclaim->names[reclaim->count - 1] : "");
     check_next(reclaim);
 }
 
@@ -224,5 +234,17 @@ void reclaim_destroy(struct reclaim **pointer)
         api_client_cancel(reclaim->client, &reclaim->request);
         arena_deinit(&reclaim->arena);
         free(reclaim);
+    }
+}
+
+bool reclaim_is_idle(const struct reclaim *reclaim)
+{
+    return !reclaim->is_busy;
+}
+
+void reclaim_start_round(struct reclaim *reclaim)
+{
+    if (!reclaim->is_busy) {
+        env_timer_start(reclaim->timer, 0, 0);
     }
 }

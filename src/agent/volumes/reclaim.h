@@ -3,8 +3,8 @@
  * Deletes the directories of released local PersistentVolumes, and reports it in their status.
  *
  * A directory is deleted only if its PersistentVolume exists, is Released and has the reclaim
- * policy Delete. The directory of an unknown volume is kept, because restoring a backup may bring
- * the volume back. A failed report is retried in each round, but not after a restart.
+ * policy Delete. The directory of an unknown volume is kept, because it may be in the trash,
+ * or return with a backup. A failed report is retried in each round, but not after a restart.
  *
  * Owner    reclaim_create(); destroyed before the client.
  * Thread   loop thread; files are removed on a worker.
@@ -25,6 +25,12 @@ MUST_USE enum err reclaim_create(
 
 /* Frees `*reclaim` and sets it to NULL. It may already be NULL. */
 void reclaim_destroy(struct reclaim **reclaim);
+
+/* Whether no round is in progress. */
+bool reclaim_is_idle(const struct reclaim *reclaim);
+
+/* Start the next round now, unless one is in progress. */
+void reclaim_start_round(struct reclaim *reclaim);
 
 /* Whether this PersistentVolume's directory should be deleted. */
 bool reclaim_is_due(const struct doc *volume);

@@ -5,6 +5,7 @@
 #include "api/identity/exchange_account.h"
 #include "base/uuid.h"
 #include "history/rollback/doc_path.h"
+#include "history/rollback/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -78,6 +79,9 @@ static enum err recreate(
         past.created = GET_TEXT(&step->wanted, Object.metadata.creationTimestamp);
     }
     err = writing_create_again(writing, step->kind, &past, &exchange->doc);
+    if (err == ERR_OK && step->trash != NULL) {
+        return rollback_trash_restore(writing, step->trash);
+    }
     return err == ERR_OK && step->volume != NULL ? reserve_volume(writing, step) : err;
 }
 

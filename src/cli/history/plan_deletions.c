@@ -2,6 +2,7 @@
 #include "cli/history/plan_deletions.h"
 
 #include "base/text.h"
+#include "cli/history/plan_print.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -44,6 +45,7 @@ static bool has_item(
 
 struct counts {
     long long objects, pods;
+    bool has_operator;
 };
 
 static struct counts count_deletions(const struct doc *plan)
@@ -64,6 +66,7 @@ static struct counts count_deletions(const struct doc *plan)
         struct bytes effect = tree_text(consequence, "effect");
         bool is_claim = kind != NULL && kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM;
 
+        counts.has_operator |= text_is(effect, "unknown");
         counts.pods += text_is(effect, "deletePods") ? tree_int(consequence, "pods") : 0;
         /* An incomplete prediction also lists the claims that might lose their data. */
         if (text_is(effect, "delete") ||
@@ -86,7 +89,7 @@ struct bytes plan_deletions_summary(const struct doc *plan, struct arena *arena)
     const struct counts counts = count_deletions(plan);
     const long long restarts = (long long)tree_int(plan, "restarts");
     const bool is_partial = tree_is_true(plan, "incomplete") || tree_int(plan, "omitted") > 0 ||
-                            tree_int(plan, "refused") > 0;
+                            tree_int(plan, "refused") > 0 || counts.has_operator;
     const char *lead = is_partial ? "at least " : "";
     struct bytes text = bytes_of_string("");
 
@@ -171,7 +174,7 @@ static void add_name(struct names *names, const struct doc *item)
 
     if (++names->count <= NAMED_MAX) {
         names->text = text_format(names->arena, "%.*s%s%.*s/%.*s%s%.*s", TEXT_OF(names->text),
-            names->count > 1 ? ", " : "", TEXT_OF(tree_text(item, "kind")),
+            names->count > 1 ? ", " : "", TEXT_OF(plan_print_type(item, names->arena)),
             TEXT_OF(tree_text(item, "name")), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
     }
 }

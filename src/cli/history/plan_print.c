@@ -10,7 +10,9 @@
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
 #include "history/diff/diff.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/object_doc.h"
 
 struct row {
     struct bytes label, name, text;
@@ -25,9 +27,10 @@ static struct bytes name_of(const struct plan_print *print, const struct doc *ch
     if (tree_text(change, "name").size == 0) {
         return bytes_of_string("(hidden)");
     }
-    return text_format(print->arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(change, "kind")),
-        TEXT_OF(tree_text(change, "name")), has_namespace ? " -n " : "",
-        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
+    return text_format(print->arena, "%.*s/%.*s%s%.*s",
+        TEXT_OF(plan_print_type(change, print->arena)), TEXT_OF(tree_text(change, "name")),
+        has_namespace ? " -n " : "", has_namespace ? (int)namespace.size : 0,
+        (const char *)namespace.base);
 }
 
 /* One line for each changed field. */
@@ -59,7 +62,9 @@ static struct bytes describe_change(const struct plan_print *print, const struct
         summary.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
 
     if (text_is(tree_text(change, "action"), "delete")) {
-        return bytes_of_string(print->is_forward ? "" : "created since");
+        return print->is_forward ? why
+                                 : text_format(print->arena, "created since%s%.*s",
+                                       why.size > 0 ? "; " : "", TEXT_OF(why));
     }
     if (text.size == 0 && text_is(tree_text(change, "action"), "change")) {
         text = bytes_of_string("only the field managers");
@@ -81,7 +86,7 @@ static struct row row_of_consequence(const struct plan_print *print, const struc
     } effects[] = {{"deleteData", "DESTROY", NULL}, {"reuseVolume", "REUSE", NULL},
         {"restartPods", "restart", "restarted"}, {"deletePods", "stop", "deleted"},
         {"runJob", "run", NULL}, {"unschedulablePods", "PENDING", "would not fit: "},
-        {"refusedPods", "REFUSED", NULL}};
+        {"refusedPods", "REFUSED", NULL}, {"warning", "WARNING", NULL}};
     long long pods = (long long)tree_int(consequence, "pods");
     struct row row = {.label = tree_text(consequence, "effect"),
         .name = name_of(print, consequence),
@@ -186,4 +191,16 @@ void plan_print_json(const struct doc *answer)
         shown_text_print(stdout, buffer_bytes(&json), false);
         printf("\n");
     }
+}
+
+struct bytes plan_print_type(const struct doc *item, struct arena *arena)
+{
+    const struct object_key key = {.group = tree_text(item, "group"),
+        .resource = tree_text(item, "resource"),
+        .name = tree_text(item, "name")};
+    struct bytes type = tree_text(item, "kind");
+
+    return key.group.size > 0 && object_doc_kind(&key) == NULL && schema_kind_named(type) != NULL
+               ? text_format(arena, "%.*s.%.*s", TEXT_OF(type), TEXT_OF(key.group))
+               : type;
 }

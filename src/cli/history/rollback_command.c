@@ -400,7 +400,7 @@ static void print_manifests(struct rollback *rollback, const struct doc *answer)
     FOR_EACH (one, tree_at(answer, "consequences")) {
         shown_text_print(stderr,
             text_format(&rollback->arena, "Consequence: %.*s %.*s/%.*s %.*s",
-                TEXT_OF(tree_text(one, "effect")), TEXT_OF(tree_text(one, "kind")),
+                TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, &rollback->arena)),
                 TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why"))),
             false);
         fprintf(stderr, "\n");

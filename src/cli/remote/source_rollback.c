@@ -9,6 +9,7 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "cli/access/admin_api.h"
+#include "cli/history/plan_print.h"
 #include "cli/output/shown_print.h"
 #include "cli/remote/remote.h"
 #include "history/rollback/doc_path.h"
@@ -45,9 +46,9 @@ static void print_line(FILE *file, const char *lead, const struct doc *change, s
     struct bytes namespace = tree_text(change, "namespace");
 
     shown_text_print(file,
-        text_format(&arena, "%s%.*s/%.*s%s%.*s: %.*s", lead, TEXT_OF(tree_text(change, "kind")),
-            TEXT_OF(tree_text(change, "name")), namespace.size > 0 ? " -n " : "",
-            TEXT_OF(namespace), TEXT_OF(text)),
+        text_format(&arena, "%s%.*s/%.*s%s%.*s: %.*s", lead,
+            TEXT_OF(plan_print_type(change, &arena)), TEXT_OF(tree_text(change, "name")),
+            namespace.size > 0 ? " -n " : "", TEXT_OF(namespace), TEXT_OF(text)),
         false);
     (void)fputs("\n", file);
     (void)fflush(file);
@@ -328,6 +329,21 @@ static bool is_automatic(struct object_key key)
            (text_is(key.resource, "configmaps") && text_is(key.name, "kube-root-ca.crt"));
 }
 
+/* Add the former content, such as imagePullSecrets, to an account that Kubernetes has recreated. */
+static enum err merge_manifest(struct source *source, const struct doc *change)
+{
+    const struct api_ask ask = {.method = "PATCH",
+        .content_type = API_CLIENT_MERGE_PATCH,
+        .body = tree_at(change, "source.manifest")};
+    struct doc response = doc_null();
+    enum err err = request_for(source, ask, change, &response);
+
+    if (err == ERR_OK) {
+        restore_managers(source, change, response);
+    }
+    return err;
+}
+
 static enum err create(struct source *source, const struct doc *change, const char **out_outcome)
 {
     const struct api_ask ask = {.method = "POST", .body = tree_at(change, "source.manifest")};
@@ -342,6 +358,10 @@ static enum err create(struct source *source, const struct doc *change, const ch
     }
     if (source->has_new_parent && err == ERR_INVALID && is_automatic(key) &&
         request_for(source, (struct api_ask){.method = "GET"}, change, &response) == ERR_OK) {
+        if (text_is(key.resource, "serviceaccounts")) {
+            *out_outcome = "updated";
+            return merge_manifest(source, change);
+        }
         *out_outcome = "left as Kubernetes has recreated it";
         return ERR_OK;
     }

@@ -200,6 +200,7 @@ static void report_own(struct findings *findings, const struct object *object)
             "the service account signing key was rotated: kube-apiserver accepts only tokens that "
             "sa.key has signed");
     } else if (text_is(key.resource, "rollbackdeadlines") ||
+               text_is(key.resource, "trashedvolumes") ||
                text_is(key.resource, "admissionsuspensions")) {
         findings_add(findings, FINDING_DIFFERENCE, "%s has no further effect",
             findings_name(findings, object));

@@ -99,7 +99,7 @@ static enum err add_record(void *data, const struct state_record *record, struct
 static enum err read_running(struct migration *migration, struct view **out_view)
 {
     static const char *const own[] = {"admissionsuspensions", "clusterconfigs", "revocations",
-        "rollbackdeadlines", JOIN_RECORD_SERVERS, "signingkeys"};
+        "rollbackdeadlines", JOIN_RECORD_SERVERS, "signingkeys", "trashedvolumes"};
     AUTO(console_close) struct console console = {0};
     const struct arguments arguments = {.data = migration_get(migration, "dataDir")};
     enum err err = cluster_copy_read(&migration->copy, NULL, &migration->error);

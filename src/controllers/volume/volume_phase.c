@@ -4,7 +4,8 @@
  * when its claim is gone.
  *
  * A directory on a node is removed by that node, which reports this in the volume's status. The
- * volume is deleted after that, or without waiting if the node itself is gone.
+ * volume is deleted after that, or without waiting if the node itself is gone. A volume with a
+ * trash retention goes to the trash instead (volume_trash.h).
  */
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
@@ -13,10 +14,12 @@
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/volume/volume_binding.h"
+#include "controllers/volume/volume_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 #include "writer/admission/admission_volume.h"
+#include "writer/admission/trash_retention.h"
 
 enum { RETRY_MS = 10000 };
 
@@ -25,6 +28,7 @@ struct pass {
     struct reaction *reaction;
     struct tree tree;
     struct doc volume;
+    bool is_ephemeral; /* Its claim is that of a generic ephemeral volume. */
 };
 
 /* -- Change handlers --------------------------------------------------------------------------- */
@@ -66,6 +70,30 @@ static bool is_claimed(const struct pass *pass)
     return false;
 }
 
+/* A pod also owns a StatefulSet's claim during a scale-down, so its spec decides. */
+static enum err find_ephemeral(struct pass *pass, const struct volume_claim *claim)
+{
+    struct object_key key =
+        lookup_key_in(KIND_PERSISTENT_VOLUME_CLAIM, claim->namespace, claim->name);
+    const struct object *object = view_get(pass->input->view, &key);
+    struct object_owner owner;
+    struct doc pod = doc_null();
+    enum err err;
+
+    if (!object_peek_controller(object, &owner) || !text_is(owner.kind, "Pod")) {
+        return ERR_OK;
+    }
+    key = lookup_key_in(KIND_POD, claim->namespace, owner.name);
+    err = lookup_object(pass->input, &key, &pod, &object);
+    FOR_EACH (volume, GET(&pod, Pod.spec.volumes)) {
+        pass->is_ephemeral |= HAS(volume, Volume.ephemeral) &&
+                              bytes_are_equal(claim->name,
+                                  text_format(pass->input->arena, "%.*s-%.*s", TEXT_OF(owner.name),
+                                      TEXT_OF(GET_TEXT(volume, Volume.name))));
+    }
+    return err;
+}
+
 /* Derive the phase from the volume's claim: Available, Bound, or Released if the claim is gone. */
 static enum err find_phase(struct pass *pass, const char **out_phase)
 {
@@ -91,6 +119,7 @@ static enum err find_phase(struct pass *pass, const char **out_phase)
         *out_phase = "Released";
     } else if (claim.phase == VOLUME_CLAIM_BOUND) {
         *out_phase = "Bound";
+        return find_ephemeral(pass, &claim);
     }
     return ERR_OK;
 }
@@ -123,6 +152,21 @@ static bool is_removed(const struct pass *pass)
            TEXT_IS(&pass->volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete") &&
            (TEXT_IS(&pass->volume, PersistentVolume.status.reason, VOLUME_BINDING_REMOVED) ||
                view_get(pass->input->view, &key) == NULL);
+}
+
+/* The time that the volume would spend in the trash. It is 0 for one that is already Released,
+ * because the node may be erasing it. */
+static enum err find_retention(const struct pass *pass, int64_t *out_seconds)
+{
+    const struct doc *volume = &pass->volume;
+
+    *out_seconds = 0;
+    if (local_node_of(volume).size == 0 || is_removed(pass) ||
+        !TEXT_IS(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete") ||
+        TEXT_IS(volume, PersistentVolume.status.phase, "Released")) {
+        return ERR_OK;
+    }
+    return trash_retention_of(pass->input->view, volume, pass->input->arena, out_seconds);
 }
 
 /* Whether a volume or a claim names the VolumeAttributesClass. */
@@ -168,6 +212,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     const struct object *object;
     const char *phase = NULL;
+    int64_t retention_s = 0;
     struct doc doc;
     enum err err = lookup_reconciled(input, &key, &pass.volume, &object);
 
@@ -179,8 +224,15 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return sync_class(&pass, key.name);
     }
     err = find_phase(&pass, &phase);
+    if (err == ERR_OK) {
+        err = find_retention(&pass, &retention_s);
+    }
     if (err != ERR_OK) {
         return err;
+    }
+    if (text_is(bytes_of_string(phase), "Released") && retention_s > 0) {
+        return volume_trash_add(
+            input, out_reaction, &pass.volume, local_node_of(&pass.volume), retention_s);
     }
     if (text_is(bytes_of_string(phase), "Released") && is_removed(&pass) &&
         !HAS(&pass.volume, PersistentVolume.metadata.deletionTimestamp)) {
@@ -192,6 +244,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     doc = tree_shallow(&pass.tree, &pass.volume);
     SET_STATUS(&pass.tree, &doc, PersistentVolumeStatus.phase, doc_text(phase));
+    if (pass.is_ephemeral && retention_s > 0) { /* No undelete brings such a claim back. */
+        volume_trash_exempt(&pass.tree, &doc);
+    }
     if (HAS(&pass.volume, PersistentVolume.metadata.deletionTimestamp) &&
         !text_is(bytes_of_string(phase), "Bound")) {
         object_edit_remove_finalizer(&pass.tree, &doc, ADMISSION_VOLUME_FINALIZER);
@@ -202,7 +257,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_phase_reactor = {.name = "persistent-volume-controller",
-    .version = 2,
+    .version = 3,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -31,6 +31,18 @@ static struct bytes label_arguments(
     return text;
 }
 
+/* kubectl identifies a taint by its key and effect. */
+static const struct doc *find_taint(const struct doc *taints, const struct doc *wanted)
+{
+    FOR_EACH (taint, taints) {
+        if (bytes_are_equal(GET_TEXT(taint, Taint.key), GET_TEXT(wanted, Taint.key)) &&
+            bytes_are_equal(GET_TEXT(taint, Taint.effect), GET_TEXT(wanted, Taint.effect))) {
+            return taint;
+        }
+    }
+    return NULL;
+}
+
 /* The arguments of `kubectl taint` that add or remove the taints which `others` lacks. */
 static struct bytes taint_arguments(
     const struct doc *taints, const struct doc *others, bool removes, struct arena *arena)
@@ -40,8 +52,9 @@ static struct bytes taint_arguments(
     FOR_EACH (taint, taints) {
         struct bytes value = GET_TEXT(taint, Taint.value);
         bool has_value = !removes && value.size > 0;
+        const struct doc *other = find_taint(others, taint);
 
-        if (!tree_has(others, taint)) {
+        if (other == NULL || (!removes && !bytes_are_equal(value, GET_TEXT(other, Taint.value)))) {
             text = text_format(arena, "%.*s %.*s%s%.*s:%.*s%s", TEXT_OF(text),
                 TEXT_OF(GET_TEXT(taint, Taint.key)), has_value ? "=" : "",
                 TEXT_OF(has_value ? value : bytes_of_string("")),
@@ -58,14 +71,15 @@ static struct bytes node_command(
     struct doc old = incidents_doc(from, arena), new = incidents_doc(to, arena);
     const struct doc *had = GET(&old, Node.spec.taints), *has = GET(&new, Node.spec.taints);
     struct bytes words = taint_arguments(had, has, true, arena);
+    struct bytes added = taint_arguments(has, had, false, arena);
 
     if (GET_BOOL(&old, Node.spec.unschedulable) != GET_BOOL(&new, Node.spec.unschedulable)) {
         return text_format(arena, "kubectl %scordon %.*s",
             GET_BOOL(&new, Node.spec.unschedulable) ? "" : "un", TEXT_OF(name));
     }
-    words = words.size > 0 ? words : taint_arguments(has, had, false, arena);
-    if (words.size > 0) {
-        return text_format(arena, "kubectl taint node %.*s%.*s", TEXT_OF(name), TEXT_OF(words));
+    if (words.size > 0 || added.size > 0) {
+        return text_format(arena, "kubectl taint node %.*s%s%.*s%.*s", TEXT_OF(name),
+            added.size > 0 ? " --overwrite" : "", TEXT_OF(added), TEXT_OF(words));
     }
     words =
         label_arguments(GET(&old, Node.metadata.labels), GET(&new, Node.metadata.labels), arena);

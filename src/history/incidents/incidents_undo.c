@@ -414,7 +414,8 @@ static const char *find_warning(const struct undo *undo)
     }
     if (cause->is_deletion && (kind == KIND_PERSISTENT_VOLUME_CLAIM ||
                                   kind == KIND_PERSISTENT_VOLUME || kind == KIND_NAMESPACE)) {
-        return "a rollback does not restore the data of deleted volumes";
+        return "a rollback does not restore the data of deleted volumes, unless they are still in "
+               "the trash";
     }
     if (kind == KIND_JOB && !cause->is_deletion) {
         return "an undo does not restore data that the Job has already changed";

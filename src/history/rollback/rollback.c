@@ -50,7 +50,7 @@ static enum err refuse(
 static enum err refuse_terminating(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    return refuse(planner, subject, bytes_of_string("is being deleted: try again when it is gone"));
+    return refuse(planner, subject, rollback_claim_advice(planner, subject));
 }
 
 /* Leave the object unchanged, and report the reason unless `why` is empty. */
@@ -475,7 +475,11 @@ static enum err choose_step(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct object_owner owner;
+    struct rollback_step rescue;
 
+    if (rollback_claim_rescue(planner, subject, &rescue)) {
+        return add_step(planner, subject, rescue);
+    }
     if (planner->options->is_exact) {
         return choose_exact_step(planner, subject);
     }

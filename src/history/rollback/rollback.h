@@ -91,6 +91,7 @@ struct rollback_step {
     const struct object *then;   /* NULL: it did not exist. */
     const struct object *now;    /* NULL: it does not exist. */
     const struct object *volume; /* The PersistentVolume to reserve for a recreated claim. */
+    const struct object *trash;  /* The TrashedVolume that a recreated claim gets back. */
     /* Why `volume` may hold another claim's data; empty if it is safe. */
     struct bytes volume_risk;
     struct doc old;      /* The document of `now`, or null. */
@@ -108,6 +109,8 @@ enum rollback_effect {
     ROLLBACK_RUNS_JOB,      /* A Job starts or resumes. */
     ROLLBACK_COLLECTS,      /* A controller deletes the object. */
     ROLLBACK_KEEPS,         /* The object differs from the target state and is left as it is. */
+    ROLLBACK_HAS_OPERATOR,  /* What its operator does is not simulated. */
+    ROLLBACK_WARNS,         /* The restored object will cause trouble. */
     ROLLBACK_LACKS_NODES,   /* New pods of a workload fit on no node. */
     ROLLBACK_REFUSES_PODS   /* A quota or admission refuses new pods of a workload. */
 };

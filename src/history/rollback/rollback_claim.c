@@ -7,6 +7,7 @@
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "history/rollback/doc_path.h"
+#include "history/rollback/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -128,6 +129,8 @@ struct bytes rollback_claim_lost_volume(
     struct bytes old = GET_TEXT(&subject->was, PersistentVolumeClaim.spec.volumeName);
     struct bytes current = GET_TEXT(&subject->is, PersistentVolumeClaim.spec.volumeName);
     struct object_owner owner;
+    struct rollback_trash trash;
+    struct bytes advice = bytes_of_string("");
 
     /* Do not warn about a claim owned by a pod: it is ephemeral, or a scale-down was about to
      * delete it. */
@@ -136,9 +139,18 @@ struct bytes rollback_claim_lost_volume(
         (object_peek_controller(subject->then, &owner) && text_is(owner.kind, "Pod"))) {
         return bytes_of(NULL, 0);
     }
+    trash = rollback_trash_find(planner->tree, planner->source, &subject->was, old);
+    if (trash.object != NULL && trash.obstacle != NULL) {
+        advice = text_format(planner->tree->arena, "; the volume %s", trash.obstacle);
+    } else if (trash.object != NULL) {
+        advice = text_format(planner->tree->arena,
+            "; it is in %.*s: stop the claim's workload, delete the claim, and undelete it with "
+            "--to %llu",
+            TEXT_OF(trash.place), (unsigned long long)view_stat(planner->source->then)->revision);
+    }
     return text_format(planner->tree->arena,
-        "had volume %.*s and now has %s%.*s: its data is not restored", TEXT_OF(old),
-        current.size == 0 ? "none" : "", TEXT_OF(current));
+        "had volume %.*s and now has %s%.*s: its data is not restored%.*s", TEXT_OF(old),
+        current.size == 0 ? "none" : "", TEXT_OF(current), TEXT_OF(advice));
 }
 
 /* -- Deleted claims ---------------------------------------------------------------------------- */
@@ -220,7 +232,16 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     const struct object *object = read_volume(tree, planner->source->now, name, &volume);
     const struct object *old = read_volume(tree, planner->source->then, name, &old_volume);
     bool is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
+    const struct rollback_trash trash =
+        rollback_trash_find(tree, planner->source, &subject->was, name);
 
+    if (trash.object != NULL && trash.obstacle == NULL) {
+        doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
+        step->trash = trash.object;
+        step->why =
+            text_format(tree->arena, "with its data, which is in %.*s", TEXT_OF(trash.place));
+        return;
+    }
     if (object != NULL && is_own && !is_being_reclaimed(&volume) &&
         (is_bound_to(&volume, uid) || is_available_to(&volume, &subject->key))) {
         doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
@@ -231,7 +252,7 @@ void rollback_claim_undelete(struct rollback_planner *planner,
         }
         return;
     }
-    if (object == NULL && named.size == 0) {
+    if (object == NULL && trash.object == NULL && named.size == 0) {
         return;
     }
     if (!is_own && doc_path_get(&subject->was, BOUND_BY_CONTROLLER) == NULL) {
@@ -239,12 +260,13 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     }
     copy_binding(tree, NULL, &step->wanted);
     /* Provisioned volumes are named after the claim's UID, so the claim needs a new UID if the old
-     * volume still exists. */
-    step->keeps_uid = object == NULL;
+     * volume or its directory still exists. */
+    step->keeps_uid = object == NULL && trash.object == NULL;
     if (!planner->source->is_fork) {
         step->why = text_format(tree->arena,
             "volume %.*s %s: the claim comes back without its data", TEXT_OF(name),
-            object == NULL                ? "no longer exists"
+            trash.object != NULL          ? trash.obstacle
+            : object == NULL              ? "no longer exists"
             : is_being_reclaimed(&volume) ? "is being deleted"
                                           : "was taken by another claim");
     }

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -32,28 +33,13 @@ const char *rollback_effect_name(enum rollback_effect effect)
         [ROLLBACK_RUNS_JOB] = "runJob",
         [ROLLBACK_COLLECTS] = "delete",
         [ROLLBACK_KEEPS] = "keep",
+        [ROLLBACK_HAS_OPERATOR] = "unknown",
+        [ROLLBACK_WARNS] = "warning",
         [ROLLBACK_LACKS_NODES] = "unschedulablePods",
         [ROLLBACK_REFUSES_PODS] = "refusedPods",
     };
 
     return names[effect];
-}
-
-enum err rollback_consequences_add(
-    struct rollback *plan, const struct object *object, struct rollback_consequence consequence)
-{
-    struct bytes key = object_key_encoded(object);
-
-    key.base = arena_copy(plan->tree.arena, key);
-    if (key.base == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    if (object_key_decode(key, &consequence.key) != ERR_OK) {
-        return ERR_CORRUPT;
-    }
-    consequence.kind =
-        consequence.kind != NULL ? consequence.kind : object_doc_kind(&consequence.key);
-    return rollback_add_consequence(plan, &consequence);
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
@@ -170,6 +156,14 @@ static bool is_collected(const struct rollback_outcome *outcome, const struct ob
            rollback_is_deleted_in(outcome->settled, planned);
 }
 
+/* The consequence for its claim already describes a volume that goes to the trash. */
+static bool is_trashed(const struct rollback_outcome *outcome, struct bytes volume)
+{
+    const struct object_key key = lookup_cluster_key(KIND_TRASHED_VOLUME, volume);
+
+    return view_get(outcome->settled, &key) != NULL;
+}
+
 static enum err examine(struct search *search, const struct object *object)
 {
     const struct rollback_outcome *outcome = search->outcome;
@@ -179,7 +173,8 @@ static enum err examine(struct search *search, const struct object *object)
     const struct object *after = rollback_version_in(outcome->settled, object);
     struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS, .kind = kind};
 
-    if (kind == NULL || kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+    if (kind == NULL || kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM ||
+        (kind->builtin == KIND_PERSISTENT_VOLUME && is_trashed(outcome, key.name))) {
         return ERR_OK;
     }
     if (kind->builtin == KIND_POD && (before != NULL || after != NULL)) {
@@ -214,5 +209,14 @@ enum err rollback_consequences_find(
         err = add_workloads(&search);
     }
     map_deinit(&search.workloads);
-    return err;
+    if (err == ERR_OK) {
+        err = rollback_consequences_of_operators(plan, outcome);
+    }
+    /* `reckon apply` and a fork's plan do not go back in time. */
+    if (err != ERR_OK || plan->fork_changes != NULL ||
+        view_stat(then)->revision >= view_stat(outcome->before)->revision) {
+        return err;
+    }
+    err = rollback_consequences_of_rollouts(plan, then, outcome);
+    return err == ERR_OK ? rollback_consequences_of_helm(plan) : err;
 }

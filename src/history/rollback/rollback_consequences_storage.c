@@ -41,6 +41,9 @@ static const struct object *volume_of(
 {
     const struct object *volume = named_volume(outcome->before, claim);
 
+    if (volume == NULL) { /* The plan may take it from the trash. */
+        volume = named_volume(outcome->planned, claim);
+    }
     if (volume == NULL || rollback_claim_holds(claim, volume) ||
         rollback_claim_holds(claim, rollback_version_in(outcome->planned, volume)) ||
         rollback_claim_holds(
@@ -115,22 +118,39 @@ static bool is_ephemeral(const struct search *search, const struct object *claim
     return is_found;
 }
 
+/* The loss still needs a confirmation, because disk pressure can empty the trash at any time. */
+static struct bytes describe_loss(const struct search *search, struct bytes volume)
+{
+    const struct object_key key = lookup_cluster_key(KIND_TRASHED_VOLUME, volume);
+    const struct object *trashed = view_get(search->outcome->settled, &key);
+    char retention[TEXT_DURATION_SIZE] = "";
+
+    if (trashed != NULL) {
+        text_write_duration(
+            (uint64_t)object_peek_int(trashed, "status", "remainingSeconds") * 1000, retention);
+    }
+    return text_format(search->tree->arena, "volume %.*s is deleted with its data%s%s",
+        TEXT_OF(volume), trashed != NULL ? ", which stays in the trash for up to " : "", retention);
+}
+
 static enum err add_deleted(const struct search *search, const struct object *claim)
 {
     const struct object *volume = volume_of(search->outcome, claim);
     struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS,
-        .volume = volume == NULL ? bytes_of(NULL, 0) : lookup_key(volume).name};
+        .volume = volume == NULL
+                      ? bytes_of(NULL, 0)
+                      : text_format(search->tree->arena, "%.*s", TEXT_OF(lookup_key(volume).name))};
 
     if (is_ephemeral(search, claim)) {
         consequence.why = bytes_of_string("an ephemeral volume is deleted with its pod");
     } else if (is_deleted_with_claim(volume)) {
         consequence.effect = ROLLBACK_DELETES_DATA;
-        consequence.why = text_format(search->tree->arena, "volume %.*s is deleted with its data",
-            TEXT_OF(consequence.volume));
+        consequence.why = describe_loss(search, consequence.volume);
     } else if (volume != NULL) {
         consequence.why = text_format(
             search->tree->arena, "volume %.*s is retained", TEXT_OF(consequence.volume));
-        consequence.guard = volume; /* The volume's reclaim policy could still change. */
+        /* The volume's reclaim policy could still change. */
+        consequence.guard = rollback_version_in(search->outcome->before, volume);
     } else {
         consequence.why = bytes_of_string("it has no volume");
         consequence.guard =

@@ -147,6 +147,15 @@ struct bytes rollback_claim_lost_volume(
  * true if it cannot be decoded. */
 bool rollback_claim_holds(const struct object *claim, const struct object *volume);
 
+/* rollback_claim_rescue.c: cancel the deletion of a claim that a pod still holds. Returns whether
+ * the subject is such a claim, and `out_step` is set. */
+bool rollback_claim_rescue(struct rollback_planner *planner, const struct rollback_subject *subject,
+    struct rollback_step *out_step);
+
+/* rollback_claim_rescue.c: what to do about a terminating object, without losing data. */
+struct bytes rollback_claim_advice(
+    struct rollback_planner *planner, const struct rollback_subject *subject);
+
 /* rollback_replicas.c: an autoscaled workload keeps its replica count. */
 void rollback_replicas_keep(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *target, struct rollback_step *step);

@@ -4,6 +4,7 @@
 #include "base/doc_yaml.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "controllers/lookup.h"
 #include "history/diff/diff_patch.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_managers.h"
@@ -76,6 +77,10 @@ static struct doc manifest_of(struct tree *tree, const struct rollback_step *ste
     if (step->verb == ROLLBACK_UNDELETE && step->kind->builtin == KIND_JOB &&
         !GET_BOOL(wanted, Job.spec.manualSelector)) {
         drop_job_identity(tree, &manifest);
+    }
+    if (step->verb == ROLLBACK_UNDELETE && step->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+        /* With this annotation, Kubernetes declares the claim Lost instead of binding it. */
+        doc_path_set(tree, &manifest, "metadata annotations pv.kubernetes.io/bind-completed", NULL);
     }
     return manifest;
 }
@@ -211,7 +216,10 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
     }
     if (step->volume != NULL) {
         tree_set(tree, &request, "warning",
-            doc_text("it binds only after you remove spec.claimRef.uid from its PersistentVolume"));
+            tree_format(tree,
+                "it binds only after you remove spec.claimRef.uid from its PersistentVolume: "
+                "kubectl patch pv %.*s -p '{\"spec\":{\"claimRef\":{\"uid\":null}}}'",
+                TEXT_OF(lookup_key(step->volume).name)));
     }
     if (step->managers.type == DOC_ARRAY) {
         tree_set(tree, &request, "managers", step->managers);

@@ -10,6 +10,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
+#include "controllers/volume/volume_trash.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_simulation.h"
 #include "schema/builtin.h"
@@ -41,7 +42,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 static bool is_builtin_finalizer(struct bytes name)
 {
     return text_is(name, "foregroundDeletion") || text_is(name, "orphan") ||
-           text_begins(name, "kubernetes.io/") || text_begins(name, "batch.kubernetes.io/");
+           text_is(name, VOLUME_TRASH_FINALIZER) || text_begins(name, "kubernetes.io/") ||
+           text_begins(name, "batch.kubernetes.io/");
 }
 
 static enum err finish_deletion(

@@ -18,6 +18,7 @@
 #include "writer/admission/dynamic/admission_suspension.h"
 #include "writer/admission/policy/admission_policy.h"
 #include "writer/admission/service_alloc.h"
+#include "writer/admission/trash_retention.h"
 #include "writer/custom/crd_status.h"
 #include "writer/custom/custom_writing.h"
 #include "writer/device/device_admission.h"
@@ -311,6 +312,7 @@ static const struct rule {
     {KIND_RESOURCE_CLAIM_TEMPLATE, device_admission_check, device_admission_check, NULL, true},
     {KIND_RESOURCE_SLICE, device_admission_check, device_admission_check, NULL, true},
     {KIND_SERVICE, admit_service, admit_service, NULL, true},
+    {KIND_STORAGE_CLASS, trash_retention_admit, trash_retention_admit, NULL, false},
     {KIND_VALIDATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
     {KIND_VALIDATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
         admission_policy_check_binding, NULL, true},

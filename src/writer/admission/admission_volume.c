@@ -8,6 +8,7 @@
 #include "schema/storage/claim_source.h"
 #include "state/view_resource.h"
 #include "writer/admission/class/admission_class.h"
+#include "writer/admission/trash_retention.h"
 
 /* Add the finalizer unless the object has it. */
 static void add_finalizer(struct tree *tree, struct doc *object, const char *finalizer)
@@ -108,7 +109,8 @@ enum err admission_volume(const struct admission *admission)
 {
     add_finalizer(&admission->writing->tree, admission->object, ADMISSION_VOLUME_FINALIZER);
     set_transition_time(admission);
-    return admission->writing->tree.err;
+    return admission->writing->tree.err != ERR_OK ? admission->writing->tree.err
+                                                  : trash_retention_admit(admission);
 }
 
 enum err admission_volume_change(const struct admission *admission)
@@ -123,7 +125,8 @@ enum err admission_volume_change(const struct admission *admission)
             PersistentVolumeStatus.lastPhaseTransitionTime,
             *GET(admission->old, PersistentVolume.status.lastPhaseTransitionTime));
     }
-    return admission->writing->tree.err;
+    return admission->writing->tree.err != ERR_OK ? admission->writing->tree.err
+                                                  : trash_retention_admit(admission);
 }
 
 enum err admission_volume_class(const struct admission *admission)

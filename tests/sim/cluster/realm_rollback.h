@@ -28,6 +28,7 @@ struct realm_volume {
     char claim[REALM_ROLLBACK_NAME_MAX]; /* The last bound claim: "namespace/name". */
     uint64_t moved;                      /* Revision at which it got another claim; 0: never. */
     uint64_t erased;                     /* Revision from which a node may erase it; 0: never. */
+    bool is_released;                    /* A node was allowed to erase it. */
 };
 
 struct realm_rollback {

@@ -63,14 +63,16 @@ static void observe_volume(
         data->moved = data->claim[0] == '\0' ? 0 : change->revision;
         memcpy(data->claim, claim, sizeof claim);
     }
+    data->is_released |=
+        text_is(phase, "Released") &&
+        text_is(tree_text(tree_at(&doc, "spec"), "persistentVolumeReclaimPolicy"), "Delete");
+    if (change->before == NULL && !data->is_released) {
+        data->erased = 0; /* It is back from the trash. */
+    }
     if (data->erased != 0 && text_is(phase, "Bound")) {
         realm_report(look, "the erased volume of %s is in use again", claim);
     }
-    if (data->erased == 0 &&
-        (change->after == NULL ||
-            (text_is(phase, "Released") &&
-                text_is(tree_text(tree_at(&doc, "spec"), "persistentVolumeReclaimPolicy"),
-                    "Delete")))) {
+    if (data->erased == 0 && (change->after == NULL || data->is_released)) {
         data->erased = change->revision;
     }
 }
@@ -355,7 +357,7 @@ static void check_pod(struct check *check, const struct object *pod)
 static void check_survivor(struct check *check, const struct object *object)
 {
     static const char *const derived[] = {"endpoints", "endpointslices", "events", "ipaddresses",
-        "leases", "nodeports", "persistentvolumes", NULL};
+        "leases", "nodeports", "persistentvolumes", "trashedvolumes", NULL};
     struct object_key key = lookup_key(object);
     const struct object *after = version_in(check->test->after, object);
 

@@ -219,9 +219,30 @@ static void a_node_is_known_by_name_and_group(void **cmocka_state)
     assert_int_equal(node_rights_name(&user).size, 0);
 }
 
+static void a_node_empties_only_its_own_trash(void **cmocka_state)
+{
+    struct crew_rig rig;
+    struct view *view;
+    (void)cmocka_state;
+
+    crew_rig_init(&rig, NULL, 0);
+    crew_rig_put(&rig, "{apiVersion: reckon.dev/v1, kind: TrashedVolume, metadata: {name: own}, "
+                       "spec: {nodeName: 'n'}}");
+    crew_rig_put(&rig, "{apiVersion: reckon.dev/v1, kind: TrashedVolume, metadata: {name: other}, "
+                       "spec: {nodeName: m}}");
+    view = state_view(rig.state);
+    assert_true(allows(view, "delete", "reckon.dev", "trashedvolumes", "", "", "own"));
+    assert_false(allows(view, "delete", "reckon.dev", "trashedvolumes", "", "", "other"));
+    assert_false(allows(view, "deletecollection", "reckon.dev", "trashedvolumes", "", "", ""));
+    assert_false(allows(view, "list", "reckon.dev", "trashedvolumes", "", "", ""));
+    view_release(&view);
+    crew_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_empties_only_its_own_trash),
         cmocka_unit_test(a_node_uses_no_proxy),
         cmocka_unit_test(a_node_changes_only_what_is_its_own),
         cmocka_unit_test(a_node_reads_what_its_own_pods_refer_to),

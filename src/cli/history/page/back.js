@@ -22,6 +22,7 @@ const ACTIONS = {
 const EFFECTS = {
   deleteData: "loses its data", reuseVolume: "is at risk", restartPods: "restarts", deletePods: "deletes",
   runJob: "runs", delete: "is deleted by a controller", keep: "is left unchanged",
+  unknown: "has an operator", warning: "needs attention",
 };
 const LOSSES = ["deleteData", "reuseVolume"];
 
@@ -47,7 +48,7 @@ function drawChange(change) {
 
 // The effects of a plan on objects and pods, as `reckon rollback` counts them.
 function summarize({ changes, consequences, incomplete, omitted, refused, restarts }) {
-  const isPartial = incomplete || omitted > 0 || refused > 0;
+  const isPartial = incomplete || omitted > 0 || refused > 0 || consequences.some(({ effect }) => effect === "unknown");
   const lead = isPartial ? "At least " : "";
   const direct = changes.filter(({ action }) => action === "delete");
   const indirect = consequences.filter(({ effect }) => effect === "delete" || (effect === "deleteData" && !incomplete));

@@ -6,6 +6,8 @@
 
 #include "base/auto.h"
 #include "base/doc_yaml.h"
+#include "base/text.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 TEST(a_dry_run_has_a_line_for_each_field)
@@ -33,4 +35,13 @@ TEST(a_dry_run_has_a_line_for_each_field)
                               "Consequences:\n"
                               "PENDING   job/a  1 pod would not fit: no room\n");
     free(text);
+}
+
+TEST(a_custom_kind_with_a_built_in_name_has_its_group)
+{
+    const struct doc *custom = yaml_doc("{group: example.com, resource: jobs, kind: job, name: a}");
+    const struct doc *built_in = yaml_doc("{group: batch, resource: jobs, kind: job, name: a}");
+
+    assert_true(text_is(plan_print_type(custom, yaml_doc_arena()), "job.example.com"));
+    assert_true(text_is(plan_print_type(built_in, yaml_doc_arena()), "job"));
 }

@@ -362,7 +362,10 @@ TEST_WITH(nothing_is_named_that_the_user_may_not_read, setup, teardown)
 
 TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
 {
-    static const char *const cases[][2] = {
+    static const char *const cases[][3] = {{"{metadata: {labels: {disk: ssd}}, spec: {taints: "
+                                            "[{key: a, value: typo, effect: NoExecute}]}}",
+                                               "kubectl taint node n1 --overwrite a=db:NoExecute",
+                                               "{key: a, value: db, effect: NoExecute}"},
         {"{metadata: {labels: {disk: ssd}}, spec: {unschedulable: true}}", "kubectl uncordon n1"},
         {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, effect: NoExecute}]}}",
             "kubectl taint node n1 a:NoExecute-"},
@@ -371,7 +374,9 @@ TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
 
     start_web();
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        (void)put("", "nodes", "n1", yaml_doc("metadata: {labels: {disk: ssd}}"));
+        (void)put("", "nodes", "n1",
+            yaml_doc("{metadata: {labels: {disk: ssd}}, spec: {taints: [%s]}}",
+                cases[i][2] != NULL ? cases[i][2] : ""));
         (void)put("", "nodes", "n1", yaml_doc("%s", cases[i][0]));
         (void)put("", "pods", "new",
             yaml_doc(POD "status: {conditions: [{type: PodScheduled, status: 'False', reason: "

@@ -51,3 +51,13 @@ TEST(requests_write_no_digests_and_rerun_no_jobs)
     request = rollback_manifests_request(&tree, &job);
     assert_true(tree_is_true(&request, "skip"));
 }
+
+TEST(a_recreated_claim_is_not_marked_as_bound)
+{
+    struct rollback_step claim = step_of(ROLLBACK_UNDELETE, KIND_PERSISTENT_VOLUME_CLAIM,
+        "metadata: {annotations: {a: b, pv.kubernetes.io/bind-completed: 'yes'}}");
+    struct tree tree = {.arena = yaml_doc_arena()};
+    struct doc request = rollback_manifests_request(&tree, &claim);
+
+    yaml_doc_assert(tree_at(&request, "manifest.metadata.annotations"), "a: b");
+}

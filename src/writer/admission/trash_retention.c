@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/trash_retention.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+#include "state/view_resource.h"
+
+enum { MS_PER_S = 1000 };
+
+static const struct doc *setting_of(const struct doc *object)
+{
+    return doc_get(GET(object, Object.metadata.annotations), bytes_of_string(TRASH_RETENTION));
+}
+
+/* An older server may have stored an invalid value. That is no reason to erase data. */
+static int64_t seconds_of(struct bytes setting)
+{
+    uint64_t duration_ms = 0;
+
+    if (!text_read_duration(setting, &duration_ms)) {
+        (void)text_read_duration(bytes_of_string(TRASH_RETENTION_DEFAULT), &duration_ms);
+    }
+    return (int64_t)((duration_ms + MS_PER_S - 1) / MS_PER_S);
+}
+
+enum err trash_retention_of(
+    const struct view *view, const struct doc *volume, struct arena *arena, int64_t *out_seconds)
+{
+    struct bytes name = GET_TEXT(volume, PersistentVolume.spec.storageClassName);
+    const struct doc *setting = setting_of(volume), fallback = doc_text(TRASH_RETENTION_DEFAULT);
+
+    if (setting == NULL && name.size > 0) {
+        const struct object *class =
+            view_get_named(view, "storage.k8s.io", "storageclasses", VIEW_NO_NAMESPACE, name);
+        struct doc doc = doc_null();
+        enum err err = class == NULL
+                           ? ERR_OK
+                           : object_doc_of(class, builtin_kind(KIND_STORAGE_CLASS), 0, arena, &doc);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        /* The same mistake may have deleted the class and the claim. */
+        setting = class == NULL ? &fallback : setting_of(&doc);
+    }
+    *out_seconds =
+        setting == NULL || view_level(view) < LEVEL_0_7 ? 0 : seconds_of(doc_bytes(setting));
+    return ERR_OK;
+}
+
+enum err trash_retention_admit(const struct admission *admission)
+{
+    const struct doc *setting = setting_of(admission->object);
+    uint64_t duration_ms;
+
+    if (setting == NULL || doc_is_equal(setting, setting_of(admission->old)) ||
+        text_read_duration(doc_bytes(setting), &duration_ms)) {
+        return ERR_OK;
+    }
+    issues_invalid(&admission->writing->issues,
+        PATH_TO(PATH_TO(NULL, Object.metadata), ObjectMeta.annotations), setting,
+        TRASH_RETENTION " must be a duration, such as 72h or 0s");
+    return ERR_INVALID;
+}

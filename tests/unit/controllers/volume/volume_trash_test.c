@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/volume/volume_trash.h"
+
+#include <stdio.h>
+
+#include "support/volume_rig.h"
+#include "unit/unit.h"
+
+#define HOUR_MS UINT64_C(3600000)
+#define YEAR_MS (HOUR_MS * 24 * 365)
+
+static struct crew_rig rig;
+
+/* A local volume whose claim is gone. */
+static void put_volume(const char *policy, const char *phase)
+{
+    char yaml[1024];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: PersistentVolume, metadata: {name: v, annotations: "
+        "{reckon.dev/trash-retention: 3h}}, spec: {capacity: {storage: 1Gi}, accessModes: "
+        "[ReadWriteOnce], persistentVolumeReclaimPolicy: %s, local: {path: persistent/v}, "
+        "claimRef: {namespace: default, name: c, uid: gone}, nodeAffinity: {required: "
+        "{nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, "
+        "values: [n1]}]}]}}}, status: {phase: %s}}",
+        policy, phase);
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+}
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_init(&rig);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(rig.failures, 0);
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+static bool is_in_trash(void)
+{
+    assert_int_equal(
+        crew_rig_count(&rig, "trashedvolumes") + crew_rig_count(&rig, "persistentvolumes"), 1);
+    return crew_rig_count(&rig, "trashedvolumes") == 1;
+}
+
+static void move_clock(uint64_t by_ms)
+{
+    rig.now_ms += by_ms;
+    rig.jump_ms += by_ms;
+    crew_rig_settle(&rig);
+}
+
+TEST_WITH(a_volume_expires_on_time_whatever_the_wall_clock_does, setup, teardown)
+{
+    put_volume("Delete", "Bound");
+    move_clock(YEAR_MS);
+    crew_rig_wait(&rig, HOUR_MS);
+    volume_rig_assert(&rig, "trashedvolumes", "v", "status.remainingSeconds", "7200");
+    move_clock(0 - 2 * YEAR_MS);
+    crew_rig_wait(&rig, HOUR_MS);
+    crew_rig_wait(&rig, HOUR_MS - 5000);
+    assert_true(is_in_trash());
+    crew_rig_wait(&rig, 10000);
+    assert_false(is_in_trash());
+    volume_rig_assert(&rig, "persistentvolumes", "v", "status.phase", "Released");
+    volume_rig_assert(
+        &rig, "persistentvolumes", "v", "spec.persistentVolumeReclaimPolicy", "Delete");
+}
+
+TEST_WITH(a_volume_that_the_node_may_be_erasing_is_not_trashed, setup, teardown)
+{
+    put_volume("Delete", "Released");
+    assert_false(is_in_trash());
+}
+
+TEST_WITH(a_volume_that_an_administrator_recreates_is_not_erased, setup, teardown)
+{
+    put_volume("Delete", "Bound");
+    assert_true(is_in_trash());
+    put_volume("Retain", "Pending");
+    crew_rig_wait(&rig, 4 * HOUR_MS);
+    assert_false(is_in_trash());
+    volume_rig_assert(
+        &rig, "persistentvolumes", "v", "spec.persistentVolumeReclaimPolicy", "Retain");
+}

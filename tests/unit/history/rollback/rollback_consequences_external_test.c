@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/text.h"
+#include "state/level.h"
+#include "support/rollback_rig.h"
+#include "unit/unit.h"
+
+#define TEXT(...) ((const char *)text_format(&rollback_rig.arena, __VA_ARGS__).base)
+#define PREVIEW ROLLBACK_RIG_SHOP ",\"dryRun\":true"
+
+static void apply_widget(const char *query, const char *content)
+{
+    api_answer_deinit(&rollback_rig.answer);
+    api_rig_request(&rollback_rig.api, "PATCH",
+        TEXT("/apis/example.com/v1/namespaces/shop/widgets/pg%s", query),
+        "Content-Type: application/apply-patch+yaml\r\n",
+        bytes_of_string(
+            TEXT("apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: pg}\n%s", content)),
+        &rollback_rig.answer);
+    assert_in_range(rollback_rig.answer.code, 200, 201);
+}
+
+TEST_WITH(an_operator_and_its_claims_are_named, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *owner;
+
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
+    rollback_rig_create("crd/widgets.example.com",
+        "spec: {group: example.com, scope: Namespaced, names: {plural: widgets, kind: Widget}, "
+        "versions: [{name: v1, served: true, storage: true, subresources: {status: {}}, schema: "
+        "{openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}");
+    apply_widget("?fieldManager=kubectl", "spec: {instances: 2}");
+    owner =
+        TEXT("{\"metadata\":{\"ownerReferences\":[{\"apiVersion\":\"example.com/"
+             "v1\",\"kind\":\"Widget\",\"name\":\"pg\",\"controller\":true,\"uid\":\"%.*s\"}]}}",
+            TEXT_OF(api_answer_text(&rollback_rig.answer, "metadata.uid")));
+    rollback_rig_mark();
+    apply_widget("?fieldManager=kubectl", "spec: {instances: 3}");
+    rollback_rig_ask(PREVIEW, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "");
+
+    apply_widget("/status?fieldManager=pg-operator", "status: {ready: 3}");
+    rollback_rig_create_set(1, "");
+    rollback_rig_patch("statefulsets/db", owner);
+    rollback_rig_settle();
+    rollback_rig_ask(PREVIEW, 200);
+    assert_non_null(strstr(rollback_rig_listed("consequences"),
+        "unknown widget/pg, unknown persistentvolumeclaim/d-db-0"));
+    assert_true(rollback_rig_says("field manager pg-operator"));
+}
+
+TEST_WITH(a_target_inside_a_helm_upgrade_offers_the_revision_before, rollback_rig_setup,
+    rollback_rig_teardown)
+{
+    const char *before;
+
+    rollback_rig_create("configmaps/settings", "");
+    before = rollback_rig_field("configmaps/settings", "metadata.resourceVersion");
+    rollback_rig_create("secrets/v2",
+        "metadata: {name: v2, labels: {owner: helm, name: web, status: pending-upgrade}}");
+    rollback_rig_mark();
+    rollback_rig_patch("secrets/v2", "{\"metadata\":{\"labels\":{\"status\":\"deployed\"}}}");
+    rollback_rig_ask(PREVIEW, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "warning secret/v2");
+    assert_true(rollback_rig_says(TEXT("--to %s\"", before)));
+}
