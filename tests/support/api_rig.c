@@ -16,9 +16,11 @@
 #include "base/utf8.h"
 #include "history/fork/fork_view.h"
 #include "history/replay/command_body.h"
+#include "history/rollback/rollback_history.h"
 #include "log/entry.h"
 #include "state/command.h"
 #include "state/level.h"
+#include "state/object_peek.h"
 #include "support/wire_body.h"
 #include "writer/writing.h"
 
@@ -80,12 +82,21 @@ static void copy_change(struct change_list *list, struct change change)
     change_list_append(list, change);
 }
 
-void api_rig_publish(struct api_rig *rig)
+static void publish_as(struct api_rig *rig, enum authorship author)
 {
+    const uint8_t byte = (uint8_t)author;
+
+    rig->authors.size_max = UINT32_MAX;
     for (uint32_t i = 0; rig->has_log && i < rig->changes.count; i++) {
         copy_change(&rig->log, rig->changes.items[i]);
+        assert_int_equal(buffer_append(&rig->authors, &byte, 1), ERR_OK);
     }
     core_applied(rig->core, &rig->changes);
+}
+
+void api_rig_publish(struct api_rig *rig)
+{
+    publish_as(rig, AUTHORSHIP_CLUSTER);
 }
 
 static enum err propose(void *data, struct core_write *write)
@@ -132,7 +143,8 @@ static enum err propose(void *data, struct core_write *write)
         return ERR_OK;
     }
     err = state_apply(rig->state, &entry, &rig->changes, &failed);
-    api_rig_publish(rig);
+    publish_as(rig, authorship_of_entry(&(struct entry_header){
+                        .actor = {.user = write->actor.user, .method = write->actor.method}}));
     rig->writes++;
     rig->packed += write->kind == CORE_WRITE_PACKED;
     core_written(write, err, true, entry.index, entry.first_revision);
@@ -200,11 +212,36 @@ static enum err past_read(void *data, struct core_read_past *asked)
     return ERR_OK;
 }
 
+static bool is_status_update(const struct change *change)
+{
+    return change->before != NULL && change->after != NULL &&
+           !bytes_are_equal(object_peek_value(change->before, "status", NULL),
+               object_peek_value(change->after, "status", NULL));
+}
+
+static void answer_lookups(const struct api_rig *rig, const struct core_catchup *asked)
+{
+    for (uint32_t i = 0; i < rig->log.count; i++) {
+        const struct change *change = &rig->log.items[i];
+
+        if (change->revision > asked->after) {
+            rollback_history_add_author(asked->history, change_key(change),
+                is_status_update(change) ? AUTHORSHIP_CLUSTER : rig->authors.base[i]);
+            rollback_history_add_change(asked->history, change->before, change->after);
+        }
+    }
+}
+
 /* Two changes at a time. */
 static enum err catchup(void *data, struct core_catchup *asked)
 {
     const struct api_rig *rig = data;
 
+    if (asked->history != NULL) {
+        answer_lookups(rig, asked);
+        core_catchup_done(asked, ERR_OK);
+        return ERR_OK;
+    }
     if (!rig->has_log) {
         return ERR_GONE;
     }
@@ -305,6 +342,7 @@ void api_rig_deinit(struct api_rig *rig)
     stop(rig);
     change_list_deinit(&rig->changes);
     change_list_deinit(&rig->log);
+    buffer_deinit(&rig->authors);
     buffer_deinit(&rig->access);
     seal_keys_deinit(&rig->roots);
     view_release(&rig->past);

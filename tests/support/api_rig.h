@@ -37,6 +37,7 @@ struct api_rig {
     uint64_t past_ms;         /* Its time. */
     bool has_log;             /* Watches may begin at any revision: */
     struct change_list log;   /* all changes since that was set. */
+    struct buffer authors;    /* One byte of enum authorship for each of them. */
     int is_stopped;           /* Of the front. */
     struct seal_keys roots;   /* The root key, where Secrets are sealed. */
 };

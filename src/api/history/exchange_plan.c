@@ -363,7 +363,8 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
         if (base.type == DOC_NULL) {
             drop_allocated(&tree, kind, &now);
         }
-        desired = rollback_merge(&tree, &desired, &base, &now, &is_partial);
+        desired = rollback_merge(
+            &tree, kind, (struct rollback_versions){&desired, &base, &now}, &is_partial);
     }
     *out_is = is_partial || (!has_step(rollback, key) && !doc_is_equal(&desired, &now));
     return tree.err;

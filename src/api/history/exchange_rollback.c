@@ -58,7 +58,9 @@ void exchange_rollback_deinit(struct exchange *exchange)
     forget_part(back->rollback);
     memory_budget_hold(&back->rollback->held, 0);
     view_release(&back->rollback->now);
+    view_release(&back->rollback->services);
     object_map_deinit(&back->rollback->scan.finished);
+    rollback_history_deinit(&back->rollback->scan.history);
     object_map_deinit(&back->rollback->scan.volumes.reused);
 }
 
@@ -210,6 +212,10 @@ static void simulate(struct exchange *exchange)
         }
         return;
     }
+    if (!rollback->options.is_exact && rollback->batch == NULL) {
+        rollback_drop_deleted_keeps(&rollback->plan, exchange->past.back.then,
+            rollback_simulation_outcome(rollback->simulation)->settled);
+    }
     err = rollback_consequences_find(&rollback->plan, exchange->past.back.then,
         rollback_simulation_outcome(rollback->simulation));
     if (err == ERR_OK && rollback->batch != NULL) {
@@ -281,6 +287,9 @@ struct rollback_source exchange_rollback_source(struct exchange *exchange)
         .is_fork = rollback->changes.type != DOC_NULL,
         .finished = &rollback->scan.finished,
         .volumes = &rollback->scan.volumes,
+        .history = rollback->changes.type == DOC_NULL && rollback->batch == NULL
+                       ? &rollback->scan.history
+                       : NULL,
         .arena = &exchange->arena,
         .meter = rollback->writing.source.meter,
         .now_text = rollback->writing.now,
@@ -302,6 +311,9 @@ static bool make_plan(struct exchange *exchange)
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
         return false;
+    }
+    if (rollback_history_is_pending(&rollback->scan.history)) {
+        return true; /* The plan is provisional, and is made again after a scan. */
     }
     if (rollback->on_planned != NULL) {
         return rollback->on_planned(exchange);
@@ -325,11 +337,13 @@ bool exchange_rollback_begin_attempt(struct exchange *exchange)
 
 static void on_present(struct exchange *exchange)
 {
-    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct route route = exchange->route;
     bool is_part = rollback->part.has_step != NULL;
 
-    if (is_part) { /* The same state gives the same plan. Conflicts show at the commit. */
+    /* The same state gives the same plan. Conflicts show at the commit. */
+    if (is_part || rollback->scan.keeps_view) {
+        rollback->scan.keeps_view = false;
         view_release(&exchange->view);
         exchange->view = view_ref(rollback->now);
     }
@@ -337,7 +351,8 @@ static void on_present(struct exchange *exchange)
         return;
     }
     exchange->route = route;
-    if (is_part && !exchange_rollback_keep_part(exchange)) {
+    if (is_part && (rollback_history_is_pending(&rollback->scan.history) ||
+                       !exchange_rollback_keep_part(exchange))) {
         retry(exchange);
         return;
     }
@@ -375,6 +390,7 @@ static void on_until_read(struct exchange *exchange)
 {
     if (exchange_rollback_authorize_scope(exchange, exchange->view) && check_time(exchange)) {
         exchange->past.back.after = view_ref(exchange->view);
+        exchange->past.back.rollback->scan.history.until = exchange_past_result(exchange)->revision;
         read_present(exchange);
     }
 }

@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "history/diff/diff.h"
 #include "history/rollback/rollback_manifests.h"
+#include "history/rollback/rollback_parts.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
@@ -211,6 +212,9 @@ static void show_parts(const struct exchange *exchange, struct tree *tree, struc
             doc_uint(rollback->part.steps_count - rollback->plan.count));
     } else if (rollback->parts_count > 0) {
         tree_set(tree, response, "entries", doc_uint(rollback->parts_count));
+        if (rollback_parts_wait(&rollback->plan) != NULL) {
+            tree_set(tree, response, "waitsFor", doc_text(rollback_parts_wait(&rollback->plan)));
+        }
     } else {
         return;
     }

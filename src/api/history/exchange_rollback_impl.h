@@ -15,6 +15,7 @@
 #include "api/history/rollback_slots.h"
 #include "base/memory_budget.h"
 #include "history/rollback/rollback_consequences.h"
+#include "history/rollback/rollback_history.h"
 
 enum { ROLLBACK_ATTEMPTS_MAX = 5 };
 
@@ -29,6 +30,9 @@ struct exchange_rollback_scan {
     struct exchange *exchange;
     struct object_map finished;
     struct rollback_volume_history volumes;
+    struct rollback_history history;
+    unsigned history_reads;
+    bool keeps_view; /* The next attempt plans from the same state as the last. */
 };
 
 /* What to do with a plan that is too large for one log entry. */
@@ -75,6 +79,7 @@ struct exchange_rollback {
     /* These fields are reset for each attempt. */
     struct doc more; /* Further members of the response, or null. */
     struct view *now;
+    struct view *services; /* From rollback_planned_services(), if the plan needs it. */
     struct rollback plan;
     struct bytes found_id;
     struct writing writing;
@@ -143,8 +148,8 @@ void exchange_rollback_fail_memory(struct exchange *exchange);
 
 /* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
 
-/* Start a log search if the plan would rerun Jobs or pods, or reattach a volume of unknown history.
- * Returns true if a search was started; the attempt restarts when it ends. */
+/* Start a log search if the plan would rerun Jobs or pods, reattach a volume of unknown history, or
+ * has pending lookups. Returns true if a search was started; the attempt restarts when it ends. */
 bool exchange_rollback_scan(struct exchange *exchange);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */
@@ -155,6 +160,16 @@ bool exchange_rollback_write_steps(struct exchange *exchange);
 /* Add the operations that guard the prediction, and encode everything into exchange->command.
  * Sends no response. ERR_TOO_BIG, and the errors of writing_encode(). */
 MUST_USE enum err exchange_rollback_encode(struct exchange *exchange);
+
+/* -- exchange_rollback_admission.c ------------------------------------------------------------- */
+
+/* Whether other steps of the plan repair the webhook or policy that has just refused `step`. */
+bool exchange_rollback_repairs_rule(
+    const struct exchange *exchange, const struct rollback_step *step);
+
+/* Respond with the error of writing `step`, and with what the user can do about it. */
+void exchange_rollback_fail_step(
+    struct exchange *exchange, const struct rollback_step *step, enum err err);
 
 /* -- exchange_rollback_parts.c ----------------------------------------------------------------- */
 

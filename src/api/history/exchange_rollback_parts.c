@@ -137,6 +137,23 @@ static bool check_parts(struct exchange *exchange)
     return true;
 }
 
+/* The first part must be admissible now. */
+static bool check_order(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    for (uint32_t i = 0; i < rollback->plan.count; i++) {
+        const struct rollback_step *step = &rollback->plan.steps[i];
+
+        if (step->awaits_admission && rollback->parts[i] == 0) {
+            return exchange_reject(exchange, 409, "Conflict",
+                "nothing was changed: %s/%.*s: %.*s; to get past it, see reckon admission suspend",
+                step->kind->singular, TEXT_OF(step->key.name), TEXT_OF(step->why));
+        }
+    }
+    return true;
+}
+
 static bool check_quota(struct exchange *exchange, uint64_t pending)
 {
     return exchange_check(
@@ -152,7 +169,7 @@ static bool divide(struct exchange *exchange)
     const struct rollback_parts_options options = {.sizes = sizes,
         .size_max = PART_SIZE,
         .restarts = rollback->options.restarts,
-        .has_after = rollback->has_until};
+        .is_cluster = rollback->scopes->kind == NULL && !rollback->has_until};
     uint64_t pending = 0;
     enum err err = ERR_NO_MEMORY;
 
@@ -174,7 +191,7 @@ static bool divide(struct exchange *exchange)
 
         pending += is_added ? sizes[i] : 0;
     }
-    return check_parts(exchange) && check_quota(exchange, pending);
+    return check_order(exchange) && check_parts(exchange) && check_quota(exchange, pending);
 }
 
 bool exchange_rollback_check_size(struct exchange *exchange)
@@ -185,6 +202,10 @@ bool exchange_rollback_check_size(struct exchange *exchange)
     if (err != ERR_OK && err != ERR_TOO_BIG) {
         exchange_rollback_fail(exchange, err);
         return false;
+    }
+    if (rollback->overflow != OVERFLOW_REFUSE && rollback->part.has_step == NULL &&
+        rollback_parts_wait(&rollback->plan) != NULL) {
+        return divide(exchange);
     }
     if (err == ERR_OK && command_fits(exchange)) {
         /* The leader checks the quota of a real run. */

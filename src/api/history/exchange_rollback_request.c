@@ -68,6 +68,7 @@ static bool read_object(
     }
     scope->namespace = key.namespace;
     scope->name = key.name;
+    scope->omits_contents = tree_is_true(given, "withoutContents");
     return true;
 }
 
@@ -117,7 +118,7 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
     static const char *const others[] = {
-        "to", "until", "objects", "keepNew", "onlyGone", "replace", "ifTooLarge"};
+        "to", "until", "objects", "keepNew", "onlyGone", "replace", "ifTooLarge", "session"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
     struct tree tree = {.arena = &exchange->arena};
@@ -175,6 +176,10 @@ bool exchange_rollback_read_request(struct exchange *exchange)
         return read_changes(exchange, &request);
     }
     rollback->has_until = tree_at(&request, "until") != NULL;
+    rollback->scan.history.session = tree_text(&request, "session");
+    if (rollback->scan.history.session.size > 0 && !rollback->has_until) {
+        return exchange_bad_request(exchange, "session: requires until");
+    }
     return read_overflow(exchange, &request) &&
            read_objects(exchange, tree_at(&request, "objects")) &&
            (wants_last_version(exchange, &request) ||

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Searches the log for events that neither the target state nor the current state shows: Jobs and
- * pods that finished and were then deleted, and volumes that another claim has used in between.
+ * pods that finished and were then deleted, volumes that another claim has used in between, and the
+ * lookups of history/rollback/rollback_history.h.
  */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/check.h"
@@ -128,6 +130,35 @@ static void on_page(struct core_catchup *catchup)
     }
 }
 
+static void on_history(struct core_catchup *catchup)
+{
+    struct exchange_rollback_scan *scan =
+        LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
+    struct exchange *exchange = scan->exchange;
+
+    if (!exchange_stop_waiting(exchange) || !exchange_check(exchange, catchup->result)) {
+        return;
+    }
+    rollback_history_finish(&scan->history);
+    /* In a busy cluster, every newer state raises new lookups. */
+    scan->keeps_view = ++scan->history_reads > 1;
+    if (!exchange_try_again(exchange)) {
+        exchange_fail_err(exchange, ERR_CONFLICT);
+    }
+}
+
+static void read_history(struct exchange *exchange)
+{
+    struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
+
+    scan->exchange = exchange;
+    scan->catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+        .after = exchange->past.back.revision,
+        .history = &scan->history,
+        .on_done = on_history};
+    exchange_wait(exchange, request_page);
+}
+
 static bool could_have_finished(const struct rollback_step *step)
 {
     enum builtin kind = step->kind->builtin;
@@ -146,6 +177,10 @@ bool exchange_rollback_scan(struct exchange *exchange)
 
     if (rollback->changes.type != DOC_NULL) {
         return false;
+    }
+    if (rollback_history_is_pending(&scan->history)) {
+        read_history(exchange);
+        return true;
     }
     for (uint32_t i = 0; i < rollback->plan.count; i++) {
         const struct rollback_step *step = &rollback->plan.steps[i];

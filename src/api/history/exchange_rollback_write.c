@@ -2,12 +2,16 @@
 /* Turns the steps of a rollback plan into the operations of one log entry. */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/identity/exchange_account.h"
+#include "base/auto.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 #include "writer/secret.h"
@@ -95,7 +99,7 @@ static enum err write_step(
         .before = step->now,
         .old = &step->old,
         .is_whole = step->cancels_deletion,
-        .is_fence = step->verb == ROLLBACK_UNDELETE};
+        .is_fence = step->verb == ROLLBACK_UNDELETE || step->rewrites};
     enum removal_outcome outcome;
 
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
@@ -108,10 +112,87 @@ static enum err write_step(
                              : writing_change(writing, &change, &exchange->doc);
 }
 
+/* The planned Services, except for that of `step`: its update is a delta from the view's version.
+ */
+static struct view *view_for_service(
+    const struct exchange_rollback *rollback, const struct rollback_step *step)
+{
+    AUTO(object_map_deinit) struct object_map map = {0};
+
+    object_map_ref(view_map(rollback->services), &map);
+    if (step->now != NULL) {
+        object_unref(object_map_put(&map, object_ref(view_get(rollback->now, &step->key))));
+    }
+    return view_create(&map, view_index(rollback->now), NULL, view_stat(rollback->now));
+}
+
+/* Write a Service against the planned state, so that it can take what another Service gives up. The
+ * taker overwrites the reservation, which the same entry therefore must not delete. The allocator
+ * treats a reservation that nobody takes as free. */
+static enum err write_service(
+    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+{
+    AUTO(view_release) struct view *planned = view_for_service(exchange->past.back.rollback, step);
+    const struct view *now = writing->source.view;
+    uint32_t count = writing->count;
+    enum err err;
+
+    writing->source.view = planned;
+    err = write_step(exchange, writing, step);
+    writing->source.view = now;
+    for (uint32_t i = count; i < writing->count; i++) {
+        const struct operation operation = writing->operations[i];
+
+        if (operation.kind != OPERATION_DELETE || text_is(operation.key.resource, "services")) {
+            writing->operations[count++] = operation;
+        }
+    }
+    writing->count = count;
+    return err;
+}
+
+static enum err write_any(
+    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+{
+    return step->kind->builtin == KIND_SERVICE && exchange->past.back.rollback->services != NULL
+               ? write_service(exchange, writing, step)
+               : write_step(exchange, writing, step);
+}
+
+/* Write the step. If an admission rule that the plan repairs refuses it, leave it to a later entry.
+ * It is then written without the rules, but only for the prediction: such a plan is always divided,
+ * and the part to commit is admitted anew. */
+static enum err write_or_postpone(
+    struct exchange *exchange, struct writing *writing, struct rollback_step *step)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct doc desired = exchange->doc.type == DOC_OBJECT
+                                   ? tree_shallow(&writing->tree, &exchange->doc)
+                                   : exchange->doc;
+    const uint32_t count = writing->count;
+    enum err err = write_any(exchange, writing, step);
+
+    if (err != ERR_FORBIDDEN || !writing->is_denied || rollback->overflow == OVERFLOW_REFUSE ||
+        rollback->part.has_step != NULL || view_is_mirror(rollback->now) ||
+        !exchange_rollback_repairs_rule(exchange, step)) {
+        return err;
+    }
+    step->awaits_admission = true;
+    step->why = text_format(&exchange->arena, "%.*s%sadmission refuses it for now: %.*s",
+        TEXT_OF(step->why), step->why.size > 0 ? "; " : "", TEXT_OF(writing->failure.message));
+    exchange->doc = desired;
+    exchange->admission.is_denied = writing->is_denied = false;
+    writing->count = count;
+    writing->source.caller.is_admitted = true;
+    err = write_any(exchange, writing, step);
+    writing->source.caller.is_admitted = false;
+    return err;
+}
+
 /* Once a step waits for a webhook, later steps only queue their own webhook calls. Their errors are
  * ignored, because they may depend on the pending step. */
 static bool take_step(struct exchange *exchange, struct writing *writing,
-    const struct rollback_step *step, bool *is_pending)
+    struct rollback_step *step, bool *is_pending)
 {
     bool can_grant = step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE;
     const struct doc *old = step->now != NULL ? &step->old : NULL;
@@ -128,7 +209,7 @@ static bool take_step(struct exchange *exchange, struct writing *writing,
             return false;
         }
     }
-    err = write_step(exchange, writing, step);
+    err = write_or_postpone(exchange, writing, step);
     if (exchange_has_too_many(exchange, err)) {
         exchange_rollback_fail(exchange, err);
         return false;
@@ -139,7 +220,7 @@ static bool take_step(struct exchange *exchange, struct writing *writing,
         return true;
     }
     if (err != ERR_OK) {
-        exchange_fail_writing(exchange, writing, err, step->key.name);
+        exchange_rollback_fail_step(exchange, step, err);
         return false;
     }
     return !can_grant ||
@@ -158,11 +239,17 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
         exchange_rollback_fail(exchange, ERR_NO_MEMORY);
         return false;
     }
+    view_release(&rollback->services);
+    if (rollback->plan.moves_allocations &&
+        !exchange_check(exchange,
+            rollback_planned_services(&rollback->plan, rollback->now, &rollback->services))) {
+        return false;
+    }
     /* Steps that allocate addresses or ports run last, so that they cannot take one that another
      * step restores. */
     for (int pass = 0; pass < 2; pass++) {
         for (uint32_t i = 0; i < rollback->plan.count; i++) {
-            const struct rollback_step *step = &rollback->plan.steps[i];
+            struct rollback_step *step = &rollback->plan.steps[i];
 
             if (step->verb == ROLLBACK_REFUSE || step->allocates != (pass == 1)) {
                 continue;

@@ -140,6 +140,9 @@ static enum err read_session(
         if (check_namespace(rollback, &object) != ERR_OK) {
             return ERR_INVALID;
         }
+        if (text_is(tree_text(&object, "resource"), "namespaces")) {
+            tree_set(tree, &object, "withoutContents", doc_bool(true));
+        }
         first = revision < first ? revision : first;
         last = revision > last ? revision : last;
         if (!tree_has(objects, &object)) {
@@ -152,6 +155,7 @@ static enum err read_session(
     }
     tree_set(tree, request, "to", doc_int(first - 1));
     tree_set(tree, request, "until", doc_int(last));
+    tree_set(tree, request, "session", doc_text(session));
     return ERR_OK;
 }
 
@@ -518,6 +522,13 @@ static enum err preview(struct rollback *rollback, struct doc *request)
 static void warn_of_parts(const struct rollback *rollback, const struct doc *plan)
 {
     (void)fflush(stdout);
+    if (tree_text(plan, "waitsFor").size > 0) {
+        fprintf(stderr, "Warning: the %s will not be atomic. Between its entries, it waits for ",
+            rollback->name);
+        shown_text_print(stderr, tree_text(plan, "waitsFor"), false);
+        fprintf(stderr, ".\n");
+        return;
+    }
     fprintf(stderr,
         "Warning: the %s will not be atomic. It is too large for one log entry, and takes up to "
         "%lld.\n",
@@ -613,6 +624,26 @@ static enum err recreate(struct rollback *rollback, struct doc objects, int64_t 
     return err;
 }
 
+static void print_undeletes(struct rollback *rollback, const struct doc *objects, int64_t to)
+{
+    fprintf(stderr,
+        "reckon %s: the objects to replace were deleted but not recreated; when they are gone, "
+        "run:\n",
+        rollback->name);
+    FOR_EACH (object, objects) {
+        const struct bytes group = tree_text(object, "group");
+        const struct bytes namespace = tree_text(object, "namespace");
+
+        shown_text_print(stderr,
+            text_format(&rollback->arena, "reckon undelete %.*s%s%.*s/%.*s%s%.*s --to %lld",
+                TEXT_OF(tree_text(object, "resource")), group.size > 0 ? "." : "", TEXT_OF(group),
+                TEXT_OF(tree_text(object, "name")), namespace.size > 0 ? " -n " : "",
+                TEXT_OF(namespace), (long long)to),
+            false);
+        fprintf(stderr, "\n");
+    }
+}
+
 /* Wait until the objects to be replaced are gone, and recreate them. */
 static enum err replace(struct rollback *rollback, const struct doc *answer)
 {
@@ -621,23 +652,17 @@ static enum err replace(struct rollback *rollback, const struct doc *answer)
     int64_t to = tree_int(answer, "to");
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(changes); i++) {
-        const struct doc *change = &changes->elements[i];
-
+    FOR_EACH (change, changes) {
         if (text_is(tree_text(change, "action"), "replace")) {
             tree_append(&rollback->tree, &objects, object_of(&rollback->tree, change));
-            err = await_deletion(rollback, change);
+            err = err == ERR_OK ? await_deletion(rollback, change) : err;
         }
     }
     if (err == ERR_OK && objects.count > 0) {
         err = recreate(rollback, objects, to);
     }
     if (err != ERR_OK) {
-        fprintf(stderr,
-            "reckon %s: the objects to replace were deleted but not recreated; when they are gone, "
-            "run: "
-            "reckon undelete TYPE/NAME --to %lld\n",
-            rollback->name, (long long)to);
+        print_undeletes(rollback, &objects, to);
     }
     return err;
 }

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Commits a rollback that is too large for one log entry. Each request commits one part.
+ * Commits a rollback that takes several log entries. Each request commits one part.
  */
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/env_posix.h"
 #include "base/text.h"
+#include "cli/access/admin_api.h"
 #include "cli/history/rollback_command.h"
 #include "schema/field/field.h"
 
-enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20 };
+enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20, POLL_MS = 1000, WAIT_S = 120 };
 
 struct parts {
     const struct kubectl_call *call;
@@ -106,6 +108,37 @@ static enum err commit_part(struct parts *parts)
                      "the objects are changed as fast as they are restored: stop what writes them");
 }
 
+static bool is_rest_accepted(const struct parts *parts)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc trial = tree_shallow(&tree, &parts->request), rest = doc_null();
+    struct kubectl_call quiet = *parts->call;
+    struct error ignored = {0};
+
+    quiet.is_quiet = true;
+    tree_set(&tree, &trial, "dryRun", doc_bool(true));
+    return post(&(struct parts){.call = &quiet, .error = &ignored}, &tree, &trial, &rest) ==
+               ERR_OK &&
+           tree_int(&rest, "refused") == 0;
+}
+
+/* Wait until a dry run of the rest passes. If it never does, the real request reports why. */
+static void await_rest(const struct parts *parts)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    uint64_t end_ns;
+
+    if (is_rest_accepted(parts) || env_posix_create(&env) != ERR_OK) {
+        return;
+    }
+    fprintf(stderr, "Waiting up to %d s until the rest can be applied.\n", WAIT_S);
+    end_ns = env_now_ns(env) + WAIT_S * UINT64_C(1000000000);
+    while (env_now_ns(env) < end_ns && admin_api_pause(env, POLL_MS) == ERR_OK &&
+           !is_rest_accepted(parts)) {
+    }
+}
+
 enum err rollback_command_commit_parts(const struct kubectl_call *call, struct tree *tree,
     const struct doc *request, struct doc *plan, struct error *error)
 {
@@ -125,6 +158,9 @@ enum err rollback_command_commit_parts(const struct kubectl_call *call, struct t
     tree_set(tree, &parts.request, "deleteData", doc_bool(tree_int(plan, "dataLoss") > 0));
     (void)doc_object_remove(&parts.request, bytes_of_string("plan"));
     while (tree->err == ERR_OK && err == ERR_OK && parts.remaining > 0) {
+        if (parts.count > 0 && tree_text(plan, "waitsFor").size > 0) {
+            await_rest(&parts);
+        }
         err = commit_part(&parts);
     }
     tree_set(tree, plan, "revision", doc_int(parts.revision));

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "history/replay/authorship.h"
 #include "schema/field/field.h"
 #include "writer/import/import_writing.h"
 
@@ -137,9 +138,7 @@ static bool is_built_in(const struct import_item *item)
             return true;
         }
     }
-    return text_is(
-               tree_text(GET(&item->doc, Object.metadata.labels), "kubernetes.io/bootstrapping"),
-               "rbac-defaults") ||
+    return (authorship_is_default(&item->doc) && !authorship_is_edited(&item->doc)) ||
            text_is(tree_text(GET(&item->doc, Object.metadata.annotations),
                        "apf.kubernetes.io/autoupdate-spec"),
                "true") ||
@@ -159,9 +158,7 @@ static bool is_derived(const struct import_plan *plan, const struct import_item 
     if (item->builtin == KIND_RESOURCE_CLAIM) {
         return text_is(tree_text(tree_at(&item->doc, "metadata.ownerReferences.0"), "kind"), "Pod");
     }
-    return item->builtin == KIND_ENDPOINT_SLICE &&
-           (text_is(manager, "endpointslice-controller.k8s.io") ||
-               text_is(manager, "endpointslicemirroring-controller.k8s.io"));
+    return item->builtin == KIND_ENDPOINT_SLICE && authorship_is_endpoints_controller(manager);
 }
 
 static const char *reason_to_skip(const struct import_plan *plan, const struct import_item *item)

@@ -89,9 +89,6 @@ void incidents_keep(struct incident_search *search, struct incident_candidate *c
 /* incidents_trace.c: if a controller made the change, replace it by the one that led to it. */
 void incidents_trace(struct incident_search *search, struct incident_candidate *cause);
 
-/* incidents_gitops.c: whether a user, user agent or field manager is a deployment tool. */
-bool incidents_is_tool(struct bytes name);
-
 /* The key of the Argo CD or Flux object that tracks `object`; or empty. */
 struct bytes incidents_tracker(
     struct incident_search *search, const struct object *object, struct bytes writer);

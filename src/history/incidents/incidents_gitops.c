@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deployment tools, and the tracking labels and annotations of Argo CD and Flux. */
+/* The tracking labels and annotations of Argo CD and Flux. */
 #include "history/incidents/incidents_candidate.h"
 
 #include "base/auto.h"
@@ -20,19 +20,6 @@ static const struct tool {
     {"Argo CD", "argoproj.io", "applications", "app.kubernetes.io/instance", NULL,
         "{\"spec\":{\"syncPolicy\":{\"automated\":null}}}"},
 };
-
-bool incidents_is_tool(struct bytes name)
-{
-    static const char *const names[] = {"helm", "Helm", "argocd", "kustomize-controller", "flux",
-        "fleet", "kapp", "Terraform", "terraform", "pulumi", "kubectl-client-side-apply"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (symptom_mentions(name, names[i])) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* The tracking ID is "[NAMESPACE_]NAME:...". The default namespace is that of Argo CD itself. */
 static void read_application(

@@ -3,6 +3,7 @@
 #include "history/incidents/incidents_result.h"
 
 #include "base/text.h"
+#include "history/replay/authorship.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -48,8 +49,9 @@ static enum err on_release_change(void *data, const struct past_change *change)
                                     time_ms + PAUSE_MS < collection->time_ms))) {
         return ERR_CANCELED;
     }
-    if (!is_deployed(search, change) || (collection->is_tool && !incidents_is_tool(actor->agent) &&
-                                            !incidents_is_tool(actor->user))) {
+    if (!is_deployed(search, change) ||
+        (collection->is_tool && !authorship_is_deploy_tool(actor->agent) &&
+            !authorship_is_deploy_tool(actor->user))) {
         return ERR_OK;
     }
     collection->time_ms = time_ms;
@@ -79,8 +81,8 @@ static struct incident_release read_release(
     struct past_walk earlier = walk;
     struct past_point entry;
 
-    collection.is_tool =
-        walk.who.session.size == 0 && (incidents_is_tool(with) || incidents_is_tool(user));
+    collection.is_tool = walk.who.session.size == 0 &&
+                         (authorship_is_deploy_tool(with) || authorship_is_deploy_tool(user));
     tree_set_bytes(
         &search->tree, &collection.release.objects, cause->key, doc_bool(cause->is_deletion));
     if (walk.who.session.size > 0 || collection.is_tool) {

@@ -100,7 +100,7 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
     }
     undo->reverts_cause |= is_cause;
     undo->options.replaces |= step->verb == ROLLBACK_REPLACE;
-    undo->is_reapplied |= is_cause && symptom_mentions(step->why, "will apply it again");
+    undo->is_reapplied |= is_cause && step->is_reapplied;
 }
 
 /* Returns whether the rollback is possible and reverts the cause. */
@@ -129,8 +129,9 @@ static bool dry_run(struct undo *undo)
     for (uint32_t i = 0; i < undo->count; i++) {
         struct object_key key = incidents_parts(undo->keys[i]);
 
-        scopes[i] = (struct rollback_scope){registry_kind_of(search->query->types, &key),
-            key.namespace, key.name, i + 1 < undo->count ? &scopes[i + 1] : NULL};
+        scopes[i] =
+            (struct rollback_scope){registry_kind_of(search->query->types, &key), key.namespace,
+                key.name, i + 1 < undo->count ? &scopes[i + 1] : NULL, .omits_contents = true};
     }
     undo->reverts_cause = undo->is_harmful = undo->options.replaces = false;
     undo->refusal = bytes_of(NULL, 0);

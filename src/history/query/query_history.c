@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
+#include "history/replay/authorship.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
 
@@ -40,6 +41,45 @@ static bool is_by_user(struct listing *listing, const struct past_change *change
     return bytes_are_equal(tree_text(&record, "user"), who.actor);
 }
 
+/* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. */
+static bool is_listed(const struct listing *listing, const struct past_change *change)
+{
+    struct history_query query = *listing->history_query;
+    struct object_key key;
+
+    if (authorship_of_entry(change->header) == AUTHORSHIP_USER &&
+        object_key_decode(change->key, &key) == ERR_OK && !past_scope_is_periodic(&key)) {
+        query.flags |= QUERY_ALL;
+    }
+    return query_is_visible(&query, change);
+}
+
+struct endpoint_scopes {
+    struct object_key_range ranges[2];
+    struct past_scope scopes[2];
+};
+
+/* Leave out the noise, but not endpoints, without losing the help of the log index. */
+static void exclude_periodic(struct past_scope *scope, struct endpoint_scopes *endpoints)
+{
+    static const char *const resources[][2] = {
+        {"", "endpoints"}, {"discovery.k8s.io", "endpointslices"}};
+    struct object_key common;
+    struct bytes resource;
+
+    past_scope_common(scope, &common, &resource);
+    scope->excludes_noise = !past_scope_is_noise(&common) || past_scope_is_periodic(&common);
+    for (size_t i = 0; resource.size == 0 && scope->range == NULL && i < 2; i++) {
+        if (object_key_range_of(bytes_of_string(resources[i][0]), bytes_of_string(resources[i][1]),
+                scope->namespace, &endpoints->ranges[i]) == ERR_OK) {
+            endpoints->scopes[i] = *scope;
+            endpoints->scopes[i].range = &endpoints->ranges[i];
+            endpoints->scopes[i].excludes_noise = false;
+            scope->also = &endpoints->scopes[i];
+        }
+    }
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct listing *listing = data;
@@ -49,8 +89,7 @@ static enum err on_change(void *data, const struct past_change *change)
     struct doc item;
     enum err err;
 
-    if (!query_is_visible(listing->history_query, change) ||
-        (filters_late(listing) && !is_by_user(listing, change))) {
+    if (!is_listed(listing, change) || (filters_late(listing) && !is_by_user(listing, change))) {
         return listing->tree->err;
     }
     err = query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item);
@@ -83,13 +122,17 @@ enum err query_history_run(const struct history_query *history_query,
         .who = {.actor = history->user, .session = history->session},
         .on_change = on_change,
         .data = &listing};
+    struct endpoint_scopes endpoints;
     struct doc answer = doc_object();
     enum err err;
 
     /* For one object, list everyone's changes. For a wider scope, list only those of users, because
      * the rest follows from them. */
     walk.who.is_asking = !is_all && history->scope.key.size == 0 && history->user.size == 0;
-    walk.scope.excludes_noise = !is_all;
+    walk.who.skips_routine = walk.who.is_asking;
+    if (!is_all) {
+        exclude_periodic(&walk.scope, &endpoints);
+    }
     walk.status = is_all ? PAST_STATUS_REPORTED : PAST_STATUS_IGNORED;
     if (filters_late(&listing)) {
         walk.who.actor = bytes_of(NULL, 0);

@@ -63,6 +63,21 @@ static enum err skip(
     return why.size == 0 ? planner->tree->err : rollback_add_consequence(planner->rollback, &kept);
 }
 
+/* Leave the object unchanged. The reason is shown only if that leaves a user's change in place. */
+static enum err leave(struct rollback_planner *planner, const char *reason)
+{
+    planner->reason = bytes_of_string(reason);
+    return planner->tree->err;
+}
+
+static enum err refuse_redacted(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    return refuse(planner, subject,
+        bytes_of_string(
+            "that version was redacted: choose another revision, or name only the other objects"));
+}
+
 /* Rewrite an object unchanged when its owner is recreated. The garbage collector may already have
  * decided to delete it; the new resourceVersion makes that deletion fail. */
 static enum err protect(struct rollback_planner *planner, const struct rollback_subject *subject)
@@ -71,23 +86,6 @@ static enum err protect(struct rollback_planner *planner, const struct rollback_
                ? refuse_terminating(planner, subject)
                : add_step(planner, subject,
                      (struct rollback_step){.verb = ROLLBACK_UNDELETE, .wanted = subject->is});
-}
-
-/* Combine managedFields: the status entries from `is` and all others from `was`. */
-static struct doc managers_of(struct tree *tree, const struct doc *was, const struct doc *is)
-{
-    const struct doc *documents[] = {was, is};
-    struct doc managers = doc_array();
-
-    for (int i = 0; i < 2; i++) {
-        FOR_EACH (item, GET(documents[i], Object.metadata.managedFields)) {
-            bool is_of_status = TEXT_IS(item, ManagedFieldsEntry.subresource, "status");
-            if (is_of_status == (i == 1)) {
-                tree_append(tree, &managers, *item);
-            }
-        }
-    }
-    return managers;
 }
 
 /* -- Existing objects -------------------------------------------------------------------------- */
@@ -100,7 +98,6 @@ static enum err find_target(struct rollback_planner *planner,
     const struct rollback_source *source = planner->source;
     struct tree *tree = planner->tree;
     struct doc after;
-    bool is_partial;
 
     *out_target = rollback_restorable_fields(tree, subject->kind, &subject->was);
     if (source->after != NULL) {
@@ -111,7 +108,8 @@ static enum err find_target(struct rollback_planner *planner,
             return err;
         }
         after = rollback_restorable_fields(tree, subject->kind, &after);
-        after = rollback_merge(tree, out_target, &after, current, &is_partial);
+        after = rollback_merge(tree, subject->kind,
+            (struct rollback_versions){out_target, &after, current}, &planner->is_partial);
         *out_target = tree_shallow(tree, &after);
     }
     if (!doc_is_equal(GET(out_target, Object.metadata.ownerReferences),
@@ -196,30 +194,53 @@ static enum err replace(
     return add_step(planner, subject, step);
 }
 
+static enum err refuse_immutable(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes why)
+{
+    if (planner->options->is_exact || planner->source->is_fork) {
+        return refuse(planner, subject, why);
+    }
+    /* Such as a Helm hook. Its former run is over, so there is nothing to go back to. */
+    if (!subject->is_named && rollback_is_finished(subject->kind, &subject->was)) {
+        return skip(planner, subject, bytes_of_string("had finished, and was created again since"));
+    }
+    return refuse(planner, subject,
+        text_format(
+            planner->tree->arena, "%.*s; to delete and recreate it, add --replace", TEXT_OF(why)));
+}
+
 static enum err restore(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct tree *tree = planner->tree;
     struct doc current = rollback_restorable_fields(tree, subject->kind, &subject->is), target;
     struct rollback_step step = {.verb = ROLLBACK_RESTORE};
-    struct bytes applier = rollback_managers_applier(&subject->is), immutable;
+    struct bytes applier = authorship_gitops_tool(&subject->is), immutable;
     enum err err = find_target(planner, subject, &current, &target);
 
     if (err != ERR_OK) {
         return err;
     }
+    if (planner->is_partial) {
+        step.why = bytes_of_string("what was changed again since stays");
+    }
+    rollback_facts_keep_maintained(planner, subject, &subject->is, &target, &step);
     rollback_exclude_fields(planner, subject, &target, &step);
     rollback_replicas_keep(planner, subject, &target, &step);
     if (doc_is_equal(&current, &target)) {
+        planner->reason = step.why;
         return has_returning_owner(planner, subject->now) ? protect(planner, subject)
+               : planner->is_partial                      ? tree->err
                                                           : skip(planner, subject, step.why);
     }
     if (step.verb == ROLLBACK_REFUSE) {
         return refuse(planner, subject, step.why);
     }
     step.wanted = build_desired(tree, subject, &current, &target);
-    step.managers = planner->options->is_exact ? rollback_exact_managers(planner, subject)
-                                               : managers_of(tree, &subject->was, &subject->is);
+    step.managers = planner->options->is_exact
+                        ? rollback_exact_managers(planner, subject)
+                        : rollback_managers_combine(tree, &subject->was, &subject->is);
     if (applier.size > 0) {
+        step.is_reapplied = true;
         rollback_add_note(tree, &step,
             text_format(tree->arena, "%.*s manages it and will apply it again", TEXT_OF(applier)));
     }
@@ -232,7 +253,7 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return add_step(planner, subject, step);
     }
     return planner->options->replaces ? replace(planner, subject, immutable)
-                                      : refuse(planner, subject, immutable);
+                                      : refuse_immutable(planner, subject, immutable);
 }
 
 /* -- Deleted objects --------------------------------------------------------------------------- */
@@ -252,6 +273,11 @@ static bool prepare_undelete(struct rollback_planner *planner,
         return rollback_token_review(planner, subject, &step->wanted, step);
     case KIND_PERSISTENT_VOLUME_CLAIM:
         rollback_claim_undelete(planner, subject, step);
+        break;
+    case KIND_PERSISTENT_VOLUME:
+        if (!planner->options->is_exact) {
+            rollback_volume_undelete(planner, subject, step);
+        }
         break;
     case KIND_SERVICE:
         rollback_service_reallocate(planner, subject, &step->wanted, step);
@@ -280,16 +306,18 @@ static enum err undelete(struct rollback_planner *planner, const struct rollback
     bool keeps_uid = kind != KIND_POD && kind != KIND_SERVICE_ACCOUNT;
     struct rollback_step step = {.verb = ROLLBACK_UNDELETE,
         .wanted = tree_shallow(planner->tree, &subject->was),
-        .managers = managers_of(planner->tree, &subject->was, NULL),
+        .managers = rollback_managers_combine(planner->tree, &subject->was, NULL),
         .keeps_uid = keeps_uid,
         .keeps_status = subject->kind->custom != NULL || kind == KIND_CUSTOM_RESOURCE_DEFINITION,
         .cancels_deletion = subject->now != NULL,
         .keeps_creation_time = keeps_uid && !planner->source->is_fork};
 
     if (step.keeps_status) {
-        step.managers = managers_of(planner->tree, &subject->was, &subject->was);
+        step.managers = rollback_managers_combine(planner->tree, &subject->was, &subject->was);
     }
+    rollback_facts_undelete(planner, subject, &step);
     if (!prepare_undelete(planner, subject, &step)) {
+        planner->reason = bytes_of_string("it had finished");
         return kind == KIND_SECRET && subject->is_named ? refuse(planner, subject, step.why)
                                                         : skip(planner, subject, step.why);
     }
@@ -352,14 +380,46 @@ static bool is_claim_at_risk(const struct rollback_planner *planner,
            (text_is(owner->kind, "StatefulSet") && view_get(planner->source->then, &set) == NULL);
 }
 
+/* Whether controllers make such objects from their owner's template. An operator may be unable to
+ * recreate any other, such as a generated password. */
+static bool is_from_template(const struct rollback_subject *subject)
+{
+    return rollback_is_workload(subject->kind) ||
+           subject->kind->builtin == KIND_CONTROLLER_REVISION ||
+           subject->kind->builtin == KIND_RESOURCE_CLAIM ||
+           subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM;
+}
+
+/* Whether the object is planned as if it had no controller: the user insists, or it would be
+ * garbage-collected with a new owner that adopted it. */
+static bool overrides_controller(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct object_owner before;
+
+    if (subject->is_named && !is_from_template(subject)) {
+        return true;
+    }
+    return subject->then != NULL && subject->now != NULL &&
+           !rollback_is_terminating(subject->now) &&
+           !(is_from_template(subject) && object_peek_controller(subject->then, &before)) &&
+           rollback_removes_controller(planner, subject->now);
+}
+
 static enum err leave_to_controller(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct object_owner *owner)
 {
+    struct arena *arena = planner->source->arena;
+
     if (!subject->is_named || rollback_managers_is_version(subject->then, subject->now)) {
+        planner->reason =
+            text_format(arena, "%.*s %.*s manages it%s", TEXT_OF(owner->kind), TEXT_OF(owner->name),
+                is_from_template(subject) ? "" : ": to roll it back anyway, name it");
         return ERR_OK;
     }
     return refuse(planner, subject,
-        text_format(planner->source->arena, "is managed by %.*s %.*s: roll that back instead",
+        text_format(arena,
+            "is managed by %.*s %.*s: roll that back instead, or undo a direct edit with kubectl",
             TEXT_OF(owner->kind), TEXT_OF(owner->name)));
 }
 
@@ -372,35 +432,57 @@ static bool is_in_new_namespace(
         .resource = bytes_of_string("namespaces"), .name = subject->key.namespace};
 
     return key.name.size > 0 && view_get(planner->source->now, &key) != NULL &&
-           view_get(planner->source->then, &key) == NULL;
+           rollback_removes(planner, &key);
 }
 
-/* Delete an object that was created since, unless somebody changed it after `after`. */
+/* Why an object that the reverted changes created must stay for the sake of later ones; or empty.
+ */
+static struct bytes find_later_use(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct doc version = rollback_open(planner, subject->kind, subject->after);
+    const struct doc current =
+        rollback_restorable_fields(planner->tree, subject->kind, &subject->is);
+    const struct rollback_options with_claims = {.deletes_claims = true};
+    struct doc after = rollback_restorable_fields(planner->tree, subject->kind, &version);
+    struct rollback_planner inner = *planner;
+
+    if (subject->kind->builtin == KIND_POD) { /* Scheduling is nobody's change. */
+        doc_path_set(planner->tree, &after, "spec nodeName", GET(&current, Pod.spec.nodeName));
+    }
+    if (!doc_is_equal(&after, &current)) {
+        return bytes_of_string("it was changed again later");
+    }
+    inner.options = &with_claims;
+    return bytes_of_string(
+        !planner->source->is_fork && rollback_exact_keeps(&inner, subject).size > 0
+            ? "it holds objects that were created later"
+            : "");
+}
+
+/* Delete an object that was created since. */
 static enum err delete_new(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    const struct rollback_source *source = planner->source;
-    struct doc after, current;
-
-    if (planner->options->keeps_new || planner->options->only_gone ||
-        rollback_is_terminating(subject->now) ||
-        (subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && !subject->is_named) ||
-        (subject->after == NULL && is_in_new_namespace(planner, subject))) {
+    if (planner->options->only_gone || rollback_is_terminating(subject->now)) {
         return ERR_OK;
     }
-    if (subject->after != NULL) {
-        enum err err =
-            source->open(source->data, subject->kind, subject->after, source->arena, &after);
-
-        if (err != ERR_OK) {
-            return err;
-        }
-        after = rollback_restorable_fields(planner->tree, subject->kind, &after);
-        current = rollback_restorable_fields(planner->tree, subject->kind, &subject->is);
-        if (!doc_is_equal(&after, &current)) {
-            return ERR_OK;
-        }
+    if (planner->options->keeps_new) {
+        return leave(planner, "--keep-new keeps it");
     }
-    return add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_DELETE});
+    if (subject->after == NULL && is_in_new_namespace(planner, subject)) {
+        planner->is_collected = true;
+        return ERR_OK;
+    }
+    if (subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && !subject->is_named) {
+        return leave(planner, "a claim is deleted only if you name it");
+    }
+    planner->reason = rollback_facts_keep_new(planner, subject);
+    if (planner->reason.size == 0 && subject->after != NULL) {
+        planner->reason = find_later_use(planner, subject);
+    }
+    return planner->reason.size > 0
+               ? planner->tree->err
+               : add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_DELETE});
 }
 
 static bool can_cancel(const struct rollback_subject *subject)
@@ -430,9 +512,8 @@ static enum err revert_deletion(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     if (subject->now == NULL) {
-        return redacted_is(subject->then)
-                   ? refuse(planner, subject, bytes_of_string("that version was redacted"))
-                   : undelete(planner, subject);
+        return redacted_is(subject->then) ? refuse_redacted(planner, subject)
+                                          : undelete(planner, subject);
     }
     return rollback_is_terminating(subject->now)
                ? refuse(planner, subject,
@@ -460,7 +541,7 @@ static enum err choose_exact_step(
             return skip(planner, subject, why);
         }
     } else if (redacted_is(subject->then)) {
-        return refuse(planner, subject, bytes_of_string("that version was redacted"));
+        return refuse_redacted(planner, subject);
     }
     err = rollback_exact_conflict(planner, subject, &why);
     if (err != ERR_OK || why.size > 0) {
@@ -492,12 +573,17 @@ static enum err choose_step(
         if (comes_with_owner(planner, subject, &owner)) {
             return subject->now == NULL ? undelete(planner, subject) : protect(planner, subject);
         }
-        if (!is_claim_at_risk(planner, subject, &owner)) {
+        if (!is_claim_at_risk(planner, subject, &owner) &&
+            !overrides_controller(planner, subject)) {
             return leave_to_controller(planner, subject, &owner);
         }
     }
-    if (planner->has_only_owned || is_overtaken(planner, subject)) {
+    if (planner->has_only_owned) {
         return ERR_OK;
+    }
+    if (is_overtaken(planner, subject)) {
+        return leave(planner,
+            subject->now == NULL ? "that was a later change" : "it was created again later");
     }
     if (subject->then == NULL) {
         return delete_new(planner, subject);
@@ -506,7 +592,7 @@ static enum err choose_step(
         return protect(planner, subject);
     }
     if (redacted_is(subject->then)) {
-        return refuse(planner, subject, bytes_of_string("that version was redacted"));
+        return refuse_redacted(planner, subject);
     }
     if (subject->now == NULL || can_cancel(subject)) {
         return undelete(planner, subject);
@@ -551,6 +637,94 @@ static enum err open_both(const struct rollback_planner *planner, struct rollbac
                                                  : err;
 }
 
+/* Add to the target what others changed between the requests of the reverted session. Returns why
+ * the object must stay as it is, or NULL. */
+static const char *keep_others_changes(
+    struct rollback_planner *planner, struct rollback_subject *subject)
+{
+    struct tree *tree = planner->tree;
+    const struct change *change;
+    uint32_t cursor = 0;
+
+    while (subject->after != NULL && subject->now != NULL &&
+           (change = rollback_history_next_other(
+                planner->source->history, subject->after, &cursor)) != NULL) {
+        struct doc before, after;
+        bool is_partial;
+
+        if (change->before == NULL) {
+            return "somebody else created it during the session";
+        }
+        before = rollback_open(planner, subject->kind, change->before);
+        before = rollback_restorable_fields(tree, subject->kind, &before);
+        after = rollback_open(planner, subject->kind, change->after);
+        after = rollback_restorable_fields(tree, subject->kind, &after);
+        if (subject->then != NULL) {
+            const struct rollback_versions forward = {&after, &before, &subject->was};
+
+            subject->was = rollback_merge(tree, subject->kind, forward, &is_partial);
+        } else {
+            is_partial = !doc_is_equal(&before, &after);
+        }
+        if (is_partial) {
+            return "somebody else changed the same fields during the session";
+        }
+    }
+    return NULL;
+}
+
+/* Choose the step, and report what it leaves. */
+static enum err plan_difference(struct rollback_planner *planner, struct rollback_subject *subject)
+{
+    const struct rollback *plan = planner->rollback;
+    const uint32_t steps = plan->count, lines = plan->consequences_count;
+    const char *exclusion;
+    enum err err = open_both(planner, subject);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    planner->reason = bytes_of(NULL, 0);
+    planner->is_partial = planner->is_collected = false;
+    exclusion = rollback_exclusion(planner, subject);
+    exclusion = exclusion != NULL ? exclusion : keep_others_changes(planner, subject);
+    if (exclusion == NULL) {
+        err = plan_opened(planner, subject);
+    } else if (subject->is_named && subject->now == NULL && planner->source->after == NULL) {
+        err = refuse(planner, subject, bytes_of_string(exclusion));
+    } else {
+        err = leave(planner, exclusion);
+    }
+    if (err != ERR_OK || plan->consequences_count > lines || planner->is_collected) {
+        return err;
+    }
+    return rollback_keeps_find(planner, subject, plan->count > steps ? &plan->steps[steps] : NULL);
+}
+
+/* Whether the object is a by-product of other changes, and never somebody's own. */
+static bool is_by_product(const struct rollback_subject *subject)
+{
+    struct bytes manager;
+
+    return (subject->kind->builtin == KIND_EVENT && !subject->is_named) ||
+           (subject->kind->builtin == KIND_IP_ADDRESS &&
+               object_peek_label(subject->now != NULL ? subject->now : subject->then,
+                   bytes_of_string("ipaddress.kubernetes.io/managed-by"), &manager));
+}
+
+/* Whether the object went with a namespace whose deletion is among the reverted changes. */
+static bool is_deleted_with_namespace(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct object_key key = {
+        .resource = bytes_of_string("namespaces"), .name = subject->key.namespace};
+    const struct object *after =
+        subject->now == NULL && key.name.size > 0 ? view_get(planner->source->after, &key) : NULL;
+    const struct object *then = after != NULL ? view_get(planner->source->then, &key) : NULL;
+
+    return then != NULL && !rollback_is_terminating(then) && rollback_is_terminating(after);
+}
+
 enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback_subject *subject)
 {
     struct arena_mark mark = arena_mark(planner->source->arena);
@@ -566,19 +740,24 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
         }
         subject->then = then = NULL;
     }
-    if (subject->after != NULL && rollback_is_terminating(subject->after)) {
-        subject->after = NULL;
-    }
-    if (planner->source->after != NULL && rollback_managers_is_version(then, subject->after)) {
-        return ERR_OK;
-    }
     if (rollback_managers_is_version(then, now) && !has_returning_owner(planner, now)) {
         return ERR_OK;
     }
-    err = object_key_decode(object_key_encoded(now != NULL ? now : then), &subject->key);
-    if (err != ERR_OK || (planner->options->is_exact ? rollback_is_read_only(subject->kind)
-                                                     : rollback_excludes_object(subject))) {
-        return err == ERR_OK ? ERR_OK : ERR_CORRUPT;
+    if (object_key_decode(object_key_encoded(now != NULL ? now : then), &subject->key) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    if (subject->after != NULL &&
+        (rollback_is_terminating(subject->after) || is_deleted_with_namespace(planner, subject))) {
+        subject->after = NULL;
+    }
+    if ((planner->source->after != NULL && rollback_managers_is_version(then, subject->after)) ||
+        (!planner->options->is_exact && is_by_product(subject))) {
+        return ERR_OK;
+    }
+    /* An object that is named besides its namespace is planned once, as a named one. */
+    if (!subject->is_named && !planner->has_only_owned && !planner->has_definition &&
+        rollback_scope_names(planner->scope, &subject->key)) {
+        return ERR_OK;
     }
     obstacle = subject->kind->custom != NULL ? rollback_custom_prepare(planner, subject)
                                              : bytes_of(NULL, 0);
@@ -587,16 +766,10 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
                : subject->is_named     ? refuse(planner, subject, obstacle)
                                        : skip(planner, subject, obstacle);
     }
-    err = open_both(planner, subject);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = plan_opened(planner, subject);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (planner->rollback->count + planner->rollback->consequences_count == count) {
+    err = plan_difference(planner, subject);
+    if (err == ERR_OK &&
+        planner->rollback->count + planner->rollback->consequences_count == count) {
         arena_release(planner->source->arena, mark);
     }
-    return ERR_OK;
+    return err;
 }

@@ -5,8 +5,9 @@
  *   target state, current state, scope, options ──▶ steps ──▶ writer/writing.h ──▶ one log entry
  *
  * A step names an object, an action and the desired document. Objects that a controller manages
- * get no step: the controller recreates them. rollback_exclusions.c lists every object and field
- * that a rollback leaves alone. rollback_consequences.h predicts what controllers do afterwards.
+ * get no step: the controller recreates them. Every other difference that a user or tool made gets
+ * a step or a ROLLBACK_KEEPS line (rollback_keeps.c). rollback_consequences.h predicts what
+ * controllers do afterwards.
  *
  * Owner    the caller's storage; documents and steps belong to the arena, keys and objects to the
  *          views.
@@ -28,6 +29,7 @@ struct rollback_scope {
     struct bytes namespace;
     struct bytes name;
     const struct rollback_scope *also; /* The next object; NULL: there is none. */
+    bool omits_contents; /* A Namespace stands only for itself, unless it was deleted. */
 };
 
 struct rollback_options {
@@ -59,6 +61,7 @@ struct rollback_source {
     /* Final versions of the Jobs and pods that finished after `then`; NULL: none are known. */
     const struct object_map *finished;
     const struct rollback_volume_history *volumes; /* NULL: nothing is known. */
+    struct rollback_history *history; /* Records the lookups (rollback_history.h); may be NULL. */
     struct arena *arena;
     struct meter *meter;   /* For validation. May be NULL. */
     struct bytes now_text; /* RFC 3339. */
@@ -85,6 +88,10 @@ struct rollback_step {
     bool cancels_deletion; /* `now` is terminating, and its deletion is cancelled. */
     bool needs_token;      /* A token Secret for which the API server issues a new token. */
     bool allocates;        /* A Service that needs a new ClusterIP or node port. */
+    bool rewrites;         /* Write it even if nothing changes, for its stored version. */
+    bool is_reapplied;     /* A GitOps tool will undo the step. */
+    bool needs_operator;   /* It has a finalizer, and the plan deletes its operator. */
+    bool awaits_admission; /* An admission rule refuses it until other steps have taken effect. */
     bool needs_history;    /* `volume` has changed after the source's volume history ends. */
     const struct schema_kind *kind;
     struct object_key key;
@@ -133,8 +140,9 @@ struct rollback {
     uint32_t refused; /* Steps that are ROLLBACK_REFUSE. */
     struct rollback_consequence *consequences;
     uint32_t consequences_count, consequences_capacity;
-    uint32_t data_losses; /* Consequences for which rollback_loses_data() holds. */
-    bool is_incomplete;   /* The prediction of consequences reached a limit. */
+    uint32_t data_losses;   /* Consequences for which rollback_loses_data() holds. */
+    bool is_incomplete;     /* The prediction of consequences reached a limit. */
+    bool moves_allocations; /* A Service wants a port or address that another one has now. */
     /* The caller sets this to a fork's plan file. The plan ID then covers the file instead of the
      * desired documents, which contain random uids. */
     const struct doc *fork_changes;
@@ -149,6 +157,21 @@ MUST_USE enum err rollback_plan(struct rollback *rollback, const struct rollback
  * `scope`. A new object is a ROLLBACK_UNDELETE without a document. Errors as rollback_plan(). */
 MUST_USE enum err rollback_plan_describe(struct rollback *rollback,
     const struct rollback_source *source, const struct rollback_scope *scope);
+
+/* Remove the ROLLBACK_KEEPS lines of new objects that controllers go on to delete. */
+void rollback_drop_deleted_keeps(
+    struct rollback *rollback, const struct view *then, const struct view *settled);
+
+/* Create a copy of `now` for the allocator, in which existing Services are as the plan leaves them.
+ * ERR_NO_MEMORY, ERR_TOO_BIG. */
+MUST_USE enum err rollback_planned_services(
+    const struct rollback *rollback, const struct view *now, struct view **out_view);
+
+/* Whether the kind is a pod, or a built-in kind with a pod template. */
+bool rollback_is_workload(const struct schema_kind *kind);
+
+/* Whether the kind is a webhook configuration, an admission policy or a binding of one. */
+bool rollback_is_admission_rule(const struct schema_kind *kind);
 
 /* The key of the object that a scope names. */
 struct object_key rollback_scope_key(const struct rollback_scope *scope);

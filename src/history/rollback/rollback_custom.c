@@ -94,8 +94,8 @@ struct bytes rollback_custom_prepare(
         subject->kind =
             object_custom_stored_kind(subject->then != NULL ? subject->then : subject->now, kind);
         if (subject->now != NULL && object_custom_needs_webhook(subject->now, subject->kind)) {
-            return bytes_of_string(
-                "was stored in another version then: apply its manifest from /at instead");
+            return bytes_of_string("was stored in another version then: run kubectl replace with "
+                                   "its manifest from /at, without the resourceVersion");
         }
     }
     if (subject->then == NULL) {
@@ -107,10 +107,11 @@ struct bytes rollback_custom_prepare(
             kind->plural, kind->group);
     }
     if (kind->is_namespaced != (subject->key.namespace.size > 0)) {
-        return bytes_of_string("its CRD has another scope now");
+        return bytes_of_string(
+            "its CRD has another scope now: delete the CRD, and undelete it with --to");
     }
     return subject->now == NULL && planner->has_definition && kind->is_namespaced &&
                    !has_namespace(planner, subject->key.namespace)
-               ? bytes_of_string("its namespace was deleted")
+               ? bytes_of_string("its namespace was deleted: undelete that too, with the same --to")
                : bytes_of(NULL, 0);
 }

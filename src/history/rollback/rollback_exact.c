@@ -17,19 +17,6 @@ enum { FIELDS_NAMED = 3 };
 
 /* -- Conflicts --------------------------------------------------------------------------------- */
 
-static struct doc open_after(
-    struct rollback_planner *planner, const struct rollback_subject *subject)
-{
-    const struct rollback_source *source = planner->source;
-    struct doc after = doc_object();
-
-    if (planner->tree->err == ERR_OK) {
-        planner->tree->err =
-            source->open(source->data, subject->kind, subject->after, source->arena, &after);
-    }
-    return after;
-}
-
 static bool is_autoscaled(
     const struct rollback_source *source, const struct rollback_subject *subject)
 {
@@ -134,7 +121,7 @@ enum err rollback_exact_conflict(
     if (rollback_managers_is_version(subject->after, subject->now)) {
         return tree->err;
     }
-    after = open_after(planner, subject);
+    after = rollback_open(planner, subject->kind, subject->after);
     after = comparable(planner, subject, &after);
     diff_find(tree, subject->kind, &after, &current, DIFF_LEAVES, &later);
     if (subject->then == NULL) {
@@ -142,7 +129,8 @@ enum err rollback_exact_conflict(
         is_conflict = names.size > 0;
     } else {
         before = comparable(planner, subject, &subject->was);
-        (void)rollback_merge(tree, &before, &after, &current, &is_conflict);
+        (void)rollback_merge(tree, subject->kind,
+            (struct rollback_versions){&before, &after, &current}, &is_conflict);
         diff_find(tree, subject->kind, &before, &after, DIFF_LEAVES, &own);
         names = name_fields(tree->arena, &later, &own);
     }
@@ -271,7 +259,7 @@ static bool has_manager(const struct doc *entries, const struct doc *entry)
 struct doc rollback_exact_managers(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    const struct doc version = open_after(planner, subject);
+    const struct doc version = rollback_open(planner, subject->kind, subject->after);
     const struct doc *before = GET(&subject->was, Object.metadata.managedFields);
     const struct doc *after = GET(&version, Object.metadata.managedFields);
     struct doc managers = doc_array();

@@ -2,9 +2,8 @@
 /*
  * Defines the objects that a rollback skips, and the fields that keep their current value.
  *
- * Replica counts are in rollback_replicas.c. Two more rules are in rollback.c: objects with a
- * controller in their ownerReferences are left to that controller, and a PersistentVolumeClaim
- * created since is deleted only if it is named.
+ * Replica counts are in rollback_replicas.c, what operators maintain in rollback_facts.c, and
+ * objects with a controller in rollback.c.
  */
 #include "history/rollback/rollback_impl.h"
 
@@ -21,37 +20,93 @@ bool rollback_is_read_only(const struct schema_kind *kind)
     return kind->custom == NULL && !schema_list_has(kind->verbs, bytes_of_string("update"));
 }
 
-bool rollback_excludes_object(const struct rollback_subject *subject)
+static bool has_generated_endpoints(const struct rollback_subject *subject)
 {
-    static const enum builtin kinds[] = {KIND_CERTIFICATE_SIGNING_REQUEST, KIND_EVENT,
-        KIND_IP_ADDRESS, KIND_LEASE, KIND_NODE, KIND_PERSISTENT_VOLUME, KIND_RESOURCE_SLICE};
-    static const char *const labels[] = {
-        "endpoints.kubernetes.io/managed-by", "endpointslice.kubernetes.io/managed-by"};
-    const struct object *object = subject->now != NULL ? subject->now : subject->then;
-    struct bytes value;
+    const enum builtin kind = subject->kind->builtin;
+    const char *label = kind == KIND_ENDPOINTS ? "endpoints.kubernetes.io/managed-by"
+                                               : "endpointslice.kubernetes.io/managed-by";
+    struct bytes manager;
+
+    return (kind == KIND_ENDPOINTS || kind == KIND_ENDPOINT_SLICE) &&
+           object_peek_label(subject->now != NULL ? subject->now : subject->then,
+               bytes_of_string(label), &manager) &&
+           authorship_is_endpoints_controller(manager);
+}
+
+static const char *exclusion_by_kind(const struct rollback_subject *subject)
+{
+    const bool is_changed = subject->then != NULL && subject->now != NULL;
 
     if (rollback_is_read_only(subject->kind)) {
-        return true;
+        return "only the server writes this kind";
     }
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (subject->kind->builtin == kinds[i]) {
-            return true;
-        }
+    if (has_generated_endpoints(subject)) {
+        return "a controller derives it from its Service";
     }
-    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
-        if (object_peek_label(object, bytes_of_string(labels[i]), &value)) {
-            return true;
-        }
+    switch (subject->kind->builtin) {
+    case KIND_CERTIFICATE_SIGNING_REQUEST:
+    case KIND_EVENT:
+    case KIND_IP_ADDRESS:
+    case KIND_LEASE:
+    case KIND_RESOURCE_SLICE:
+        return "this kind is never rolled back: use kubectl";
+    case KIND_NODE:
+        return is_changed             ? "a Node is rolled back only if you name it"
+               : subject->now == NULL ? "a Node returns when its machine joins again"
+                                      : "a rollback removes no Node: use kubectl delete";
+    case KIND_PERSISTENT_VOLUME:
+        return "a PersistentVolume is rolled back only if you name it";
+    case KIND_CONFIG_MAP:
+        return text_is(subject->key.name, "kube-root-ca.crt") ? "the server maintains it" : NULL;
+    default:
+        /* An upgrade added this default object, and the leader would recreate it. */
+        return subject->then == NULL &&
+                       flowcontrol_defaults_find(subject->kind->builtin, subject->key.name) != NULL
+                   ? "the server maintains it"
+                   : NULL;
     }
-    if (subject->then == NULL &&
-        flowcontrol_defaults_find(subject->kind->builtin, subject->key.name) != NULL) {
-        return true; /* An upgrade added this default object, and the leader would recreate it. */
+}
+
+bool rollback_excludes_object(const struct rollback_subject *subject)
+{
+    return exclusion_by_kind(subject) != NULL;
+}
+
+/* Whether only an upgrade has added or changed a default role or binding. */
+static bool is_upgraded_default(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct rollback_authors authors;
+
+    if (subject->now == NULL || !authorship_is_default(&subject->is)) {
+        return false;
     }
-    /* The server maintains the default RBAC objects, but a deleted one may be recreated. */
-    return (subject->kind->builtin == KIND_CONFIG_MAP &&
-               text_is(subject->key.name, "kube-root-ca.crt")) ||
-           (subject->now != NULL && object_peek_label(subject->now,
-                                        bytes_of_string("kubernetes.io/bootstrapping"), &value));
+    if (subject->then != NULL && subject->is_named) {
+        return false;
+    }
+    authors = rollback_authors_of(planner, subject);
+    return !authors.has_user && !authors.has_account;
+}
+
+const char *rollback_exclusion(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const enum builtin kind = subject->kind->builtin;
+    const bool is_named = subject->is_named && !planner->source->is_fork;
+
+    if (planner->options->is_exact && !rollback_is_read_only(subject->kind)) {
+        return NULL;
+    }
+    if (kind == KIND_PERSISTENT_VOLUME && subject->then == NULL &&
+        GET_TEXT(&subject->is, PersistentVolume.spec.claimRef.uid).size > 0) {
+        return "it holds the data of a claim";
+    }
+    if (is_named && (kind == KIND_PERSISTENT_VOLUME ||
+                        (kind == KIND_NODE && subject->then != NULL && subject->now != NULL))) {
+        return NULL;
+    }
+    return is_upgraded_default(planner, subject) ? "the server maintains it"
+                                                 : exclusion_by_kind(subject);
 }
 
 /* -- Metadata and status ----------------------------------------------------------------------- */
@@ -134,23 +189,25 @@ static void keep_pod_fields(struct tree *tree, const struct rollback_subject *su
 }
 
 /* Keep the Service's current ClusterIPs and health check node port, which are immutable once
- * set. */
+ * set. Whether it is headless is the user's choice, and takes a replacement. */
 static void keep_addresses(
     struct tree *tree, const struct rollback_subject *subject, struct doc *service)
 {
     static const char *const paths[] = {
         "spec clusterIP", "spec clusterIPs", "spec healthCheckNodePort"};
-    bool is_recreated = !rollback_is_same_uid(subject->then, subject->now);
     bool has_other_address = doc_path_get(service, paths[0]) != NULL &&
                              doc_path_get(&subject->is, paths[0]) != NULL &&
                              differs(subject, service, paths[0]);
 
-    if (is_recreated || has_other_address) {
+    if (TEXT_IS(service, Service.spec.clusterIP, "None") !=
+        TEXT_IS(&subject->is, Service.spec.clusterIP, "None")) {
+        return;
+    }
+    if (has_other_address) {
         keep_field(tree, subject, service, paths[0]);
         keep_field(tree, subject, service, paths[1]);
     }
-    if (is_recreated ||
-        (doc_path_get(service, paths[2]) != NULL && doc_path_get(&subject->is, paths[2]) != NULL)) {
+    if (doc_path_get(service, paths[2]) != NULL && doc_path_get(&subject->is, paths[2]) != NULL) {
         keep_field(tree, subject, service, paths[2]);
     }
 }
@@ -167,7 +224,21 @@ void rollback_exclude_fields(struct rollback_planner *planner,
     case KIND_PERSISTENT_VOLUME_CLAIM:
         rollback_claim_restore(planner, subject, target, step);
         break;
+    case KIND_NODE:
+        if (!planner->options->is_exact) {
+            rollback_node_restore(tree, subject, target);
+        }
+        break;
+    case KIND_PERSISTENT_VOLUME:
+        if (!planner->options->is_exact) {
+            rollback_volume_restore(tree, &subject->is, target, step);
+        }
+        break;
+    case KIND_JOB:
+        rollback_job_keep_generated(tree, subject, target);
+        break;
     case KIND_POD:
+        rollback_job_keep_generated(tree, subject, target);
         keep_pod_fields(tree, subject, target, step);
         break;
     case KIND_SECRET:
@@ -175,12 +246,15 @@ void rollback_exclude_fields(struct rollback_planner *planner,
         break;
     case KIND_SERVICE:
         keep_addresses(tree, subject, target);
+        rollback_service_keep_assigned(tree, subject, &subject->is, target);
         rollback_service_reallocate(planner, subject, target, step);
         break;
     default:
         break;
     }
-    if (HAS(&subject->is, ClusterRole.aggregationRule)) { /* A controller computes the rules. */
+    /* A controller computes the rules of an aggregated role. */
+    if (HAS(&subject->is, ClusterRole.aggregationRule) &&
+        HAS(target, ClusterRole.aggregationRule)) {
         keep_field(tree, subject, target, "rules");
     }
 }

@@ -9,6 +9,7 @@
 #define HISTORY_ROLLBACK_ROLLBACK_IMPL_H
 
 #include "history/rollback/rollback.h"
+#include "history/rollback/rollback_history.h"
 #include "state/object_peek.h"
 
 /* The annotation that `kubectl rollout restart` sets, as a path of doc_path.h. */
@@ -22,6 +23,12 @@ struct rollback_planner {
     struct tree *tree;
     bool has_definition; /* Planning the objects of a CRD that the plan recreates. */
     bool has_only_owned; /* Consider only the dependents of a recreated owner. */
+    /* From rollback_planned_services(). NULL: assume that every port and address is free. */
+    const struct view *services;
+    /* These are about the object that is being planned. */
+    struct bytes reason; /* Why it gets no step, in case it differs from the target. */
+    bool is_partial;     /* Some of its fields have changed again since `after`. */
+    bool is_collected;   /* It is deleted with its namespace. */
 };
 
 /* One object in each of the source's views; NULL where it does not exist. */
@@ -42,6 +49,41 @@ static inline bool rollback_is_same_uid(const struct object *a, const struct obj
 {
     return a != NULL && b != NULL && memcmp(object_uid(a), object_uid(b), OBJECT_UID_SIZE) == 0;
 }
+
+static inline struct rollback_authors rollback_authors_of(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    return rollback_history_authors(
+        planner->source->history, subject->now != NULL ? subject->now : subject->then);
+}
+
+/* Decode an object. A failure sets the tree's error, and the result is then empty. */
+static inline struct doc rollback_open(const struct rollback_planner *planner,
+    const struct schema_kind *kind, const struct object *object)
+{
+    const struct rollback_source *source = planner->source;
+    struct doc doc = doc_object();
+
+    if (planner->tree->err == ERR_OK) {
+        planner->tree->err = source->open(source->data, kind, object, source->arena, &doc);
+    }
+    return doc;
+}
+
+/* rollback_owner.c: whether the object with this key is new, and the request asks to delete it. */
+bool rollback_removes(const struct rollback_planner *planner, const struct object_key *key);
+
+/* rollback_owner.c: whether that holds for the controller of `object`. */
+bool rollback_removes_controller(
+    const struct rollback_planner *planner, const struct object *object);
+
+/* rollback_keeps.c: add a ROLLBACK_KEEPS line if the object still differs from the target after
+ * `step`, which may be NULL. */
+MUST_USE enum err rollback_keeps_find(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct rollback_step *step);
+
+/* rollback_definitions.c: adjust a complete plan for the CRDs and operators that it changes. */
+MUST_USE enum err rollback_definitions_review(struct rollback_planner *planner);
 
 /* rollback.c: plan one object. Its documents are freed again if the plan does not mention it. */
 MUST_USE enum err rollback_plan_subject(
@@ -73,8 +115,12 @@ void rollback_order(struct rollback *rollback);
  * restrictions. */
 bool rollback_is_read_only(const struct schema_kind *kind);
 
-/* Whether rollbacks skip the object. This does not apply with rollback_options.is_exact. */
+/* Whether the object is of a sort that the cluster maintains. Needs no documents. */
 bool rollback_excludes_object(const struct rollback_subject *subject);
+
+/* Why the plan leaves the whole object alone; NULL if it does not. */
+const char *rollback_exclusion(
+    const struct rollback_planner *planner, const struct rollback_subject *subject);
 
 /* Reset the fields of `target` that must stay as they are to their current values. The step gets a
  * note about each one that matters to the user, and may become a refusal. */
@@ -84,6 +130,21 @@ void rollback_exclude_fields(struct rollback_planner *planner,
 /* Copy the annotations that controllers maintain from `from` to `object`; NULL removes them. */
 void rollback_copy_controller_annotations(
     struct tree *tree, const struct doc *from, struct doc *object);
+
+/* -- rollback_facts.c -------------------------------------------------------------------------- */
+
+/* Give the fields of `target` that an operator maintains their values in `latest`, with a note. */
+void rollback_facts_keep_maintained(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *latest, struct doc *target,
+    struct rollback_step *step);
+
+/* Why a new object that only an operator has written stays; empty for any other. */
+struct bytes rollback_facts_keep_new(
+    struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* Give a recreated object its last status, allocations and maintained fields. */
+void rollback_facts_undelete(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step);
 
 /* -- rollback_exact.c -------------------------------------------------------------------------- */
 
@@ -163,6 +224,28 @@ void rollback_replicas_keep(struct rollback_planner *planner,
 /* rollback_service.c: replace addresses and node ports that another Service has taken since. */
 void rollback_service_reallocate(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *service, struct rollback_step *step);
+
+/* rollback_service.c: take the ClusterIPs and node ports that the server assigned from `latest`. */
+void rollback_service_keep_assigned(struct tree *tree, const struct rollback_subject *subject,
+    const struct doc *latest, struct doc *service);
+
+/* rollback_service.c: whether a recreated Service gets the load balancer addresses of `last`. */
+bool rollback_service_keeps_ingress(
+    struct rollback_planner *planner, const struct doc *last, struct rollback_step *step);
+
+/* rollback_infrastructure.c: restore only a Node's labels, taints and cordon. */
+void rollback_node_restore(
+    struct tree *tree, const struct rollback_subject *subject, struct doc *node);
+
+/* rollback_infrastructure.c: a PersistentVolume keeps its claim and size, and is not erased. */
+void rollback_volume_restore(
+    struct tree *tree, const struct doc *latest, struct doc *volume, struct rollback_step *step);
+void rollback_volume_undelete(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step);
+
+/* rollback_job.c: a Job or pod that was created again keeps what the server generated for it. */
+void rollback_job_keep_generated(
+    struct tree *tree, const struct rollback_subject *subject, struct doc *target);
 
 /* rollback_token.c: make a token Secret match its ServiceAccount. */
 bool rollback_token_review(struct rollback_planner *planner, const struct rollback_subject *subject,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Undelete of Jobs and pods: work that has finished does not run again. */
+/* Rollback of Jobs and pods: work that has finished does not run again. */
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
@@ -69,4 +69,51 @@ bool rollback_job_undelete(struct rollback_planner *planner, const struct rollba
         return false;
     }
     return true;
+}
+
+/* -- Generated fields -------------------------------------------------------------------------- */
+
+static struct bytes token_volume(const struct doc *pod)
+{
+    FOR_EACH (volume, GET_LIST(pod, Pod.spec.volumes)) {
+        if (text_begins(GET_TEXT(volume, Volume.name), "kube-api-access-")) {
+            return GET_TEXT(volume, Volume.name);
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Copy `value` with every string `old` replaced. Decoded documents are of bounded depth. */
+static struct doc with_replaced(
+    struct tree *tree, const struct doc *value, struct bytes old, struct bytes current)
+{
+    struct doc copy;
+
+    if (value->type != DOC_OBJECT && value->type != DOC_ARRAY) {
+        return value->type == DOC_STRING && bytes_are_equal(doc_bytes(value), old)
+                   ? doc_string(current)
+                   : *value;
+    }
+    copy = tree_shallow(tree, value);
+    for (uint32_t i = 0; tree->err == ERR_OK && i < copy.count; i++) {
+        struct doc *part = copy.type == DOC_OBJECT ? &copy.members[i].value : &copy.elements[i];
+
+        *part = with_replaced(tree, part, old, current);
+    }
+    return copy;
+}
+
+void rollback_job_keep_generated(
+    struct tree *tree, const struct rollback_subject *subject, struct doc *target)
+{
+    /* A Job's selector and labels contain its uid. A pod's token volume has a random name. */
+    const bool is_pod = subject->kind->builtin == KIND_POD;
+    const struct bytes old =
+        is_pod ? token_volume(&subject->was) : GET_TEXT(&subject->was, Object.metadata.uid);
+    const struct bytes current =
+        is_pod ? token_volume(&subject->is) : GET_TEXT(&subject->is, Object.metadata.uid);
+
+    if (old.size > 0 && current.size > 0 && !bytes_are_equal(old, current)) {
+        *target = with_replaced(tree, target, old, current);
+    }
 }

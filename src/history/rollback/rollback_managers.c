@@ -4,29 +4,20 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "history/replay/authorship.h"
 #include "history/rollback/doc_path.h"
 #include "schema/field/field.h"
+#include "schema/field_set.h"
 #include "state/object_doc.h"
 #include "state/selector_index.h"
 
-static bool begins_with_one(struct bytes name, const char *const *prefixes)
-{
-    while (*prefixes != NULL && !text_begins(name, *prefixes)) {
-        prefixes++;
-    }
-    return *prefixes != NULL;
-}
-
 struct bytes rollback_managers_scaler(const struct doc *object)
 {
-    static const char *const interactive[] = {
-        "kubectl", "reckon", "k9s", "headlamp", "Mozilla", "lens", "node-fetch", NULL};
-
     FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
         struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
         if (TEXT_IS(entry, ManagedFieldsEntry.subresource, "scale") &&
             doc_path_get(entry, "fieldsV1 f:spec f:replicas") != NULL &&
-            !begins_with_one(name, interactive)) {
+            authorship_may_be_operator(name)) {
             return name;
         }
     }
@@ -96,18 +87,48 @@ struct bytes rollback_managers_autoscaler(const struct view *view, const struct 
     return first;
 }
 
-struct bytes rollback_managers_applier(const struct doc *object)
+const struct doc *rollback_managers_fields(const struct doc *entry)
 {
-    static const char *const tools[] = {
-        "argocd", "fleetagent", "flux", "helm-controller", "kustomize-controller", NULL};
+    const struct doc *fields = GET(entry, ManagedFieldsEntry.fieldsV1);
 
-    FOR_EACH (manager, GET_LIST(object, Object.metadata.managedFields)) {
-        struct bytes name = GET_TEXT(manager, ManagedFieldsEntry.manager);
-        if (begins_with_one(name, tools)) {
-            return name;
+    return fields != NULL && !TEXT_IS(entry, ManagedFieldsEntry.subresource, "status") &&
+                   field_set_is_valid(fields)
+               ? fields
+               : NULL;
+}
+
+struct bytes rollback_managers_operator(const struct doc *object)
+{
+    struct bytes found = bytes_of(NULL, 0);
+
+    FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
+        const struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
+
+        if (rollback_managers_fields(entry) == NULL || authorship_is_component(name)) {
+            continue;
+        }
+        if (!authorship_may_be_operator(name)) {
+            return bytes_of(NULL, 0);
+        }
+        found = name;
+    }
+    return found;
+}
+
+struct doc rollback_managers_combine(struct tree *tree, const struct doc *was, const struct doc *is)
+{
+    const struct doc *documents[] = {was, is};
+    struct doc managers = doc_array();
+
+    for (int i = 0; i < 2; i++) {
+        FOR_EACH (item, GET(documents[i], Object.metadata.managedFields)) {
+            bool is_of_status = TEXT_IS(item, ManagedFieldsEntry.subresource, "status");
+            if (is_of_status == (i == 1)) {
+                tree_append(tree, &managers, *item);
+            }
         }
     }
-    return bytes_of(NULL, 0);
+    return managers;
 }
 
 bool rollback_managers_is_version(const struct object *a, const struct object *b)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Autoscalers and GitOps tools that keep rewriting an object, recognised by their names in
- * metadata.managedFields, and other facts about an object that the rollback planner needs.
+ * The field managers and autoscalers of an object, as the rollback planner needs them.
  *
  * Owner    texts point into the document.
  * Thread   any: pure functions.
@@ -24,8 +23,16 @@ bool rollback_managers_is_target(
 struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
     const struct object_key *key, struct arena *arena);
 
-/* The GitOps tool that applies the object; empty: there is none. */
-struct bytes rollback_managers_applier(const struct doc *object);
+/* The field set of an entry of managedFields; NULL if it is for the status, or invalid. */
+const struct doc *rollback_managers_fields(const struct doc *entry);
+
+/* A field manager of the object, if all of them may be operators; else empty. */
+struct bytes rollback_managers_operator(const struct doc *object);
+
+/* Combine managedFields: the status entries from `is`, which may be NULL, and all others from
+ * `was`. */
+struct doc rollback_managers_combine(
+    struct tree *tree, const struct doc *was, const struct doc *is);
 
 /* Whether both are the same version of an object, or both are NULL. */
 bool rollback_managers_is_version(const struct object *a, const struct object *b);

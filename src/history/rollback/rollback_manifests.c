@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/diff/diff_patch.h"
+#include "history/replay/authorship.h"
 #include "history/rollback/doc_path.h"
-#include "history/rollback/rollback_managers.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
@@ -135,23 +135,6 @@ enum err rollback_manifests_write(
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
-/* The GitOps tool that manages the object; empty if there is none. */
-static struct bytes gitops_owner(const struct doc *object)
-{
-    static const char *const marks[][2] = {
-        {"metadata annotations argocd.argoproj.io/tracking-id", "Argo CD"},
-        {"metadata labels argocd.argoproj.io/instance", "Argo CD"},
-        {"metadata labels kustomize.toolkit.fluxcd.io/name", "Flux"},
-        {"metadata labels helm.toolkit.fluxcd.io/name", "Flux"}};
-
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
-        if (doc_path_get(object, marks[i][0]) != NULL) {
-            return bytes_of_string(marks[i][1]);
-        }
-    }
-    return rollback_managers_applier(object);
-}
-
 /* Return why the step cannot be applied to the source cluster; NULL if it can. */
 static const char *find_obstacle(const struct rollback_step *step)
 {
@@ -203,7 +186,7 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
     struct doc request = doc_object(), expected;
 
     tree_set_some(tree, &request, "managedBy",
-        gitops_owner(step->old.type != DOC_NULL ? &step->old : &step->wanted));
+        authorship_gitops_tool(step->old.type != DOC_NULL ? &step->old : &step->wanted));
     if (obstacle != NULL) {
         tree_set(tree, &request, "obstacle", doc_text(obstacle));
         return request;

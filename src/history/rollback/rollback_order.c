@@ -68,6 +68,28 @@ void rollback_add_note(struct tree *tree, struct rollback_step *step, struct byt
                     : text_format(tree->arena, "%.*s; %.*s", TEXT_OF(step->why), TEXT_OF(text));
 }
 
+bool rollback_is_workload(const struct schema_kind *kind)
+{
+    switch (kind->builtin) {
+    case KIND_CRON_JOB:
+    case KIND_DAEMON_SET:
+    case KIND_DEPLOYMENT:
+    case KIND_JOB:
+    case KIND_POD:
+    case KIND_REPLICA_SET:
+    case KIND_REPLICATION_CONTROLLER:
+    case KIND_STATEFUL_SET:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool rollback_is_admission_rule(const struct schema_kind *kind)
+{
+    return strcmp(kind->group, "admissionregistration.k8s.io") == 0;
+}
+
 int rollback_rank(const struct schema_kind *kind)
 {
     return kind->builtin == KIND_NAMESPACE || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION ? 0

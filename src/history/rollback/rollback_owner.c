@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/lookup.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
@@ -29,6 +30,15 @@ static bool covers(const struct rollback_scope *scope, const struct object_key *
 bool rollback_scope_covers(const struct rollback_scope *scope, const struct object_key *key)
 {
     while (scope != NULL && !covers(scope, key)) {
+        scope = scope->also;
+    }
+    return scope != NULL;
+}
+
+bool rollback_scope_names(const struct rollback_scope *scope, const struct object_key *key)
+{
+    while (scope != NULL &&
+           (scope->kind == NULL || scope->kind->builtin == KIND_NAMESPACE || !covers(scope, key))) {
         scope = scope->also;
     }
     return scope != NULL;
@@ -190,6 +200,31 @@ void rollback_owner_trim(struct tree *tree, const struct rollback_source *source
         doc_path_set(
             tree, object, "metadata ownerReferences", remaining.count > 0 ? &remaining : NULL);
     }
+}
+
+bool rollback_removes(const struct rollback_planner *planner, const struct object_key *key)
+{
+    const struct rollback_source *source = planner->source;
+
+    return !planner->options->keeps_new && !planner->options->only_gone &&
+           view_get(source->then, key) == NULL &&
+           (source->after == NULL || view_get(source->after, key) != NULL) &&
+           rollback_scope_covers(planner->scope, key);
+}
+
+bool rollback_removes_controller(
+    const struct rollback_planner *planner, const struct object *object)
+{
+    const struct schema_kind *kind;
+    struct object_owner owner;
+    struct object_key key;
+
+    kind = object_peek_controller(object, &owner) ? kind_of(planner->source, &owner) : NULL;
+    if (kind == NULL) {
+        return false;
+    }
+    key = key_of(kind, lookup_key(object).namespace, &owner);
+    return rollback_removes(planner, &key);
 }
 
 const struct object *rollback_owner_top(const struct view *view, const struct object *object)

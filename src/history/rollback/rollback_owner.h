@@ -20,6 +20,9 @@ enum rollback_owner {
 /* Whether the scope includes the object with this key. */
 bool rollback_scope_covers(const struct rollback_scope *scope, const struct object_key *key);
 
+/* Whether the scope names this very object, and not only its namespace. */
+bool rollback_scope_names(const struct rollback_scope *scope, const struct object_key *key);
+
 /* Classify an owner of an object in `namespace`. */
 enum rollback_owner rollback_owner_classify(const struct rollback_source *source,
     const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner);

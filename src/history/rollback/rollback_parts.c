@@ -16,7 +16,9 @@ enum phase {
     PHASE_ALLOCATIONS, /* Services that must not take an address that another one gets back. */
     PHASE_OWNED_CLAIMS,
     PHASE_WORKLOADS,
-    PHASE_RULES, /* What could refuse or alter the other steps. */
+    PHASE_RULES,       /* What could refuse or alter the other steps. */
+    PHASE_AFTER_RULES, /* What admission accepts only once the earlier phases have taken effect. */
+    PHASE_FINALIZERS,  /* Deletions that need an operator, which a later part deletes. */
     PHASE_DELETIONS,
     PHASE_REPLACEMENTS, /* A new plan would recreate these objects before they are gone. */
     PHASES
@@ -39,6 +41,7 @@ struct grouping {
     struct map namespaces;  /* Recreated Namespaces, by name. */
     struct map definitions; /* Recreated CRDs, by name. */
     struct map read;        /* A ConfigMap or Secret that causes restarts, by namespace. */
+    bool awaits_admission, needs_operator; /* Whether any step does. */
 };
 
 static void grouping_deinit(struct grouping *grouping)
@@ -51,10 +54,16 @@ static void grouping_deinit(struct grouping *grouping)
 
 static enum phase phase_of(const struct rollback_step *step)
 {
+    if (step->needs_operator) {
+        return PHASE_FINALIZERS;
+    }
+    if (step->awaits_admission && step->verb != ROLLBACK_DELETE && step->verb != ROLLBACK_REPLACE) {
+        return PHASE_AFTER_RULES;
+    }
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
         return step->verb == ROLLBACK_DELETE ? PHASE_DELETIONS : PHASE_REPLACEMENTS;
     }
-    if (text_is(step->key.group, "admissionregistration.k8s.io")) {
+    if (rollback_is_admission_rule(step->kind)) {
         return PHASE_RULES;
     }
     if (text_is(step->key.group, "rbac.authorization.k8s.io")) {
@@ -66,19 +75,10 @@ static enum phase phase_of(const struct rollback_step *step)
     case KIND_LIMIT_RANGE:
     case KIND_RESOURCE_QUOTA:
         return PHASE_RULES;
-    case KIND_CRON_JOB:
-    case KIND_DAEMON_SET:
-    case KIND_DEPLOYMENT:
-    case KIND_JOB:
-    case KIND_POD:
-    case KIND_REPLICA_SET:
-    case KIND_REPLICATION_CONTROLLER:
-    case KIND_STATEFUL_SET:
-        return PHASE_WORKLOADS;
     default:
-        return step->kind->custom != NULL ? PHASE_WORKLOADS
-               : step->allocates          ? PHASE_ALLOCATIONS
-                                          : PHASE_DATA;
+        return step->kind->custom != NULL || rollback_is_workload(step->kind) ? PHASE_WORKLOADS
+               : step->allocates                                              ? PHASE_ALLOCATIONS
+                                                                              : PHASE_DATA;
     }
 }
 
@@ -126,6 +126,10 @@ static enum err add_member(struct grouping *grouping, uint32_t index)
         .has_namespace = is_recreated && kind == KIND_NAMESPACE,
         .has_claim = is_recreated && kind == KIND_PERSISTENT_VOLUME_CLAIM,
         .size = grouping->options->sizes[index]};
+    if (grouping->awaits_admission && step->verb == ROLLBACK_DELETE &&
+        rollback_is_admission_rule(step->kind)) {
+        member->phase = PHASE_RULES;
+    }
     if (is_recreated) {
         err = map_set(&grouping->owners, bytes_of(object_uid(step->then), OBJECT_UID_SIZE), member);
     }
@@ -164,15 +168,15 @@ static enum err join_related(struct grouping *grouping, uint32_t index)
 
     join_owners(grouping, member, step->then);
     join_owners(grouping, member, step->now);
-    /* A controller would create the default ServiceAccount in between. With `after`, a plan covers
-     * the contents only of a Namespace that is missing. */
-    if (step->kind->builtin == KIND_SERVICE_ACCOUNT || grouping->options->has_after) {
+    /* A controller would create the default ServiceAccount in between. */
+    if (step->kind->builtin == KIND_SERVICE_ACCOUNT) {
         (void)join(member, map_get(&grouping->namespaces, step->key.namespace));
     }
     if (may_restart || tree_count(&step->readers) > 0) {
         (void)join(member, map_get(&grouping->read, step->key.namespace));
     }
-    if (step->kind->custom != NULL && grouping->definitions.count > 0) {
+    if (step->kind->custom != NULL && grouping->definitions.count > 0 &&
+        !(step->awaits_admission && grouping->options->is_cluster)) {
         const struct arena_mark mark = arena_mark(arena);
         const struct bytes name =
             text_format(arena, "%.*s.%.*s", TEXT_OF(step->key.resource), TEXT_OF(step->key.group));
@@ -205,14 +209,24 @@ static bool join_namespaces(struct grouping *grouping)
 static enum err find_groups(struct grouping *grouping)
 {
     const struct rollback *plan = grouping->plan;
-    struct member *replaced = NULL;
+    struct member *replaced = NULL, *service = NULL;
     enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        grouping->awaits_admission |= plan->steps[i].awaits_admission;
+        grouping->needs_operator |= plan->steps[i].needs_operator;
+    }
 
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         err = add_member(grouping, i);
     }
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         err = join_related(grouping, i);
+        if (plan->moves_allocations && plan->steps[i].kind->builtin == KIND_SERVICE &&
+            !grouping->awaits_admission) {
+            (void)join(&grouping->members[i], service);
+            service = &grouping->members[i];
+        }
         if (plan->steps[i].verb == ROLLBACK_REPLACE) {
             (void)join(&grouping->members[i], replaced);
             replaced = &grouping->members[i];
@@ -238,23 +252,42 @@ static uint32_t fill_parts(struct grouping *grouping)
 {
     uint32_t part = 0;
     size_t size = 0;
+    bool must_wait = false;
 
     for (enum phase phase = 0; phase < PHASES; phase++) {
+        must_wait |= (phase == PHASE_AFTER_RULES && grouping->awaits_admission) ||
+                     (phase == PHASE_DELETIONS && grouping->needs_operator);
         for (uint32_t i = 0; i < grouping->plan->count; i++) {
             struct member *root = &grouping->members[i];
 
             if (root->parent != NULL || phase_of_group(root) != phase) {
                 continue;
             }
-            if (size > 0 && size + root->size > grouping->options->size_max) {
+            if (size > 0 && (must_wait || size + root->size > grouping->options->size_max)) {
                 part++;
                 size = 0;
             }
+            must_wait = false;
             root->part = part;
             size += root->size;
         }
     }
     return part + 1;
+}
+
+const char *rollback_parts_wait(const struct rollback *plan)
+{
+    const char *wait = NULL;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (plan->steps[i].awaits_admission) {
+            return "an admission webhook or policy that the plan itself repairs";
+        }
+        if (plan->steps[i].needs_operator) {
+            wait = "an operator to remove its finalizers before it is deleted";
+        }
+    }
+    return wait;
 }
 
 enum err rollback_parts_assign(const struct rollback *plan,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Divides a rollback plan that is too large for one log entry into parts
+ * Divides a rollback plan that is too large for one log entry, or whose order matters, into parts
  * (docs/internals/decisions/0212-rollback-in-parts.md).
  *
  * Only the first part is committed; the rest is planned again. Steps that a new plan would no
@@ -19,8 +19,11 @@ struct rollback_parts_options {
     const size_t *sizes; /* Bytes that each step writes. */
     size_t size_max;     /* Of a part; exceeded only by steps that cannot be separated. */
     bool restarts;       /* As in rollback_options. */
-    bool has_after;      /* The source of the plan has `after`. */
+    bool is_cluster;     /* The scope is the whole cluster, without `after`. */
 };
+
+/* What some steps of the plan must wait for after others; NULL if all can share one entry. */
+const char *rollback_parts_wait(const struct rollback *plan);
 
 /* Set `out_parts[i]` to the part of step i, counted from 0. ERR_NO_MEMORY. */
 MUST_USE enum err rollback_parts_assign(const struct rollback *plan,

@@ -4,6 +4,7 @@
  */
 #include "history/rollback/rollback_impl.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "history/rollback/rollback_stuck_pods.h"
 #include "schema/builtin.h"
@@ -216,6 +217,17 @@ static bool begin_search(struct rollback_planner *planner, struct doc searched[2
     return true;
 }
 
+static bool includes_contents(
+    const struct rollback_source *source, const struct rollback_scope *scope)
+{
+    const struct object_key key = rollback_scope_key(scope);
+    const struct object *after = source->after != NULL ? view_get(source->after, &key) : NULL;
+
+    return scope->kind->builtin == KIND_NAMESPACE && !source->is_fork &&
+           (!scope->omits_contents ||
+               (source->after != NULL && (after == NULL || rollback_is_terminating(after))));
+}
+
 /* Plan a named object and its contents or dependents. */
 static enum err plan_named(
     struct rollback_planner *planner, const struct rollback_scope *scope, struct doc searched[2])
@@ -232,8 +244,7 @@ static enum err plan_named(
         return err;
     }
     if (rollback->count == count || rollback->steps[count].verb != ROLLBACK_UNDELETE) {
-        return scope->kind->builtin == KIND_NAMESPACE && rollback->refused == refused &&
-                       planner->source->after == NULL
+        return includes_contents(planner->source, scope) && rollback->refused == refused
                    ? plan_namespace(planner, scope->name)
                    : ERR_OK;
     }
@@ -278,6 +289,31 @@ static enum err open_stored(void *data, const struct schema_kind *kind, const st
     return object_doc_of(object, kind, 0, arena, out_doc);
 }
 
+/* Plan the scope. If Services compete for a port or address, plan again with the knowledge of what
+ * the first plan frees. */
+static enum err plan_steps(struct rollback_planner *planner)
+{
+    AUTO(view_release) struct view *services = NULL;
+    struct rollback *rollback = planner->rollback;
+    struct arena *arena = planner->source->arena;
+    const struct arena_mark mark = arena_mark(arena);
+    enum err err = plan_scope(planner);
+
+    if (err != ERR_OK || !rollback->moves_allocations) {
+        return err;
+    }
+    err = rollback_planned_services(rollback, planner->source->now, &services);
+    if (err != ERR_OK) {
+        return err;
+    }
+    arena_release(arena, mark);
+    *rollback = (struct rollback){.tree = rollback->tree, .moves_allocations = true};
+    planner->services = services;
+    err = plan_scope(planner);
+    planner->services = NULL;
+    return err;
+}
+
 enum err rollback_plan(struct rollback *rollback, const struct rollback_source *given,
     const struct rollback_scope *scope, const struct rollback_options *options)
 {
@@ -292,12 +328,16 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     *rollback = (struct rollback){0};
     tree_init(&rollback->tree, source.arena);
     source.open = source.open != NULL ? source.open : open_stored;
-    err = plan_scope(&planner);
+    err = plan_steps(&planner);
     if (err != ERR_OK) {
         return err;
     }
     if (scope->also != NULL || is_custom(scope->kind)) {
         rollback_order(rollback);
+    }
+    err = rollback_definitions_review(&planner);
+    if (err != ERR_OK) {
+        return err;
     }
     rollback_stuck_pods_note(rollback, &source);
     return rollback_find_stale_pods(rollback, &source, options->restarts);

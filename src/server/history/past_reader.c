@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "history/fork/fork_view.h"
 #include "history/query/last_seen.h"
+#include "history/rollback/rollback_history.h"
 
 /* Per catch-up batch: the next batch is requested after these changes were sent. */
 enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20 };
@@ -213,8 +214,12 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
         .to = request->revision,
         .on_change = keep_change,
         .data = catching_up};
-    enum err err = past_changes(log, &walk);
+    enum err err;
 
+    if (request->history != NULL) {
+        return rollback_history_read(request->history, log, request->after, request->revision);
+    }
+    err = past_changes(log, &walk);
     if (err == ERR_CANCELED) {
         request->revision = request->changes.items[request->changes.count - 1].revision;
         err = ERR_OK;

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "history/mirror/late_authors.h"
+#include "history/replay/authorship.h"
 #include "history/replay/marker.h"
 #include "schema/field/field.h"
 #include "server/mirror/mirror_manager.h"
@@ -45,7 +46,7 @@ static struct bytes controller_of(struct bytes user, struct bytes manager)
     if (text_begins(user, "system:node:")) {
         return user;
     }
-    if (!mirror_audit_is_system_user(user) || !mirror_manager_is_component(manager)) {
+    if (!mirror_audit_is_system_user(user) || !authorship_is_component(manager)) {
         return bytes_of(NULL, 0);
     }
     return text_begins(user, SYSTEM_ACCOUNT)
@@ -89,7 +90,7 @@ static void take_manager(const struct doc *entry, struct mirror_author *author)
     author->actor.user = name.size > 0 ? name : bytes_of_string(UNKNOWN);
     author->origin.request.subresource =
         truncate_utf8(GET_TEXT(entry, ManagedFieldsEntry.subresource));
-    if (mirror_manager_is_component(name)) {
+    if (authorship_is_component(name)) {
         author->causes.reactor = name;
     }
 }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/mirror/late_authors.h"
+#include "history/replay/authorship.h"
 #include "server/mirror/mirror_manager.h"
 #include "state/mirror.h"
 
@@ -26,7 +27,7 @@ static bool is_useful(const struct doc *record)
         return false;
     }
     return text_is(tree_text(record, "change"), "delete") || mirror_audit_is_expected(record) ||
-           !mirror_manager_is_component(tree_text(record, "manager"));
+           !authorship_is_component(tree_text(record, "manager"));
 }
 
 /* Append `record` to the batch for `period`. `batches` maps each period's encoded object key to an

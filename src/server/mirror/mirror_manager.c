@@ -146,12 +146,3 @@ const struct doc *mirror_manager_find(
     }
     return best;
 }
-
-bool mirror_manager_is_component(struct bytes name)
-{
-    static const char *const components[] = {"cloud-controller-manager",
-        "clusterrole-aggregation-controller", "k3s", "kube-apiserver", "kube-controller-manager",
-        "kube-scheduler", "kubelet", "kubelite", NULL};
-
-    return schema_list_has(components, name) || text_begins(name, "api-priority-and-fairness-");
-}

@@ -17,7 +17,4 @@
 const struct doc *mirror_manager_find(
     const struct doc *before, const struct doc *after, struct arena *arena);
 
-/* Whether this field manager or program is a component of Kubernetes. */
-bool mirror_manager_is_component(struct bytes name);
-
 #endif

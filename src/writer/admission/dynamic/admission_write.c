@@ -110,6 +110,9 @@ enum err admission_write_mutate_new(
     hide_identity(&writing->tree, admission->object, is_named);
     chain->request.name = is_named ? request.name : bytes_of(NULL, 0);
     err = admission_chain_mutate(chain, fill_again, &filling);
+    if (err == ERR_OK) {
+        admission_write_drop_reinjected(chain, &before, admission->object);
+    }
     restore_identity(admission, &before, admission->object);
     chain->request.name = GET_TEXT(admission->object, Object.metadata.name);
     return err != ERR_OK ? err : writing->tree.err;
@@ -299,6 +302,8 @@ enum err admission_write_mutate_change(
 {
     struct admission_request request =
         request_of(ADMISSION_UPDATE, admission->kind, admission->old);
+    struct doc before;
+    enum err err;
 
     request.object = admission->object;
     request.old = admission->old;
@@ -314,7 +319,12 @@ enum err admission_write_mutate_change(
         chain->request.subresource =
             schema_subresource_find(admission->kind, bytes_of_string(part));
     }
-    return admission_chain_mutate(chain, NULL, NULL);
+    before = *admission->object;
+    err = admission_chain_mutate(chain, NULL, NULL);
+    if (err == ERR_OK) {
+        admission_write_drop_reinjected(chain, &before, admission->object);
+    }
+    return err;
 }
 
 enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,

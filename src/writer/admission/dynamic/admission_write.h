@@ -38,4 +38,10 @@ void admission_write_present(struct tree *tree, struct admission_request *reques
 MUST_USE enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,
     const struct removal_options *options, const struct doc *object);
 
+/* An object that a rollback restores already has what rules once injected, such as a sidecar. If
+ * they have added a list item with the same key again, drop the old one from `object`. `before` is
+ * the object before mutation. Does nothing for other writes. */
+void admission_write_drop_reinjected(
+    const struct admission_chain *chain, const struct doc *before, struct doc *object);
+
 #endif

@@ -292,7 +292,8 @@ TEST_WITH(replicas_are_restored_unless_an_active_autoscaler_remains, rollback_ri
     rollback_rig_create("horizontalpodautoscalers/a", autoscaler);
     rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":4}}");
     rollback_rig_ask(SHOP ",\"keepNew\":true", 200);
-    assert_string_equal(rollback_rig_listed("consequences"), "keep statefulset/db");
+    assert_string_equal(
+        rollback_rig_listed("consequences"), "keep statefulset/db, keep horizontalpodautoscaler/a");
     rollback_rig_ask(SHOP, 200);
     assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "2");
 
@@ -353,7 +354,7 @@ TEST_WITH(a_job_that_was_created_again_can_be_replaced, rollback_rig_setup, roll
     rollback_rig_create("jobs/j", "spec: {template: {" POD "}}");
     rollback_rig_mark();
     rollback_rig_delete("jobs/j");
-    rollback_rig_create("jobs/j", "spec: {template: {" POD "}}");
+    rollback_rig_create("jobs/j", "spec: {completions: 2, template: {" POD "}}");
     rollback_rig_ask(SHOP, 409);
     rollback_rig_ask(SHOP ",\"replace\":true", 200);
     assert_string_equal(rollback_rig_listed("changes"), "replace job/j");

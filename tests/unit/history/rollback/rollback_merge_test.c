@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
+#include "schema/builtin.h"
 #include "unit/unit.h"
 
 static void check(
@@ -21,7 +22,8 @@ static void check(
         assert_int_equal(
             doc_yaml_decode(bytes_of_string(texts[i]), &arena, &docs[i], NULL), ERR_OK);
     }
-    made = rollback_merge(&tree, &docs[0], &docs[1], &docs[2], &found);
+    made = rollback_merge(&tree, builtin_kind(KIND_POD),
+        (struct rollback_versions){&docs[0], &docs[1], &docs[2]}, &found);
     assert_int_equal(tree.err, ERR_OK);
     assert_true(doc_is_equal(&made, &docs[3]));
     assert_int_equal(found, is_partial);
@@ -43,9 +45,29 @@ TEST(later_changes_by_others_are_kept)
     check("{a: 1, b: 1}", "{a: 2, b: 1}", "{a: 1, b: 7}", "{a: 1, b: 7}", false);
 }
 
-TEST(lists_of_equal_length_are_merged_by_element)
+#define ENV(items) "{spec: {containers: [{name: c, env: [" items "]}]}}"
+#define SET(name, value) "{name: " #name ", value: " #value "},"
+
+TEST(list_items_are_matched_by_their_keys)
 {
-    check("[{n: a, i: 1}, {n: b, i: 1}]", "[{n: a, i: 2}, {n: b, i: 1}]",
-        "[{n: a, i: 2}, {n: b, i: 9}]", "[{n: a, i: 1}, {n: b, i: 9}]", false);
-    check("[1]", "[1, 2]", "[1, 2, 3]", "[1, 2, 3]", true);
+    check(ENV(SET(DEBUG, 0) SET(TLS, 1)), ENV(SET(DEBUG, 1) SET(TLS, 1)),
+        ENV(SET(TLS, 1) SET(LOG, 1)), ENV(SET(TLS, 1) SET(LOG, 1)), true);
+    check(
+        ENV(SET(A, 0)), ENV(SET(A, 1)), ENV(SET(B, 1) SET(A, 1)), ENV(SET(B, 1) SET(A, 0)), false);
+    check("{spec: {containers: [{name: c}]}}", ENV(SET(A, 1)), ENV(SET(A, 1) SET(B, 1)),
+        ENV(SET(B, 1)), false);
+}
+
+TEST(items_return_to_their_place)
+{
+    check(ENV(SET(A, 1) SET(B, 1) SET(C, 1)), ENV(SET(A, 1) SET(C, 1)),
+        ENV(SET(D, 1) SET(A, 1) SET(C, 1)), ENV(SET(D, 1) SET(A, 1) SET(B, 1) SET(C, 1)), false);
+    check(ENV(SET(A, 1) SET(B, 1)), ENV(SET(B, 1) SET(A, 1)), ENV(SET(B, 2) SET(A, 1)),
+        ENV(SET(A, 1) SET(B, 2)), false);
+}
+
+TEST(a_list_without_unique_keys_is_one_value)
+{
+    check("{a: [0, 1]}", "{a: [1, 1]}", "{a: [1, 2]}", "{a: [1, 2]}", true);
+    check(ENV(SET(A, 0) SET(A, 1)), ENV(SET(A, 1) SET(A, 1)), ENV(SET(A, 1)), ENV(SET(A, 1)), true);
 }

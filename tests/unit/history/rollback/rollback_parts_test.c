@@ -107,8 +107,6 @@ TEST_WITH(data_comes_before_workloads_and_dependents_stay_with_their_owner, setu
     assert_string_equal(divide((struct rollback_parts_options){.size_max = 1}),
         "shop account | secret | web web-1 | quota");
     assert_null(strchr(divide((struct rollback_parts_options){.size_max = 6}), '|'));
-    assert_null(
-        strchr(divide((struct rollback_parts_options){.size_max = 1, .has_after = true}), '|'));
 }
 
 TEST_WITH(a_restart_stays_with_its_cause_and_deletions_come_last, setup, teardown)

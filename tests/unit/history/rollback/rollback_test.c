@@ -167,18 +167,15 @@ TEST_WITH(pods_are_not_restarted_for_another_field, setup, teardown)
     assert_string_equal(wanted("spec.replicas"), "1");
 }
 
-TEST_WITH(replicas_set_by_an_autoscaler_are_kept, setup, teardown)
+TEST_WITH(replicas_are_not_left_to_an_autoscaler_that_is_gone, setup, teardown)
 {
     put_deployment("", "", "i:1", 1, "");
     look_back();
     managers = "{manager: keda, subresource: scale, fieldsV1: {'f:spec': {'f:replicas': {}}}}";
     put_deployment("", "", "i:2", 7, "");
     assert_string_equal(plot(), "restore deployments/d");
-    assert_string_equal(wanted("spec.replicas"), "7");
-    assert_string_equal(why(), "the replica count is left to keda");
-    put_deployment("", "", "i:1", 7, "");
     managers = "";
-    assert_string_equal(plot(), "");
+    assert_string_equal(wanted("spec.replicas"), "1");
 }
 
 TEST_WITH(objects_written_by_controllers_and_servers_are_skipped, setup, teardown)
@@ -474,7 +471,8 @@ TEST_WITH(redacted_values_are_not_restored_as_empty, setup, teardown)
     look_back();
     put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: c}}");
     assert_string_equal(plot(), "refuse configmaps/a");
-    assert_string_equal(why(), "that version was redacted");
+    assert_string_equal(why(),
+        "that version was redacted: choose another revision, or name only the other objects");
     put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, "
         "data: {a: RedactedByReckon}}");
     look_back();
@@ -491,7 +489,8 @@ TEST_WITH(a_controlled_object_is_refused_and_its_owner_is_named, setup, teardown
         .namespace = bytes_of_string("default"),
         .name = bytes_of_string("p")};
     assert_string_equal(plot(), "refuse pods/p");
-    assert_string_equal(why(), "is managed by Deployment d: roll that back instead");
+    assert_string_equal(why(),
+        "is managed by Deployment d: roll that back instead, or undo a direct edit with kubectl");
 }
 
 /* -- Pods with stale configuration ------------------------------------------------------------- */

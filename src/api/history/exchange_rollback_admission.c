@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What follows when an admission webhook or policy refuses a step of a rollback. */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "api/errors/exchange_errors.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "writer/webhook/webhook_cache.h"
+
+/* Refusals name their rule in quotes, as in Kubernetes. A wrong match costs only an extra entry,
+ * because a postponed step is still admitted. */
+static bool quotes(struct bytes message, struct bytes name)
+{
+    for (size_t i = 1; i + name.size < message.size; i++) {
+        const uint8_t quote = message.base[i - 1];
+
+        if ((quote == '"' || quote == '\'') && message.base[i + name.size] == quote &&
+            bytes_are_equal(bytes_of(message.base + i, name.size), name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The call to the webhook that refused the last write; NULL if a policy did. */
+static const struct webhook_call *find_call(const struct writing *writing)
+{
+    const struct webhook_cache *cache = writing->source.webhook_cache;
+
+    for (const struct webhook_call *call = cache != NULL ? cache->first_used : NULL; call != NULL;
+         call = call->next_used) {
+        if ((call->outcome == WEBHOOK_FAILED || call->outcome == WEBHOOK_DENIED) &&
+            quotes(writing->failure.message, call->target.name)) {
+            return call;
+        }
+    }
+    return NULL;
+}
+
+/* Whether the step may bring back the server of a webhook that did not answer. */
+static bool restores_server(const struct rollback_step *step, const struct webhook_call *call)
+{
+    return call != NULL && call->outcome == WEBHOOK_FAILED &&
+           (step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE) &&
+           (step->kind->builtin == KIND_SERVICE || rollback_is_workload(step->kind)) &&
+           bytes_are_equal(step->key.namespace,
+               GET_TEXT(call->target.client_config,
+                   AdmissionregistrationWebhookClientConfig.service.namespace));
+}
+
+static bool changes_rule(
+    const struct rollback_step *step, const struct webhook_call *call, struct bytes message)
+{
+    if (step->now == NULL || !rollback_is_admission_rule(step->kind)) {
+        return false;
+    }
+    return call != NULL ? bytes_are_equal(
+                              object_key_encoded(step->now), object_key_encoded(call->target.owner))
+                        : quotes(message, step->key.name);
+}
+
+bool exchange_rollback_repairs_rule(
+    const struct exchange *exchange, const struct rollback_step *step)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct webhook_call *call = find_call(&rollback->writing);
+    const bool blocks_own_server = restores_server(step, call);
+
+    for (uint32_t i = 0; i < rollback->plan.count; i++) {
+        const struct rollback_step *other = &rollback->plan.steps[i];
+
+        if (changes_rule(other, call, rollback->writing.failure.message) ||
+            (!blocks_own_server && restores_server(other, call))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void exchange_rollback_fail_step(
+    struct exchange *exchange, const struct rollback_step *step, enum err err)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct writing *writing = &rollback->writing;
+    struct failure *failure = &writing->failure;
+
+    if (err == ERR_FORBIDDEN && writing->is_denied && !rollback->options.is_exact) {
+        failure->message = text_format(&exchange->arena,
+            "%.*s; to get past this rule, see reckon admission suspend, or leave out %s/%.*s by "
+            "naming the other objects",
+            TEXT_OF(failure->message), step->kind->singular, TEXT_OF(step->key.name));
+        failure->has_details = false; /* kubectl would print the causes instead of the message. */
+    }
+    exchange_fail_writing(exchange, writing, err, step->key.name);
+}

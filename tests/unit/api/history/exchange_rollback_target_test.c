@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A rollback reaches its target, or says what it leaves. */
+#include "state/level.h"
+#include "support/rollback_rig.h"
+#include "unit/unit.h"
+
+#define SHOP ROLLBACK_RIG_SHOP
+#define GLOBAL(resource, name) "\"objects\":[{\"resource\":\"" resource "\",\"name\":\"" name "\"}]"
+#define NODE_PORT(number) "spec: {type: NodePort, ports: [{port: 80, nodePort: " number "}]}"
+#define MOVE_TO(number) "{\"spec\":{\"ports\":[{\"port\":80,\"nodePort\":" number "}]}}"
+#define JOB(image)                                                                                 \
+    "spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: " image "}]}}}"
+
+TEST_WITH(an_edit_of_a_default_binding_is_reverted, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_mark();
+    rollback_rig_patch("clusterrolebindings/cluster-admin",
+        "{\"subjects\":[{\"kind\":\"User\",\"name\":\"visitor\"}]}");
+    rollback_rig_ask("", 200);
+    assert_string_equal(rollback_rig_field("clusterrolebindings/cluster-admin", "subjects.0.name"),
+        "system:masters");
+}
+
+TEST_WITH(a_node_is_kept_unless_it_is_named, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_mark();
+    rollback_rig_patch("nodes/n", "{\"metadata\":{\"labels\":{\"disk\":\"slow\"}}}");
+    rollback_rig_ask("", 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep node/n");
+    rollback_rig_ask(GLOBAL("nodes", "n"), 200);
+    assert_string_equal(rollback_rig_field("nodes/n", "metadata.labels.disk"), "");
+}
+
+TEST_WITH(a_named_volume_stays_retained, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("pv/v", "spec: {capacity: {storage: 1Mi}, accessModes: [ReadWriteOnce], "
+                                "hostPath: {path: /v}, persistentVolumeReclaimPolicy: Delete}");
+    rollback_rig_mark();
+    rollback_rig_patch("pv/v", "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}");
+    rollback_rig_delete("pv/v");
+    rollback_rig_settle();
+    rollback_rig_ask(GLOBAL("persistentvolumes", "v"), 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep persistentvolume/v");
+    assert_string_equal(rollback_rig_field("pv/v", "spec.persistentVolumeReclaimPolicy"), "Retain");
+}
+
+TEST_WITH(only_what_users_changed_gets_a_keep_line, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create_set(1, "");
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":2}}");
+    rollback_rig_patch("pods/db-0", "{\"metadata\":{\"labels\":{\"debug\":\"on\"}}}");
+    rollback_rig_patch(
+        "configmaps/a", "{\"metadata\":{\"finalizers\":[\"a.test/b\"]},\"data\":{\"a\":\"b\"}}");
+    rollback_rig_settle();
+    rollback_rig_ask("", 200);
+    assert_string_equal(rollback_rig_listed("consequences"),
+        "keep configmap/a, keep pod/db-0, deletePods statefulset/db");
+    assert_true(rollback_rig_says("(metadata.labels.debug)"));
+}
+
+TEST_WITH(a_service_becomes_headless_by_replacement, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("services/a", "spec: {clusterIP: None, ports: [{port: 80}]}");
+    rollback_rig_mark();
+    rollback_rig_delete("services/a");
+    rollback_rig_create("services/a", "spec: {ports: [{port: 80}]}");
+    rollback_rig_ask(SHOP, 409);
+    assert_true(rollback_rig_says("add --replace"));
+    rollback_rig_ask(SHOP ",\"replace\":true", 200);
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("services/a", "spec.clusterIP"), "None");
+}
+
+TEST_WITH(node_ports_that_the_plan_frees_can_be_taken, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("services/a", NODE_PORT("30001"));
+    rollback_rig_create("services/b", NODE_PORT("30002"));
+    rollback_rig_create("services/old", NODE_PORT("30003"));
+    rollback_rig_mark();
+    rollback_rig_patch("services/a", MOVE_TO("30004"));
+    rollback_rig_patch("services/b", MOVE_TO("30001"));
+    rollback_rig_patch("services/a", MOVE_TO("30002"));
+    rollback_rig_delete("services/old");
+    rollback_rig_create("services/new", NODE_PORT("30003"));
+    rollback_rig_ask(SHOP ",\"keepNew\":true", 409);
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("services/a", "spec.ports.0.nodePort"), "30001");
+    assert_string_equal(rollback_rig_field("services/b", "spec.ports.0.nodePort"), "30002");
+    assert_string_equal(rollback_rig_field("services/old", "spec.ports.0.nodePort"), "30003");
+}
+
+TEST_WITH(generated_fields_do_not_block_a_namespace, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("jobs/hook", JOB("i"));
+    rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
+    rollback_rig_mark();
+    rollback_rig_delete("jobs/hook");
+    rollback_rig_delete("pods/p");
+    rollback_rig_settle();
+    rollback_rig_create("jobs/hook", JOB("i"));
+    rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_listed("changes"), "");
+    assert_string_equal(rollback_rig_listed("consequences"), "");
+}
+
+#define BALANCED "spec: {type: LoadBalancer, loadBalancerClass: a.test/b, ports: [{port: 80}]}"
+#define INGRESS(ip) "{\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"" ip "\"}]}}}"
+#define ADDRESS "status.loadBalancer.ingress.0.ip"
+
+TEST_WITH(
+    a_service_gets_its_last_address_if_that_is_free, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("services/a", BALANCED);
+    rollback_rig_create("services/b", BALANCED);
+    rollback_rig_patch("services/a/status", INGRESS("192.0.2.1"));
+    rollback_rig_mark();
+    rollback_rig_patch("services/a/status", INGRESS("192.0.2.2"));
+    rollback_rig_delete("services/a");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("services/a", ADDRESS), "192.0.2.2");
+    rollback_rig_delete("services/a");
+    rollback_rig_patch("services/b/status", INGRESS("192.0.2.2"));
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("192.0.2.2 is now used by another Service"));
+    assert_string_equal(rollback_rig_field("services/a", ADDRESS), "");
+}
+
+TEST_WITH(a_policy_that_the_plan_deletes_goes_first, rollback_rig_setup, rollback_rig_teardown)
+{
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_delete("configmaps/a");
+    rollback_rig_create("validatingadmissionpolicies/never",
+        "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
+        "operations: "
+        "[CREATE], resources: [configmaps]}]}, validations: [{expression: 'false'}]}");
+    rollback_rig_create("validatingadmissionpolicybindings/never",
+        "spec: {policyName: never, validationActions: [Deny]}");
+    rollback_rig_ask(SHOP ",\"ifTooLarge\":\"split\"", 422);
+    assert_true(rollback_rig_says("reckon admission suspend"));
+    rollback_rig_ask("", 422);
+    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    assert_true(rollback_rig_says("\"remaining\":1"));
+    assert_string_equal(rollback_rig_field("configmaps/a", "metadata.name"), "absent");
+    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    assert_string_equal(rollback_rig_listed("changes"), "undelete configmap/a");
+}
+
+TEST_WITH(a_sidecar_is_not_injected_twice, rollback_rig_setup, rollback_rig_teardown)
+{
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
+    rollback_rig_create(
+        "pods/p", "spec: {containers: [{name: c, image: i}, {name: proxy, image: old}]}");
+    rollback_rig_create("mutatingadmissionpolicies/inject",
+        "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
+        "operations: "
+        "[CREATE], resources: [pods]}]}, reinvocationPolicy: Never, mutations: [{patchType: "
+        "JSONPatch, "
+        "jsonPatch: {expression: \"[JSONPatch{op: 'add', path: '/spec/containers/-', value: "
+        "{'name': 'proxy', 'image': 'new'}}]\"}}]}");
+    rollback_rig_create("mutatingadmissionpolicybindings/inject", "spec: {policyName: inject}");
+    rollback_rig_mark();
+    rollback_rig_delete("pods/p");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("pods/p", "spec.containers.1.image"), "new");
+    assert_string_equal(rollback_rig_field("pods/p", "spec.containers.2.name"), "");
+}
