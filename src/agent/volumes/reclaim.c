@@ -85,6 +85,10 @@ static void run_removal(struct env_job *job)
 
     snprintf(path, sizeof path, "%s/%s", reclaim->dir, reclaim->names[reclaim->next - 1]);
     reclaim->error.code = volume_disk_remove(path, &reclaim->error);
+    /* After a power cut, no PersistentVolume would be left to remove the directory again. */
+    if (reclaim->error.code == ERR_OK && env_dir_sync(reclaim->env, reclaim->dir) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot flush the removal of %s", path);
+    }
 }
 
 static void on_removed(struct env_job *job)
