@@ -381,7 +381,8 @@ TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
         (void)put("", "pods", "new",
             yaml_doc(POD "status: {conditions: [{type: PodScheduled, status: 'False', reason: "
                          "Unschedulable}]}",
-                "v1", "v1", "v1", "'', nodeSelector: {disk: ssd}"));
+                "v1", "v1", "v1",
+                "'', nodeSelector: {disk: ssd}, tolerations: [{key: a, value: db}]"));
         (void)put("", "pods", "new", NULL);
         yaml_doc_assert(
             tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), cases[i][1]);
