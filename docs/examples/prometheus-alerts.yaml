@@ -30,6 +30,16 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Member {{ $labels.member }} is {{ $value }} entries behind the leader."
+  - alert: ReckonServerCrashed
+    expr: time() - max by (cluster, instance) (reckon_last_crash_timestamp_seconds > 0) < 3600
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has crashed. Its log has the stack trace."
+  - alert: ReckonWorkSkipped
+    expr: max by (cluster, instance, name) (reckon_skipped_work) > 0
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} skips work of {{ $labels.name }} after repeated crashes."
   - alert: ReckonFrequentElections
     expr: max by (cluster) (changes(reckon_log_term[15m])) > 3
     labels: {severity: warning}

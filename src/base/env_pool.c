@@ -2,14 +2,13 @@
 #include "base/env_pool.h"
 
 #include <pthread.h>
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/env_ops.h"
+#include "base/env_thread.h"
 
-enum { SIMULATED_CPUS = 4, THREAD_NAME_SIZE = 16 };
+enum { SIMULATED_CPUS = 4 };
 
 struct helper {
     struct env_pool *pool;
@@ -61,26 +60,17 @@ static void *run_helper(void *data)
     return NULL;
 }
 
-/* Signals are for the loop thread, so the helpers start with all of them blocked. */
 static bool start_helpers(struct env_pool *pool, const char *name)
 {
-    char short_name[THREAD_NAME_SIZE];
-    sigset_t all, before;
-
-    (void)snprintf(short_name, sizeof short_name, "%s", name);
-    sigfillset(&all);
-    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
     while (pool->helpers_count + 1 < pool->threads) {
         struct helper *helper = &pool->helpers[pool->helpers_count];
 
         helper->pool = pool;
-        if (pthread_create(&helper->thread, NULL, run_helper, helper) != 0) {
+        if (!env_thread_create(name, run_helper, helper, &helper->thread)) {
             break;
         }
-        (void)pthread_setname_np(helper->thread, short_name);
         pool->helpers_count++;
     }
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     return pool->helpers_count + 1 == pool->threads;
 }
 

@@ -4,11 +4,10 @@
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/env_thread.h"
 
 struct env_posix_thread {
     struct env *env;
@@ -35,27 +34,17 @@ enum err env_posix_thread_start_suspended(
     struct env *env, const char *name, struct env_posix_thread **out_thread)
 {
     struct env_posix_thread *thread = calloc(1, sizeof *thread);
-    char short_name[16];
-    sigset_t all;
-    sigset_t before;
-    int code;
 
     if (thread == NULL) {
         return ERR_NO_MEMORY;
     }
     thread->env = env;
     CHECK(sem_init(&thread->wakeup, 0, 0) == 0);
-    sigfillset(&all);
-    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    code = pthread_create(&thread->thread, NULL, run_thread, thread);
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    if (code != 0) {
+    if (!env_thread_create(name, run_thread, thread, &thread->thread)) {
         CHECK(sem_destroy(&thread->wakeup) == 0);
         free(thread);
         return ERR_TOO_MANY;
     }
-    snprintf(short_name, sizeof short_name, "%s", name);
-    (void)pthread_setname_np(thread->thread, short_name);
     *out_thread = thread;
     return ERR_OK;
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/env_posix_impl.h"
 
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/env_thread.h"
 
 struct env_worker {
     struct env_handle handle;
@@ -66,25 +65,6 @@ static void *run_worker(void *data)
     return NULL;
 }
 
-/* Signals are for the loop thread: the new thread begins with all of them blocked. */
-static int start_thread(struct env_worker *worker, const char *name)
-{
-    char short_name[16];
-    sigset_t all;
-    sigset_t before;
-    int code;
-
-    sigfillset(&all);
-    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    code = pthread_create(&worker->thread, NULL, run_worker, worker);
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    if (code == 0) {
-        snprintf(short_name, sizeof short_name, "%s", name);
-        (void)pthread_setname_np(worker->thread, short_name); /* Only for people. */
-    }
-    return code;
-}
-
 enum err env_posix_worker_create(struct env *env, const char *name, struct env_worker **out_worker)
 {
     struct env_posix *world = env_posix_of(env);
@@ -104,7 +84,7 @@ enum err env_posix_worker_create(struct env *env, const char *name, struct env_w
     list_init(&worker->done);
     CHECK(pthread_mutex_init(&worker->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&worker->changed, NULL) == 0);
-    if (start_thread(worker, name) != 0) {
+    if (!env_thread_create(name, run_worker, worker, &worker->thread)) {
         CHECK(pthread_cond_destroy(&worker->changed) == 0);
         CHECK(pthread_mutex_destroy(&worker->mutex) == 0);
         free(worker);

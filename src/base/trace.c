@@ -5,10 +5,10 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/env.h"
+#include "base/env_stderr.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
 
@@ -25,6 +25,7 @@ static struct env *clock_env;
 static bool prints_json;
 static trace_fn sink;
 static void *sink_data;
+static size_t dropped; /* Lines since the last one that was printed. */
 static atomic_int level_max = TRACE_INFO;
 
 void trace_set_sink(trace_fn new_sink, void *data)
@@ -101,11 +102,10 @@ static int format_json(enum trace_level level, const char *line, size_t message_
 }
 
 /* One write per line, so that lines of several processes do not mix. */
-static void print(enum trace_level level, const char *line, size_t message_at)
+static bool print(enum trace_level level, const char *line, size_t message_at)
 {
     char text[JSON_TEXT_MAX + 256];
     char moment[TIMESTAMP_MS_SIZE + 1] = "";
-    ssize_t count;
     int size;
 
     if (clock_env != NULL) {
@@ -115,8 +115,21 @@ static void print(enum trace_level level, const char *line, size_t message_at)
                        : snprintf(text, sizeof text, "%s%s%s\n", moment,
                              moment[0] != '\0' ? " " : "", line);
     CHECK(size > 0 && (size_t)size < sizeof text);
-    count = write(STDERR_FILENO, text, (size_t)size);
-    (void)count; /* There is nobody left to tell. */
+    return env_stderr_write(bytes_of(text, (size_t)size));
+}
+
+/* Returns false if standard error is still blocked. */
+static bool report_dropped(void)
+{
+    static const char prefix[] = "warning: output: ";
+    char line[128];
+
+    if (dropped > 0) {
+        snprintf(line, sizeof line, "%sdropped %zu lines while standard error was blocked", prefix,
+            dropped);
+        dropped = print(TRACE_WARNING, line, sizeof prefix - 1) ? 0 : dropped;
+    }
+    return dropped == 0;
 }
 
 void trace(enum trace_level level, const char *who, const char *format, ...)
@@ -143,8 +156,8 @@ void trace(enum trace_level level, const char *who, const char *format, ...)
     CHECK(pthread_mutex_lock(&mutex) == 0);
     if (sink != NULL) {
         sink(sink_data, level, line);
-    } else {
-        print(level, line, message_at);
+    } else if (!report_dropped() || !print(level, line, message_at)) {
+        dropped++;
     }
     CHECK(pthread_mutex_unlock(&mutex) == 0);
 }

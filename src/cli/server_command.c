@@ -11,8 +11,11 @@
 
 #include "agent/host/host_linux.h"
 #include "base/auto.h"
+#include "base/env_crash.h"
 #include "base/env_posix.h"
+#include "base/env_stderr.h"
 #include "base/hoard.h"
+#include "base/text.h"
 #include "base/trace.h"
 #include "cli/access/access_flags.h"
 #include "cli/arguments.h"
@@ -25,6 +28,7 @@
 #include "cli/history/incident_flags.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/takeover/rehearsal_linux.h"
+#include "controllers/roster.h"
 #include "log/replica.h"
 #include "security/pki.h"
 #include "security/token.h"
@@ -69,6 +73,7 @@ static void on_serving(
     }
     fflush(stdout);
     service_manager_tell("READY=1");
+    env_stderr_start_queue();
 }
 
 static void on_signal(void *data, int number)
@@ -100,13 +105,16 @@ static enum exit_code finish(const struct arguments *arguments, const struct err
 static enum err run_in(struct running *running, const struct server_options *options)
 {
     struct error error = {0};
+    char crashes[PATH_MAX];
     enum err err;
 
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot catch signals");
     }
-    archive_fault_catch();
+    snprintf(crashes, sizeof crashes, "%s/%s", options->dir, data_dir_name(DATA_FILE_CRASHES));
+    env_crash_catch(crashes);
+    archive_fault_catch(); /* The later handler runs first. */
     for (unsigned restarts = 0;; restarts++) {
         bool must_restart;
 
@@ -160,6 +168,30 @@ static bool has_sound_times(const struct arguments *arguments)
         ") must be at most half of --election-ms (%" PRIu64 ")\n",
         heartbeat_ms, election_ms);
     return false;
+}
+
+static bool has_known_controllers(const struct arguments *arguments)
+{
+    struct bytes rest = bytes_of_string(arguments->disable_controllers.text), name;
+    uint32_t count;
+    const struct reactor *const *all = roster_reactors(&count);
+
+    while (rest.size > 0 && text_next(&rest, ',', &name)) {
+        uint32_t i = 0;
+
+        while (i < count && !text_is(name, all[i]->name)) {
+            i++;
+        }
+        if (i == count) {
+            fprintf(stderr, "reckon server: --disable-controllers: \"%.*s\" is not one of:\n",
+                TEXT_OF(name));
+            for (i = 0; i < count; i++) {
+                fprintf(stderr, "  %s\n", all[i]->name);
+            }
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool is_api_off(const struct arguments *arguments)
@@ -225,7 +257,7 @@ static bool has_valid_flags(const struct arguments *arguments)
     if (problem != NULL) {
         fprintf(stderr, "reckon server: %s\n", problem);
     }
-    return problem == NULL && has_sound_times(arguments);
+    return problem == NULL && has_sound_times(arguments) && has_known_controllers(arguments);
 }
 
 /* What is tried in a fork is nobody's log. */
@@ -314,12 +346,14 @@ void server_command_serve(struct env *env, const struct arguments *arguments,
         return;
     }
     options.incidents = incidents.settings.interval_ms > 0 ? &incidents.settings : NULL;
+    options.disabled_controllers = arguments_list(&arguments->disable_controllers);
     options.retention_ms = retention_ms(arguments);
     options.retention_bytes = arguments->retention_size << 20;
     options.on_stopped = on_stopped;
     options.on_serving = on_serving;
     options.data = &running;
     (void)run_in(&running, &options);
+    env_stderr_flush();
     *error = running.error;
 }
 

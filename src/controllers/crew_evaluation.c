@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/beacon.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "writer/admission/dynamic/admission_memo.h"
 
 enum {
@@ -161,6 +162,7 @@ static enum err drop_command(void *data, uint32_t place, enum err result, struct
 
 bool crew_evaluation_run(struct crew_evaluation *evaluation, const struct beacon *canceled)
 {
+    AUTO(activity_end) struct activity activity;
     AUTO(arena_deinit) struct arena arena = {.size_max = CREW_MEMORY_MAX};
     struct frozen_run *run = evaluation->run;
     struct reconcile reconcile = {.reactor = evaluation->reactor,
@@ -176,6 +178,7 @@ bool crew_evaluation_run(struct crew_evaluation *evaluation, const struct beacon
         .decrypter = evaluation->decrypter,
         .on_command = drop_command};
 
+    activity_begin(&activity, ACTIVITY_RECONCILE, evaluation->reactor->name, evaluation->key);
     CHECK(reconcile.reaction != NULL);
     evaluation->canceled = canceled;
     evaluation->meter = (struct meter){.should_stop = is_canceled};

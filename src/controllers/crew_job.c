@@ -13,6 +13,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "state/command.h"
 #include "state/level.h"
 #include "writer/webhook/webhook_record.h"
@@ -424,12 +425,31 @@ static void finish_events(struct crew_job *job)
     buffer_deinit(&job->events);
 }
 
+/* The key is touched again when the skip ends. */
+static void skip_reconcile(struct task *task, uint64_t now_ms)
+{
+    struct note *warning = crew_warning(task, NULL, ERR_UNAVAILABLE,
+        bytes_of_string("skipped for now: this controller has crashed the server repeatedly"));
+
+    if (warning != NULL) {
+        recorder_put(task->station->recorder, warning, 0, now_ms);
+    }
+    task->again_ms = 0;
+}
+
 uint32_t crew_job_reconcile(struct task *task, uint64_t now_ms)
 {
+    AUTO(activity_end) struct activity activity;
     struct crew_job job;
 
+    activity_begin(
+        &activity, ACTIVITY_RECONCILE, task->station->reactor->name, crew_task_key(task));
     prepare_reconcile(&job, task, now_ms);
-    run_reconcile(&job);
+    if (activity_is_skipped(&activity)) {
+        skip_reconcile(task, now_ms);
+    } else {
+        run_reconcile(&job);
+    }
     arena_reset(&job.station->crew->arena);
     finish_reconcile(&job);
     buffer_deinit(&job.measured);
@@ -438,8 +458,10 @@ uint32_t crew_job_reconcile(struct task *task, uint64_t now_ms)
 
 void crew_job_record(struct station *station, uint64_t now_ms)
 {
+    AUTO(activity_end) struct activity activity;
     struct crew_job job;
 
+    activity_begin(&activity, ACTIVITY_OTHER, station->reactor->name, bytes_of_string("events"));
     begin_job(&job, station, now_ms);
     begin_look(&job, ORIGIN_TIME, bytes_of_string("events"));
     run_events(&job, &station->crew->arena);

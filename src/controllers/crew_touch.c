@@ -8,6 +8,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -116,10 +117,18 @@ void reactor_touch_first(struct reactor_touch *touch, struct bytes key)
 static void show_change(struct crew *crew, const struct view *view, uint64_t at_ms,
     const struct change *change, const struct schema_kind *kind, uint64_t index)
 {
+    AUTO(activity_end) struct activity activity;
+    bool has_skips = activity_skips_count() > 0;
+
+    activity_begin(&activity, ACTIVITY_CHANGE, "controllers", change_key(change));
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[i];
         struct reactor_touch touch = {.station = station, .index = index, .at_ms = at_ms};
-        station->reactor->on_change(change, kind, view, &touch);
+
+        activity.name = station->reactor->name;
+        if (!has_skips || !activity_is_skipped(&activity)) {
+            station->reactor->on_change(change, kind, view, &touch);
+        }
     }
 }
 
@@ -170,7 +179,13 @@ void crew_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
     for (uint32_t i = 0; kind != NULL && i < crew->stations_count; i++) {
         struct reactor_touch touch = {.station = &crew->stations[i], .at_ms = at_ms};
         if (touch.station->reactor->on_heard != NULL) {
-            touch.station->reactor->on_heard(object, kind, &touch);
+            AUTO(activity_end) struct activity activity;
+
+            activity_begin(&activity, ACTIVITY_CHANGE, touch.station->reactor->name,
+                object_key_encoded(object));
+            if (!activity_is_skipped(&activity)) {
+                touch.station->reactor->on_heard(object, kind, &touch);
+            }
         }
     }
 }

@@ -368,6 +368,10 @@ static enum err make_tls(struct api_host *host, struct error *error)
     if (err != ERR_OK || (err = follow_authority(host, error)) != ERR_OK) {
         return err;
     }
+    if (host->kubelets != NULL) {
+        return kubelet_host_renew(
+            host->kubelets, &host->options.access.kubelets, host->options.authority, error);
+    }
     return kubelet_host_configure(host->options.env, &host->options.access.kubelets,
         host->options.authority, &host->kubelet_settings, error);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/trace.h"
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
@@ -12,10 +13,35 @@
 /* How often the wall clock is checked: it may jump, and the machine may sleep. */
 enum { CHECK_MIN_MS = 10000, CHECK_MAX_MS = 60000, SCRATCH_MAX = 1 << 20 };
 
+/* A certificate and its key, with their files in the data directory. */
+struct pair {
+    enum data_file certificate_file, key_file;
+    struct buffer certificate, key;
+    struct pki_identity identity;
+};
+
+/* One pass over the files. It works on a copy of the CA, which the loop thread adopts afterwards.
+ */
+struct update {
+    struct env_job job;
+    struct certificates_options options;
+    struct authority authority;
+    struct object *rotation; /* The step to apply, or NULL. */
+    bool renews;             /* Load or issue `own`. */
+    struct pair own;
+    struct error error; /* Why that failed. */
+    const char *phase;  /* Of the rotation, if it has changed the CA. */
+    bool needs_retry;
+};
+
 struct certificates {
     struct certificates_options options;
     struct tls_context *tls;
     struct env_timer *timer;
+    struct env_worker *worker;
+    struct update update; /* The worker's while `is_busy`. */
+    bool is_busy, is_serving, is_closed;
+    bool has_new_step; /* The rotation has changed since the last update began. */
     struct pki_identity own;
     uint64_t issued_ms; /* Wall time when the API's in-memory certificates were last issued. */
     uint64_t admin_checked_ms;           /* Wall time when the admin certificate was last read. */
@@ -25,13 +51,6 @@ struct certificates {
 };
 
 /* -- Files ------------------------------------------------------------------------------------- */
-
-/* A certificate and its key, with their files in the data directory. */
-struct pair {
-    enum data_file certificate_file, key_file;
-    struct buffer certificate, key;
-    struct pki_identity identity;
-};
 
 static void pair_init(struct pair *pair, enum data_file certificate_file, enum data_file key_file)
 {
@@ -166,9 +185,9 @@ static enum err set_tls(
 
 /* Issue and save this server's certificate and key. If the disk is full, use them from memory and
  * retry later, so that the server can still run. */
-static enum err make_own(struct certificates *certificates, struct pair *pair, struct error *error)
+static enum err make_own(struct update *update, struct pair *pair, struct error *error)
 {
-    const struct certificates_options *options = &certificates->options;
+    const struct certificates_options *options = &update->options;
     struct error failure = {0};
     enum err err;
 
@@ -185,32 +204,22 @@ static enum err make_own(struct certificates *certificates, struct pair *pair, s
     err = save_pair(options->env, options->dir, pair, &failure);
     if (err == ERR_NO_SPACE) {
         trace(TRACE_WARNING, "server", "the new certificate is not saved yet: %s", failure.text);
-        certificates->needs_retry = true;
+        update->needs_retry = true;
         return ERR_OK;
     }
     return err == ERR_OK ? err : error_set(error, err, "%s", failure.text);
 }
 
 /* Load the server certificate from the data directory, or issue a new one if it is unusable. */
-static enum err renew_own(struct certificates *certificates, struct error *error)
+static enum err renew_own(struct update *update)
 {
-    const struct certificates_options *options = &certificates->options;
-    AUTO(pair_deinit) struct pair pair = {0};
-    enum err err = ERR_OK;
+    struct pair *pair = &update->own;
 
-    pair_init(&pair, DATA_FILE_SERVER_CERTIFICATE, DATA_FILE_SERVER_KEY);
-    if (read_pair(options, &pair) != ERR_OK || pair.identity.server_id != options->server_id) {
-        err = make_own(certificates, &pair, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = set_tls(certificates, &pair, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    certificates->own = pair.identity;
-    return ERR_OK;
+    pair_init(pair, DATA_FILE_SERVER_CERTIFICATE, DATA_FILE_SERVER_KEY);
+    return read_pair(&update->options, pair) == ERR_OK &&
+                   pair->identity.server_id == update->options.server_id
+               ? ERR_OK
+               : make_own(update, pair, &update->error);
 }
 
 /* Check again when renewal is due, and at least every CHECK_MAX_MS. */
@@ -229,24 +238,14 @@ static void schedule_check(struct certificates *certificates)
 }
 
 /* A failure to renew the admin certificate is only logged, since the server can run without it. */
-static void check_admin(struct certificates *certificates)
+static void check_admin(struct update *update)
 {
     struct error failure = {0};
 
-    certificates->admin_checked_ms = env_wall_ms(certificates->options.env);
-    if (renew_admin(&certificates->options, &failure) != ERR_OK) {
+    if (renew_admin(&update->options, &failure) != ERR_OK) {
         trace(TRACE_WARNING, "server", "cannot renew pki/admin.crt: %s", failure.text);
-        certificates->needs_retry = true;
+        update->needs_retry = true;
     }
-}
-
-static enum err renew(struct certificates *certificates, struct error *error)
-{
-    enum err err = renew_own(certificates, error);
-
-    certificates->issued_ms = env_wall_ms(certificates->options.env);
-    check_admin(certificates);
-    return err;
 }
 
 /* -- CA rotation ------------------------------------------------------------------------------- */
@@ -276,9 +275,9 @@ static enum err save_former(
 /* Apply a rotation step. The files are written first; if that fails, the in-memory CA is unchanged
  * and the step is retried. */
 static enum err apply_rotation(
-    struct certificates *certificates, const struct ca_rotation *ca_rotation, struct error *error)
+    struct update *update, const struct ca_rotation *ca_rotation, struct error *error)
 {
-    const struct certificates_options *options = &certificates->options;
+    const struct certificates_options *options = &update->options;
     AUTO(authority_deinit) struct authority other = {0};
     bool is_changed = false;
     struct authority next;
@@ -302,46 +301,161 @@ static enum err apply_rotation(
     next = other;
     other = *options->authority;
     *options->authority = next;
-    trace(TRACE_INFO, "server", "CA rotation: the new CA is %s",
-        ca_rotation_phase_name(ca_rotation->phase));
-    err = renew(certificates, error);
-    options->on_renewed(options->data);
-    return err;
+    update->phase = ca_rotation_phase_name(ca_rotation->phase);
+    update->renews = true;
+    return ERR_OK;
 }
 
 /* Apply the rotation object in the state. One that was restored from another cluster's backup
  * cannot be decrypted (ERR_UNAUTHORIZED) and is ignored. */
-static void sync_rotation(struct certificates *certificates)
+static void follow_rotation(struct update *update)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
-    struct object_key key = ca_rotation_key();
-    struct object *object = state_get(state_machine_state(certificates->machine), &key);
     struct ca_rotation ca_rotation;
     struct error error = {0};
-    enum err err;
+    enum err err = ca_rotation_decode(object_body(update->rotation), &arena, &ca_rotation);
 
-    if (object == NULL) {
-        return;
-    }
-    err = ca_rotation_decode(object_body(object), &arena, &ca_rotation);
     if (err == ERR_OK) {
-        err = apply_rotation(certificates, &ca_rotation, &error);
+        err = apply_rotation(update, &ca_rotation, &error);
     }
     if (err != ERR_OK && err != ERR_UNAUTHORIZED) {
         trace(TRACE_WARNING, "server", "cannot apply the CA rotation step, will retry: %s",
             error.code != ERR_OK ? error.text : err_text(err));
-        certificates->needs_retry = true;
+        update->needs_retry = true;
     }
-    if (certificates->needs_retry) {
+}
+
+/* -- Updates ----------------------------------------------------------------------------------- */
+
+static struct object *find_rotation(const struct certificates *certificates)
+{
+    struct object_key key = ca_rotation_key();
+
+    return certificates->machine == NULL
+               ? NULL
+               : state_get(state_machine_state(certificates->machine), &key);
+}
+
+static void prepare_update(struct certificates *certificates, bool renews)
+{
+    struct update *update = &certificates->update;
+    struct object *rotation = certificates->has_new_step || certificates->needs_retry
+                                  ? find_rotation(certificates)
+                                  : NULL;
+
+    *update = (struct update){.options = certificates->options,
+        .rotation = rotation != NULL ? object_ref(rotation) : NULL,
+        .renews = renews || certificates->needs_retry};
+    update->options.authority = &update->authority;
+    CHECK(authority_copy(certificates->options.authority, &update->authority) == ERR_OK);
+    certificates->has_new_step = false;
+    certificates->is_busy = true;
+}
+
+static void run_update(struct env_job *job)
+{
+    struct update *update = LIST_ITEM(job, struct update, job);
+
+    if (update->rotation != NULL) {
+        follow_rotation(update);
+    }
+    if (update->renews) {
+        update->error.code = renew_own(update);
+    }
+    check_admin(update);
+}
+
+static void release_update(struct update *update)
+{
+    if (update->rotation != NULL) {
+        object_unref(update->rotation);
+        update->rotation = NULL;
+    }
+    pair_deinit(&update->own);
+    authority_deinit(&update->authority);
+}
+
+/* Use what the update has written. A failure is described in `update.error`. */
+static enum err adopt_update(struct certificates *certificates)
+{
+    struct update *update = &certificates->update;
+    enum err err = update->error.code;
+
+    certificates->is_busy = false;
+    certificates->admin_checked_ms = env_wall_ms(certificates->options.env);
+    if (update->phase != NULL) {
+        struct authority former = *certificates->options.authority;
+
+        *certificates->options.authority = update->authority;
+        update->authority = former;
+        trace(TRACE_INFO, "server", "CA rotation: the new CA is %s", update->phase);
+    }
+    if (update->renews && err == ERR_OK) {
+        err = set_tls(certificates, &update->own, &update->error);
+    }
+    if (update->renews && err == ERR_OK) {
+        certificates->own = update->own.identity;
+        certificates->issued_ms = certificates->admin_checked_ms;
+    }
+    certificates->needs_retry = update->needs_retry || err != ERR_OK;
+    release_update(update);
+    return err;
+}
+
+static void on_updated(struct env_job *job);
+
+static void submit_update(struct certificates *certificates, bool renews)
+{
+    env_timer_stop(certificates->timer);
+    prepare_update(certificates, renews);
+    certificates->update.job = (struct env_job){.run = run_update, .on_done = on_updated};
+    env_worker_submit(certificates->worker, &certificates->update.job);
+}
+
+static void on_updated(struct env_job *job)
+{
+    struct certificates *certificates = LIST_ITEM(job, struct certificates, update.job);
+    const struct update *update = &certificates->update;
+    enum err err;
+
+    if (certificates->is_closed) {
+        return;
+    }
+    err = adopt_update(certificates);
+    if (err != ERR_OK) {
+        trace(TRACE_WARNING, "server", "cannot renew the certificates: %s", update->error.text);
+    } else if (update->renews && update->phase == NULL) {
+        trace(TRACE_INFO, "server", "renewed the server's certificates");
+    }
+    if (update->phase != NULL || (update->renews && err == ERR_OK)) {
+        certificates->options.on_renewed(certificates->options.data);
+    }
+    if (certificates->has_new_step) {
+        submit_update(certificates, false);
+    } else {
         schedule_check(certificates);
     }
 }
 
 static void on_changed(void *data, const struct change_list *changes)
 {
-    if (changes == NULL || ca_rotation_is_among(changes)) {
-        sync_rotation(data);
+    struct certificates *certificates = data;
+
+    if ((changes != NULL && !ca_rotation_is_among(changes)) ||
+        find_rotation(certificates) == NULL) {
+        return;
     }
+    certificates->has_new_step = true;
+    if (certificates->is_busy) {
+        return;
+    }
+    if (certificates->is_serving) {
+        submit_update(certificates, false);
+        return;
+    }
+    prepare_update(certificates, false);
+    run_update(&certificates->update.job);
+    on_updated(&certificates->update.job);
 }
 
 void certificates_follow(struct certificates *certificates, struct state_machine *machine)
@@ -350,7 +464,12 @@ void certificates_follow(struct certificates *certificates, struct state_machine
     certificates->listener =
         (struct state_machine_listener){.on_changed = on_changed, .data = certificates};
     state_machine_listen(machine, &certificates->listener);
-    sync_rotation(certificates);
+    on_changed(certificates, NULL);
+}
+
+void certificates_serve(struct certificates *certificates)
+{
+    certificates->is_serving = true;
 }
 
 /* -- Time -------------------------------------------------------------------------------------- */
@@ -374,26 +493,15 @@ static void on_timer_expired(void *data)
 {
     struct certificates *certificates = data;
     const struct certificates_options *options = &certificates->options;
-    bool is_retry = certificates->needs_retry;
-    struct error error = {0};
 
-    certificates->needs_retry = false;
-    if (is_retry && certificates->machine != NULL) {
-        sync_rotation(certificates);
-    }
-    if (is_retry || is_due(certificates)) {
-        if (renew(certificates, &error) == ERR_OK) {
-            trace(TRACE_INFO, "server", "renewed the server's certificates");
-            options->on_renewed(options->data);
-        } else {
-            trace(TRACE_WARNING, "server", "cannot renew the certificates: %s", error.text);
-            certificates->needs_retry = true;
-        }
+    if (certificates->needs_retry || is_due(certificates)) {
+        submit_update(certificates, true);
     } else if (env_wall_ms(options->env) - certificates->admin_checked_ms >=
                authority_life_ms(options->authority) / 12) {
-        check_admin(certificates); /* It may have been issued later than the server's. */
+        submit_update(certificates, false); /* The admin's may be newer than the server's. */
+    } else {
+        schedule_check(certificates);
     }
-    schedule_check(certificates);
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -408,9 +516,15 @@ enum err certificates_create(const struct certificates_options *options,
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     certificates->options = *options;
-    err = renew(certificates, error);
-    if (err == ERR_OK) {
-        err = env_timer_create(options->env, on_timer_expired, certificates, &certificates->timer);
+    prepare_update(certificates, true);
+    run_update(&certificates->update.job);
+    err = adopt_update(certificates);
+    if (err != ERR_OK) {
+        (void)error_set(error, err, "%s", certificates->update.error.text);
+    } else if (env_timer_create(
+                   options->env, on_timer_expired, certificates, &certificates->timer) != ERR_OK ||
+               env_worker_create(options->env, "certificates", &certificates->worker) != ERR_OK) {
+        err = error_set(error, ERR_NO_MEMORY, "out of memory or threads");
     }
     if (err != ERR_OK) {
         error_prefix(error, "%s/pki", options->dir);
@@ -434,6 +548,9 @@ void certificates_destroy(struct certificates **pointer)
     *pointer = NULL;
     if (certificates != NULL) {
         state_machine_unlisten(&certificates->listener);
+        certificates->is_closed = true;
+        env_worker_destroy(&certificates->worker);
+        release_update(&certificates->update);
         env_timer_destroy(&certificates->timer);
         tls_context_destroy(&certificates->tls);
         free(certificates);

@@ -8,7 +8,7 @@
  * on a full disk, is retried within seconds.
  *
  * Owner    create/destroy; the CA outlives it.
- * Thread   loop thread; any thread may use the TLS context.
+ * Thread   loop thread, with a worker for the files; any thread may use the TLS context.
  */
 #ifndef SERVER_CERTIFICATES_H
 #define SERVER_CERTIFICATES_H
@@ -40,6 +40,10 @@ void certificates_destroy(struct certificates **certificates);
 /* Start applying the CA rotation steps in the replicated state (ca_rotation.h). `machine` must
  * outlive `certificates`. */
 void certificates_follow(struct certificates *certificates, struct state_machine *machine);
+
+/* The server begins to serve. Until now, a rotation step took effect before the next log entry.
+ * From now on it does so when a worker has written the files. */
+void certificates_serve(struct certificates *certificates);
 
 /* The TLS context for both ends of peer connections. The pointer stays valid across renewals. */
 struct tls_context *certificates_tls(const struct certificates *certificates);

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/trace.h"
 #include "history/replay/marker.h"
 #include "log/store_scrub.h"
@@ -164,7 +165,11 @@ static enum err purge_bodies(
     struct purger *purger = LIST_ITEM(job, struct purger, job);
     size_t count = purger->batch_count;
     enum err err = ERR_OK;
+    AUTO(activity_end) struct activity activity;
 
+    if (!activity_begin_job(&activity, "erasure")) {
+        return ERR_UNAVAILABLE;
+    }
     for (purger->batch_count = 0; purger->batch_count < count && is_removed(err);) {
         err = ops->purge_body(archive, purger->batch[purger->batch_count]);
         purger->results[purger->batch_count++] = err;
@@ -250,7 +255,11 @@ static void on_purged(struct store_job *job, enum err result)
 
 static enum err clean(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    return ops->erase(archive, &LIST_ITEM(job, struct purger, job)->erasure);
+    AUTO(activity_end) struct activity activity;
+
+    return activity_begin_job(&activity, "erasure")
+               ? ops->erase(archive, &LIST_ITEM(job, struct purger, job)->erasure)
+               : ERR_UNAVAILABLE;
 }
 
 /* Until the journal is scrubbed, its files may become the archive's for what else is in them. */

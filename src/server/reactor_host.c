@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/beacon.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "controllers/crew_mail.h"
@@ -45,6 +46,7 @@ struct thinking {
     uint64_t look_ns;    /* When the reactor that thinks began to look. */
     uint64_t counted_ms; /* When those were counted last that wait for a node. */
     uint64_t pending, unschedulable;
+    size_t skips; /* activity_skips_count() in the last turn. */
 };
 
 struct reactor_host {
@@ -312,8 +314,13 @@ static void run_turn(struct env_job *job)
 {
     struct thinking *thinking = LIST_ITEM(job, struct thinking, job);
     struct reactor_host *host = LIST_ITEM(thinking, struct reactor_host, thinking);
+    size_t skips = activity_skips_count();
 
     crew_mail_deliver(&thinking->mail, host->crew);
+    if (skips < thinking->skips) {
+        crew_miss(host->crew); /* Catch up on the work that was skipped. */
+    }
+    thinking->skips = skips;
     thinking->next_ms = crew_turn(host->crew, thinking->now_ms);
     count_waiting(thinking);
     view_release(&thinking->view);
@@ -610,13 +617,28 @@ void reactor_host_follow(struct reactor_host *host)
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-static uint32_t select_controllers(bool is_api_only, const struct reactor **out_reactors)
+static bool is_listed(const char *names, const char *name)
+{
+    struct bytes rest = bytes_of_string(names != NULL ? names : ""), one;
+
+    while (text_next(&rest, ',', &one)) {
+        if (text_is(one, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint32_t select_controllers(
+    const struct reactor_host_options *options, const struct reactor **out_reactors)
 {
     uint32_t count, selected = 0;
     const struct reactor *const *all = roster_reactors(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_api_only || all[i]->is_api_server) {
+        if (is_listed(options->disabled, all[i]->name)) {
+            trace(TRACE_WARNING, all[i]->name, "disabled: it does not run while this server leads");
+        } else if (!options->is_api_only || all[i]->is_api_server) {
             out_reactors[selected++] = all[i];
         }
     }
@@ -629,7 +651,7 @@ enum err reactor_host_create(
     struct reactor_host *host = calloc(1, sizeof *host);
     uint8_t seed[SIPHASH_KEY_SIZE];
     const struct reactor *reactors[CREW_REACTORS_MAX];
-    uint32_t count = select_controllers(options->is_api_only, reactors);
+    uint32_t count = select_controllers(options, reactors);
     enum err err;
 
     if (host == NULL) {

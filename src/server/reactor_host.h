@@ -30,7 +30,8 @@ struct reactor_host_options {
     const struct authority *authority; /* Outlives the host. */
     struct api_host *const *api;       /* Makes webhook calls. NULL, or NULL inside: they fail. */
     const char *dir;                   /* The data directory, for its root keys; may be NULL. */
-    bool is_api_only; /* Run only the controllers that kube-apiserver runs itself. */
+    const char *disabled; /* Controllers that do not run, separated by commas; may be NULL. */
+    bool is_api_only;     /* Run only the controllers that kube-apiserver runs itself. */
 };
 
 /* ERR_NO_MEMORY. */

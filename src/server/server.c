@@ -58,7 +58,7 @@ static void leave(struct server *server)
     level_keeper_close(server->levels);
     config_keeper_close(server->config);
     quota_alert_close(server->quota);
-    repair_events_close(server->repair_events);
+    server_events_close(server->events);
     backup_fetcher_close(server->backup_fetcher);
     backup_shipper_close(server->backup);
     if (server->api != NULL) {
@@ -231,6 +231,9 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     if (err == ERR_OK) {
         err = incident_monitor_write_metrics(server->record.incidents, out);
     }
+    if (err == ERR_OK) {
+        err = crash_guard_write_metrics(&server->crashes, out);
+    }
     if (err == ERR_OK && server->api != NULL) {
         err = api_host_write_metrics(server->api, out);
     }
@@ -305,11 +308,15 @@ static bool may_give_history(void *data, uint64_t first, uint64_t last)
 
 static void on_repair(void *data, enum replica_repair_event event, const char *text)
 {
+    static const char *const reasons[] = {[REPLICA_DAMAGE_FOUND] = "StorageDamaged",
+        [REPLICA_REPAIRED] = "StorageRepaired",
+        [REPLICA_REPAIR_FAILED] = "StorageRepairFailed",
+        [REPLICA_FOLLOWER_REGRESSED] = "ServerLostEntries"};
     struct server *server = data;
 
-    if (server->repair_events != NULL) {
-        repair_events_add(server->repair_events, event, text);
-    }
+    server_events_add(server->events, 0,
+        &(struct server_event){
+            .reason = reasons[event], .message = text, .is_warning = event != REPLICA_REPAIRED});
     if (event == REPLICA_REPAIRED) {
         history_hosts_note_repair(&server->record);
     }
@@ -404,10 +411,10 @@ static enum err make_service(struct server *server, struct error *error)
         err = quota_alert_create(server->env, server->replica, server->machine, &server->quota);
     }
     if (err == ERR_OK && server->options.mirror == NULL) {
-        err = repair_events_create(
-            server->env, server->replica, server->machine, &server->repair_events);
+        err = server_events_create(server->env, server->replica, server->machine, &server->events);
     }
     if (err == ERR_OK) {
+        crash_guard_add_events(&server->crashes, server->events);
         err = doorkeeper_create(&doorkeeper, &server->doorkeeper);
     }
     for (size_t i = 0; i < server->saved.count; i++) {
@@ -543,6 +550,7 @@ static enum err make_reactors(struct server *server, struct error *error)
     struct reactor_host_options options = {.env = server->env,
         .api = &server->api,
         .dir = server->options.dir,
+        .disabled = server->options.disabled_controllers,
         .is_api_only = server->options.is_api_only,
         .replica = server->replica,
         .machine = server->machine,
@@ -604,6 +612,7 @@ static enum err serve(struct server *server, struct error *error)
     porter.desk = server->desk;
     port_guard_serve(&server->guard, server->desk);
     porter_open(server->porter, &porter);
+    certificates_serve(server->certificates);
     server->phase = SERVING;
     server->options.on_serving(server->options.data, server->address,
         server->http != NULL ? metrics_http_address(server->http) : NULL,
@@ -618,6 +627,7 @@ enum err server_restore(struct server *server, struct error *error)
     snprintf(server->saved.list[0], ENV_ADDRESS_MAX, "%s", server->address);
     server->saved.count = server->saved.count > 0 ? server->saved.count : 1;
     server->phase = RESTORING;
+    crash_guard_init(&server->crashes, server->env, server->options.dir);
     err = address_book_save(&server->saved, server->env, server->options.dir, error);
     if (err == ERR_OK) {
         err = make_certificates(server, error);
@@ -681,7 +691,7 @@ void server_destroy(struct server **pointer)
     api_registrar_destroy(&server->registrar);
     level_keeper_destroy(&server->levels);
     quota_alert_destroy(&server->quota);
-    repair_events_destroy(&server->repair_events);
+    server_events_destroy(&server->events);
     reactor_host_destroy(&server->reactors);
     api_host_destroy(&server->api);
     store_start_deinit(&server->start);
@@ -700,6 +710,7 @@ void server_destroy(struct server **pointer)
     certificates_destroy(&server->certificates);
     state_machine_destroy(&server->machine);
     authority_deinit(&server->authority);
+    crash_guard_deinit(&server->crashes);
     env_timer_destroy(&server->timer);
     free(server);
 }

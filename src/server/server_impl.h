@@ -27,6 +27,8 @@
 #include "server/config/config_keeper.h"
 #include "server/doorkeeper.h"
 #include "server/entering.h"
+#include "server/health/crash_guard.h"
+#include "server/health/server_events.h"
 #include "server/history/history_hosts.h"
 #include "server/joining.h"
 #include "server/level_keeper.h"
@@ -36,7 +38,6 @@
 #include "server/quota_alert.h"
 #include "server/reactor_host.h"
 #include "server/repair/backup_fetcher.h"
-#include "server/repair/repair_events.h"
 #include "server/server.h"
 
 enum phase { OPENING, JOINING, RESTORING, SERVING, LEAVING, STOPPED };
@@ -64,7 +65,8 @@ struct server {
     struct history_hosts record;
     struct backup_shipper *backup;
     struct backup_fetcher *backup_fetcher;
-    struct repair_events *repair_events;
+    struct server_events *events;
+    struct crash_guard crashes;
     struct desk *desk;
     struct entering *entering;
     struct metrics_http *http;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/crash/activity.h"
 #include "history/replay/command_body.h"
 #include "history/replay/marker.h"
 #include "log/entry.h"
@@ -72,7 +73,10 @@ static enum err apply(struct machine *machine, const struct machine_entry *entry
     struct state_machine *self = of(machine);
     struct origin marker;
     enum err err;
+    AUTO(activity_end) struct activity activity;
 
+    activity_begin(&activity, ACTIVITY_OTHER, "log-entry", bytes_of(NULL, 0));
+    activity.index = entry->index;
     if (self->ahead == NULL ||
         !ahead_take(self->ahead, self->state, entry->index, &self->changes, &err)) {
         err = ahead_apply(self->state, entry, &self->changes);

@@ -3,7 +3,7 @@
 # program, which runs one file per process: a link takes longer than compiling a test.
 
 # Tests whose code runs on more than one thread: ./check runs them under TSan as well.
-string(JOIN "|" threaded "^base/(beacon|env|trace|queue|run)"
+string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
     "^log/(archive|journal|store|storage|run|recent)" "^server/(ahead|reactor_host)$"
     "^agent/runtime/runtime_oci$" "^agent/dns/node_resolver$"
     "^agent/stream/(output_reader|output_keeper|output_session|forward_session)$"

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/env_crash.h"
 #include "cli/arguments.h"
 #include "log/archive_lmdb.h"
 
@@ -24,6 +25,7 @@ static void say(const char *text)
 
 static void exit_damaged(const char *path)
 {
+    env_crash_begin_exit();
     say("reckon: ");
     say(path);
     say(" is damaged or cannot be read; check the disk, then start the server again: it repairs "

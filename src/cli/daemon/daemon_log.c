@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/env_posix.h"
+#include "base/env_stderr.h"
 #include "base/trace.h"
 
 static bool is_json(const struct arguments *arguments)
@@ -35,6 +36,7 @@ void daemon_log_end(const struct arguments *arguments, const char *name, const s
     } else if (error->code != ERR_OK) {
         fprintf(stderr, "reckon %s: %s\n", name, error->text);
     }
+    env_stderr_flush();
     trace_set_clock(NULL);
     trace_set_json(false);
 }

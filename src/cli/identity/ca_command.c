@@ -20,7 +20,7 @@
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
 
-enum { ARENA_MAX = 4 << 20, BODY_MAX = 256 << 10, PAGE = 100, PROBE_MS = 5000 };
+enum { ARENA_MAX = 4 << 20, BODY_MAX = 256 << 10, PAGE = 100, PROBE_MS = 5000, POLL_MS = 20 };
 
 struct rotation {
     struct console console;
@@ -387,6 +387,49 @@ static enum err take_step(
     return err == ERR_OK ? write_phase(rotation, out_outcome, error) : err;
 }
 
+/* Whether the files of the data directory reflect the step. The server writes admin.crt last. */
+static bool is_step_saved(struct rotation *rotation)
+{
+    AUTO(buffer_deinit) struct buffer last = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(authority_deinit) struct authority saved = {0};
+    const char *dir = rotation->console.arguments->data;
+    struct env *env = rotation->console.env;
+    struct error ignored = {0};
+    bool is_changed = false;
+
+    authority_init(&saved, rotation->authority.cluster_id);
+    return authority_load(env, dir, &saved, &ignored) == ERR_OK &&
+           ca_rotation_apply(&saved, &rotation->ca_rotation, &is_changed, &ignored) == ERR_OK &&
+           !is_changed &&
+           (data_dir_read(env, dir, DATA_FILE_ADMIN_CERTIFICATE, &last, NULL) == ERR_OK ||
+               data_dir_read(env, dir, DATA_FILE_SERVER_CERTIFICATE, &last, NULL) == ERR_OK) &&
+           pki_certificate_verify(
+               authority_signing(&saved), buffer_bytes(&last), env_wall_ms(env), NULL) == ERR_OK;
+}
+
+static void on_paused(void *data)
+{
+    env_posix_stop(data);
+}
+
+/* The next command, such as `reckon kubeconfig`, reads those files. */
+static void await_files(struct rotation *rotation)
+{
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+    struct env *env = rotation->console.env;
+    uint64_t deadline_ms = env_now_ms(env) + PROBE_MS;
+    enum err err = env_timer_create(env, on_paused, env, &timer);
+
+    while (!is_step_saved(rotation)) {
+        if (err != ERR_OK || env_now_ms(env) >= deadline_ms) {
+            fprintf(stderr, "reckon ca rotate: this machine's server has not saved the step yet\n");
+            return;
+        }
+        env_timer_start(timer, POLL_MS, 0);
+        env_posix_run(env);
+    }
+}
+
 enum exit_code run_authority_rotate(const struct arguments *arguments)
 {
     static const char *const messages[] = {
@@ -407,6 +450,7 @@ enum exit_code run_authority_rotate(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&rotation.console, "ca rotate", &error);
     }
+    await_files(&rotation);
     printf("%s (entry %" PRIu64 ")\n", messages[rotation.ca_rotation.phase], outcome.index);
     return EXIT_CODE_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/pick.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -578,6 +579,7 @@ static enum err schedule(struct pass *pass, struct object *object)
 /* A pod that is beyond a limit is told so, and keeps no other pod waiting. */
 static enum err schedule_or_skip(struct pass *pass, struct object *pod)
 {
+    AUTO(activity_end) struct activity activity;
     struct reaction *reaction = pass->reaction;
     uint32_t decisions = reaction->decisions_count, events = reaction->events_count;
     uint32_t refusals = pass->refusals_count;
@@ -585,7 +587,9 @@ static enum err schedule_or_skip(struct pass *pass, struct object *pod)
     struct refusal refusal = {.pod = pod};
     enum err err;
 
-    if (reaction_skips_full(reaction, pass->input->arena, pod)) {
+    /* All pods share one key, which a single pod must not get skipped. */
+    activity_begin(&activity, ACTIVITY_RECONCILE, scheduler_name, object_key_encoded(pod));
+    if (activity_is_skipped(&activity) || reaction_skips_full(reaction, pass->input->arena, pod)) {
         return ERR_OK;
     }
     if (placement_is_oversized(object_body(pod))) {

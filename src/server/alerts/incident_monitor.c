@@ -216,7 +216,8 @@ static void on_timer_expired(void *data)
         return;
     }
     monitor->view = state_view(state_machine_state(options->machine));
-    monitor->query = (struct past_job){.run = find_incidents,
+    monitor->query = (struct past_job){.name = "incident-analysis",
+        .run = find_incidents,
         .on_done = on_incidents_found,
         .queue = bytes_of_string("system:incident-monitor")};
     err = past_host_submit(options->past_read, &monitor->query);

@@ -269,7 +269,8 @@ static void deliver(struct audit_shipper *shipper)
     if (shipper->batch.lines.size > 0) {
         submit(shipper, SENDING, (struct env_job){.run = send_batch, .on_done = on_batch_sent});
     } else if (store_committed(shipper->options.store) > shipper->position) {
-        shipper->reading = (struct past_job){.run = read_batch, .on_done = on_batch_read};
+        shipper->reading =
+            (struct past_job){.name = "audit-events", .run = read_batch, .on_done = on_batch_read};
         err = past_host_submit(shipper->options.past_read, &shipper->reading);
         if (err == ERR_OK) {
             shipper->phase = READING;

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "base/auto.h"
+#include "base/crash/activity.h"
 #include "base/trace.h"
 #include "security/pki.h"
 
@@ -114,7 +115,10 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
     AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     struct backup_shipper *shipper = LIST_ITEM(job, struct backup_shipper, snapshots.copy);
     struct backup_snapshot snapshot = {0};
-    enum err err = ops->image_get(archive, &snapshot.image, &configuration);
+    AUTO(activity_end) struct activity activity;
+    enum err err = activity_begin_job(&activity, "backup-snapshot")
+                       ? ops->image_get(archive, &snapshot.image, &configuration)
+                       : ERR_UNAVAILABLE;
 
     if (err != ERR_OK) {
         return err;

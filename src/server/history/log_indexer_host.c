@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/trace.h"
 #include "history/replay/log_indexer.h"
 #include "server/history/write_load.h"
@@ -51,8 +53,12 @@ static void end_draft(struct log_indexer_host *host, enum err result, bool has_m
 static enum err store_index(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    return log_indexer_store(
-        &LIST_ITEM(job, struct log_indexer_host, storing)->log_indexer, ops, archive);
+    AUTO(activity_end) struct activity activity;
+
+    return activity_begin_job(&activity, "log-index")
+               ? log_indexer_store(
+                     &LIST_ITEM(job, struct log_indexer_host, storing)->log_indexer, ops, archive)
+               : ERR_UNAVAILABLE;
 }
 
 static void on_stored(struct store_job *job, enum err result)
@@ -90,7 +96,7 @@ static void begin_draft(struct log_indexer_host *host)
         host->is_invalidated = false;
     }
     host->due = log_index_last_entry(store_committed(host->store) + 1);
-    host->drafting = (struct past_job){.run = draft, .on_done = on_drafted};
+    host->drafting = (struct past_job){.name = "log-index", .run = draft, .on_done = on_drafted};
     host->is_busy = past_host_submit(host->past_read, &host->drafting) == ERR_OK;
     host->pause_ticks = 0;
 }

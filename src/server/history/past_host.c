@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/hoard.h"
 #include "state/view_sharing.h"
 
@@ -121,8 +123,13 @@ static enum err run_job(
     struct store_job *store_job, const struct archive_ops *ops, struct archive *archive)
 {
     struct past_job *job = LIST_ITEM(store_job, struct past_job, job);
+    AUTO(activity_end) struct activity activity;
     enum err err;
 
+    activity_begin(&activity, ACTIVITY_JOB, job->name != NULL ? job->name : "history", job->queue);
+    if (activity_is_skipped(&activity)) {
+        return ERR_UNAVAILABLE;
+    }
     job->log.ops = ops;
     job->log.archive = archive;
     job->log.tail = job->tail;

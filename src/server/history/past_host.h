@@ -32,6 +32,8 @@ struct past_host;
 
 /* Embedded by the caller; the host owns this memory until the job is answered. */
 struct past_job {
+    /* For crash reports; may be NULL. A job that is skipped ends with ERR_UNAVAILABLE. */
+    const char *name;
     enum err (*run)(struct past_job *job, const struct past_log *log); /* On a worker. */
     void (*on_done)(struct past_job *job, enum err result);            /* With run()'s result. */
     struct bytes queue; /* The user's queue, valid until on_done. Empty for the server's own jobs,

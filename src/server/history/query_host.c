@@ -100,7 +100,11 @@ enum err query_host_submit(struct past_host *host, struct core_inquiry *request)
         return ERR_NO_MEMORY;
     }
     *query_job = (struct query_job){
-        .job = {.run = run_query, .on_done = on_query_done, .queue = request->queue},
+        .job = {.name = request->question.verb == QUERY_INCIDENTS ? "incident-analysis"
+                                                                  : "history-query",
+            .run = run_query,
+            .on_done = on_query_done,
+            .queue = request->queue},
         .request = request};
     err = past_host_submit(host, &query_job->job);
     if (err != ERR_OK) {

@@ -192,7 +192,8 @@ static void on_timer(void *data)
                    fetcher->options.data, fetcher->turn, fetcher->address)) {
         fetcher->rest = fetcher->pause;
         fetcher->pause = fetcher->pause < REST_TICKS_MAX ? 2 * fetcher->pause + 1 : REST_TICKS_MAX;
-        fetcher->checking = (struct past_job){.run = check_history, .on_done = on_checked};
+        fetcher->checking = (struct past_job){
+            .name = "snapshot-fetch", .run = check_history, .on_done = on_checked};
         fetcher->is_busy =
             past_host_submit(fetcher->options.past_read, &fetcher->checking) == ERR_OK;
     }

@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/trace.h"
 #include "history/redact/snapshot_redactor.h"
 #include "server/history/write_load.h"
@@ -63,8 +65,11 @@ static enum err store_snapshot(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
     struct snapshot_writer_host *host = LIST_ITEM(job, struct snapshot_writer_host, storing);
+    AUTO(activity_end) struct activity activity;
 
-    return snapshot_writer_store(&host->draft, ops, archive, &host->is_done);
+    return activity_begin_job(&activity, "historical-snapshot")
+               ? snapshot_writer_store(&host->draft, ops, archive, &host->is_done)
+               : ERR_UNAVAILABLE;
 }
 
 static void on_stored(struct store_job *job, enum err result)
@@ -140,7 +145,11 @@ static enum err bundle(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
     struct snapshot_writer_host *host = LIST_ITEM(job, struct snapshot_writer_host, bundling);
+    AUTO(activity_end) struct activity activity;
 
+    if (!activity_begin_job(&activity, "log-compression")) {
+        return ERR_UNAVAILABLE;
+    }
     if (host->has_columns && ops->enable_columns != NULL) {
         ops->enable_columns(archive);
     }
@@ -220,7 +229,8 @@ static void on_timer(void *data)
         host->written = stat.write_bytes;
     }
     host->is_busy = true;
-    host->drafting = (struct past_job){.run = draft, .on_done = on_drafted};
+    host->drafting =
+        (struct past_job){.name = "historical-snapshot", .run = draft, .on_done = on_drafted};
     err = past_host_submit(host->options.past_read, &host->drafting);
     if (err != ERR_OK) {
         end_draft(host, err);

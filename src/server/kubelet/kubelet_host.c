@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/env_posix_thread.h"
+#include "base/trace.h"
 #include "server/data_dir.h"
 #include "server/kubelet/bootstrap_signer.h"
 #include "server/kubelet/kubelet_scraper.h"
@@ -17,6 +19,7 @@ struct kubelet_host {
     struct env_posix_thread *thread;
     /* The following fields are used only on `thread`. */
     struct env *env;
+    struct env_worker *renewer; /* Of the creator's loop; NULL until it is needed. */
     struct api_client *client;
     struct kubelet_scraper *scraper;
     struct bootstrap_signer signer;
@@ -87,6 +90,59 @@ enum err kubelet_host_configure(struct env *env, const struct kubelet_options *f
     settings->address_types = flags->address_types;
     settings->skips_verification = flags->skips_verification;
     return tls_context_create(&tls, &settings->tls, error);
+}
+
+struct renewal {
+    struct env_job job;
+    struct env *env;
+    const struct kubelet_options *flags;
+    struct kubelet_settings settings;
+    struct authority authority;
+};
+
+static void run_renewal(struct env_job *job)
+{
+    struct renewal *renewal = LIST_ITEM(job, struct renewal, job);
+    struct error error = {0};
+
+    if (kubelet_host_configure(renewal->env, renewal->flags, &renewal->authority,
+            &renewal->settings, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "api", "cannot renew the certificate for kubelets: %s", error.text);
+    }
+}
+
+static void free_renewal(struct env_job *job)
+{
+    struct renewal *renewal = LIST_ITEM(job, struct renewal, job);
+
+    authority_deinit(&renewal->authority);
+    free(renewal);
+}
+
+enum err kubelet_host_renew(struct kubelet_host *host, const struct kubelet_options *flags,
+    const struct authority *authority, struct error *error)
+{
+    struct env *env = host->options.client.env;
+    struct kubelet_settings settings = *host->options.settings;
+    struct renewal *renewal;
+
+    if (flags->certificate_file == NULL && flags->ca_file == NULL) {
+        return kubelet_host_configure(env, flags, authority, &settings, error);
+    }
+    renewal = malloc(sizeof *renewal);
+    CHECK(renewal != NULL);
+    *renewal = (struct renewal){.job = {.run = run_renewal, .on_done = free_renewal},
+        .env = env,
+        .flags = flags,
+        .settings = settings};
+    if (authority_copy(authority, &renewal->authority) != ERR_OK ||
+        (host->renewer == NULL &&
+            env_worker_create(env, "kubelet-files", &host->renewer) != ERR_OK)) {
+        free_renewal(&renewal->job);
+        return error_set(error, ERR_NO_MEMORY, "out of memory or threads");
+    }
+    env_worker_submit(host->renewer, &renewal->job);
+    return ERR_OK;
 }
 
 static void on_step_posted(struct env_job *job)
@@ -165,6 +221,7 @@ void kubelet_host_destroy(struct kubelet_host **pointer)
         return;
     }
     env_timer_destroy(&host->timer);
+    env_worker_destroy(&host->renewer);
     env_posix_thread_stop(&host->thread);
     kubelet_scraper_destroy(&host->scraper);
     api_client_destroy(&host->client);

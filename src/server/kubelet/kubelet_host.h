@@ -32,6 +32,11 @@ struct kubelet_host_options {
 MUST_USE enum err kubelet_host_configure(struct env *env, const struct kubelet_options *flags,
     const struct authority *authority, struct kubelet_settings *settings, struct error *error);
 
+/* Renew the TLS context of the host's settings. If that needs files, a worker reads them and logs
+ * any failure. `flags` outlives the host. */
+MUST_USE enum err kubelet_host_renew(struct kubelet_host *host, const struct kubelet_options *flags,
+    const struct authority *authority, struct error *error);
+
 /* Fails with ERR_NO_MEMORY or ERR_TOO_MANY. */
 MUST_USE enum err kubelet_host_create(
     const struct kubelet_host_options *options, struct kubelet_host **out_host);

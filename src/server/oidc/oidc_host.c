@@ -28,6 +28,11 @@ struct oidc_host {
     struct env *env;
     struct env_posix_thread *thread;
     struct env_timer *timer;
+    struct env_worker *reader;
+    struct env_job reading; /* It owns the next two while `is_reading`. */
+    struct buffer text;
+    struct error read_error;
+    bool is_reading;
     struct env_job closing;
     bool is_closed;
     struct oidc_config *config;
@@ -346,13 +351,24 @@ static enum err parse_and_adopt(struct oidc_host *host, struct bytes text, struc
     return err == ERR_OK ? adopt(host, &config, error) : err;
 }
 
-/* Returns ERR_EXISTS if the file is unchanged. */
+static void read_file(struct env_job *job)
+{
+    struct oidc_host *host = LIST_ITEM(job, struct oidc_host, reading);
+
+    buffer_init(&host->text, OIDC_CONFIG_SIZE_MAX);
+    host->read_error = (struct error){0};
+    host->read_error.code = read_text(host, &host->text, &host->read_error);
+}
+
+/* Use the result of read_file(). Returns ERR_EXISTS if the file is unchanged. */
 static enum err load(struct oidc_host *host, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = OIDC_CONFIG_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer text = host->text;
     uint8_t hash[SHA256_SIZE];
-    enum err err = read_text(host, &text, error);
+    enum err err = host->read_error.code;
 
+    host->text = (struct buffer){0};
+    *error = host->read_error;
     sha256_of(err == ERR_OK ? buffer_bytes(&text) : bytes_of_string(error->text), hash);
     if (memcmp(hash, host->seen, sizeof hash) == 0) {
         return ERR_EXISTS;
@@ -377,12 +393,13 @@ static void destroy_retired(struct oidc_host *host, bool may_block)
     }
 }
 
-static void on_tick(void *data)
+static void on_file_read(struct env_job *job)
 {
-    struct oidc_host *host = data;
+    struct oidc_host *host = LIST_ITEM(job, struct oidc_host, reading);
     struct error error = {0};
     enum err err = load(host, &error);
 
+    host->is_reading = false;
     if (err == ERR_OK) {
         trace(TRACE_INFO, "oidc", "reloaded the authentication configuration");
     } else if (err != ERR_EXISTS) {
@@ -390,6 +407,19 @@ static void on_tick(void *data)
             error.text);
     }
     host->reloads[err == ERR_OK] += err != ERR_EXISTS;
+    attempt_waiting(host);
+    publish_metrics(host);
+}
+
+static void on_tick(void *data)
+{
+    struct oidc_host *host = data;
+
+    if (!host->is_reading) {
+        host->is_reading = true;
+        host->reading = (struct env_job){.run = read_file, .on_done = on_file_read};
+        env_worker_submit(host->reader, &host->reading);
+    }
     host->has_warned = false;
     attempt_waiting(host);
     destroy_retired(host, false);
@@ -410,9 +440,11 @@ static enum err start(struct oidc_host *host, struct error *error)
         return err;
     }
     if (gate_create(&host->gate) != ERR_OK || env_posix_create(&host->env) != ERR_OK ||
+        env_worker_create(host->env, "oidc-file", &host->reader) != ERR_OK ||
         env_timer_create(host->env, on_tick, host, &host->timer) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
+    read_file(&host->reading);
     err = load(host, error);
     if (err != ERR_OK) {
         return err;
@@ -490,6 +522,7 @@ void oidc_host_destroy(struct oidc_host **pointer)
         return;
     }
     env_posix_thread_stop(&host->thread);
+    env_worker_destroy(&host->reader);
     on_closed(&host->closing);
     retire(host, host->providers);
     destroy_retired(host, true);

@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "log/request.h"
@@ -136,7 +138,8 @@ static enum err submit(struct prover_host *host, struct bytes path, const struct
     if (task == NULL) {
         return ERR_NO_MEMORY;
     }
-    task->job = (struct past_job){.run = answer,
+    task->job = (struct past_job){.name = "proof",
+        .run = answer,
         .on_done = on_answered,
         .queue = caller->request != NULL ? caller->request->queue : bytes_of(NULL, 0)};
     task->host = host;
@@ -182,7 +185,11 @@ const struct note_key *prover_host_key(const struct prover_host *host)
 
 static enum err grow(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    return ops->tree_grow(archive, &LIST_ITEM(job, struct prover_host, growing)->is_done);
+    AUTO(activity_end) struct activity activity;
+
+    return activity_begin_job(&activity, "merkle-tree")
+               ? ops->tree_grow(archive, &LIST_ITEM(job, struct prover_host, growing)->is_done)
+               : ERR_UNAVAILABLE;
 }
 
 static void on_grown(struct store_job *job, enum err result)

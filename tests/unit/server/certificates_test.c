@@ -255,6 +255,7 @@ static void assert_follows_after_failing(uint64_t nth)
     certificates = begin();
     assert_int_equal(state_machine_create(NULL, &state), ERR_OK);
     certificates_follow(certificates, state);
+    certificates_serve(certificates);
     assert_int_equal(ca_rotation_begin(env, &authority, &arena, &ca_rotation, NULL), ERR_OK);
     env_sim_host_fail_write(machine, nth);
     let_another_sign(state, &ca_rotation);

@@ -1,38 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/repair/repair_events.h"
+#include "server/health/server_events.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/record_writer.h"
-
 enum { TICK_MS = 200, ATTEMPTS_MAX = 100 };
 
 struct waiting_event {
-    enum replica_repair_event event;
-    uint64_t time_ms;
+    struct server_event event;
     unsigned attempts;
     char name[64];
     char message[ERROR_TEXT_MAX + 32];
 };
 
-struct repair_events {
+struct server_events {
     struct env_timer *timer;
     struct record_writer writer;
-    struct waiting_event waiting[REPAIR_EVENTS_MAX]; /* A ring. */
+    struct waiting_event waiting[SERVER_EVENTS_MAX]; /* A ring. */
     uint64_t first, next;
     bool is_closed;
 };
 
 static void on_timer_expired(void *data)
 {
-    static const char *const reasons[] = {[REPLICA_DAMAGE_FOUND] = "StorageDamaged",
-        [REPLICA_REPAIRED] = "StorageRepaired",
-        [REPLICA_REPAIR_FAILED] = "StorageRepairFailed",
-        [REPLICA_FOLLOWER_REGRESSED] = "ServerLostEntries"};
-    struct repair_events *events = data;
-    struct waiting_event *waiting = &events->waiting[events->first % REPAIR_EVENTS_MAX];
+    struct server_events *events = data;
+    struct waiting_event *waiting = &events->waiting[events->first % SERVER_EVENTS_MAX];
     struct object_key key = object_key_of("", "events", "default", waiting->name);
     struct replica_status status;
 
@@ -44,19 +37,14 @@ static void on_timer_expired(void *data)
         events->first++;
     } else if (!events->writer.is_busy && status.leader_id != 0 && !status.repair.is_recovering) {
         waiting->attempts++;
-        record_writer_event(&events->writer, &key,
-            &(struct server_event){.reason = reasons[waiting->event],
-                .message = waiting->message,
-                .is_warning = waiting->event != REPLICA_REPAIRED,
-                .first_ms = waiting->time_ms,
-                .count = 1});
+        record_writer_event(&events->writer, &key, &waiting->event);
     }
 }
 
-enum err repair_events_create(struct env *env, struct replica *replica,
-    const struct state_machine *machine, struct repair_events **out_events)
+enum err server_events_create(struct env *env, struct replica *replica,
+    const struct state_machine *machine, struct server_events **out_events)
 {
-    struct repair_events *events = calloc(1, sizeof *events);
+    struct server_events *events = calloc(1, sizeof *events);
     enum err err;
 
     if (events == NULL) {
@@ -67,33 +55,40 @@ enum err repair_events_create(struct env *env, struct replica *replica,
         err = env_timer_create(env, on_timer_expired, events, &events->timer);
     }
     if (err != ERR_OK) {
-        repair_events_destroy(&events);
+        server_events_destroy(&events);
         return err;
     }
     *out_events = events;
     return ERR_OK;
 }
 
-void repair_events_add(
-    struct repair_events *events, enum replica_repair_event event, const char *text)
+void server_events_add(
+    struct server_events *events, uint64_t server_id, const struct server_event *event)
 {
-    struct waiting_event *waiting = &events->waiting[events->next % REPAIR_EVENTS_MAX];
+    struct waiting_event *waiting;
     struct replica_status status;
 
-    if (events->is_closed || events->next - events->first == REPAIR_EVENTS_MAX) {
+    if (events == NULL || events->is_closed || events->next - events->first == SERVER_EVENTS_MAX) {
         return;
     }
     replica_status(events->writer.replica, &status);
-    *waiting = (struct waiting_event){.event = event, .time_ms = env_wall_ms(events->writer.env)};
+    waiting = &events->waiting[events->next % SERVER_EVENTS_MAX];
+    *waiting = (struct waiting_event){.event = *event};
+    waiting->event.message = waiting->message;
+    waiting->event.count = 1;
+    if (event->first_ms == 0) {
+        waiting->event.first_ms = env_wall_ms(events->writer.env);
+    }
     snprintf(waiting->name, sizeof waiting->name, "server-%" PRIu64 ".%" PRIx64 "%02x", status.id,
-        waiting->time_ms, (unsigned)(events->next % 256));
-    snprintf(waiting->message, sizeof waiting->message, "server %" PRIu64 ": %s", status.id, text);
+        waiting->event.first_ms, (unsigned)(events->next % 256));
+    snprintf(waiting->message, sizeof waiting->message, "server %" PRIu64 ": %s",
+        server_id != 0 ? server_id : status.id, event->message);
     if (events->next++ == events->first) {
         env_timer_start(events->timer, 0, TICK_MS);
     }
 }
 
-void repair_events_close(struct repair_events *events)
+void server_events_close(struct server_events *events)
 {
     if (events != NULL) {
         events->is_closed = true;
@@ -101,9 +96,9 @@ void repair_events_close(struct repair_events *events)
     }
 }
 
-void repair_events_destroy(struct repair_events **pointer)
+void server_events_destroy(struct server_events **pointer)
 {
-    struct repair_events *events = *pointer;
+    struct server_events *events = *pointer;
 
     *pointer = NULL;
     if (events == NULL) {
