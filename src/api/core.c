@@ -8,6 +8,7 @@
 #include "base/beacon.h"
 #include "base/check.h"
 #include "base/env_lazy_post.h"
+#include "base/memory_budget.h"
 
 enum { DELIVERIES_MAX = 16 }; /* Batches on their way to one front. */
 
@@ -50,7 +51,7 @@ struct core {
     bool is_alone;        /* As of the last turn. */
     struct beacon newest; /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
     struct beacon leader; /* 1 while this server is. */
-    struct beacon isolated;
+    struct beacon isolated, unhealthy;
     struct beacon strangers;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
@@ -134,6 +135,8 @@ static void look_around(struct core *core)
         !core->is_closed && core->ops->is_leader != NULL && core->ops->is_leader(core->data));
     beacon_show(&core->isolated,
         !core->is_closed && core->ops->is_isolated != NULL && core->ops->is_isolated(core->data));
+    beacon_show(&core->unhealthy,
+        !core->is_closed && core->ops->is_unhealthy != NULL && core->ops->is_unhealthy(core->data));
     if (is_alone == core->is_alone) {
         return;
     }
@@ -281,6 +284,11 @@ uint64_t core_state_quota(const struct core *core)
 bool core_is_isolated(const struct core *core)
 {
     return beacon_see(&core->isolated) != 0;
+}
+
+bool core_is_unhealthy(const struct core *core)
+{
+    return beacon_see(&core->unhealthy) != 0;
 }
 
 bool core_is_leader(const struct core *core)
@@ -597,7 +605,8 @@ enum err core_create(
     core->env = env;
     core->ops = ops;
     core->data = data;
-    core->held.held_max = CORE_HELD_MAX;
+    core->held.held_max =
+        memory_budget_size() < CORE_HELD_MAX ? memory_budget_size() : CORE_HELD_MAX;
     beacon_show(&core->newest, NOBODY_KNOWS);
     err = request_metrics_create(&core->request_metrics);
     if (err == ERR_OK) {

@@ -19,7 +19,7 @@
  * Owner    create/destroy on the core thread; destroyed after every front has stopped.
  * Thread   stated at each function.
  * Limit    CORE_CHANGES_MAX changes wait for fronts that do not keep up; then the feed is reset.
- *          CORE_HELD_MAX bytes of requests and answers on all connections of all fronts.
+ *          Requests and answers of all fronts: CORE_HELD_MAX bytes, or the memory budget if less.
  * Promise  every write and read is answered exactly once, on the thread it came from, and never
  *          before the call that began it has returned.
  */
@@ -147,6 +147,7 @@ struct core_catchup {
     enum err result;            /* ERR_GONE: some of them are no longer kept. */
     struct change_list changes; /* The caller's. A bounded number: */
     uint64_t revision;          /* all up to this one stand in it. */
+    size_t size;                /* Bytes of their objects. */
     struct core *core;          /* Private. */
     struct env *home;           /* Private. */
     struct env_job job;         /* Private. */
@@ -199,6 +200,8 @@ struct core_ops {
     bool (*is_leader)(void *data);
     /* Whether the server has had no leader for some seconds; NULL: never. */
     bool (*is_isolated)(void *data);
+    /* Whether the server cannot keep up with the others; NULL: never. */
+    bool (*is_unhealthy)(void *data);
     /* NULL: there is no past. */
     enum err (*past_read)(void *data, struct core_read_past *past_read);
     enum err (*catchup)(void *data, struct core_catchup *catchup);
@@ -262,11 +265,10 @@ bool core_has_joined(const struct core *core);
 void core_set_state_quota(struct core *core, uint64_t size);
 uint64_t core_state_quota(const struct core *core);
 
-/* Any thread: whether the server was the leader at the end of the last turn. */
+/* Any thread: what the core_ops of these names returned at the end of the last turn. */
 bool core_is_leader(const struct core *core);
-
-/* Any thread: the same for core_ops.is_isolated. */
 bool core_is_isolated(const struct core *core);
+bool core_is_unhealthy(const struct core *core);
 
 /* Any thread: somebody came with a certificate or token that is not good; how many did. */
 void core_count_stranger(struct core *core);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_impl.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/apply/exchange_batch.h"
@@ -8,6 +9,7 @@
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/exchange_special.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/exchange_backtest.h"
 #include "api/history/past_access.h"
 #include "api/identity/exchange_authorizer.h"
@@ -271,15 +273,20 @@ static struct bytes text_of_header(const struct exchange *exchange, const char *
 static void dispatch(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
+    const struct budget *held = core_held(exchange->shared->core);
 
     if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange)) {
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
-        budget_is_spent(core_held(exchange->shared->core))) {
-        exchange_refuse(exchange, 429, "TooManyRequests",
-            "the server is at its limit of 512 MiB for requests and responses, please try again "
-            "later");
+        exchange->stage == NULL && budget_is_spent(held)) {
+        char text[128];
+
+        snprintf(text, sizeof text,
+            "the server is at its limit of %zu MiB for requests and responses, please try again "
+            "later",
+            held->held_max >> 20);
+        exchange_refuse(exchange, 429, "TooManyRequests", text);
         return;
     }
     switch (route->place) {
@@ -420,7 +427,7 @@ static void route_and_dispatch(struct exchange *exchange)
     }
 }
 
-void exchange_start(struct exchange *exchange)
+static void start(struct exchange *exchange)
 {
     struct bytes target = exchange->head.target;
     enum err err;
@@ -444,6 +451,11 @@ void exchange_start(struct exchange *exchange)
     } else {
         route_and_dispatch(exchange);
     }
+}
+
+void exchange_start(struct exchange *exchange)
+{
+    exchange_activity_run(exchange, start);
 }
 
 /* -- Without a client -------------------------------------------------------------------------- */

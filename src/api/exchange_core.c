@@ -7,8 +7,10 @@
 #include "api/apply/exchange_stage.h"
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/past_access.h"
 #include "api/identity/exchange_identity.h"
+#include "api/watch/watch_memory.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/command_pack.h"
@@ -59,8 +61,10 @@ bool exchange_is_canceled(const struct exchange *exchange)
 
 size_t exchange_room(const struct exchange *exchange)
 {
-    return budget_is_spent(core_held(exchange->shared->core)) ? EXCHANGE_QUEUE_SCARCE
-                                                              : EXCHANGE_QUEUE_MAX;
+    return budget_is_spent(core_held(exchange->shared->core)) ||
+                   (exchange->is_watching && watch_memory_is_spent())
+               ? EXCHANGE_QUEUE_SCARCE
+               : EXCHANGE_QUEUE_MAX;
 }
 
 bool exchange_stop_waiting(struct exchange *exchange)
@@ -129,6 +133,11 @@ static void continue_after_read(struct exchange *exchange, exchange_step_fn on_s
     }
 }
 
+static void on_view_read(struct exchange *exchange)
+{
+    continue_after_read(exchange, exchange->on_step);
+}
+
 static void on_read_done(struct core_read *read)
 {
     struct exchange *exchange = LIST_ITEM(read, struct exchange, read);
@@ -139,7 +148,7 @@ static void on_read_done(struct core_read *read)
         return;
     }
     if (read->result == ERR_OK) {
-        continue_after_read(exchange, exchange->on_step);
+        exchange_activity_run(exchange, on_view_read);
     } else if (exchange->on_unread != NULL) {
         exchange->on_unread(exchange);
     } else {
@@ -159,7 +168,7 @@ static void on_lag_checked(struct core_read *read)
         fail_read(exchange);
     } else {
         /* Other errors, such as a missing leader, leave the local state usable. */
-        exchange->on_step(exchange);
+        exchange_activity_run(exchange, exchange->on_step);
     }
 }
 
@@ -245,7 +254,8 @@ static void on_inquired(struct core_inquiry *inquiry)
     struct exchange *exchange = inquiry->data;
 
     if (exchange_stop_waiting(exchange)) {
-        exchange->on_step(exchange); /* This may free the inquiry, so its buffer was saved above. */
+        /* This may free the inquiry, so its buffer was saved above. */
+        exchange_activity_run(exchange, exchange->on_step);
     }
     buffer_deinit(&answer);
 }
@@ -299,7 +309,7 @@ static void on_write_done(struct core_write *write)
         /* A request that has written must not be restarted on another thread. */
         exchange->errand.meter.move = NULL;
     }
-    exchange->on_step(exchange);
+    exchange_activity_run(exchange, exchange->on_step);
 }
 
 static void propose(struct exchange *exchange, exchange_step_fn on_step, enum core_write_kind kind)

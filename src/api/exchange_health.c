@@ -165,6 +165,10 @@ void exchange_answer_health(struct exchange *exchange)
         exchange_answer_nowhere(exchange);
         return;
     }
+    if (is_read && core_is_unhealthy(exchange->shared->core)) {
+        answer_unhealthy(exchange, ERR_UNAVAILABLE, false);
+        return;
+    }
     exchange->on_unread = on_unhealthy;
     exchange_read(exchange, !is_read, needs_disk ? on_read_check_disk : on_healthy);
 }

@@ -37,6 +37,8 @@ struct exchange_watch {
     uint64_t bookmark_ms;     /* When the next bookmark is due; 0 without bookmarks. */
     struct view_list state;   /* The initial objects to send; valid while exchange->view is held. */
     size_t work;              /* Work done in this time slice, in bytes copied. */
+    size_t held;              /* Of the memory for watches. */
+    bool awaits_memory;       /* For its next event. */
     bool is_telling;          /* Initial objects remain to be sent. */
     bool ends_with_namespace; /* The user's permission is limited to the namespace. */
     bool has_columns;         /* A table's columns were sent. */

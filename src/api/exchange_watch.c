@@ -9,6 +9,8 @@
 #include "api/list/exchange_choice.h"
 #include "api/list/exchange_neighbour.h"
 #include "api/watch/exchange_shared_events.h"
+#include "api/watch/exchange_watch_limits.h"
+#include "api/watch/watch_memory.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -19,10 +21,6 @@ enum {
     SCRATCH_MAX = 128 << 20,
     EVENT_MAX = 32 << 20,
     TICK_MS = 1000, /* How often it is looked at the time. */
-    BOOKMARK_MS = 60000,
-    LAST_BOOKMARK_MS = 2000, /* So long before the end. */
-    TIMEOUT_S = 1800,        /* Where the client gives none: this, */
-    TIMEOUT_SPREAD_S = 1800  /* and up to so much more by chance. */
 };
 
 /* -- Events ------------------------------------------------------------------------------------ */
@@ -263,6 +261,13 @@ static enum err add_state(struct exchange *exchange, struct buffer *out)
         if (exchange_converts(exchange) && convert_state(exchange) == ERR_PENDING) {
             return ERR_PENDING;
         }
+        if (watch_memory_is_spent()) {
+            struct view_list ahead = watch->state;
+
+            if (exchange_watch_must_wait(exchange, view_list_next(&ahead))) {
+                return ERR_BUSY;
+            }
+        }
         object = view_list_next(&watch->state);
         if (object != NULL) {
             err = add_object(exchange, shown(exchange, object), out);
@@ -389,12 +394,16 @@ static bool collect_change(struct exchange *exchange, const struct change *chang
     return lacks;
 }
 
-/* ERR_PENDING: it has to be converted first. */
+/* ERR_PENDING: it has to be converted first. ERR_BUSY: it has to wait for memory. */
 static enum err add_change(
     struct exchange *exchange, const struct change *change, struct buffer *out)
 {
     struct change converted = *change;
 
+    if (exchange_watch_must_wait(
+            exchange, change->after != NULL ? change->after : change->before)) {
+        return ERR_BUSY;
+    }
     if (exchange_converts(exchange)) {
         if (collect_change(exchange, change)) {
             return ERR_PENDING;
@@ -484,6 +493,8 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
         }
         if (err == ERR_PENDING) {
             collect_following(exchange, watch->cursor);
+        }
+        if (err == ERR_PENDING || err == ERR_BUSY) {
             watch->cursor = before;
         }
         if (err == ERR_OK && exchange_custom_ends_watch(exchange, change)) {
@@ -557,6 +568,9 @@ void exchange_watch_advance(struct exchange *exchange)
     bool is_initial = watch->is_telling;
     enum err err;
 
+    if (watch->held > 0) {
+        exchange_watch_count_memory(exchange); /* The client may have read some of it. */
+    }
     /* The sink may take something at once and ask for more before it returns. */
     if (watch->subscription.is_parked || watch->is_busy || exchange->is_waiting ||
         exchange->webhooks.conversion != NULL) {
@@ -569,11 +583,18 @@ void exchange_watch_advance(struct exchange *exchange)
     watch->work = 0;
     err = send_events(exchange);
     watch->is_busy = false;
+    watch->awaits_memory = err == ERR_BUSY;
+    exchange_watch_count_memory(exchange);
+    arena_deinit(&watch->arena); /* A watch that waits holds no scratch memory. */
+    arena_init(&watch->arena, SCRATCH_MAX);
     if (is_initial && watch->work < EXCHANGE_TURN) {
         exchange_charge(exchange, watch->work);
     }
-    if (!watch->is_telling) {
+    if (!watch->is_telling || watch->awaits_memory) {
         exchange_fairness_release(exchange);
+    }
+    if (watch->awaits_memory) {
+        return; /* Until the next tick. */
     }
     if (err == ERR_GONE) {
         end_as_too_old(exchange, watch->revision);
@@ -588,8 +609,6 @@ void exchange_watch_advance(struct exchange *exchange)
     } else if (watch->work >= EXCHANGE_TURN) {
         exchange_pause(exchange, exchange_watch_advance);
     } else if (has_seen_all(exchange)) {
-        arena_deinit(&watch->arena); /* A parked watch holds no scratch memory. */
-        arena_init(&watch->arena, SCRATCH_MAX);
         watch_dispatch_park(&exchange->shared->dispatch, &watch->subscription);
     }
 }
@@ -617,21 +636,6 @@ static uint32_t on_due(struct watch_subscription *subscription)
 
 const struct watch_dispatch_ops exchange_watch_ops = {.on_woken = skip_to_end, .on_due = on_due};
 
-/* Once a minute, and close to the end: 0 where that is over. */
-static uint64_t next_bookmark(const struct exchange_watch *watch, uint64_t now_ms)
-{
-    uint64_t last_ms =
-        watch->deadline_ms > LAST_BOOKMARK_MS ? watch->deadline_ms - LAST_BOOKMARK_MS : 0;
-
-    return last_ms <= now_ms ? 0 : last_ms < now_ms + BOOKMARK_MS ? last_ms : now_ms + BOOKMARK_MS;
-}
-
-/* Without a leader a watch would stay silent, while other servers may have changes. */
-static bool is_cut_off(const struct exchange *exchange)
-{
-    return !exchange->past.is_asked && core_is_isolated(exchange->shared->core);
-}
-
 void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
 {
     AUTO(buffer_deinit) struct buffer event = {0};
@@ -644,37 +648,23 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
      * client that knows the revision already is told nothing. */
     if (watch->bookmark_ms != 0 && now_ms + TICK_MS >= watch->bookmark_ms) {
         buffer_init(&event, EVENT_MAX);
-        watch->bookmark_ms = next_bookmark(watch, now_ms);
+        watch->bookmark_ms = exchange_watch_next_bookmark(watch, now_ms);
         if (watch->revision > watch->start_revision &&
             add_bookmark(exchange, watch->revision, false, &event) == ERR_OK) {
             send_event(exchange, &event);
         }
     }
-    if (now_ms >= watch->deadline_ms || is_cut_off(exchange)) {
+    if (now_ms >= watch->deadline_ms || exchange_watch_is_cut_off(exchange)) {
         end_stream(exchange);
     } else if (watch->catchup.phase == CATCHUP_PUT_OFF) {
         watch->catchup.phase = CATCHUP_WANTED;
         exchange_watch_advance(exchange);
-    } else if (event.size > 0) {
+    } else if (event.size > 0 || watch->awaits_memory) {
         exchange_watch_advance(exchange);
     }
 }
 
 /* -- The beginning ----------------------------------------------------------------------------- */
-
-static void set_deadline(struct exchange *exchange, uint64_t now_ms)
-{
-    uint64_t seconds = 0;
-    uint32_t chance;
-
-    if (!text_read_uint(url_parameter(&exchange->url, "timeoutSeconds"), &seconds) ||
-        seconds == 0) {
-        env_random(exchange->shared->env, &chance, sizeof chance);
-        seconds = TIMEOUT_S + chance % TIMEOUT_SPREAD_S;
-    }
-    seconds = seconds < 86400 ? seconds : 86400;
-    exchange->watch.deadline_ms = now_ms + 1000 * seconds;
-}
 
 /* The client may know changes that a point-in-time restore has undone. */
 static bool precedes_restore(const struct view *view, uint64_t revision)
@@ -711,8 +701,8 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     watch->ends_with_namespace = !past_access_is_cluster_wide(exchange);
     watch->start_revision = revision;
     watch->revision = revision;
-    set_deadline(exchange, now_ms);
-    watch->bookmark_ms = list->allows_bookmarks ? next_bookmark(watch, now_ms) : 0;
+    exchange_watch_set_deadline(exchange, now_ms);
+    watch->bookmark_ms = list->allows_bookmarks ? exchange_watch_next_bookmark(watch, now_ms) : 0;
     arena_init(&watch->arena, SCRATCH_MAX);
     exchange->is_watching = true;
     list_init(&watch->link);
@@ -767,7 +757,7 @@ void exchange_watch(struct exchange *exchange)
     struct exchange_list *list = &exchange->list;
     uint64_t local = view_stat(exchange->shared->window.view)->revision;
 
-    if (is_cut_off(exchange)) {
+    if (exchange_watch_is_cut_off(exchange)) {
         exchange_fail_err(exchange, ERR_UNAVAILABLE);
         return;
     }
@@ -790,6 +780,7 @@ void exchange_watch_deinit(struct exchange *exchange)
     if (exchange->is_watching) {
         exchange->is_watching = false;
         exchange_watch_catchup_deinit(exchange);
+        watch_memory_hold(&exchange->watch.held, 0);
         exchange_conversion_deinit(exchange);
         if (!list_is_empty(&exchange->watch.link)) {
             watch_dispatch_remove(&exchange->shared->dispatch, &exchange->watch.subscription);

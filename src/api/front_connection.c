@@ -10,6 +10,7 @@
 #include "api/front_streams.h"
 #include "api/http/http_body.h"
 #include "api/identity/revocation.h"
+#include "api/watch/exchange_watch_limits.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -156,7 +157,10 @@ struct front_connection *front_connection_of(struct list *link)
 /* With HTTP/2 what there is to send is made on demand; false where there is nothing. */
 static bool pull_streams(struct front_connection *connection)
 {
+    const struct front_line *line = &connection->line;
+
     return connection->phase == STREAMS &&
+           !front_is_full(connection->front, front_line_queued(line) + line->output.size) &&
            front_streams_pull(connection->streams, &connection->line) > 0;
 }
 
@@ -216,7 +220,8 @@ static void write_head(struct front_connection *connection, bool is_stream)
 {
     uint64_t wall_ms = env_wall_ms(connection->front->env);
 
-    connection->keeps_alive = connection->keeps_alive && !connection->is_uploading;
+    connection->keeps_alive = connection->keeps_alive && !connection->is_uploading &&
+                              !core_is_unhealthy(connection->front->core);
     if (front_head_write(exchange_reply(connection->exchange), is_stream, connection->keeps_alive,
             wall_ms, &connection->line.plain) != ERR_OK) {
         connection->line.is_failed = true;
@@ -744,8 +749,9 @@ void front_connection_tick(struct front_connection *connection, uint64_t now_ms)
         tick_streams(connection, now_ms);
     }
     is_late = connection->deadline_ms != 0 && now_ms >= connection->deadline_ms;
-    is_stalled = !connection->is_patient && connection->line.stalled_ms != 0 &&
-                 now_ms - connection->line.stalled_ms >= FRONT_STALL_MS;
+    is_stalled =
+        !connection->is_patient && connection->line.stalled_ms != 0 &&
+        now_ms - connection->line.stalled_ms >= exchange_watch_stall_ms(connection->exchange);
 
     if (is_late && !connection->line.is_failed && is_cut_short(connection) &&
         (connection->exchange != NULL || begin_exchange(connection))) {

@@ -104,6 +104,10 @@ void front_line_write(struct front_line *line, const struct bytes *parts, size_t
         seal(line, parts, count);
         return;
     }
+    if (line->plain_at >= WRITE_SIZE) { /* A slow client may never let the buffer run empty. */
+        buffer_consume(&line->plain, line->plain_at);
+        line->plain_at = 0;
+    }
     for (size_t i = 0; i < count && !line->is_failed; i++) {
         line->is_failed = buffer_append(&line->plain, parts[i].base, parts[i].size) != ERR_OK;
     }

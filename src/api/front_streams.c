@@ -6,6 +6,7 @@
 
 #include "api/front_streams_impl.h"
 #include "api/http/http2_memory.h"
+#include "api/watch/exchange_watch_limits.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -36,6 +37,7 @@ struct front_streams {
     size_t replies_size;     /* Of answers, what is not sent yet. */
     bool is_in_session;      /* nghttp2 calls us: it must not be made to send. */
     bool is_pulling;
+    bool is_draining; /* GOAWAY was sent: the open streams go on, and no others begin. */
 };
 
 /*
@@ -606,6 +608,17 @@ size_t front_streams_held(const struct front_streams *streams)
     return streams->bodies_size + streams->replies_size;
 }
 
+/* The memory is freed now, because the reset cannot be sent while the client reads nothing. */
+static void cancel_stalled(struct stream *stream)
+{
+    reset(stream, NGHTTP2_CANCEL);
+    stream->is_reset = stream->is_cut = true;
+    stream->streams->replies_size -= unsent(stream);
+    stream->body_at = 0;
+    buffer_deinit(&stream->body);
+    forget_request(stream);
+}
+
 void front_streams_tick(struct front_streams *streams, uint64_t now_ms)
 {
     release_all(&streams->closed);
@@ -614,12 +627,18 @@ void front_streams_tick(struct front_streams *streams, uint64_t now_ms)
         struct stream *stream = LIST_ITEM(link, struct stream, link);
         bool is_late = stream->deadline_ms != 0 && now_ms >= stream->deadline_ms;
         bool is_stalled = !stream->is_patient && unsent(stream) > 0 &&
-                          now_ms - stream->taken_ms >= FRONT_STALL_MS;
+                          now_ms - stream->taken_ms >= exchange_watch_stall_ms(stream->exchange);
         if (is_late) {
             refuse(stream, 408, "Timeout", FRONT_LATE_TEXT);
         } else if (is_stalled) {
-            reset(stream, NGHTTP2_CANCEL);
+            cancel_stalled(stream);
         }
+    }
+    /* Clients would otherwise send their retries over this connection, not to another server. */
+    if (!streams->is_draining && streams->begun > 0 && core_is_unhealthy(streams->front->core)) {
+        streams->is_draining = nghttp2_submit_goaway(streams->session, NGHTTP2_FLAG_NONE,
+                                   nghttp2_session_get_last_proc_stream_id(streams->session),
+                                   NGHTTP2_NO_ERROR, NULL, 0) == 0;
     }
     streams->is_in_session = false;
     pump(streams);

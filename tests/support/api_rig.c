@@ -183,6 +183,11 @@ static struct view *view_of(void *data)
     return state_view(((struct api_rig *)data)->state);
 }
 
+static bool is_unhealthy(void *data)
+{
+    return ((struct api_rig *)data)->is_unhealthy;
+}
+
 static bool is_alone(void *data)
 {
     return ((struct api_rig *)data)->is_alone;
@@ -268,6 +273,7 @@ static const struct core_ops ops = {.propose = propose,
     .read = read_newest,
     .view = view_of,
     .is_alone = is_alone,
+    .is_unhealthy = is_unhealthy,
     .past_read = past_read,
     .catchup = catchup};
 

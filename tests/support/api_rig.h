@@ -33,6 +33,7 @@ struct api_rig {
     const char *leader;       /* Where a read refused with ERR_NO_SPACE is redirected; or NULL. */
     unsigned rivals;          /* So many proposals come too late: others changed something first. */
     bool is_alone;            /* No read has to ask the core thread. */
+    bool is_unhealthy;        /* The server cannot keep up. */
     struct view *past;        /* What is recalled as of its revision; NULL: nothing is kept. */
     uint64_t past_ms;         /* Its time. */
     bool has_log;             /* Watches may begin at any revision: */

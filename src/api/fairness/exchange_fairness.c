@@ -5,6 +5,7 @@
 
 #include "api/exchange_access.h"
 #include "api/fairness/exchange_fairness_impl.h"
+#include "api/health/exchange_activity.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -61,7 +62,7 @@ static void on_job_due(struct env_job *job)
         exchange_charge(exchange, RESUME_WORK);
         dispatcher->resumed = exchange;
         if (exchange_stop_waiting(exchange)) {
-            exchange->on_step(exchange);
+            exchange_activity_run(exchange, exchange->on_step);
         }
         dispatcher->resumed = NULL;
     }

@@ -7,6 +7,7 @@
 #include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/exchange_impl.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/past_access.h"
 #include "api/limits/limit_failure.h"
 #include "api/mirror/exchange_mirror.h"
@@ -195,7 +196,7 @@ void exchange_past_read_done(struct exchange *exchange)
                 "timestamps in the log are out of order: that time could also mean revision %llu",
                 (unsigned long long)past_read->other_revision));
     }
-    exchange->on_step(exchange);
+    exchange_activity_run(exchange, exchange->on_step);
 }
 
 enum err exchange_past_prepare_read(struct exchange *exchange)

@@ -3,6 +3,7 @@
 
 #include "api/exchange_impl.h"
 #include "api/history/past_access.h"
+#include "api/watch/watch_memory.h"
 
 bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision)
 {
@@ -18,6 +19,7 @@ void exchange_watch_catchup_deinit(struct exchange *exchange)
     if (exchange->watch.catchup.phase == CATCHUP_TOLD) {
         change_list_deinit(&exchange->watch.catchup.read->request.changes);
     }
+    exchange->watch.catchup.size = 0;
     exchange->watch.catchup.phase = CATCHUP_OVER;
 }
 
@@ -37,6 +39,7 @@ static void on_caught_up(struct core_catchup *request)
     catchup->next = 0;
     if (request->result == ERR_OK) {
         catchup->phase = CATCHUP_TOLD;
+        catchup->size = 2 * request->size; /* Each object keeps its encoded form. */
     } else if (request->result == ERR_TOO_MANY || request->result == ERR_NO_MEMORY) {
         catchup->phase = CATCHUP_PUT_OFF;
     } else {
@@ -54,7 +57,7 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
     if (watch->catchup.read == NULL) {
         watch->catchup.read = arena_alloc(&exchange->arena, sizeof *watch->catchup.read);
     }
-    if (watch->catchup.read == NULL) {
+    if (watch->catchup.read == NULL || watch_memory_is_spent()) {
         watch->catchup.phase = CATCHUP_PUT_OFF;
         return;
     }

@@ -32,6 +32,7 @@ struct exchange_watch_catchup {
     struct exchange_watch_catchup_read
         *read; /* In the exchange's arena; NULL until it is needed. */
     uint32_t next;
+    size_t size; /* The memory of the changes that have arrived. */
 };
 
 /*

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "api/exchange_impl.h"
+#include "api/health/exchange_activity.h"
 #include "base/check.h"
 
 struct exchange_turns {
@@ -65,7 +66,7 @@ static void on_due(struct env_job *job)
     exchange->is_waiting = false;
     turns->shared->waiting--;
     turns->current = exchange;
-    exchange->on_step(exchange);
+    exchange_activity_run(exchange, exchange->on_step);
     turns->current = NULL;
     turns->is_posted = false;
     post(turns);

@@ -3,13 +3,14 @@
 
 #include <stdlib.h>
 
+#include "api/watch/watch_memory.h"
 #include "base/auto.h"
 #include "history/fork/fork_view.h"
 #include "history/query/last_seen.h"
 #include "history/rollback/rollback_history.h"
 
 /* Per catch-up batch: the next batch is requested after these changes were sent. */
-enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20 };
+enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20, WATCH_MEMORY_SHARE = 8 };
 
 struct reading {
     struct past_job job;
@@ -157,11 +158,13 @@ enum err past_reader_submit(struct past_host *host, struct core_read_past *reque
     if (reading == NULL) {
         return ERR_NO_MEMORY;
     }
-    *reading =
-        (struct reading){.job = {.run = read_past, .on_done = on_read, .queue = request->queue},
-            .request = request,
-            .host = host,
-            .purges = past_host_purges(host)};
+    *reading = (struct reading){.job = {.name = "past-state",
+                                    .run = read_past,
+                                    .on_done = on_read,
+                                    .queue = request->queue},
+        .request = request,
+        .host = host,
+        .purges = past_host_purges(host)};
     past_views_copy(past_host_views(host), &reading->views);
     err = past_host_submit(host, &reading->job);
     if (err != ERR_OK) {
@@ -177,7 +180,6 @@ struct catching_up {
     struct past_job job;
     struct core_catchup *request;
     uint64_t index; /* Entry of the last change. */
-    size_t size;    /* Bytes of the objects collected so far. */
 };
 
 static size_t size_of(const struct object *object)
@@ -190,9 +192,11 @@ static enum err keep_change(void *data, const struct past_change *change)
 {
     struct catching_up *catching_up = data;
     struct change_list *changes = &catching_up->request->changes;
+    size_t size = catching_up->request->size;
 
     if (change->index != catching_up->index &&
-        (changes->count >= CHANGES_MAX || catching_up->size >= CHANGES_SIZE_MAX)) {
+        (changes->count >= CHANGES_MAX || size >= CHANGES_SIZE_MAX ||
+            size > watch_memory_size() / WATCH_MEMORY_SHARE)) {
         return ERR_CANCELED;
     }
     change_list_append(
@@ -201,7 +205,7 @@ static enum err keep_change(void *data, const struct past_change *change)
                      .before = change->before == NULL ? NULL : object_ref(change->before),
                      .after = change->after == NULL ? NULL : object_ref(change->after)});
     catching_up->index = change->index;
-    catching_up->size += size_of(change->before) + size_of(change->after);
+    catching_up->request->size += size_of(change->before) + size_of(change->after);
     return ERR_OK;
 }
 
@@ -219,7 +223,8 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
     if (request->history != NULL) {
         return rollback_history_read(request->history, log, request->after, request->revision);
     }
-    err = past_changes(log, &walk);
+    /* The memory may have run out while the job was waiting. */
+    err = watch_memory_is_spent() ? ERR_TOO_MANY : past_changes(log, &walk);
     if (err == ERR_CANCELED) {
         request->revision = request->changes.items[request->changes.count - 1].revision;
         err = ERR_OK;
@@ -248,8 +253,12 @@ enum err past_reader_catchup(
         return ERR_NO_MEMORY;
     }
     request->revision = revision;
+    request->size = 0;
     *catching_up = (struct catching_up){
-        .job = {.run = catchup, .on_done = on_caught_up, .queue = request->queue},
+        .job = {.name = request->history != NULL ? "rollback-history" : "watch-catch-up",
+            .run = catchup,
+            .on_done = on_caught_up,
+            .queue = request->queue},
         .request = request};
     err = past_host_submit(host, &catching_up->job);
     if (err != ERR_OK) {

@@ -15,6 +15,7 @@ import subprocess
 from tests.e2e.limits.limit_cases import CORE, case, expect, long_case, main, resource, wait_for
 from tests.e2e.limits.memory_cap import MIB, capped, memory_cgroup
 from tests.e2e.server_group import PATIENCE_S
+from tests.support import https
 
 RBAC = "rbac.authorization.k8s.io/v1"
 VALUE = "leaked-value-0123456789"
@@ -55,6 +56,42 @@ def launched_in_cgroup(server, size):
             expect(server.create(1, "after")[0] == 201, "the server still takes writes")
         finally:
             server.kill(*server.processes)
+
+
+@case
+def memory_of_stalled_watches(server):
+    """Clients that never read ask for 8 GiB of events: from the log, the cache and the state."""
+    def write(i):
+        return server.must("PATCH", CORE + "configmaps/large0", {
+            "data": {"v": "%09d " % i * 95000}})["metadata"]["resourceVersion"]
+
+    def watch(revision):
+        client = stack.enter_context(server.connect())
+        return client.events(CORE + "configmaps?watch=1&resourceVersion=" + revision)
+
+    with launched_in_cgroup(server, 320 * MIB), contextlib.ExitStack() as cleanup:
+        # Only cgroup v2 counts socket buffers. The setting is that of this network namespace.
+        buffers = pathlib.Path("/proc/sys/net/ipv4/tcp_wmem")
+        cleanup.callback(buffers.write_bytes, buffers.read_bytes())
+        buffers.write_bytes(b"4096 16384 262144")
+        server.apply(config_maps("large", 1))
+        revisions = [write(i) for i in range(60)]
+        with contextlib.ExitStack() as stack:
+            for revision in [revisions[0], revisions[-10], "0"] * 100:
+                watch(revision)
+            revisions += [write(i) for i in range(60, 70)]
+            small = stack.enter_context(server.connect()).events(CORE + "serviceaccounts?watch=1")
+            expect(next(small)["type"] == "ADDED", "small events are still delivered")
+        with contextlib.ExitStack() as stack:
+            for _ in range(15):
+                watch(revisions[-10])
+            seen = []
+            while len(seen) < len(revisions) - 1:  # It resumes if it is taken for a stalled one.
+                with contextlib.suppress(*https.ERRORS, ValueError):
+                    for _, event in zip(revisions[len(seen) + 1:], watch(revisions[len(seen)])):
+                        seen.append(event["object"]["metadata"]["resourceVersion"])
+                expect(server.processes[1].poll() is None, "the server runs")
+            expect(seen == revisions[1:], "a client that reads gets every event once")
 
 
 @case

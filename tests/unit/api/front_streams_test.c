@@ -13,6 +13,8 @@
 #include <string.h>
 
 #include "api/front_streams.h"
+#include "api/watch/watch_memory.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "support/api_rig.h"
 #include "support/node_paper.h"
@@ -604,6 +606,54 @@ static void what_is_no_http2_behind_the_preface_ends_the_connection(void **cmock
     api_rig_deinit(&rig);
 }
 
+static void a_stalled_watch_is_reset_early_when_memory_is_low(void **cmocka_state)
+{
+    static const char *const path = "/api/v1/namespaces/one/configmaps";
+    static char body[200000];
+    struct api_answer created;
+    struct client client;
+    size_t others = 0;
+    int32_t id;
+    (void)cmocka_state;
+
+    client_init(&client, true);
+    api_rig_make_namespace(&client.rig, "one");
+    snprintf(
+        body, sizeof body, "{\"metadata\":{\"name\":\"a\"},\"data\":{\"a\":\"%0*d\"}}", 190000, 0);
+    api_rig_request(&client.rig, "POST", path, "", bytes_of_string(body), &created);
+    api_answer_deinit(&created);
+    id = client_ask(&client, "GET", "/api/v1/configmaps?watch=1", NULL, bytes_of(NULL, 0));
+    client_send(&client);
+    api_rig_run_for(&client.rig, 10000);
+    assert_false(answer_of(&client, id)->is_closed);
+    assert_true(memory_budget_used() > 100000);
+    watch_memory_hold(&others, WATCH_MEMORY_MAX);
+    api_rig_run_for(&client.rig, 3000);
+    watch_memory_hold(&others, 0);
+    assert_true(answer_of(&client, id)->is_closed);
+    assert_false(client.is_closed);
+    assert_int_equal(memory_budget_used(), 0);
+    client_deinit(&client);
+}
+
+static void an_unhealthy_server_ends_the_watches_and_the_connection(void **cmocka_state)
+{
+    struct client client;
+    int32_t id;
+    (void)cmocka_state;
+
+    client_init(&client, false);
+    id = client_ask(&client, "GET", "/api/v1/configmaps?watch=1", NULL, bytes_of(NULL, 0));
+    client_send(&client);
+    api_rig_run_for(&client.rig, 3000);
+    assert_int_equal(answer_of(&client, id)->code, 200);
+    client.rig.is_unhealthy = true;
+    api_rig_run_for(&client.rig, 3000);
+    assert_true(answer_of(&client, id)->is_closed);
+    assert_false(nghttp2_session_check_request_allowed(client.session));
+    client_deinit(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -617,6 +667,8 @@ int main(void)
         cmocka_unit_test(a_joining_server_serves_nothing_from_its_empty_state),
         cmocka_unit_test(a_watch_from_before_the_log_ends_once),
         cmocka_unit_test(a_watch_that_is_not_read_holds_up_no_other),
+        cmocka_unit_test(a_stalled_watch_is_reset_early_when_memory_is_low),
+        cmocka_unit_test(an_unhealthy_server_ends_the_watches_and_the_connection),
         cmocka_unit_test(a_body_goes_on_to_a_node_while_it_comes),
         cmocka_unit_test(a_client_that_resets_without_end_loses_its_connection),
         cmocka_unit_test(what_is_no_http2_behind_the_preface_ends_the_connection),

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/watch/exchange_watch_limits.h"
+
+#include "api/exchange_impl.h"
+#include "api/front.h"
+#include "api/watch/watch_memory.h"
+#include "base/text.h"
+
+enum {
+    LOW_MEMORY_STALL_MS = 2000,
+    BOOKMARK_MS = 60000,
+    LAST_BOOKMARK_MS = 2000, /* So long before the end. */
+    TIMEOUT_S = 1800,        /* Where the client gives none: this, */
+    TIMEOUT_SPREAD_S = 1800  /* and up to so much more by chance. */
+};
+
+void exchange_watch_set_deadline(struct exchange *exchange, uint64_t now_ms)
+{
+    uint64_t seconds = 0;
+    uint32_t chance;
+
+    if (!text_read_uint(url_parameter(&exchange->url, "timeoutSeconds"), &seconds) ||
+        seconds == 0) {
+        env_random(exchange->shared->env, &chance, sizeof chance);
+        seconds = TIMEOUT_S + chance % TIMEOUT_SPREAD_S;
+    }
+    seconds = seconds < 86400 ? seconds : 86400;
+    exchange->watch.deadline_ms = now_ms + 1000 * seconds;
+}
+
+uint64_t exchange_watch_next_bookmark(const struct exchange_watch *watch, uint64_t now_ms)
+{
+    uint64_t last_ms =
+        watch->deadline_ms > LAST_BOOKMARK_MS ? watch->deadline_ms - LAST_BOOKMARK_MS : 0;
+
+    return last_ms <= now_ms ? 0 : last_ms < now_ms + BOOKMARK_MS ? last_ms : now_ms + BOOKMARK_MS;
+}
+
+bool exchange_watch_is_cut_off(const struct exchange *exchange)
+{
+    const struct core *core = exchange->shared->core;
+
+    return !exchange->past.is_asked && (core_is_isolated(core) || core_is_unhealthy(core));
+}
+
+void exchange_watch_count_memory(struct exchange *exchange)
+{
+    struct exchange_watch *watch = &exchange->watch;
+    /* A buffer takes up to twice the size of its content. */
+    size_t size = 2 * exchange->sink->queued(exchange->sink_data) + watch->catchup.size;
+
+    if (size != watch->held) {
+        watch_memory_hold(&watch->held, size);
+    }
+}
+
+/* A watch that holds changes from the log frees them by sending them. */
+bool exchange_watch_must_wait(const struct exchange *exchange, const struct object *object)
+{
+    return object != NULL && object_body(object).size > EXCHANGE_QUEUE_SCARCE &&
+           exchange->watch.catchup.phase != CATCHUP_TOLD && watch_memory_is_spent();
+}
+
+uint64_t exchange_watch_stall_ms(const struct exchange *exchange)
+{
+    return exchange != NULL && exchange->is_watching && watch_memory_is_low() ? LOW_MEMORY_STALL_MS
+                                                                              : FRONT_STALL_MS;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The limits of one watch: how long it lasts, and what it holds of the memory for watches
+ * (watch_memory.h).
+ *
+ * Thread   the exchange's API thread.
+ */
+#ifndef API_WATCH_EXCHANGE_WATCH_LIMITS_H
+#define API_WATCH_EXCHANGE_WATCH_LIMITS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct exchange;
+struct exchange_watch;
+struct object;
+
+void exchange_watch_set_deadline(struct exchange *exchange, uint64_t now_ms);
+
+/* When the next bookmark is due: once a minute, and close to the deadline. 0 after that. */
+uint64_t exchange_watch_next_bookmark(const struct exchange_watch *watch, uint64_t now_ms);
+
+/* Whether the watch could stay silent while other servers have changes. */
+bool exchange_watch_is_cut_off(const struct exchange *exchange);
+
+/* Count what the watch holds now. */
+void exchange_watch_count_memory(struct exchange *exchange);
+
+/* Whether the event about `object`, which may be NULL, has to wait for memory. */
+bool exchange_watch_must_wait(const struct exchange *exchange, const struct object *object);
+
+/* How long the client may read nothing before it is disconnected. `exchange` may be NULL, or any
+ * other request. */
+uint64_t exchange_watch_stall_ms(const struct exchange *exchange);
+
+#endif

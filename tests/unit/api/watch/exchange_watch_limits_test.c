@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/watch/exchange_watch_limits.h"
+
+#include <stdio.h>
+
+#include "api/watch/watch_memory.h"
+#include "base/auto.h"
+#include "support/api_rig.h"
+#include "unit/unit.h"
+
+#define MAPS "/api/v1/namespaces/one/configmaps"
+
+static struct api_rig rig;
+static size_t others;
+
+static void create(int size)
+{
+    AUTO(api_answer_deinit) struct api_answer answer = {0};
+    static char body[40000];
+
+    snprintf(body, sizeof body, "{\"metadata\":{\"name\":\"m%d\"},\"data\":{\"a\":\"%0*d\"}}", size,
+        size, 0);
+    api_rig_request(&rig, "POST", MAPS, "", bytes_of_string(body), &answer);
+    assert_int_equal(answer.code, 201);
+}
+
+static unsigned count_events(const char *path)
+{
+    AUTO(api_answer_deinit) struct api_answer answer = {0};
+    unsigned count = 0;
+
+    api_rig_request(&rig, "GET", path, "", bytes_of(NULL, 0), &answer);
+    for (size_t i = answer.body_at; i < answer.text.size; i++) {
+        count += answer.text.base[i] == '\n';
+    }
+    return count;
+}
+
+static void on_memory_freed(void *data)
+{
+    watch_memory_hold(data, 0);
+}
+
+TEST(a_large_event_waits_for_memory_and_none_is_lost)
+{
+    static const char *const paths[] = {
+        MAPS "?watch=1&timeoutSeconds=6", MAPS "?watch=1&timeoutSeconds=6&resourceVersion=1"};
+    struct env_timer *timer = NULL;
+
+    api_rig_init_simulated(&rig);
+    api_rig_make_namespace(&rig, "one");
+    create(1);
+    create(20000);
+    create(3);
+    assert_int_equal(env_timer_create(rig.world.env, on_memory_freed, &others, &timer), ERR_OK);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        watch_memory_hold(&others, WATCH_MEMORY_MAX);
+        assert_int_equal(count_events(paths[i]), 1);
+        env_timer_start(timer, 2000, 0);
+        assert_int_equal(count_events(paths[i]), 3);
+    }
+    env_timer_destroy(&timer);
+    api_rig_deinit(&rig);
+}
