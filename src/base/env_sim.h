@@ -100,6 +100,8 @@ struct env_sim_link {
     uint32_t latency_min_us;
     uint32_t latency_max_us;
     uint32_t breaks_per_million; /* Of the pieces that arrive: the connection breaks instead. */
+    uint32_t losses_per_million; /* Of TCP segments: they arrive after a retransmission timeout. */
+    uint32_t bytes_per_ms;       /* Bandwidth that all TCP connections share; 0: unlimited. */
 };
 
 /* From one machine to another; NULL means every machine, those to come included. At first 50 to
@@ -129,6 +131,9 @@ struct env_sim_disk_options {
 
 /* At first 100 to 300 us, no stalls, no bound, honest. */
 void env_sim_host_set_disk(struct env_sim_host *host, const struct env_sim_disk_options *options);
+
+/* While the disk hangs, no job of a worker begins or ends. The event loop keeps running. */
+void env_sim_host_hang_disk(struct env_sim_host *host, bool is_hung);
 
 /* Fail the n-th write (sync) from now with ERR_IO; 1 is the next one, 0 none. A failed write has
  * written some of its bytes; what a failed sync should have covered may never get to the disk. */

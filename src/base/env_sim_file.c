@@ -86,6 +86,11 @@ static void add_sync(struct boot *boot, struct inode *inode, const char *dir)
 
 /* -- Workers --------------------------------------------------------------------------------- */
 
+void env_sim_host_hang_disk(struct env_sim_host *host, bool is_hung)
+{
+    host->is_disk_hung = is_hung;
+}
+
 static uint64_t draw_latency(struct env_sim_host *host)
 {
     const struct env_sim_disk_options *options = &host->disk_options;
@@ -127,8 +132,13 @@ static void on_worker_due(struct happening *happening)
 {
     struct env_worker *worker = LIST_ITEM(happening, struct env_worker, happening);
     struct env_sim *sim = worker->boot->sim;
-    struct env_job *job = worker->running == NULL ? NULL : finish_job(worker);
+    struct env_job *job;
 
+    if (worker->boot->host->is_disk_hung) {
+        env_sim_schedule(sim, &worker->happening, sim->now_ns + 10 * ENV_SIM_MS);
+        return;
+    }
+    job = worker->running == NULL ? NULL : finish_job(worker);
     if (!list_is_empty(&worker->waiting)) {
         run_job(worker);
         env_sim_schedule(sim, &worker->happening, sim->now_ns + draw_latency(worker->boot->host));

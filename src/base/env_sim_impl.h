@@ -80,6 +80,8 @@ struct env_sim_host {
     uint16_t port_next;
     struct disk *disk;
     struct env_sim_disk_options disk_options;
+    bool is_disk_hung;
+    uint64_t link_free_ns[ENV_SIM_HOSTS_MAX]; /* When the link to that host has sent its queue. */
     uint64_t writes_until_failure;
     uint64_t syncs_until_failure;
     uint64_t writes_count;

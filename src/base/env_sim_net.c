@@ -5,8 +5,9 @@
 
 #include "base/check.h"
 
-enum { SEGMENT_MAX = 64 * 1024, WINDOW = 256 * 1024 };
+enum { SEGMENT_MAX = 64 * 1024, SLOW_SEGMENT_MAX = 4096, WINDOW = 256 * 1024, LOSSES_MAX = 8 };
 
+#define RTO_MIN_NS (200 * ENV_SIM_MS)
 #define RESEND_MIN_NS (50 * ENV_SIM_MS)
 #define RESEND_MAX_NS (250 * ENV_SIM_MS)
 #define GIVE_UP_NS (60 * ENV_SIM_SECOND)
@@ -107,6 +108,36 @@ static void schedule_arrival(struct direction *direction, uint64_t at)
     env_sim_schedule(direction->connection->sim, &direction->arrival, at);
 }
 
+static const struct env_sim_link *link_of(const struct direction *direction)
+{
+    struct env_sim_host *const *hosts = direction->connection->hosts;
+
+    return &hosts[0]->sim->links[hosts[1 - direction->to]->index][hosts[direction->to]->index];
+}
+
+/* How long a segment waits for the link and for retransmissions. As in Linux, a loss probe comes
+ * first, and the timeout doubles from then on. */
+static uint64_t transmission_ns(const struct direction *direction, size_t size)
+{
+    struct env_sim_host *const *hosts = direction->connection->hosts;
+    struct env_sim *sim = hosts[0]->sim;
+    const struct env_sim_link *link = link_of(direction);
+    uint64_t *free_ns = &hosts[1 - direction->to]->link_free_ns[hosts[direction->to]->index];
+    uint64_t delay_ns = 0;
+
+    for (int i = 0; i < LOSSES_MAX && link->losses_per_million > 0 &&
+                    env_sim_chance(sim, link->losses_per_million);
+         i++) {
+        delay_ns = (RTO_MIN_NS + UINT64_C(2000) * link->latency_max_us) << i;
+    }
+    if (link->bytes_per_ms > 0) {
+        *free_ns = *free_ns > sim->now_ns ? *free_ns : sim->now_ns;
+        *free_ns += size * ENV_SIM_MS / link->bytes_per_ms;
+        delay_ns += *free_ns - sim->now_ns;
+    }
+    return delay_ns;
+}
+
 static void send_segment(struct direction *direction, struct segment *segment)
 {
     struct connection *connection = direction->connection;
@@ -114,6 +145,7 @@ static void send_segment(struct direction *direction, struct segment *segment)
                                                 connection->hosts[1 - direction->to],
                                                 connection->hosts[direction->to]);
 
+    at += transmission_ns(direction, segment->size);
     segment->at = at > direction->last_at ? at : direction->last_at + 1;
     direction->last_at = segment->at;
     direction->is_closed = direction->is_closed || segment->kind != SEGMENT_DATA;
@@ -152,7 +184,8 @@ static size_t next_size(
     const struct env_stream *stream, const struct direction *direction, size_t left)
 {
     size_t room = direction->unread < WINDOW ? WINDOW - direction->unread : 0;
-    size_t size = left < SEGMENT_MAX ? left : SEGMENT_MAX;
+    size_t size_max = link_of(direction)->bytes_per_ms > 0 ? SLOW_SEGMENT_MAX : SEGMENT_MAX;
+    size_t size = left < size_max ? left : size_max;
 
     size = size < room ? size : room;
     if (size > 0 && env_sim_random(stream->boot->sim, 8) == 0) {

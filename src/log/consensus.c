@@ -8,7 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 
-#define TIME_BASE 1000000 /* An offset for libraft's clock, so that timers can be backdated. */
+#define TIME_BASE 10000000 /* An offset for libraft's clock, so that timers can be backdated. */
 
 uint64_t consensus_now(const struct consensus *consensus)
 {
@@ -258,9 +258,16 @@ static void publish_update(
         consensus->image = update->snapshot.metadata;
     }
     out.has_members = refresh_members(consensus);
-    if (consensus_leader(consensus) != 0) {
+    if (consensus_leader(consensus) != 0 || (out.has_vote && out.voted_for != 0)) {
         consensus->gone_ms = 0;
     }
+    if (consensus_leader(consensus) != 0) {
+        consensus->failed_elections = 0;
+        consensus->is_timing_leader = true;
+    } else if (consensus->timer_start != consensus->raft.election_timer_start) {
+        consensus->is_timing_leader = false;
+    }
+    consensus->timer_start = consensus->raft.election_timer_start;
     consensus->messages_taken = 0;
     consensus->is_quiet = input->is_quiet;
     consensus->is_conditional = input->is_conditional;
@@ -645,12 +652,17 @@ enum err consensus_create(struct env *env, const struct replica_options *options
     struct consensus **out_consensus)
 {
     struct consensus *consensus = calloc(1, sizeof *consensus);
+    uint32_t timeout_ms = options->election_ms != 0 ? options->election_ms : REPLICA_ELECTION_MS;
 
     if (consensus == NULL) {
         return ERR_NO_MEMORY;
     }
     consensus->env = env;
     consensus->options = *options;
+    consensus->timeouts = (struct consensus_timeouts){.leader_ms = timeout_ms,
+        .leader_spread_ms = timeout_ms,
+        .pre_vote_ms = timeout_ms,
+        .vote_ms = timeout_ms};
     consensus->store = store;
     consensus->callbacks = *callbacks;
     consensus->data = data;

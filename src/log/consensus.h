@@ -148,6 +148,23 @@ enum consensus_progress consensus_progress(const struct consensus *consensus, ui
 
 /* -- Time ------------------------------------------------------------------------------------ */
 
+/* Each timeout is randomized up to twice its value, except for the first. */
+struct consensus_timeouts {
+    uint32_t leader_ms; /* Silence after which a leader is replaced, or steps down. */
+    uint32_t leader_spread_ms;
+    uint32_t pre_vote_ms; /* Until a pre-vote is repeated. */
+    uint32_t vote_ms;     /* Until an election has failed. Failures extend it. */
+    uint32_t rtt_ms;      /* To the nearest majority. */
+};
+
+/* Only without the option `election_ms`, which fixes all timeouts. */
+void consensus_set_timeouts(struct consensus *consensus, const struct consensus_timeouts *timeouts);
+/* A degraded server stands for election only if no other one wins. */
+void consensus_set_degraded(struct consensus *consensus, bool is_degraded);
+/* Count a sign of life of the leader, or of one of our followers, as a heartbeat or its reply. */
+void consensus_note_contact(struct consensus *consensus, uint64_t id);
+void consensus_restart_timer(struct consensus *consensus);
+
 /* Call in each loop iteration, before consensus_tick(). It records for how much of the elapsed time
  * this server was able to receive messages. */
 void consensus_listen(struct consensus *consensus);

@@ -77,6 +77,12 @@ struct consensus {
     uint64_t turn_time;   /* When consensus_listen() last ran, on libraft's clock. */
     uint64_t listened_ms; /* Time since the election timer started, excluding stalls. */
     uint64_t gone_ms;     /* When to start an election because the leader exited, or 0. */
+    struct consensus_timeouts timeouts;
+    uint64_t timer_start;      /* libraft's, after the last input. */
+    bool is_timing_leader;     /* A leader was known when the timer started. */
+    uint32_t jitter;           /* The random part of the timeout, as a fraction of 2^32. */
+    unsigned failed_elections; /* Since a leader was known. */
+    bool is_degraded;
 };
 
 /* -- consensus.c -- */

@@ -90,6 +90,21 @@ struct progress {
 
 enum { PROGRESS_PROBE = 0, REGRESSIONS_MAX = 3 };
 
+void consensus_note_contact(struct consensus *consensus, uint64_t id)
+{
+    struct raft *raft = &consensus->raft;
+
+    if (raft->state == RAFT_FOLLOWER && consensus_leader(consensus) == id) {
+        consensus_restart_timer(consensus);
+    }
+    for (unsigned i = 0; raft->state == RAFT_LEADER && i < raft->configuration.n; i++) {
+        if (raft->configuration.servers[i].id == id) {
+            ((struct progress *)(void *)raft->leader_state.progress)[i].last_recv =
+                consensus_now(consensus);
+        }
+    }
+}
+
 /* libraft trusts a follower's acknowledgements until the next election. One that keeps rejecting
  * entries that it had acknowledged has lost them, so forget its progress, as a new leader would.
  * Returns whether that happened. */
@@ -154,6 +169,11 @@ static void receive_append_result(struct consensus *consensus, uint64_t id, stru
         }
     }
     adjust_snapshot_rejection(consensus, id, &result);
+    /* libraft sends TimeoutNow once, at the successor's first progress. It is ignored if entries
+     * remain to be flushed, so have it sent at each progress. */
+    if (raft_transferee(&consensus->raft) == id) {
+        consensus->raft.leader_state.transferring = false;
+    }
     input.message.append_entries_result = (struct raft_append_entries_result){.version = 1,
         .term = result.term,
         .rejected = result.rejected,
@@ -165,16 +185,20 @@ static void receive_append_result(struct consensus *consensus, uint64_t id, stru
 
 /* Whether to ignore a competing pre-vote. Two simultaneous candidates with equal logs would grant
  * each other's pre-votes and then split the vote, so the lower ID wins. This lasts only one
- * heartbeat interval, because that server may be unable to reach a majority. */
+ * heartbeat interval and round trip, because that server may be unable to reach a majority. */
 static bool is_competing_pre_vote(
     const struct consensus *consensus, const struct message_vote *vote)
 {
     const struct raft *raft = &consensus->raft;
+    uint32_t window_ms = consensus->options.heartbeat_ms;
 
-    return consensus_now(consensus) - raft->election_timer_start <
-               consensus->options.heartbeat_ms &&
-           vote->is_pre_vote && raft->state == RAFT_CANDIDATE &&
-           raft->candidate_state.in_pre_vote && vote->candidate_id > consensus->options.id &&
+    if (window_ms > consensus->timeouts.pre_vote_ms / 2) {
+        window_ms = consensus->timeouts.pre_vote_ms / 2;
+    }
+    window_ms += consensus->timeouts.rtt_ms;
+    return consensus_now(consensus) - raft->election_timer_start < window_ms && vote->is_pre_vote &&
+           raft->state == RAFT_CANDIDATE && raft->candidate_state.in_pre_vote &&
+           vote->candidate_id > consensus->options.id &&
            vote->term == raft_current_term(raft) + 1 &&
            vote->last_index == consensus_last_index(consensus);
 }
@@ -198,7 +222,7 @@ static void receive_vote(struct consensus *consensus, uint64_t id, struct bytes 
     /* Refuse votes only within the minimum election timeout of hearing from a leader (Raft thesis
      * 4.2.3). libraft would refuse them for its longer, randomized timeout. */
     if (raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id != 0 &&
-        consensus_now(consensus) - raft->election_timer_start >= consensus->options.election_ms) {
+        consensus_now(consensus) - raft->election_timer_start >= consensus->timeouts.leader_ms) {
         raft->follower_state.current_leader.id = 0;
     }
     weight = vote_guard_weigh(current_guard(consensus),
@@ -292,7 +316,7 @@ static void receive_timeout_now(struct consensus *consensus, uint64_t id, struct
 
     /* A sole voter ignores TimeoutNow and waits for its election timer, because libraft would make
      * it leader without starting a new term. */
-    if (message_timeout_now_get(payload, &timeout) != ERR_OK ||
+    if (message_timeout_now_get(payload, &timeout) != ERR_OK || consensus->is_degraded ||
         members_is_sole_voter(&consensus->members, consensus->options.id)) {
         return;
     }

@@ -130,7 +130,8 @@ static enum err init_raft(struct consensus *consensus, struct error *error)
     raft->tracer = &silent_tracer;
     env_random(consensus->env, &seed, sizeof seed);
     raft_seed(raft, seed | 1);
-    raft_set_election_timeout(raft, consensus->options.election_ms);
+    consensus->jitter = seed;
+    raft_set_election_timeout(raft, consensus->timeouts.leader_ms);
     raft_set_heartbeat_timeout(raft, consensus->options.heartbeat_ms);
     raft_set_install_snapshot_timeout(raft, 10000);
     raft_set_pre_vote(raft, true);

@@ -20,7 +20,7 @@ size_t hello_encode(uint8_t *out, const struct link_hello *hello)
 
     CHECK(address_size < ENV_ADDRESS_MAX);
     bytes_put_u16(out, HELLO_FORMAT);
-    bytes_put_u16(out + 2, HELLO_FORMAT);
+    bytes_put_u16(out + 2, hello->has_health ? HELLO_FORMAT_HEALTH : HELLO_FORMAT);
     out[4] = (uint8_t)hello->purpose;
     out[5] = 0;
     bytes_put_u16(out + 6, (uint16_t)address_size);
@@ -45,7 +45,7 @@ enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct
             "the peer supports frame formats %u to %u, but this process uses %u", bytes_get_u16(at),
             bytes_get_u16(at + 2), HELLO_FORMAT);
     }
-    if (at[4] < LINK_MESSAGES || at[4] > LINK_JOIN || at[5] != 0) {
+    if (at[4] < LINK_MESSAGES || at[4] > LINK_HEALTH || at[5] != 0) {
         return error_set(
             error, ERR_MALFORMED, "the hello message has an unknown purpose %u", at[4]);
     }
@@ -64,6 +64,7 @@ enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct
     hello.level = payload.size - HEAD_SIZE - address_size >= 2
                       ? bytes_get_u16(at + HEAD_SIZE + address_size)
                       : 1;
+    hello.has_health = bytes_get_u16(at + 2) >= HELLO_FORMAT_HEALTH;
     hello.purpose = (enum link_purpose)at[4];
     hello.server_id = bytes_get_u64(at + 8);
     memcpy(hello.cluster_id, at + 16, CLUSTER_ID_SIZE);
@@ -146,7 +147,7 @@ static enum err judge_member(const struct link_hello *own, const struct link_hel
 enum err hello_judge_caller(const struct link_hello *own, const struct link_hello *hello,
     const struct pki_identity *peer, struct error *error)
 {
-    if (hello->purpose == LINK_MESSAGES || hello->purpose == LINK_IMAGES) {
+    if (link_is_between_servers(hello->purpose)) {
         return judge_member(own, hello, peer, error);
     }
     if (hello->server_id != 0) {
@@ -183,6 +184,7 @@ enum frame_sender hello_sender(enum link_purpose purpose)
     switch (purpose) {
     case LINK_MESSAGES:
     case LINK_IMAGES:
+    case LINK_HEALTH:
         return FRAME_FROM_SERVER;
     case LINK_CLIENT:
         return FRAME_FROM_CLIENT;

@@ -252,11 +252,6 @@ static void soon(struct link *link)
 
 /* -- Sending ---------------------------------------------------------------------------------- */
 
-static void mark(struct link *link)
-{
-    link_hub_mark(link->hub, &link->item);
-}
-
 static enum err queue_frame(
     struct link *link, enum frame_type type, const struct bytes *parts, size_t count)
 {
@@ -276,7 +271,7 @@ static enum err queue_frame(
     if (link->sealer.output.size >= WRITE_SIZE) {
         write_output(link);
     }
-    mark(link);
+    link_hub_mark(link->hub, &link->item);
     return ERR_OK;
 }
 
@@ -292,7 +287,7 @@ static void send_hello(struct link *link, enum link_purpose purpose)
     err = queue_frame(link, FRAME_HELLO, &part, 1);
     if (err != ERR_OK) {
         error_set(&link->failure, err, "cannot send the hello message: %s", err_text(err));
-        mark(link);
+        link_hub_mark(link->hub, &link->item);
     }
 }
 
@@ -444,7 +439,7 @@ static void receive_sealed(struct link *link, struct bytes chunk)
         }
     }
     if (link->sealer.output.size > 0 && link->phase != CLOSED) {
-        mark(link);
+        link_hub_mark(link->hub, &link->item);
     }
 }
 
@@ -643,7 +638,7 @@ static enum err begin(struct link *link)
             return err;
         }
         set_phase(link, SECURING);
-        mark(link);
+        link_hub_mark(link->hub, &link->item);
     } else {
         greet(link);
     }
@@ -745,6 +740,11 @@ void link_resume(struct link *link)
         env_stream_read_start(link->stream, on_stream_read, link);
         watch(link);
     }
+}
+
+struct link_progress link_progress(const struct link *link)
+{
+    return (struct link_progress){link->read_ms, assembler_is_waiting(&link->assembler)};
 }
 
 bool link_is_ready(const struct link *link)

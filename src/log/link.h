@@ -41,7 +41,13 @@ enum link_purpose {
     LINK_IMAGES = 2,   /* Images between servers. */
     LINK_CLIENT = 3,   /* Requests and proposals of a client. */
     LINK_JOIN = 4,     /* A server without a certificate asks to join. */
+    LINK_HEALTH = 5,   /* Health reports between servers, which no entry delays. */
 };
+
+static inline bool link_is_between_servers(enum link_purpose purpose)
+{
+    return purpose == LINK_MESSAGES || purpose == LINK_IMAGES || purpose == LINK_HEALTH;
+}
 
 struct link_hello {
     enum link_purpose purpose;
@@ -49,6 +55,7 @@ struct link_hello {
     uint64_t server_id;            /* 0 from clients and joining servers. */
     char address[ENV_ADDRESS_MAX]; /* Where the sender listens; "" where it does not. */
     unsigned level;                /* Up to which the other end reads; of our own: HELLO_LEVEL. */
+    bool has_health;               /* It takes LINK_HEALTH and FRAME_HEALTH: frame format 2. */
 };
 
 struct link_callbacks {
@@ -100,6 +107,13 @@ size_t link_queued(const struct link *link);
  * connection is not noticed either. No effect unless the link is ready. */
 void link_pause(struct link *link);
 void link_resume(struct link *link);
+
+/* When bytes last arrived, and whether they ended in the middle of a frame. */
+struct link_progress {
+    uint64_t read_ms;
+    bool is_mid_frame;
+};
+struct link_progress link_progress(const struct link *link);
 
 bool link_is_ready(const struct link *link);
 const struct link_hello *link_peer_hello(const struct link *link);

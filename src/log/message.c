@@ -12,6 +12,7 @@ enum {
     TIMEOUT_NOW_SIZE = 24,
     COMMIT_SIZE = 24,
     CONFIRM_SIZE = 17,
+    HEALTH_SIZE = 38,
     READ_INDEX_SIZE = 18,
     PROPOSE_SIZE = 44,
     PROPOSE_RESULT_SIZE = 27,
@@ -178,6 +179,21 @@ size_t message_confirm_put(uint8_t *out, const struct message_confirm *message)
     at = put_u64(at, message->round);
     at = put_u8(at, flags_of(message->is_ok, false));
     return put_end(out, at, CONFIRM_SIZE);
+}
+
+size_t message_health_put(uint8_t *out, const struct message_health *message)
+{
+    uint8_t *at = out;
+
+    at = put_u64(at, message->term);
+    at = put_u64(at, message->leader_id);
+    at = put_u64(at, message->applied);
+    for (int i = 0; i < HEALTH_DELAY_COUNT; i++) {
+        at = put_u32(at, message->delays_ms[i]);
+    }
+    at = put_u8(at, (uint8_t)message->health);
+    at = put_u8(at, flags_of(message->is_degraded, false));
+    return put_end(out, at, HEALTH_SIZE);
 }
 
 size_t message_read_index_put(uint8_t *out, const struct message_read_index *message)
@@ -440,6 +456,24 @@ enum err message_confirm_get(struct bytes payload, struct message_confirm *out)
         .term = bytes_get_u64(at),
         .round = bytes_get_u64(at + 8),
         .is_ok = at[16] != 0,
+    };
+    return ERR_OK;
+}
+
+enum err message_health_get(struct bytes payload, struct message_health *out)
+{
+    const uint8_t *at = payload.base;
+
+    if (payload.size != HEALTH_SIZE || at[36] > MEMBER_STALLING || !are_flags_known(at[37], 1)) {
+        return ERR_MALFORMED;
+    }
+    *out = (struct message_health){
+        .term = bytes_get_u64(at),
+        .leader_id = bytes_get_u64(at + 8),
+        .applied = bytes_get_u64(at + 16),
+        .delays_ms = {bytes_get_u32(at + 24), bytes_get_u32(at + 28), bytes_get_u32(at + 32)},
+        .health = (enum member_health)at[36],
+        .is_degraded = at[37] != 0,
     };
     return ERR_OK;
 }

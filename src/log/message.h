@@ -16,6 +16,7 @@
 #include "log/archive.h"
 #include "log/entry.h"
 #include "log/frame.h"
+#include "log/health/member_health.h"
 #include "log/run.h"
 
 #define MESSAGE_HEAD_MAX 128 /* Bytes of the largest fixed record. */
@@ -78,6 +79,22 @@ struct message_confirm {
     uint64_t term;
     uint64_t round; /* Of the asking leader; the answer repeats it. */
     bool is_ok;     /* In the answer: our term is still the asking leader's. */
+};
+
+enum health_delay {
+    HEALTH_DISK,   /* A flush of the journal. */
+    HEALTH_STALL,  /* A pause of the event loop. */
+    HEALTH_JITTER, /* A round trip to the best majority, beyond its usual time. */
+    HEALTH_DELAY_COUNT
+};
+
+struct message_health {
+    uint64_t term;
+    uint64_t leader_id; /* 0: unknown. */
+    uint64_t applied;
+    uint32_t delays_ms[HEALTH_DELAY_COUNT]; /* Recent peaks. */
+    enum member_health health;
+    bool is_degraded; /* The sender should not lead. */
 };
 
 struct message_read_index {
@@ -159,6 +176,7 @@ size_t message_vote_result_put(uint8_t *out, const struct message_vote_result *m
 size_t message_timeout_now_put(uint8_t *out, const struct message_timeout_now *message);
 size_t message_commit_put(uint8_t *out, const struct message_commit *message);
 size_t message_confirm_put(uint8_t *out, const struct message_confirm *message);
+size_t message_health_put(uint8_t *out, const struct message_health *message);
 size_t message_read_index_put(uint8_t *out, const struct message_read_index *message);
 size_t message_propose_put(uint8_t *out, const struct message_propose *message);
 /* Set `since` in a record that was written before. */
@@ -182,6 +200,7 @@ MUST_USE enum err message_vote_result_get(struct bytes payload, struct message_v
 MUST_USE enum err message_timeout_now_get(struct bytes payload, struct message_timeout_now *out);
 MUST_USE enum err message_commit_get(struct bytes payload, struct message_commit *out);
 MUST_USE enum err message_confirm_get(struct bytes payload, struct message_confirm *out);
+MUST_USE enum err message_health_get(struct bytes payload, struct message_health *out);
 MUST_USE enum err message_read_index_get(struct bytes payload, struct message_read_index *out);
 MUST_USE enum err message_propose_get(struct bytes payload, struct message_propose *out);
 MUST_USE enum err message_propose_result_get(

@@ -7,12 +7,14 @@
 #include "base/check.h"
 #include "base/trace.h"
 
-/* The four connections that can exist between us and another server. */
+/* The connections that can exist between us and another server. */
 enum way {
     TO,        /* We made it, to send messages. */
     TO_IMAGES, /* We made it, to send images. */
+    TO_HEALTH, /* We made it, to send pings and receive their replies. */
     FROM,      /* The other server made it. */
     FROM_IMAGES,
+    FROM_HEALTH,
     WAY_COUNT
 };
 
@@ -40,6 +42,9 @@ struct peer {
     uint64_t image_retry_ms; /* No attempt for images before this time. */
     struct env_timer *timer; /* The next attempt, or the next look whether it is silent. */
     bool is_timing;
+    bool has_health;  /* As its last hello said. */
+    bool is_pinged;   /* A reply is awaited. */
+    uint64_t ping_ms; /* When that ping was sent, or the health connection was opened. */
     char address[ENV_ADDRESS_MAX];
     struct channel channels[WAY_COUNT];
 };
@@ -131,7 +136,7 @@ static void on_ready(void *data, struct link *link, const struct link_hello *hel
     (void)hello;
     channel->was_ready = true;
     channel->ready_ms = env_now_ms(peers->env);
-    peers->stat.connects++;
+    peers->stat.connects += channel->way != TO_HEALTH;
     if (channel->way != TO) {
         return;
     }
@@ -147,12 +152,37 @@ static void on_ready(void *data, struct link *link, const struct link_hello *hel
     }
 }
 
+static void receive_health(struct channel *channel, struct bytes payload)
+{
+    struct peer *peer = channel->peer;
+    struct peers *peers = peer->peers;
+    enum peers_health kind = PEERS_PING;
+    uint64_t rtt_ms = 0;
+
+    if (channel->way == TO_HEALTH) {
+        kind = PEERS_PONG;
+        rtt_ms = env_now_ms(peers->env) - peer->ping_ms;
+        peer->is_pinged = false;
+    } else if (channel->way != FROM_HEALTH) {
+        kind = PEERS_KEEPALIVE;
+        peer->is_unheard = false;
+    }
+    if (peers->callbacks.on_health != NULL) {
+        peers->callbacks.on_health(peers->data, peer->id, kind, payload,
+            rtt_ms < PEERS_SILENCE_MS ? (uint32_t)rtt_ms : PEERS_SILENCE_MS);
+    }
+}
+
 static void on_frame(void *data, struct link *link, struct frame *frame)
 {
     struct channel *channel = data;
     struct peers *peers = channel->peer->peers;
 
     (void)link;
+    if (frame->type == FRAME_HEALTH) {
+        receive_health(channel, frame_payload(frame));
+        return;
+    }
     channel->peer->is_unheard = false;
     peers->stat.frames_received++;
     peers->stat.bytes_received += frame_payload(frame).size;
@@ -216,6 +246,11 @@ static void look_whether_silent(struct peer *peer)
 {
     uint64_t silent_ms = env_now_ms(peer->peers->env) - peer->unheard_ms;
 
+    /* The answer may be queued behind a large frame. */
+    if (peers_is_receiving(peer->peers, peer->id) &&
+        peers_silence_ms(peer->peers, peer->id) < silent_ms) {
+        silent_ms = peers_silence_ms(peer->peers, peer->id);
+    }
     if (peer->is_unheard && silent_ms >= PEERS_SILENCE_MS) {
         connect_now(peer);
     } else if (peer->is_unheard) {
@@ -273,7 +308,10 @@ static void connect_way(struct peer *peer, enum way way)
     struct error error = {0};
 
     CHECK(channel->link == NULL);
-    options.hello.purpose = way == TO ? LINK_MESSAGES : LINK_IMAGES;
+    options.hello.purpose = way == TO          ? LINK_MESSAGES
+                            : way == TO_IMAGES ? LINK_IMAGES
+                                               : LINK_HEALTH;
+    options.hello.has_health = peers->callbacks.on_health != NULL;
     channel->was_ready = false;
     if (way == TO) {
         peer->attempt_ms = env_now_ms(peers->env);
@@ -286,7 +324,7 @@ static void connect_way(struct peer *peer, enum way way)
     trace_trouble(peer, &error);
     if (way == TO) {
         connect_later(peer);
-    } else {
+    } else if (way == TO_IMAGES) {
         peer->image_retry_ms = env_now_ms(peers->env) + PEERS_RECONNECT_MAX_MS;
     }
 }
@@ -295,10 +333,9 @@ static void connect_way(struct peer *peer, enum way way)
 
 static void destroy_peer(struct peer *peer)
 {
-    link_destroy(&peer->channels[TO].link, true);
-    link_destroy(&peer->channels[TO_IMAGES].link, false);
-    link_destroy(&peer->channels[FROM].link, false);
-    link_destroy(&peer->channels[FROM_IMAGES].link, false);
+    for (enum way way = 0; way < WAY_COUNT; way++) {
+        link_destroy(&peer->channels[way].link, way == TO);
+    }
     env_timer_destroy(&peer->timer);
     free(peer);
 }
@@ -530,11 +567,13 @@ void peers_adopt(struct peers *peers, struct link *link)
 {
     const struct link_hello *hello = link_peer_hello(link);
     struct peer *peer = find(peers, hello->server_id);
-    enum way way = hello->purpose == LINK_IMAGES ? FROM_IMAGES : FROM;
+    enum way way = hello->purpose == LINK_IMAGES   ? FROM_IMAGES
+                   : hello->purpose == LINK_HEALTH ? FROM_HEALTH
+                                                   : FROM;
     bool was_replaced;
     struct channel *channel;
 
-    CHECK(hello->purpose == LINK_MESSAGES || hello->purpose == LINK_IMAGES);
+    CHECK(link_is_between_servers(hello->purpose));
     if (!peers_is_welcome(peers, hello->server_id) ||
         (peer == NULL &&
             add_peer(peers, hello->server_id, hello->address, true, &peer) != ERR_OK)) {
@@ -550,6 +589,7 @@ void peers_adopt(struct peers *peers, struct link *link)
     channel->was_ready = true;
     channel->ready_ms = env_now_ms(peers->env);
     link_set_callbacks(link, &link_callbacks, channel);
+    peer->has_health = hello->has_health;
     peer->told = TOLD_NOTHING;
     reach(peer, was_replaced && way == FROM);
 }
@@ -608,6 +648,67 @@ bool peers_send_image(
         connect_way(peer, TO_IMAGES);
     }
     return false;
+}
+
+/* Only one ping is outstanding. Linux then retransmits it twice before it backs off, and it never
+ * waits behind another. */
+static bool prepare_ping(struct peer *peer)
+{
+    struct link **link = &peer->channels[TO_HEALTH].link;
+    uint64_t now_ms = env_now_ms(peer->peers->env);
+    uint64_t patience_ms = *link != NULL ? PEERS_SILENCE_MS : PEERS_RECONNECT_MAX_MS / 4;
+
+    if (is_up(peer, TO_HEALTH) && !peer->is_pinged) {
+        peer->is_pinged = true;
+        peer->ping_ms = now_ms;
+        return true;
+    }
+    if (is_up(peer, TO) && is_up(peer, FROM) && now_ms - peer->ping_ms >= patience_ms) {
+        link_destroy(link, false);
+        peer->is_pinged = false;
+        peer->ping_ms = now_ms;
+        connect_way(peer, TO_HEALTH);
+    }
+    return false;
+}
+
+bool peers_send_health(
+    struct peers *peers, uint64_t id, enum peers_health kind, struct bytes payload)
+{
+    static const enum way ways[] = {
+        [PEERS_PING] = TO_HEALTH, [PEERS_PONG] = FROM_HEALTH, [PEERS_KEEPALIVE] = TO};
+    struct peer *peer = find(peers, id);
+
+    if (peer == NULL || !peer->has_health || (kind == PEERS_PING && !prepare_ping(peer))) {
+        return false;
+    }
+    return is_up(peer, ways[kind]) &&
+           link_send(peer->channels[ways[kind]].link, FRAME_HEALTH, &payload, 1) == ERR_OK;
+}
+
+bool peers_has_health(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = find(peers, id);
+
+    return peer != NULL && peer->has_health;
+}
+
+uint64_t peers_silence_ms(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = find(peers, id);
+
+    if (peer == NULL || !is_up(peer, FROM)) {
+        return UINT64_MAX;
+    }
+    return env_now_ms(peers->env) - link_progress(peer->channels[FROM].link).read_ms;
+}
+
+bool peers_is_receiving(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = find(peers, id);
+
+    return peer != NULL && is_up(peer, FROM) &&
+           link_progress(peer->channels[FROM].link).is_mid_frame;
 }
 
 bool peers_is_up(const struct peers *peers, uint64_t id)

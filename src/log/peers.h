@@ -3,7 +3,8 @@
  * The other servers: a link to each, kept up, and the frames that go over them.
  *
  * Each server connects to every other one and sends over the connection that it made; it receives
- * over those that others made. Images travel on a second connection, opened when needed.
+ * over those that others made. Images travel on a second connection, opened when needed. A third
+ * carries only pings and their replies.
  *
  * Owner    the server; outlives the replica that uses it.
  * Thread   loop thread.
@@ -31,6 +32,13 @@
 
 struct peers;
 
+/* How a HEALTH frame travels. */
+enum peers_health {
+    PEERS_PING,     /* On the sender's health connection, one at a time. */
+    PEERS_PONG,     /* The reply, on the same connection. */
+    PEERS_KEEPALIVE /* On the connection for messages, while replies there are delayed. */
+};
+
 /* Each may be NULL. */
 struct peers_callbacks {
     /* A frame from server `id`; the callee may take its bytes. */
@@ -43,6 +51,10 @@ struct peers_callbacks {
      * opposed to merely silent. Not told where we ended it ourselves: replaced, removed, set anew.
      */
     void (*on_down)(void *data, uint64_t id, bool is_gone);
+    /* A HEALTH frame; a PEERS_PONG has a round-trip time. Without this callback, others send none.
+     */
+    void (*on_health)(
+        void *data, uint64_t id, enum peers_health kind, struct bytes payload, uint32_t rtt_ms);
 };
 
 struct peers_options {
@@ -100,8 +112,8 @@ void peers_set_removed(struct peers *peers, peers_removed_fn is_removed, void *d
 /* Something was revoked: end the connections to and from servers that it opened. */
 void peers_review(struct peers *peers);
 
-/* Take over an accepted link that is ready and whose hello has the purpose LINK_MESSAGES or
- * LINK_IMAGES. Refused (destroyed) where the server is not welcome. */
+/* Take over an accepted link that is ready and comes from a server. Refused (destroyed) where the
+ * server is not welcome. */
 void peers_adopt(struct peers *peers, struct link *link);
 
 /* Send to `id`; the parts need not stay. False: dropped. */
@@ -112,6 +124,20 @@ bool peers_send(struct peers *peers, uint64_t id, enum frame_type type, const st
  * while it is being opened: ask again later. */
 bool peers_send_image(struct peers *peers, uint64_t id, enum frame_type type,
     const struct bytes *parts, size_t count);
+
+/* Send a HEALTH frame. False if the server takes none, the connection is being opened, or the last
+ * ping is unanswered. */
+bool peers_send_health(
+    struct peers *peers, uint64_t id, enum peers_health kind, struct bytes payload);
+
+/* Whether server `id` takes HEALTH frames: from version 0.7.0 on. */
+bool peers_has_health(const struct peers *peers, uint64_t id);
+
+/* The time since a byte arrived on its connection for messages; UINT64_MAX without one. */
+uint64_t peers_silence_ms(const struct peers *peers, uint64_t id);
+
+/* Whether a part of a frame has arrived on that connection. */
+bool peers_is_receiving(const struct peers *peers, uint64_t id);
 
 bool peers_is_up(const struct peers *peers, uint64_t id);
 

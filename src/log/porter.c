@@ -45,7 +45,7 @@ static void on_ready(void *data, struct link *link, const struct link_hello *hel
     struct desk_stat stat;
 
     free_arrival(arrival);
-    if (hello->purpose == LINK_MESSAGES || hello->purpose == LINK_IMAGES) {
+    if (link_is_between_servers(hello->purpose)) {
         peers_adopt(porter->options.peers, link);
         return;
     }
@@ -78,7 +78,7 @@ static bool is_accepted(void *data, const struct link_hello *hello,
     if (peers_is_revoked(porter->options.peers, identity, error)) {
         return false;
     }
-    if (hello->purpose != LINK_MESSAGES && hello->purpose != LINK_IMAGES) {
+    if (!link_is_between_servers(hello->purpose)) {
         return true;
     }
     if (peers_is_welcome(porter->options.peers, hello->server_id)) {

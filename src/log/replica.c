@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "log/health/replica_health.h"
 #include "log/replica_change.h"
 #include "log/replica_history.h"
 #include "log/replica_image.h"
@@ -30,9 +31,6 @@ static void free_replica(struct replica *replica)
         free_remote(LIST_ITEM(replica->remotes.next, struct remote, link));
     }
     replica_write_free(replica);
-    while (!list_is_empty(&replica->held)) {
-        free(LIST_ITEM(list_pop_front(&replica->held), struct held, link));
-    }
     while (!list_is_empty(&replica->garbage)) {
         free(list_pop_front(&replica->garbage));
     }
@@ -72,6 +70,13 @@ struct remote *replica_remote(struct replica *replica, uint64_t id)
         }
     }
     return NULL;
+}
+
+bool replica_is_voter(const struct replica *replica, uint64_t id)
+{
+    const struct member *member = members_find(consensus_members(replica->consensus), id);
+
+    return member != NULL && member->is_voter;
 }
 
 static void cancel_all(struct replica *replica, enum err err)
@@ -174,13 +179,15 @@ static void on_turn_ended(void *data)
         replica_read_tick(replica, now_ms);
     }
     if (replica->is_started && !replica->is_stopped) {
+        if (is_tick_due) {
+            replica_health_tick(replica, now_ms);
+        }
         consensus_listen(replica->consensus);
         if (is_tick_due) {
             replica_write_tick(replica);
         }
         if (is_tick_due && !replica->is_stopped) {
             consensus_tick(replica->consensus);
-            replica_space_tick(replica, now_ms);
             replica_change_tick(replica, now_ms);
             replica_image_tick(replica, now_ms);
             replica_history_tick(replica, now_ms);
@@ -285,9 +292,6 @@ static void set_defaults(struct replica_options *options, const struct store *st
 {
     struct store_stat stat;
 
-    if (options->election_ms == 0) {
-        options->election_ms = REPLICA_ELECTION_MS;
-    }
     if (options->heartbeat_ms == 0) {
         options->heartbeat_ms = REPLICA_HEARTBEAT_MS;
     }
@@ -328,8 +332,10 @@ enum err replica_create(struct env *env, const struct replica_options *options, 
     const struct replica_callbacks *callbacks, void *data, struct replica **out_replica,
     struct error *error)
 {
-    static const struct peers_callbacks peers_callbacks = {
-        .on_frame = replica_on_frame, .on_up = replica_on_peer_up, .on_down = replica_on_peer_down};
+    static const struct peers_callbacks peers_callbacks = {.on_frame = replica_on_frame,
+        .on_up = replica_on_peer_up,
+        .on_down = replica_on_peer_down,
+        .on_health = replica_health_receive};
     struct replica *replica;
     enum err err;
 
@@ -348,6 +354,7 @@ enum err replica_create(struct env *env, const struct replica_options *options, 
     snprintf(replica->address, sizeof replica->address, "%s", options->address);
     replica->options.address = replica->address;
     set_defaults(&replica->options, store);
+    replica->election_ms = options->election_ms != 0 ? options->election_ms : REPLICA_ELECTION_MS;
     init_lists(replica);
     /* A leader may still answer what the process before this one has asked. */
     env_random(env, &replica->request_next, sizeof replica->request_next);
@@ -427,6 +434,11 @@ static void fill_members(const struct replica *replica, struct replica_status *s
         member->is_connected =
             member->id == replica->options.id || peers_is_up(replica->peers, member->id);
         snprintf(member->address, sizeof member->address, "%s", members->items[i].address);
+        if (member->id == replica->options.id) {
+            member->health = replica->health;
+        } else if (remote != NULL && member->is_connected && !remote->health.is_older) {
+            member->health = remote->health.report.health;
+        }
         if (replica->role == REPLICA_LEADER) {
             status->match_index[i] = consensus_match_index(replica->consensus, member->id);
             member->is_disk_full = remote != NULL ? remote->is_disk_full : status->is_disk_full;
@@ -472,6 +484,8 @@ void replica_status(const struct replica *replica, struct replica_status *out_st
         .proposals_waiting = replica->proposals_count,
         .elections = replica->elections,
         .is_disk_full = replica_is_disk_full(replica),
+        .health = replica->health,
+        .election_ms = replica->election_ms,
         .repair = replica_repair_status(replica),
     };
     if (replica->machine->ops->usage != NULL) {

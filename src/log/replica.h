@@ -19,13 +19,14 @@
 
 #include "base/env.h"
 #include "log/entry.h"
+#include "log/health/member_health.h"
 #include "log/machine.h"
 #include "log/peers.h"
 #include "log/store.h"
 
 #define REPLICA_PROPOSALS_MAX 65536
 #define REPLICA_READS_MAX 65536
-#define REPLICA_ELECTION_MS 150
+#define REPLICA_ELECTION_MS 500 /* Covers two TCP retransmissions on a local network. */
 #define REPLICA_HEARTBEAT_MS 30
 
 struct replica;
@@ -36,7 +37,7 @@ struct replica_options {
     uint64_t id;         /* Not 0. */
     const char *address; /* Where the others reach us. */
     /* Shortest silence before an election, without the times when this server was held up; 0:
-     * REPLICA_ELECTION_MS. */
+     * derived from measurements, from REPLICA_ELECTION_MS up. */
     uint32_t election_ms;
     uint32_t heartbeat_ms;  /* 0: REPLICA_HEARTBEAT_MS. */
     uint32_t image_entries; /* Least between two images, more where they are large; 0: 8192. */
@@ -51,9 +52,10 @@ struct replica_options {
 struct replica_member {
     uint64_t id;
     char address[ENV_ADDRESS_MAX];
-    bool is_voter;     /* False: a learner, which receives the log and does not vote. */
-    bool is_connected; /* In a status: we reach it now, or are it. */
-    bool is_disk_full; /* In the status of a leader. */
+    bool is_voter;             /* False: a learner, which receives the log and does not vote. */
+    bool is_connected;         /* In a status: we reach it now, or are it. */
+    bool is_disk_full;         /* In the status of a leader. */
+    enum member_health health; /* As it last reported. */
 };
 
 struct replica_repair_status {
@@ -95,6 +97,8 @@ struct replica_status {
     uint64_t proposals_waiting;
     uint64_t elections; /* Started here. */
     bool is_disk_full;
+    enum member_health health;
+    uint32_t election_ms; /* The current election timeout; 0 from versions before 0.7.0. */
     struct machine_usage state;
     struct replica_repair_status repair;
 };
@@ -170,7 +174,7 @@ struct proposal {
                             that one anew). */
     proposal_done_fn on_done;
     struct list link;     /* Private. */
-    uint64_t sent_ms;     /* Private: to the leader, last. */
+    uint64_t sent_ms;     /* Private: when it should have reached the leader. */
     uint64_t request;     /* Private. */
     uint64_t index;       /* Private. */
     uint64_t revision;    /* Private. */
@@ -252,6 +256,9 @@ bool replica_is_leader(const struct replica *replica);
 
 /* For how long this server has known no leader; 0 if it knows one. */
 uint64_t replica_leaderless_ms(const struct replica *replica);
+
+/* Whether this server keeps up. It is healthy if it is alone, or all servers are equally slow. */
+enum member_health replica_health(const struct replica *replica);
 
 /* As store_is_full(). */
 bool replica_is_disk_full(const struct replica *replica);

@@ -19,6 +19,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "log/health/replica_health.h"
 #include "log/replica_propose.h"
 
 enum change_phase {
@@ -196,7 +197,7 @@ static enum err begin_add(struct replica *replica, struct replica_change *change
 static enum err transfer(struct replica *replica, uint64_t id)
 {
     replica_propose_flush(replica);
-    return consensus_transfer(replica->consensus, id);
+    return consensus_transfer(replica->consensus, id != 0 ? id : replica_health_successor(replica));
 }
 
 static enum err begin_remove(struct replica *replica, struct replica_change *change)
@@ -221,8 +222,14 @@ static enum err begin_remove(struct replica *replica, struct replica_change *cha
 
 static enum err begin_transfer(struct replica *replica, struct replica_change *change)
 {
-    enum err err = transfer(replica, change->id);
+    enum err err;
 
+    if (replica_health_is_degraded(replica, change->id)) {
+        finish(replica, ERR_TIMEOUT,
+            "the server cannot lead while its disk, CPU or network is slower than the others'");
+        return ERR_OK;
+    }
+    err = transfer(replica, change->id);
     change->phase = CHANGE_TRANSFERRING;
     return err;
 }

@@ -17,6 +17,7 @@
 #define LOG_REPLICA_IMPL_H
 
 #include "log/consensus.h"
+#include "log/health/health_monitor.h"
 #include "log/image_sink.h"
 #include "log/inflight.h"
 #include "log/message.h"
@@ -25,6 +26,7 @@
 #include "log/replica_history.h"
 #include "log/replica_repair.h"
 #include "log/replica_restore.h"
+#include "log/transfer/sent_range.h"
 
 #define REPLICA_TIMEOUT_MS 10000      /* Of a proposal or read that names none. */
 #define REPLICA_RESEND_MS 500         /* A forwarded command or read is sent again after this. */
@@ -63,6 +65,9 @@ struct remote {
     uint64_t told_commit;     /* The last commit index that we sent. */
     uint64_t confirmed_round; /* The last round of reads that it confirmed. */
     bool is_disk_full;        /* As of its last answer to an APPEND. */
+    struct sent_range sent;
+    struct health_peer health;
+    uint64_t ping_ms, keepalive_ms; /* When each was last sent. */
     struct image_send image;
     struct history_give history;
 };
@@ -76,12 +81,6 @@ struct write_op {
     uint64_t index_last; /* Lowered when a later write replaces its end; 0: nothing is left. */
     bool has_vote;
     bool is_waiting; /* For space; the store does not have it. */
-};
-
-/* A message that must not leave before the vote it speaks of is on disk. */
-struct held {
-    struct list link;
-    struct consensus_message message;
 };
 
 /* The image that is being received. */
@@ -172,8 +171,14 @@ struct replica {
     uint64_t heard_commit; /* Highest commit index that a leader has told. */
 
     /* replica_space.c */
-    bool is_dropping;     /* The last entries from the leader found no room. */
-    uint64_t handover_ms; /* No further attempt to hand over leadership before this time. */
+    bool is_dropping; /* The last entries from the leader found no room. */
+
+    /* health/replica_health.c */
+    struct health_monitor monitor;
+    enum member_health health;
+    uint32_t election_ms;     /* The option, or the derived timeout. */
+    uint64_t hung_warning_ms; /* No further warning before this time. */
+    uint64_t handover_ms;     /* No further attempt to hand over leadership before this time. */
 
     /* replica_send.c; the parts of a remote belong to who sends them */
     struct list remotes;
@@ -247,6 +252,7 @@ __attribute__((format(printf, 3, 4))) void replica_stop(
 /* An operation of the store has come back; false where nothing may be done with it any more. */
 bool replica_returned(struct replica *replica);
 struct remote *replica_remote(struct replica *replica, uint64_t id);
+bool replica_is_voter(const struct replica *replica, uint64_t id);
 
 /* -- replica_step.c -- */
 extern const struct consensus_callbacks replica_consensus_callbacks;
@@ -261,8 +267,6 @@ void replica_on_peer_up(void *data, uint64_t id);
 void replica_on_frame(void *data, uint64_t id, struct frame *frame);
 
 /* -- replica_space.c -- */
-/* Note whether the sender of an APPEND_RESULT has a full disk. */
-void replica_space_hear(struct remote *remote, struct bytes payload);
 /* Follower: whether to store these entries; if not they are dropped, and sent again. */
 bool replica_space_accepts(
     struct replica *replica, const struct message_append *append, const struct run *run);
@@ -270,8 +274,6 @@ bool replica_space_accepts(
 bool replica_space_blocks(const struct replica *replica, uint64_t index);
 /* Leader: whether enough followers have disk space to commit new commands. */
 bool replica_space_has_majority(const struct replica *replica);
-/* Leader: hand over leadership if our disk is full. */
-void replica_space_tick(struct replica *replica, uint64_t now_ms);
 
 /* -- replica_send.c -- */
 void replica_send_message(struct replica *replica, const struct consensus_message *message);

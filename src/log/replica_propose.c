@@ -21,6 +21,9 @@
 #include "base/auto.h"
 #include "base/check.h"
 
+/* A large command is not repeated while a link of 1 Mbit/s may still be carrying it. */
+enum { SLOW_LINK_BYTES_PER_MS = 125 };
+
 /* A proposal that another server forwarded to us. */
 struct forwarded {
     struct proposal proposal;
@@ -401,7 +404,7 @@ static void send_away(struct replica *replica, struct proposal *proposal)
 {
     struct bytes payload = payload_of(proposal);
 
-    proposal->sent_ms = env_now_ms(replica->env);
+    proposal->sent_ms = env_now_ms(replica->env) + payload.size / SLOW_LINK_BYTES_PER_MS;
     if (replica->leader_id != 0 && replica->leader_id != replica->options.id) {
         note_since(replica, proposal);
         if (proposal->since != PROPOSAL_SINCE_UNKNOWN) {
@@ -530,6 +533,7 @@ void replica_propose_receive_result(
         case ERR_SHUTDOWN:
         case ERR_TIMEOUT:
         case ERR_CANCELED:
+            proposal->sent_ms = env_now_ms(replica->env);
             return; /* Sent again, there or to the next leader. */
         default:
             break;
@@ -714,7 +718,7 @@ void replica_propose_tick(struct replica *replica, uint64_t now_ms)
     }
     for (struct list *at = replica->away.next; at != &replica->away; at = at->next) {
         struct proposal *proposal = LIST_ITEM(at, struct proposal, link);
-        if (now_ms - proposal->sent_ms >= REPLICA_RESEND_MS) {
+        if (now_ms >= proposal->sent_ms + REPLICA_RESEND_MS) {
             send_away(replica, proposal);
         }
     }

@@ -342,7 +342,7 @@ void replica_read_tick(struct replica *replica, uint64_t now_ms)
             send_round(replica);
         }
     } else if (!list_is_empty(&replica->reads_round) &&
-               now_ms - replica->round_ms >= replica->options.election_ms) {
+               now_ms - replica->round_ms >= replica->election_ms / 3) {
         ask_leader(replica);
     }
 }

@@ -183,6 +183,20 @@ static void receive_commit(struct replica *replica, uint64_t id, struct bytes pa
 
 /* -- The other messages ------------------------------------------------------------------------ */
 
+static void note_append_result(struct remote *remote, struct bytes payload)
+{
+    struct message_append_result result;
+
+    if (remote == NULL || message_append_result_get(payload, &result) != ERR_OK) {
+        return;
+    }
+    remote->is_disk_full = (result.features & MESSAGE_DISK_FULL) != 0;
+    if (result.rejected != 0) {
+        sent_range_reject(
+            &remote->sent, env_now_ms(remote->replica->env), health_peer_rtt_ms(&remote->health));
+    }
+}
+
 static void receive_read(struct replica *replica, uint64_t id, const struct frame *frame)
 {
     struct bytes payload = frame_payload(frame);
@@ -235,7 +249,7 @@ void replica_on_frame(void *data, uint64_t id, struct frame *frame)
         receive_append(replica, id, frame);
         break;
     case FRAME_APPEND_RESULT:
-        replica_space_hear(replica_remote(replica, id), frame_payload(frame));
+        note_append_result(replica_remote(replica, id), frame_payload(frame));
         consensus_receive(replica->consensus, id, frame->type, frame_payload(frame));
         break;
     case FRAME_VOTE:

@@ -133,6 +133,7 @@ static void send_run(struct remote *remote, struct message_append *send, struct 
     }
     if (count > 0) {
         run_entry(run, position + count - 1, &last);
+        sent_range_add(&remote->sent, &message, last.term, env_now_ms(replica->env));
         send->prev_index += count;
         send->prev_term = last.term;
         send->count -= count;
@@ -222,6 +223,15 @@ static bool send_first(struct remote *remote)
     struct replica *replica = remote->replica;
     struct message_append *send = &remote->sends[remote->sends_first];
 
+    if (send->count > 0) {
+        sent_range_trim(&remote->sent, send);
+        if (send->count == 0) {
+            send_run(remote, send, NULL, 0, 0);
+        }
+        if (remote->sends_count == 0) {
+            return false;
+        }
+    }
     while (send->count > 0) {
         uint32_t position;
         AUTO(run_unref)
@@ -293,6 +303,7 @@ void replica_forget_told(struct replica *replica, uint64_t id)
 
     if (remote != NULL) {
         remote->told_commit = 0;
+        remote->sent = (struct sent_range){0};
         remote->image.is_waiting = false;
         remote->image.is_active = false;
     }

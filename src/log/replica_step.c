@@ -11,10 +11,17 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "log/health/replica_health.h"
 #include "log/replica_change.h"
 #include "log/replica_image.h"
 #include "log/replica_propose.h"
 #include "log/replica_read.h"
+
+/* A message that must not leave before the vote it speaks of is on disk. */
+struct held {
+    struct list link;
+    struct consensus_message message;
+};
 
 /* -- Writing ----------------------------------------------------------------------------------- */
 
@@ -142,6 +149,9 @@ void replica_write_free(struct replica *replica)
     while (!list_is_empty(&replica->writes)) {
         free_op(LIST_ITEM(replica->writes.next, struct write_op, link));
     }
+    while (!list_is_empty(&replica->held)) {
+        free(LIST_ITEM(list_pop_front(&replica->held), struct held, link));
+    }
 }
 
 static struct write_op *create_op(struct replica *replica)
@@ -205,6 +215,19 @@ static void write_entries(struct replica *replica, struct run *run)
 
 /* -- Carrying out ------------------------------------------------------------------------------ */
 
+/* Only the newest message of each type is kept, or they would pile up while the disk hangs. */
+static void drop_superseded(struct replica *replica, const struct consensus_message *message)
+{
+    for (struct list *at = replica->held.next; at != &replica->held; at = at->next) {
+        struct held *held = LIST_ITEM(at, struct held, link);
+        if (held->message.type == message->type && held->message.to == message->to) {
+            list_remove(at);
+            free(held);
+            return;
+        }
+    }
+}
+
 static void send_messages(struct replica *replica)
 {
     struct consensus_message message;
@@ -218,6 +241,7 @@ static void send_messages(struct replica *replica)
         if (held == NULL) {
             continue; /* As lost on the network: it will be sent again. */
         }
+        drop_superseded(replica, &message);
         held->message = message;
         list_push_back(&replica->held, &held->link);
     }
@@ -256,6 +280,7 @@ static void note_state(struct replica *replica, bool has_entries)
         return;
     }
     if (before == REPLICA_LEADER && replica->role != REPLICA_LEADER) {
+        replica_health_resign(replica);
         replica_propose_depose(replica);
         replica_change_advance(replica);
     }

@@ -4,9 +4,10 @@
 #include "base/pack.h"
 
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
- * FIELDS_AUDIT. */
+ * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR. */
 enum {
-    FIELDS = 30,
+    FIELDS = 33,
+    FIELDS_REPAIR = 30,
     FIELDS_AUDIT = 29,
     REPAIR_FIELDS = 5,
     FIELDS_QUOTA = 27,
@@ -125,6 +126,12 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     write_backup(&writer, &record->backup);
     write_audit(&writer, &record->audit);
     write_repair(&writer, record);
+    pack_write_uint(&writer, status->health);
+    pack_write_uint(&writer, status->election_ms);
+    pack_write_array(&writer, status->members_count);
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        pack_write_uint(&writer, status->members[i].health);
+    }
     return pack_writer_result(&writer);
 }
 
@@ -210,6 +217,16 @@ static void read_repair(struct pack_reader *reader, struct status_record *record
     }
 }
 
+static void read_health(struct pack_reader *reader, struct replica_status *status)
+{
+    status->health = (enum member_health)pack_read_uint(reader, MEMBER_STALLING);
+    status->election_ms = (uint32_t)pack_read_uint(reader, UINT32_MAX);
+    pack_read_array_of(reader, status->members_count);
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        status->members[i].health = (enum member_health)pack_read_uint(reader, MEMBER_STALLING);
+    }
+}
+
 enum err status_pack_decode(struct bytes packed, struct status_record *out_record)
 {
     struct pack_reader reader;
@@ -261,9 +278,13 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
         known = FIELDS_AUDIT;
         read_audit(&reader, &record.audit);
     }
+    if (count >= FIELDS_REPAIR) {
+        known = FIELDS_REPAIR;
+        read_repair(&reader, &record);
+    }
     if (count >= FIELDS) {
         known = FIELDS;
-        read_repair(&reader, &record);
+        read_health(&reader, status);
     }
     for (uint32_t i = known; i < count; i++) {
         pack_read_skip(&reader);

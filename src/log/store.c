@@ -487,6 +487,17 @@ enum err store_write_now(struct store *store, struct run *run, uint64_t term, ui
 void store_set_repair_state(struct store *store, const struct repair_state *state)
 {
     store->watermark.repair = *state;
+    store_probe(store);
+}
+
+bool store_is_flushing(const struct store *store, uint64_t *out_flush_id)
+{
+    *out_flush_id = store->flush.begun_ns;
+    return store->flush.is_under_way || (!list_is_empty(&store->queue) && !store->is_installing);
+}
+
+void store_probe(struct store *store)
+{
     store->is_watermark_due = !store->is_failed;
     store_pump(store);
 }

@@ -114,6 +114,12 @@ uint64_t store_spare(const struct store *store);
  * have room. */
 bool store_is_full(const struct store *store);
 
+/* Whether writes are waiting for the disk. The ID changes with each group commit. */
+bool store_is_flushing(const struct store *store, uint64_t *out_flush_id);
+
+/* Flush the watermark, as a group commit without entries. */
+void store_probe(struct store *store);
+
 /* Largest size of packed entries that one run may have; a larger one is answered ERR_TOO_BIG. */
 uint64_t store_run_max(const struct store *store);
 

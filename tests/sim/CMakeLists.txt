@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Deterministic simulation: several servers run production code in virtual time, from one seed.
-file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c
+    ${CMAKE_CURRENT_SOURCE_DIR}/liveness/*.c)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|sim_run)\\.c$")
 add_library(sim STATIC ${sim_sources})
 target_link_libraries(sim PUBLIC test_support log state security base)
@@ -31,7 +32,11 @@ if(NOT RECKON_FUZZ)
         endforeach()
         add_test(NAME sim/twice-${servers}
             COMMAND sim_run --servers ${servers} --seed 901 --count 5 --twice)
+        math(EXPR count "${RECKON_SEEDS} + 5") # At least one seed for each scenario.
+        add_test(NAME sim/liveness-${servers}
+            COMMAND sim_run --liveness --servers ${servers} --clients 2 --count ${count})
         set_tests_properties(sim/seeds-${servers}-1 sim/seeds-${servers}-51 sim/twice-${servers}
+            sim/liveness-${servers}
             PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
     endforeach()
 endif()

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/trace.h"
+#include "sim/liveness/sim_liveness.h"
 #include "sim/sim_nemesis.h"
 
 #define SLICE_MS 20      /* Between two looks at the oracle. */
@@ -15,7 +16,7 @@
 #define RECOVER_MS 10000 /* ... and to serve again after everything was mended. */
 #define HISTORY_MS 20000 /* To have all of the log everywhere. */
 #define SCARES 10        /* Elections that are begun while nobody writes, */
-#define SCARE_MS 500     /* and how long each may take until the network is mended. */
+#define SCARE_MS 1000    /* and how long each may take until the network is mended. */
 #define CLIENTS_DEFAULT 6
 #define CHAOS_DEFAULT_MS 12000
 #define KEY_OPERATIONS 40 /* Requests of one key before the clients move on. */
@@ -229,6 +230,10 @@ static void work(struct sim_cluster *cluster)
     for (uint32_t i = 0; i < cluster->options.clients; i++) {
         cluster->clients[i] = sim_client_create(&cluster->crowd, i, false);
     }
+    if (cluster->options.checks_liveness) {
+        sim_liveness_run(cluster);
+        return;
+    }
     sim_nemesis_set_loose(cluster->nemesis, true);
     run_for(cluster, cluster->options.chaos_ms);
     sim_nemesis_set_loose(cluster->nemesis, false);
@@ -238,7 +243,8 @@ static void work(struct sim_cluster *cluster)
  * much of what would otherwise keep a server apart for ever. */
 static void idle(struct sim_cluster *cluster)
 {
-    for (int i = 0; i < SCARES && cluster->options.faults != 0; i++) {
+    for (int i = 0; i < SCARES && cluster->options.faults != 0 && !cluster->options.checks_liveness;
+         i++) {
         sim_nemesis_scare(cluster->nemesis);
         run_for(cluster, SCARE_MS);
         sim_nemesis_heal(cluster->nemesis);
@@ -507,11 +513,15 @@ static void cluster_init(struct sim_cluster *cluster, const struct sim_options *
         .key_operations = KEY_OPERATIONS};
     /* Some clusters make images all the time, some keep no history for long. */
     cluster->server_options = (struct sim_server_options){
-        .journal_size = 1u << 20,
+        .journal_size = options->checks_liveness ? 16u << 20 : 1u << 20,
         .retention_ms = sim_cluster_chance(cluster, 4) == 0 ? 3000 : 86400000,
         .image_entries = 32u << sim_cluster_chance(cluster, 5),
         .trail_entries = 16u << sim_cluster_chance(cluster, 5),
     };
+    if (options->checks_liveness) {
+        cluster->server_options.retention_ms = 86400000;
+        cluster->server_options.image_entries = cluster->server_options.trail_entries = 0;
+    }
     cluster->probe = sim_client_create(&cluster->crowd, SIM_CLIENTS_MAX, true);
     cluster->nemesis = sim_nemesis_create(cluster);
 }

@@ -32,11 +32,12 @@ enum sim_fault {
 
 struct sim_options {
     uint64_t seed;
-    uint32_t servers;  /* 1 to SIM_SERVERS_MAX - 2. */
-    uint32_t clients;  /* 0: 6. */
-    uint32_t chaos_ms; /* How long things fail, on virtual time; 0: 12 s. */
-    unsigned faults;   /* Of enum sim_fault. */
-    bool is_verbose;   /* Tell on standard error what happens. */
+    uint32_t servers;     /* 1 to SIM_SERVERS_MAX - 2. */
+    uint32_t clients;     /* 0: 6. */
+    uint32_t chaos_ms;    /* How long things fail, on virtual time; 0: 12 s. */
+    unsigned faults;      /* Of enum sim_fault. */
+    bool checks_liveness; /* Instead of those faults: liveness/sim_liveness.h. */
+    bool is_verbose;      /* Tell on standard error what happens. */
 };
 
 struct sim_result {

@@ -10,7 +10,7 @@
 #define CLOCK_MS 3600000 /* How far a clock goes wrong. */
 #define TICK_MS 20
 #define MENDS_MAX 256
-#define SCARE_MIN_MS 150 /* As long as a follower waits at least before it stands for election. */
+#define SCARE_MIN_MS 450 /* As long as a follower waits at least before it stands for election. */
 #define ACTION_MS 280    /* Mean time between two actions. */
 #define CHANGE_AGAIN_MS 200
 #define CHANGE_MS 2500 /* Given to one try of a membership change. */

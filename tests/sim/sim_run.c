@@ -38,6 +38,7 @@ static const char usage[] =
     "  --chaos MS      how long things fail, on virtual time (default 12000)\n"
     "  --faults LIST   which, of all,crash,network,disk,clock,pause,members,storage,none\n"
     "                  (default all)\n"
+    "  --liveness      instead, one gray failure persists, and writes must go on (3+ servers)\n"
     "  --twice         run each seed twice and compare the hashes\n"
     "  --verbose       tell what happens\n"
     "  --help          this\n";
@@ -87,7 +88,8 @@ static bool read_arguments(int argc, char **argv, struct arguments *out)
         {"count", required_argument, NULL, 'n'}, {"servers", required_argument, NULL, 'S'},
         {"clients", required_argument, NULL, 'c'}, {"chaos", required_argument, NULL, 'm'},
         {"faults", required_argument, NULL, 'f'}, {"twice", no_argument, NULL, 't'},
-        {"verbose", no_argument, NULL, 'v'}, {"help", no_argument, NULL, 'h'}, {0}};
+        {"liveness", no_argument, NULL, 'l'}, {"verbose", no_argument, NULL, 'v'},
+        {"help", no_argument, NULL, 'h'}, {0}};
     uint64_t servers = 3, clients = 0, chaos_ms = 0;
     bool is_right = true;
     int option;
@@ -116,6 +118,9 @@ static bool read_arguments(int argc, char **argv, struct arguments *out)
         case 't':
             out->is_twice = true;
             break;
+        case 'l':
+            out->options.checks_liveness = true;
+            break;
         case 'v':
             out->options.is_verbose = true;
             break;
@@ -129,7 +134,7 @@ static bool read_arguments(int argc, char **argv, struct arguments *out)
     out->options.servers = (uint32_t)servers;
     out->options.clients = (uint32_t)clients;
     out->options.chaos_ms = (uint32_t)chaos_ms;
-    return is_right && optind == argc;
+    return is_right && optind == argc && (servers >= 3 || !out->options.checks_liveness);
 }
 
 static void print_replay(const char *program, const struct arguments *arguments)
@@ -155,7 +160,7 @@ static void print_replay(const char *program, const struct arguments *arguments)
         }
         printf("%s", options->faults == 0 ? "none" : "");
     }
-    printf("\n");
+    printf("%s\n", options->checks_liveness ? " --liveness" : "");
 }
 
 /* Run in a process of its own, so that a failed check is a result like any other. */

@@ -192,7 +192,7 @@ static void on_guest_ready(void *data, struct link *connection, const struct lin
     struct sim_server *server = guest->server;
 
     guest_forget(guest);
-    if (hello->purpose == LINK_MESSAGES || hello->purpose == LINK_IMAGES) {
+    if (link_is_between_servers(hello->purpose)) {
         peers_adopt(server->peers, connection);
     } else {
         link_destroy(&connection, false);

@@ -43,9 +43,9 @@ static void wrong_flags_are_named_and_nothing_begins(void **cmocka_state)
         reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--listen", "nowhere", NULL),
         EXIT_CODE_USAGE);
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--heartbeat-ms",
-                         "100", NULL),
+                         "300", NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "(100) must be at most half of --election-ms (150)"));
+    assert_non_null(strstr(rig.err, "(300) must be at most half of --election-ms (500)"));
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[2].data, "--listen",
                          "0.0.0.0:0", NULL),
         EXIT_CODE_FAILED);

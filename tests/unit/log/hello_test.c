@@ -116,7 +116,7 @@ static void wrong_bytes_are_malformed(void **cmocka_state)
     static const struct {
         size_t at;
         uint8_t byte;
-    } cases[] = {{4, 0}, {4, 5}, {4, 255}, {5, 1}, {32, 0}, {33, '\n'}, {34, 0x7f}, {35, 0xc3}};
+    } cases[] = {{4, 0}, {4, 6}, {4, 255}, {5, 1}, {32, 0}, {33, '\n'}, {34, 0x7f}, {35, 0xc3}};
     struct link_hello out;
     struct error error;
 

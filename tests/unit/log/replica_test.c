@@ -292,7 +292,7 @@ static void nobody_gets_a_vote_while_the_leader_is_heard(void **cmocka_state)
     assert_false(puppet_ask_vote(stage->third, 1, 3, 9, 2, true, false, NULL));
     assert_false(puppet_ask_vote(stage->third, 1, 3, 9, 2, false, false, NULL));
     assert_int_equal(rig_status(stage->server).term, 2);
-    rig_run_ms(&stage->rig, 151); /* The shortest election timeout. */
+    rig_run_ms(&stage->rig, REPLICA_ELECTION_MS + 1); /* The shortest election timeout. */
     assert_true(puppet_ask_vote(stage->third, 1, 3, 9, 2, true, false, NULL));
 }
 
@@ -493,7 +493,7 @@ static void a_leader_that_is_not_answered_steps_down(void **cmocka_state)
     stage->third->is_acking = false;
     stage->second->is_voting = false;
     stage->third->is_voting = false;
-    rig_run_ms(&stage->rig, 500);
+    rig_run_ms(&stage->rig, 2 * REPLICA_ELECTION_MS);
     assert_int_not_equal(rig_status(stage->server).role, REPLICA_LEADER);
 }
 

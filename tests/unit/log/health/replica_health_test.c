@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "log/health/replica_health.h"
+
+#include "sim/replica_rig.h"
+#include "unit/unit.h"
+
+enum { SERVERS = 3 };
+
+static struct replica_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    replica_rig_init(&rig, SERVERS, 0);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    replica_rig_deinit(&rig);
+    return 0;
+}
+
+static struct rig_server *start(void)
+{
+    rig_start_all(&rig, SERVERS);
+    rig_run_ms(&rig, 5000);
+    return rig_leader(&rig);
+}
+
+static struct rig_server *after(const struct rig_server *server)
+{
+    return &rig.servers[server->id % SERVERS];
+}
+
+static struct rig_server *leader_of(const struct rig_server *server)
+{
+    uint64_t id = rig_status(server).leader_id;
+
+    assert_int_not_equal(id, 0);
+    return &rig.servers[id - 1];
+}
+
+static enum err transfer(struct rig_server *from, const struct rig_server *to)
+{
+    struct rig_change change = {0};
+
+    assert_int_equal(rig_change(from, &change, REPLICA_TRANSFER, to->id, NULL), ERR_OK);
+    rig_wait_change(&rig, &change);
+    return change.error.code;
+}
+
+static void set_flush_ms(struct rig_server *server, uint32_t ms)
+{
+    env_sim_host_set_disk(server->host,
+        &(struct env_sim_disk_options){.latency_min_us = ms * 1000, .latency_max_us = ms * 1000});
+}
+
+TEST_WITH(a_server_leads_again_only_after_its_disk_has_recovered, setup, teardown)
+{
+    struct rig_server *sick = start(), *leader;
+
+    env_sim_host_hang_disk(sick->host, true);
+    rig_commit(sick, 1);
+    rig_run_ms(&rig, 60000);
+    leader = leader_of(after(sick));
+    assert_ptr_not_equal(leader, sick);
+    assert_int_equal(rig_status(leader).members[sick->id - 1].health, MEMBER_DISK_SLOW);
+    assert_int_not_equal(transfer(leader, sick), ERR_OK);
+
+    env_sim_host_hang_disk(sick->host, false);
+    rig_run_ms(&rig, 10000);
+    assert_int_equal(rig_status(leader).members[sick->id - 1].health, MEMBER_HEALTHY);
+    assert_int_equal(transfer(leader, sick), ERR_OK);
+    assert_int_equal(rig_count(sick, 1), 1);
+}
+
+TEST_WITH(a_slow_server_leaves_the_election_to_a_healthy_one, setup, teardown)
+{
+    struct rig_server *leader = start();
+    struct rig_server *sick = &rig.servers[leader->id == 1]; /* It would stand first. */
+
+    set_flush_ms(sick, 800);
+    rig_commit(leader, 1);
+    rig_run_ms(&rig, 5000);
+    uint64_t term = rig_status(leader).term;
+    rig_crash(leader, ENV_SIM_KILLED);
+    rig_run_ms(&rig, 5000);
+    assert_ptr_not_equal(leader_of(sick), sick);
+    assert_int_equal(rig_status(sick).term, term + 1);
+}
+
+TEST_WITH(a_slow_server_with_the_only_complete_log_is_elected, setup, teardown)
+{
+    struct rig_server *leader = start(), *sick = after(leader), *other = after(sick);
+
+    set_flush_ms(sick, 800);
+    rig_commit(leader, 1);
+    rig_run_ms(&rig, 3000);
+    env_sim_set_cut(rig.sim, leader->host, other->host, true);
+    rig_commit(leader, 2);
+    rig_crash(leader, ENV_SIM_POWER_LOST);
+    rig_commit(other, 3);
+    rig_run_ms(&rig, 3000);
+    assert_int_equal(rig_length(other), 3);
+}
+
+TEST_WITH(a_transfer_succeeds_while_the_successor_is_still_flushing, setup, teardown)
+{
+    struct rig_server *leader = start();
+    static struct rig_proposal proposals[2];
+
+    set_flush_ms(after(leader), 20);
+    for (uint64_t i = 0; i < 2; i++) {
+        assert_int_equal(rig_propose(leader, &proposals[i], i), ERR_OK);
+        rig_run_ms(&rig, 10);
+    }
+    assert_int_equal(transfer(leader, after(leader)), ERR_OK);
+}
+
+TEST_WITH(a_large_entry_crosses_a_long_link_once, setup, teardown)
+{
+    struct rig_server *leader = start();
+    struct peers_stat before, stat;
+
+    env_sim_set_link(rig.sim, leader->host, after(leader)->host,
+        &(struct env_sim_link){
+            .latency_min_us = 150000, .latency_max_us = 150000, .bytes_per_ms = 100});
+    peers_stat(leader->peers, &before);
+    rig_commit_many(leader, 1, 1, 50000);
+    rig_run_ms(&rig, 2000);
+    peers_stat(leader->peers, &stat);
+    assert_int_equal(rig_length(after(leader)), 1);
+    assert_true(stat.bytes_sent - before.bytes_sent < 130000);
+}
+
+TEST_WITH(an_explicit_timeout_is_not_adapted, setup, teardown)
+{
+    rig.servers[0].options.election_ms = 700;
+    env_sim_set_link(rig.sim, NULL, NULL,
+        &(struct env_sim_link){.latency_min_us = 150000, .latency_max_us = 150000});
+    rig_commit(start(), 1);
+    assert_int_equal(rig_status(&rig.servers[0]).election_ms, 700);
+    assert_true(rig_status(&rig.servers[1]).election_ms > 1000);
+}
