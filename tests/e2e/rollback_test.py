@@ -176,7 +176,7 @@ def half_a_replacement_says_how_to_go_on(shop):
     os.chmod(failing, 0o755)
     shop.use(failing)
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace", code=1,
-                expect="not recreated.*reckon undelete TYPE/NAME --to " + then)
+                expect="not recreated.*reckon undelete configmaps/settings -n shop --to " + then)
     shop.use(kubectl)
     shop.plugin("undelete", "cm/settings", "-n", "shop", "--to", then, expect="Done")
     shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")

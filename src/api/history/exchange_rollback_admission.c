@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What follows when an admission webhook or policy refuses a step of a rollback. */
+/* What follows when validation or admission refuses a step of a rollback. */
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/errors/exchange_errors.h"
@@ -78,19 +78,36 @@ bool exchange_rollback_repairs_rule(
     return false;
 }
 
+static struct bytes with_advice(
+    struct exchange *exchange, const struct rollback_step *step, struct bytes message)
+{
+    const struct writing *writing = &exchange->past.back.rollback->writing;
+
+    if (!writing->is_denied && writing->failure.code == 404) {
+        return text_format(
+            &exchange->arena, "%.*s: undelete the namespace first", TEXT_OF(message));
+    }
+    return text_format(&exchange->arena, "%.*s; %sleave out %s/%.*s by naming the other objects",
+        TEXT_OF(message),
+        writing->is_denied ? "to get past this rule, see reckon admission suspend, or " : "",
+        step->kind->singular, TEXT_OF(step->key.name));
+}
+
 void exchange_rollback_fail_step(
     struct exchange *exchange, const struct rollback_step *step, enum err err)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct writing *writing = &rollback->writing;
-    struct failure *failure = &writing->failure;
+    const bool has_choice = !rollback->options.is_exact && rollback->changes.type == DOC_NULL;
 
-    if (err == ERR_FORBIDDEN && writing->is_denied && !rollback->options.is_exact) {
-        failure->message = text_format(&exchange->arena,
-            "%.*s; to get past this rule, see reckon admission suspend, or leave out %s/%.*s by "
-            "naming the other objects",
-            TEXT_OF(failure->message), step->kind->singular, TEXT_OF(step->key.name));
-        failure->has_details = false; /* kubectl would print the causes instead of the message. */
+    if (has_choice && err == ERR_FORBIDDEN) {
+        writing->failure.message = with_advice(exchange, step, writing->failure.message);
+        /* kubectl would print a policy's causes instead of the message. */
+        writing->failure.has_details &= !writing->is_denied;
+    } else if (has_choice && err == ERR_INVALID && writing->issues.count > 0) {
+        struct issue *last = &writing->issues.items[writing->issues.count - 1];
+
+        last->message = with_advice(exchange, step, last->message);
     }
     exchange_fail_writing(exchange, writing, err, step->key.name);
 }

@@ -165,13 +165,18 @@ static enum err write_any(
 static enum err write_or_postpone(
     struct exchange *exchange, struct writing *writing, struct rollback_step *step)
 {
-    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct admission_mutation *mutation = exchange->admission.last_mutation;
     const struct doc desired = exchange->doc.type == DOC_OBJECT
                                    ? tree_shallow(&writing->tree, &exchange->doc)
                                    : exchange->doc;
     const uint32_t count = writing->count;
     enum err err = write_any(exchange, writing, step);
 
+    if (err == ERR_OK && desired.type == DOC_OBJECT && rollback->changes.type == DOC_NULL &&
+        (step->kind->builtin == KIND_POD || exchange->admission.last_mutation != mutation)) {
+        return rollback_report_mutation(&rollback->plan, step, &desired, &exchange->doc);
+    }
     if (err != ERR_FORBIDDEN || !writing->is_denied || rollback->overflow == OVERFLOW_REFUSE ||
         rollback->part.has_step != NULL || view_is_mirror(rollback->now) ||
         !exchange_rollback_repairs_rule(exchange, step)) {

@@ -158,6 +158,11 @@ MUST_USE enum err rollback_plan(struct rollback *rollback, const struct rollback
 MUST_USE enum err rollback_plan_describe(struct rollback *rollback,
     const struct rollback_source *source, const struct rollback_scope *scope);
 
+/* Add a ROLLBACK_KEEPS line if admission has made `written` differ from `desired`. ERR_NO_MEMORY.
+ */
+MUST_USE enum err rollback_report_mutation(struct rollback *rollback,
+    const struct rollback_step *step, const struct doc *desired, const struct doc *written);
+
 /* Remove the ROLLBACK_KEEPS lines of new objects that controllers go on to delete. */
 void rollback_drop_deleted_keeps(
     struct rollback *rollback, const struct view *then, const struct view *settled);

@@ -2,6 +2,7 @@
 #include "history/rollback/rollback_history.h"
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/replay/log_filter.h"
 #include "history/replay/past.h"
@@ -102,11 +103,26 @@ static bool is_live(const struct object *object)
     return object != NULL && !object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
+/* A later object of the same name has other volumes and keys, and may have been another tenant's.
+ * Only addresses and PersistentVolumes go by name. */
+static bool is_version_of(const struct object *then, const struct object *object)
+{
+    const struct object_key key = lookup_key(then);
+
+    return memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) == 0 ||
+           (key.group.size == 0 &&
+               (text_is(key.resource, "services") || text_is(key.resource, "persistentvolumes")));
+}
+
 void rollback_history_add_change(
     struct rollback_history *history, const struct object *before, const struct object *after)
 {
-    if (is_live(before) && !is_live(after) &&
-        object_map_get(&history->versions.pending, object_key_encoded(before)) != NULL) {
+    const struct object *then =
+        is_live(before) && !is_live(after)
+            ? object_map_get(&history->versions.pending, object_key_encoded(before))
+            : NULL;
+
+    if (then != NULL && is_version_of(then, before)) {
         put(&history->last, before);
     }
 }

@@ -45,7 +45,7 @@ void rollback_history_deinit(struct rollback_history *history);
 struct rollback_authors rollback_history_authors(
     struct rollback_history *history, const struct object *object);
 
-/* The last object with the key of `then`, from just before its deletion began; NULL if unknown. */
+/* The last version of `then`, from just before its deletion began; NULL if unknown. */
 const struct object *rollback_history_last(
     struct rollback_history *history, const struct object *then);
 

@@ -49,7 +49,8 @@ static struct doc edited_fields(struct tree *tree, const struct rollback_subject
 
 static bool is_handwritten(const struct rollback_subject *subject, const struct doc *object)
 {
-    return subject->key.namespace.size > 0 && !text_is(subject->key.namespace, "kube-node-lease") &&
+    return subject->kind->builtin != KIND_NODE &&
+           !text_is(subject->key.namespace, "kube-node-lease") &&
            !HAS(object, Object.metadata.ownerReferences) && authorship_is_edited(object) &&
            rollback_managers_operator(object).size == 0;
 }
@@ -130,6 +131,13 @@ static void find_remaining(struct rollback_planner *planner, const struct rollba
         HAS(subject->now != NULL ? &subject->is : &subject->was, Object.metadata.managedFields);
     const bool needs_author = !is_tracked || (planner->reason.size > 0 && !subject->is_named);
 
+    if (subject->kind->builtin == KIND_NODE &&
+        subject->now != NULL) { /* Without condition taints. */
+        struct doc node = target;
+
+        rollback_node_restore(tree, subject, &node);
+        doc_path_set(tree, &target, "spec taints", GET(&node, Node.spec.taints));
+    }
     ignore_template(planner, subject, &planned, &target);
     if (subject->after != NULL) {
         struct doc after = rollback_open(planner, subject->kind, subject->after);
@@ -235,6 +243,26 @@ enum err rollback_keeps_find(struct rollback_planner *planner,
         return planner->tree->err;
     }
     return rollback_add_consequence(planner->rollback, &kept);
+}
+
+enum err rollback_report_mutation(struct rollback *rollback, const struct rollback_step *step,
+    const struct doc *desired, const struct doc *written)
+{
+    struct tree *tree = &rollback->tree;
+    const struct doc before = compared_fields(tree, step->kind, desired);
+    const struct doc after = compared_fields(tree, step->kind, written);
+    struct rollback_consequence kept = {
+        .effect = ROLLBACK_KEEPS, .kind = step->kind, .key = step->key};
+    struct diff diff = {0};
+
+    if (!doc_is_equal(&before, &after)) {
+        diff_find(tree, step->kind, &before, &after, 0, &diff);
+    }
+    if (diff.count == 0) {
+        return tree->err;
+    }
+    kept.why = describe_fields(tree, &diff, bytes_of_string("admission changes it"));
+    return rollback_add_consequence(rollback, &kept);
 }
 
 void rollback_drop_deleted_keeps(

@@ -26,6 +26,8 @@ def a_recreated_object_gets_its_last_status(cluster):
     cluster.edit(path("Database", "a"), lambda one: one["spec"].update(color="red"))
     cluster.edit(path("Database", "a/status"), lambda one: one.update(status={"size": 2}))
     cluster.call("DELETE", path("Database", "a"))
+    cluster.call("POST", path("Database"), resource("Database", "a"))  # Another database.
+    cluster.call("DELETE", path("Database", "a"))
     roll_back(cluster, target, "ns/default")
     found = cluster.call("GET", path("Database", "a"))
     expect((found["spec"], found["status"]) == ({"color": "blue"}, {"size": 2}), found)
@@ -101,7 +103,8 @@ def a_period_is_reverted_in_a_namespace_by_list_keys(cluster):
     before, after = put(debug=False, tls=True, trace=False), put(debug=True, tls=True, trace=True)
     put(tls=True, trace=True, log=True)
     text = roll_back(cluster, before, "ns/default", "--until", str(after))
-    found = {one["id"]: one["on"] for one in cluster.call("GET", path("Flag", "a"))["spec"]["items"]}
+    spec = cluster.call("GET", path("Flag", "a"))["spec"]
+    found = {one["id"]: one["on"] for one in spec["items"]}
     expect(found == {"tls": True, "trace": False, "log": True}, found)
     expect("keep" in text and "spec.items[debug]" in text, text)
 

@@ -363,7 +363,7 @@ static void check_survivor(struct check *check, const struct object *object)
 
     if (text_is(key.resource, "pods")) {
         check_pod(check, object);
-    } else if ((!is_same(object, after) || is_terminating(after) != is_terminating(object)) &&
+    } else if ((!is_same(object, after) || (is_terminating(after) && !is_terminating(object))) &&
                !schema_list_has(derived, key.resource) && !text_is(key.name, "kube-root-ca.crt") &&
                !is_listed_as_deleted(check, key) && !has_expired(check, object)) {
         report(check, key, "is deleted but not listed");

@@ -168,6 +168,31 @@ TEST_WITH(a_sidecar_is_not_injected_twice, rollback_rig_setup, rollback_rig_tear
     rollback_rig_delete("pods/p");
     rollback_rig_settle();
     rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("admission changes it (spec.containers[proxy].image"));
     assert_string_equal(rollback_rig_field("pods/p", "spec.containers.1.image"), "new");
     assert_string_equal(rollback_rig_field("pods/p", "spec.containers.2.name"), "");
+}
+
+TEST_WITH(an_object_needs_its_namespace_first, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+    rollback_rig_ask("\"objects\":[{\"type\":\"cm\",\"namespace\":\"shop\",\"name\":\"a\"}]", 404);
+    assert_true(rollback_rig_says("undelete the namespace first"));
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("configmaps/a", "metadata.name"), "a");
+}
+
+TEST_WITH(
+    what_built_in_admission_adds_to_a_pod_is_listed, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
+    rollback_rig_mark();
+    rollback_rig_patch("serviceaccounts/default", "{\"imagePullSecrets\":[{\"name\":\"a\"}]}");
+    rollback_rig_delete("pods/p");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("admission changes it (spec.imagePullSecrets)"));
 }

@@ -76,3 +76,18 @@ TEST(an_ownership_cycle_terminates)
 
     assert_int_equal(requests.elements[0].count, 2);
 }
+
+#define DEFAULT_ROLE(name, manager)                                                                \
+    OBJECT("rbac.authorization.k8s.io/v1", "ClusterRole", name,                                    \
+        ", labels: {kubernetes.io/bootstrapping: rbac-defaults}, managedFields: "                  \
+        "[{manager: " manager "}]",                                                                \
+        "")
+
+TEST(a_default_role_is_left_out_only_if_no_user_wrote_it)
+{
+    struct doc requests = requests_of(
+        yaml_doc("[" DEFAULT_ROLE("view", "kube-apiserver") DEFAULT_ROLE("edit", "kubectl") "]"),
+        "");
+
+    yaml_doc_assert(&requests, "[[edit]]");
+}
