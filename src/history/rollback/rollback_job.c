@@ -7,6 +7,7 @@
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 
 /* The condition Complete or Failed; NULL while the Job has not finished. */
@@ -66,6 +67,9 @@ bool rollback_job_undelete(struct rollback_planner *planner, const struct rollba
         step->why = bytes_of_string(source->is_fork ? "" : "it had not finished and starts over");
     } else if (is_expired(&step->wanted, source->now_text)) {
         step->why = bytes_of_string("stays deleted: it has finished and its TTL has expired");
+        return false;
+    } else if (view_is_mirror(source->now)) { /* Its source would drop the status. */
+        step->why = bytes_of_string("it had finished, and would run again if it were recreated");
         return false;
     }
     return true;

@@ -165,9 +165,7 @@ static const char *find_omission(const struct rollback_step *step)
         GET_COUNT(&step->wanted, Object.metadata.ownerReferences) > 0) {
         return "its recreated owner starts a new rollout history";
     }
-    return step->keeps_status && rollback_is_finished(step->kind, &step->wanted)
-               ? "it had finished, and would run again if it were recreated"
-               : NULL;
+    return NULL;
 }
 
 /* Build the step's JSON patch. It leaves ownerReferences unchanged; drop_owners() explains why. */

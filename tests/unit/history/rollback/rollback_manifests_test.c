@@ -35,20 +35,19 @@ TEST(manifests_have_nothing_that_the_source_would_refuse_or_lose)
         "parallelism: 2\n");
 }
 
-TEST(requests_write_no_digests_and_rerun_no_jobs)
+TEST(requests_write_no_digests_and_no_rollout_history)
 {
     struct rollback_step secret =
         step_of(ROLLBACK_UNDELETE, KIND_SECRET, "data: {a: " MIRROR_OMITTED "0000}");
-    struct rollback_step job = step_of(
-        ROLLBACK_UNDELETE, KIND_JOB, "status: {conditions: [{type: Complete, status: 'True'}]}");
+    struct rollback_step set =
+        step_of(ROLLBACK_UNDELETE, KIND_REPLICA_SET, "metadata: {ownerReferences: [{uid: o}]}");
     struct doc request;
     struct tree tree;
 
     tree_init(&tree, yaml_doc_arena());
     request = rollback_manifests_request(&tree, &secret);
     yaml_doc_assert(&request, "obstacle: the mirror did not record its values");
-    job.keeps_status = true;
-    request = rollback_manifests_request(&tree, &job);
+    request = rollback_manifests_request(&tree, &set);
     assert_true(tree_is_true(&request, "skip"));
 }
 
