@@ -24,6 +24,12 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Servers that are down or not scraped: {{ $value }}. See reckon member list."
+  - alert: ReckonServerUnhealthy
+    expr: max by (cluster, member, cause) (reckon_log_member_unhealthy) == 1
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "Server {{ $labels.member }} cannot keep up: {{ $labels.cause }}."
   - alert: ReckonServerBehind
     expr: max by (cluster, member) (reckon_log_member_lag_entries) > 1000
     for: 10m

@@ -56,7 +56,12 @@ static void print_verdict(const struct status_record *record)
 {
     const struct replica_status *status = &record->replica;
     const char *problem = find_problem(record);
+    char text[ERROR_TEXT_MAX];
 
+    if (problem == NULL && status->health != MEMBER_HEALTHY) {
+        snprintf(text, sizeof text, "cannot keep up: %s", member_health_cause(status->health));
+        problem = text;
+    }
     printf("%s: server %" PRIu64 " %s. For the other servers, run: reckon member list\n\n",
         problem == NULL ? "Healthy" : "Unhealthy", status->id,
         problem != NULL                   ? problem
@@ -84,7 +89,8 @@ static void print_status(const struct status_record *record, const char *fork, b
         {"isFull", record->is_full}, {"stateBytes", status->state.size},
         {"stateQuotaBytes", status->state.quota},
         {"isOverQuota", machine_is_over_quota(&status->state)}, {"auditIndex", record->audit.index},
-        {"auditLagSeconds", record->audit.lag_ms / 1000}, {"witnessIndex", record->witness.index}};
+        {"auditLagSeconds", record->audit.lag_ms / 1000}, {"witnessIndex", record->witness.index},
+        {"electionTimeoutMs", status->election_ms}};
 
     if (is_json) {
         printf("{\"role\":\"%s\"", status_pack_role(status->role));
@@ -105,6 +111,8 @@ static void print_status(const struct status_record *record, const char *fork, b
         printf(
             is_json ? ",\"%s\":%" PRIu64 : "%-18s%" PRIu64 "\n", figures[i].name, figures[i].value);
     }
+    printf(is_json ? ",\"health\":\"%s\"" : "health            %s\n",
+        member_health_name(status->health));
     printf(is_json ? ",\"audit\":\"%s\"" : "audit             %s\n",
         audit_status_name(&record->audit));
     printf(is_json ? ",\"witness\":\"%s\"" : "witness           %s\n",
@@ -172,6 +180,18 @@ static void warn_of_space(const struct status_record *record)
     }
 }
 
+static void warn_of_health(const struct replica_status *status)
+{
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+
+        if (member->is_connected && member->health != MEMBER_HEALTHY) {
+            fprintf(stderr, "reckon status: server %" PRIu64 " cannot keep up: %s\n", member->id,
+                member_health_cause(member->health));
+        }
+    }
+}
+
 static void warn_of_ends(struct console *console)
 {
     const struct pki_identity *server = client_server_identity(console->client);
@@ -218,6 +238,7 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
         print_status(&record, fork, arguments->json);
         warn_of_backup(&record.backup);
         warn_of_space(&record);
+        warn_of_health(&record.replica);
         warn_of_ends(&console);
         warn_of_audit(&record.audit);
         warn_of_witness(&record.witness);

@@ -9,11 +9,14 @@
 
 /* -- Status: the replica's figures, then those of the archive, read by a worker ---------------- */
 
+enum { ARCHIVE_WAIT_MS = 1000 };
+
 struct status_call {
     struct desk_call call;
     struct store_job job;
     struct archive_stat archive;
     uint64_t snapshot_first;
+    struct env_timer *timer;
 };
 
 static enum err read_archive_stat(
@@ -37,12 +40,15 @@ static enum err read_archive_stat(
 static enum err encode_status(const struct status_call *status, struct buffer *out)
 {
     const struct desk_options *options = &status->call.desk->options;
-    struct status_record record = {.index_first = status->archive.index_first,
-        .snapshot_first = status->snapshot_first,
-        .archive_size = status->archive.size_bytes,
-        .archive_used = status->archive.used_bytes};
+    struct status_record record = {0};
     struct store_stat store;
 
+    if (!status->call.is_pending) {
+        record = (struct status_record){.index_first = status->archive.index_first,
+            .snapshot_first = status->snapshot_first,
+            .archive_size = status->archive.size_bytes,
+            .archive_used = status->archive.used_bytes};
+    }
     replica_status(options->replica, &record.replica);
     store_stat(options->store, &store);
     record.archived_index = store.archived_index;
@@ -61,14 +67,10 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     return status_pack_encode(&record, out);
 }
 
-static void on_archive_stat(struct store_job *job, enum err result)
+static void answer_status(struct status_call *status, enum err result)
 {
-    struct status_call *status = LIST_ITEM(job, struct status_call, job);
     AUTO(buffer_deinit) struct buffer out = {0};
 
-    if (!desk_returned(&status->call)) {
-        return;
-    }
     buffer_init(&out, REPLY_PAYLOAD_MAX);
     if (result == ERR_OK) {
         result = encode_status(status, &out);
@@ -80,6 +82,32 @@ static void on_archive_stat(struct store_job *job, enum err result)
     }
 }
 
+static void on_archive_stat(struct store_job *job, enum err result)
+{
+    struct status_call *status = LIST_ITEM(job, struct status_call, job);
+
+    env_timer_destroy(&status->timer);
+    if (desk_returned(&status->call)) {
+        answer_status(status, result);
+    }
+}
+
+/* A server must be able to say that its disk hangs. The archive's figures are 0 then. */
+static void on_archive_late(void *data)
+{
+    struct status_call *status = data;
+    const struct desk *desk = status->call.desk;
+
+    if (desk->is_stopped || status->call.session == NULL) {
+        return;
+    }
+    if (replica_health(desk->options.replica) == MEMBER_DISK_SLOW) {
+        answer_status(status, ERR_OK);
+    } else {
+        env_timer_start(status->timer, ARCHIVE_WAIT_MS, 0);
+    }
+}
+
 static void begin_status(struct desk_call *call, struct pack_reader *arguments)
 {
     struct status_call *status = LIST_ITEM(call, struct status_call, call);
@@ -88,6 +116,10 @@ static void begin_status(struct desk_call *call, struct pack_reader *arguments)
     if (pack_reader_end(arguments) != ERR_OK) {
         desk_end_err(call, ERR_MALFORMED);
         return;
+    }
+    if (env_timer_create(call->desk->options.env, on_archive_late, status, &status->timer) ==
+        ERR_OK) {
+        env_timer_start(status->timer, ARCHIVE_WAIT_MS, 0);
     }
     call->is_pending = true;
     status->job = (struct store_job){.run = read_archive_stat, .on_done = on_archive_stat};

@@ -41,6 +41,24 @@ static void add_member(
     metric_text_uint(text, value);
 }
 
+static void add_health(struct metric_text *text, const struct replica_status *status)
+{
+    static const char name[] = "reckon_log_member_unhealthy";
+
+    metric_text_family(text, name, "gauge", "1 if the member cannot keep up for this cause.");
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+        char id[NUMBER_TEXT_MAX];
+
+        for (enum member_health cause = MEMBER_DISK_SLOW; cause <= MEMBER_STALLING; cause++) {
+            metric_text_begin(text, name, "");
+            metric_text_label(text, "member", bytes_of(id, number_write_uint(member->id, id)));
+            metric_text_label(text, "cause", bytes_of_string(member_health_name(cause)));
+            metric_text_uint(text, member->is_connected && member->health == cause);
+        }
+    }
+}
+
 enum err metrics_encode(const struct metrics_input *in, struct buffer *out)
 {
     struct metric_text text;
@@ -58,6 +76,7 @@ enum err metrics_encode(const struct metrics_input *in, struct buffer *out)
 #include "log/metrics.def"
 #undef METRIC
 #undef METRIC_MEMBER
+    add_health(&text, &in->replica);
     add_flushes(&text, &in->store);
     return text.err;
 }

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "server/health/server_events.h"
 #include "server/join_record.h"
 #include "server/record_writer.h"
 
@@ -18,6 +19,7 @@ enum { ABSENCE_LOOKS = 4 }; /* Who is away for so many is told to be. */
 struct absence {
     uint64_t id;
     unsigned looks;
+    enum member_health reported; /* In the last Event about it. */
 };
 
 struct api_registrar {
@@ -60,21 +62,43 @@ static void propose(
 
 /* -- Who is away ------------------------------------------------------------------------------- */
 
-/* Whether the member has been unreachable, or out of disk space, for long enough. While the
- * leader's disk is full too, a full member is as good an endpoint as any. */
+/* Whether the member has been unreachable, unhealthy or out of disk space, for long enough. While
+ * the leader's disk is full too, a full member is as good an endpoint as any. */
 static bool is_away(
     struct absence *absence, const struct replica_member *member, bool is_leader_full)
 {
-    bool is_serving = member->is_connected && (!member->is_disk_full || is_leader_full);
+    bool is_serving = member->is_connected && member->health == MEMBER_HEALTHY &&
+                      (!member->is_disk_full || is_leader_full);
 
-    if (absence->id != member->id || is_serving) {
-        *absence = (struct absence){.id = member->id};
-    }
-    absence->looks += !is_serving;
+    absence->looks = is_serving ? 0 : absence->looks + 1;
     return absence->looks >= ABSENCE_LOOKS;
 }
 
-/* The leader marks absent members so that pods are not sent there; they unmark themselves. */
+/* The leader does this, because an unhealthy server may be unable to write. */
+static void report_health(struct api_registrar *registrar, const struct replica_status *status)
+{
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+        struct absence *absence = &registrar->absences[i];
+        bool is_healthy = member->health == MEMBER_HEALTHY;
+        char text[ERROR_TEXT_MAX];
+
+        if (absence->id != member->id) {
+            *absence = (struct absence){.id = member->id};
+        }
+        if (member->is_connected && member->health != absence->reported) {
+            absence->reported = member->health;
+            snprintf(text, sizeof text, "cannot keep up: %s", member_health_cause(member->health));
+            server_events_add(registrar->options.events, member->id,
+                &(struct server_event){.reason = is_healthy ? "ServerHealthy" : "ServerUnhealthy",
+                    .message = is_healthy ? "keeps up again" : text,
+                    .is_warning = !is_healthy});
+        }
+    }
+}
+
+/* The leader marks absent members so that pods are not sent there; they unmark themselves. It never
+ * marks itself, so one endpoint remains. */
 static void look_for_absent(struct api_registrar *registrar, const struct replica_status *status)
 {
     for (uint32_t i = 0; i < status->members_count && !registrar->writer.is_busy; i++) {
@@ -82,7 +106,8 @@ static void look_for_absent(struct api_registrar *registrar, const struct replic
         struct join_server server;
 
         join_record_name_server(status->members[i].id, name);
-        if (is_away(&registrar->absences[i], &status->members[i], status->is_disk_full) &&
+        if (status->members[i].id != status->id &&
+            is_away(&registrar->absences[i], &status->members[i], status->is_disk_full) &&
             look_up(registrar, name, &server) && !server.is_removed) {
             server.is_removed = true;
             propose(registrar, name, &server);
@@ -147,13 +172,15 @@ static void on_timer_expired(void *data)
         return;
     }
     replica_status(registrar->options.replica, &status);
-    if (!status.is_disk_full || status.role == REPLICA_LEADER) {
+    if ((!status.is_disk_full && status.health == MEMBER_HEALTHY) ||
+        status.role == REPLICA_LEADER) {
         register_self(registrar);
     }
     if (status.role != REPLICA_LEADER) {
         memset(registrar->absences, 0, sizeof registrar->absences);
         return;
     }
+    report_health(registrar, &status);
     forget_former(registrar, &status);
     look_for_absent(registrar, &status);
 }

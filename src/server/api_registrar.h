@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Records where this server serves the Kubernetes API, so that nodes and pods find it: the object
- * apiservers/<number>. The leader also marks members that are unreachable or out of disk space, and
- * deletes the records of servers that are no longer members.
+ * apiservers/<number>. The leader also marks members that are unreachable, unhealthy or out of disk
+ * space, reports their health in Events, and deletes the records of servers that are no longer
+ * members.
  *
  * Owner    create; close before the replica goes, destroy after it.
  * Thread   loop thread.
@@ -19,6 +20,7 @@ struct api_registrar_options {
     struct env *env;
     struct replica *replica;
     const struct state_machine *machine;
+    struct server_events *events; /* May be NULL. */
     uint64_t server_id;
     const char *address; /* Where clients reach the API: "host:port"; copied. NULL: none. */
 };

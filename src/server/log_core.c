@@ -167,6 +167,11 @@ static bool is_leader(void *data)
     return replica_is_leader(((struct log_core *)data)->replica);
 }
 
+static bool is_unhealthy(void *data)
+{
+    return replica_health(((struct log_core *)data)->replica) != MEMBER_HEALTHY;
+}
+
 static bool is_isolated(void *data)
 {
     enum { ISOLATED_MS = 5000 };
@@ -220,6 +225,7 @@ static const struct core_ops core_ops = {.propose = propose,
     .is_disk_full = is_disk_full,
     .is_leader = is_leader,
     .is_isolated = is_isolated,
+    .is_unhealthy = is_unhealthy,
     .past_read = past_read,
     .catchup = catchup,
     .inquire = run_query,

@@ -439,6 +439,7 @@ static enum err register_api(struct server *server, struct error *error)
     struct api_registrar_options options = {.env = server->env,
         .replica = server->replica,
         .machine = server->machine,
+        .events = server->events,
         .server_id = server->identity.server_id,
         .address = server->api != NULL ? api_host_address(server->api) : NULL};
     enum err err = api_registrar_create(&options, &server->registrar);

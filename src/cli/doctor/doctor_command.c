@@ -85,6 +85,21 @@ static void check_members(const struct replica_status *status, struct report *re
     print_finding(report, &finding);
 }
 
+static void check_health(const struct replica_status *status, struct report *report)
+{
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+        struct doctor_finding finding = {
+            .name = "members", .state = DOCTOR_WARNING, .next = "reckon member list"};
+
+        if (member->is_connected && member->health != MEMBER_HEALTHY) {
+            snprintf(finding.text, sizeof finding.text, "server %" PRIu64 " cannot keep up: %s",
+                member->id, member_health_cause(member->health));
+            print_finding(report, &finding);
+        }
+    }
+}
+
 static void check_store(const struct status_record *record, struct report *report)
 {
     struct doctor_finding finding = {.name = "store", .text = "writes are accepted"};
@@ -383,6 +398,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
         return err;
     }
     check_members(&record.replica, report);
+    check_health(&record.replica, report);
     check_store(&record, report);
     check_quota(&record.replica.state, report);
     check_audit(&record.audit, report);

@@ -24,6 +24,12 @@ static bool ask_member(const struct console *console, const struct replica_membe
            out_record->replica.id == member->id;
 }
 
+/* A server whose disk hangs answers without reading its archive. */
+static bool knows_history(const struct status_record *record)
+{
+    return record->replica.health != MEMBER_DISK_SLOW || record->archive_size > 0;
+}
+
 bool member_survey_covers(const struct status_record *holder, const struct status_record *leaving)
 {
     const struct replica_status *status = &holder->replica;
@@ -70,9 +76,22 @@ static const char *name_history(const struct status_record *own)
                                                : "complete";
 }
 
+/* NULL if it is not known. A member that is too sick to answer may still have told its peers. */
+static const char *name_health(const struct replica_member *member, const struct status_record *own)
+{
+    if (own != NULL) {
+        return member_health_name(own->replica.health);
+    }
+    return member->is_connected && member->health != MEMBER_HEALTHY
+               ? member_health_name(member->health)
+               : NULL;
+}
+
 static void print_json(
     const struct replica_member *member, const char *state, const struct status_record *own)
 {
+    const char *health = name_health(member, own);
+
     printf("{\"id\":%" PRIu64 ",\"address\":\"%s\",\"role\":\"%s\",\"state\":\"%s\"", member->id,
         member->address, member->is_voter ? "voter" : "learner", state);
     if (own != NULL) {
@@ -82,6 +101,9 @@ static void print_json(
     if (own != NULL && own->has_repair) {
         printf(",\"history\":\"%s\"", name_history(own));
     }
+    if (health != NULL) {
+        printf(",\"health\":\"%s\"", health);
+    }
     printf("}\n");
 }
 
@@ -89,19 +111,20 @@ static void print_json(
 static void add_row(struct text_table *table, const struct replica_member *member,
     const char *state, const struct status_record *own, uint64_t match)
 {
+    const char *health = name_health(member, own);
     char last[24] = "-", history[64] = "-";
 
     if (own != NULL || match != 0) {
         snprintf(last, sizeof last, "%" PRIu64, own != NULL ? own->replica.stored_index : match);
     }
-    if (own != NULL) {
+    if (own != NULL && knows_history(own)) {
         snprintf(history, sizeof history, "from entry %" PRIu64 "%s%s", own->index_first,
             own->has_repair ? ", " : "", own->has_repair ? name_history(own) : "");
     }
     text_table_format(table, "%" PRIu64, member->id);
     text_table_add_line(
         table, (const char *[]){member->address, member->is_voter ? "voter" : "learner", state,
-                   last, history, NULL});
+                   last, history, health != NULL ? health : "-", NULL});
 }
 
 enum err member_survey_print(
@@ -111,8 +134,8 @@ enum err member_survey_print(
     const struct replica_status *status = &asked->replica;
 
     text_table_init(&table);
-    text_table_add_line(
-        &table, (const char *[]){"ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX", "HISTORY", NULL});
+    text_table_add_line(&table, (const char *[]){"ID", "ADDRESS", "ROLE", "STATE", "LAST INDEX",
+                                    "HISTORY", "HEALTH", NULL});
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct replica_member *member = &status->members[i];
         struct status_record record;
@@ -162,13 +185,15 @@ static struct survey take_survey(
     struct survey survey = {0};
 
     for (uint32_t i = 0; i < status->members_count; i++) {
-        if (status->members[i].id == id && ask(console, asked, i, &leaving)) {
+        if (status->members[i].id == id && ask(console, asked, i, &leaving) &&
+            knows_history(&leaving)) {
             survey.has_leaving = true;
             survey.leaving_first = leaving.index_first;
         }
     }
     for (uint32_t i = 0; i < status->members_count && !survey.is_covered; i++) {
-        if (status->members[i].id == id || !ask(console, asked, i, &holder)) {
+        if (status->members[i].id == id || !ask(console, asked, i, &holder) ||
+            !knows_history(&holder)) {
             continue;
         }
         /* A member that is behind may yet get a snapshot in place of its history. */

@@ -5,15 +5,17 @@
     sick_server_test.py RECKON
 """
 
+import re
 import sys
 import tempfile
 
 from tests.e2e.availability import faulty_group
 from tests.e2e.availability.faulty_group import SERVERS, FaultyGroup, others
 from tests.e2e.availability.faulty_network import Link, between
-from tests.e2e.server_group import wait_for
+from tests.e2e.server_group import expect, wait_for
 
-CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+CORE = "/api/v1/namespaces/default/"
+CONFIG_MAPS = CORE + "configmaps"
 RETRY_S = 10
 
 
@@ -32,15 +34,49 @@ def await_status(group, number, path, *codes):
              lambda: group.ask(number, "GET", path)[0] in codes)
 
 
+def await_endpoints(group, numbers):
+    def listed():
+        text = group.ask(numbers[0], "GET", CORE + "endpoints/kubernetes")[1]
+        return [number for number in SERVERS if '"%s"' % group.ip(number) in text]
+
+    wait_for("the Service has the servers %s" % numbers, lambda: listed() == numbers)
+
+
+def await_reports(group, sick):
+    def prints(number, pattern, *words):
+        wait_for("%s of server %d prints %r" % (words, number, pattern),
+                 lambda: re.search(pattern, group.run(number, *words, check=False).stdout))
+
+    def serves(number, path, text):
+        wait_for("%s has %r" % (path, text), lambda: text in group.ask(number, "GET", path)[1])
+
+    other = others(sick)[0]
+    prints(sick, "Unhealthy: server %d cannot keep up: its disk" % sick, "status")
+    prints(other, "server %d cannot keep up: its disk" % sick, "doctor")
+    for number in sick, other:
+        prints(number, "(?m)^%d .* slow-disk$" % sick, "member", "list")
+        serves(number, "/metrics", '_unhealthy{member="%d",cause="slow-disk"} 1' % sick)
+    serves(other, CORE + "events?fieldSelector=reason=ServerUnhealthy",
+           "server %d: cannot keep up: its disk" % sick)
+
+
 def a_leader_with_a_hung_disk_is_replaced(group):
     sick, _ = group.leader_and_term()
     await_status(group, sick, "/readyz", 200)
-    with group.disks[sick].hung():
+    await_endpoints(group, list(SERVERS))
+    with group.connect(sick) as client, client.open("GET", CORE + "pods?watch=1") as watch, \
+            group.disks[sick].hung():
         names = [write(group, number) for number in others(sick)]
         group.leader_and_term(among=others(sick))
         await_status(group, sick, "/readyz", 500, 503)
         for number in others(sick):
             await_status(group, number, "/readyz", 200)
+        await_endpoints(group, others(sick))
+        watch.read()  # This times out unless the server ends the watch.
+        await_status(group, sick, CORE + "pods?watch=1&timeoutSeconds=1", 503)
+        expect(group.ask(sick, "GET", "/livez")[0] == 200, "the server is still live")
+        await_reports(group, sick)
+    await_endpoints(group, list(SERVERS))
     await_status(group, sick, "/readyz", 200)
     return [*names, write(group, sick)]
 

@@ -1,53 +1,28 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""A server whose disk hangs. The kernel freezes its file system.
+"""A server keeps serving while the disk of any file outside its store hangs.
 
     hung_disk_test.py RECKON [WORD]
 """
 
-import contextlib
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
 
-from tests.e2e import server_group
+from tests.e2e.availability import faulty_group
+from tests.e2e.availability.faulty_disk import Disk
 from tests.e2e.server_group import Group, expect, wait_for
-
-CORE = "/api/v1/namespaces/default/"
-
-
-@contextlib.contextmanager
-def disk(path):
-    os.mkdir(path)
-    subprocess.run(["mkfs.ext4", "-q", path + ".img", "256M"], check=True, capture_output=True)
-    if subprocess.run(["mount", "-o", "loop", path + ".img", path], check=False).returncode != 0:
-        print("this test needs loop devices")
-        sys.exit(77)
-    try:
-        yield path
-    finally:
-        subprocess.run(["umount", "--lazy", path], check=True)
-
-
-@contextlib.contextmanager
-def frozen(path):
-    """The helper thaws the file system even if the test is killed."""
-    with subprocess.Popen(["sh", "-c", 'fsfreeze -f "$0" && echo; cat; fsfreeze -u "$0"', path],
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          start_new_session=True) as helper:
-        helper.stdout.readline()
-        yield
 
 
 def side_files_stop_no_request(folder):
-    with disk(folder + "/side") as side, Group(sys.argv[1], folder) as group:
+    side = folder + "/side"
+    with Disk(side) as disk, Group(sys.argv[1], folder) as group:
         os.symlink(side + "/output", folder + "/1.log")
         group.flags = ("--audit-log-path", side + "/audit.log", "--witness", side + "/witness",
                        "--backup-to", side + "/backup")
         group.begin(1)
-        with frozen(side):
+        with disk.hung():
             group.run(1, "ca", "rotate")  # The core thread logs this step.
             for i in range(20):
                 expect(group.create(1, "while-frozen-%d" % i)[0] == 201, "a write succeeds")
@@ -60,18 +35,19 @@ def side_files_stop_no_request(folder):
 
 
 def certificates_stop_no_request(folder):
-    with disk(folder + "/side") as side, Group(sys.argv[1], folder) as group:
+    side = folder + "/side"
+    with Disk(side) as disk, Group(sys.argv[1], folder) as group:
         os.makedirs(group.data(1), 0o700)
         os.symlink(side, group.data(1) + "/pki")
         group.begin(1)
-        with frozen(side):
+        with disk.hung():
             expect("not saved the step" in group.run(1, "ca", "rotate").stderr, "a warning")
             expect(group.create(1, "while-frozen")[0] == 201, "a write succeeds")
         wait_for("the rotation goes on", lambda: group.run(1, "ca", "rotate"))
 
 
 def main():
-    server_group.enter()
+    faulty_group.enter()
     for case in (side_files_stop_no_request, certificates_stop_no_request):
         if "".join(sys.argv[2:]) in case.__name__:
             print(case.__name__, flush=True)
