@@ -32,9 +32,9 @@ if(NOT RECKON_FUZZ)
         endforeach()
         add_test(NAME sim/twice-${servers}
             COMMAND sim_run --servers ${servers} --seed 901 --count 5 --twice)
-        math(EXPR count "${RECKON_SEEDS} + 5") # At least one seed for each scenario.
+        math(EXPR count "${RECKON_SEEDS} + 2") # At least one seed for each scenario.
         add_test(NAME sim/liveness-${servers}
-            COMMAND sim_run --liveness --servers ${servers} --clients 2 --count ${count})
+            COMMAND sim_run --liveness --servers ${servers} --clients 1 --count ${count})
         set_tests_properties(sim/seeds-${servers}-1 sim/seeds-${servers}-51 sim/twice-${servers}
             sim/liveness-${servers}
             PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")

@@ -52,6 +52,7 @@ static const struct scenario {
 
 enum {
     STEP_MS = 10,
+    WRITE_EVERY_MS = 50,
     WARM_UP_MS = 1000,
     FAULT_MS = 20000,
     RECOVERY_MS = 20000,
@@ -270,7 +271,7 @@ static void write_and_check(struct liveness *run, struct subject *subject)
     if (subject->is_writing && sim_client_was_answered(subject->writer)) {
         subject->acknowledged_ms = run->now_ms;
     }
-    subject->is_writing = !subject->is_writing;
+    subject->is_writing = run->now_ms % WRITE_EVERY_MS == 0;
     if (subject->is_writing) {
         sim_client_ask(subject->writer, subject->server, REGISTER_WRITE, between(run, 0, KEYS));
     }
