@@ -312,8 +312,8 @@ static enum err modify(struct source *source, const struct doc *change)
         }
         err = is_deletion(change) ? delete_object(source, change, revision)
                                   : patch(source, change, revision);
-        if (err != ERR_INVALID) {
-            return err;
+        if (err != ERR_INVALID) { /* A controller may have deleted the object since the GET. */
+            return err == ERR_NOT_FOUND && is_deletion(change) ? ERR_OK : err;
         }
         tried = revision;
         refusal = source->error;
