@@ -147,5 +147,9 @@ enum err crash_guard_write_metrics(const struct crash_guard *guard, struct buffe
             metric_text_uint(&text, count_same_name(i));
         }
     }
+    if (activity_skips_count() == 0) {
+        metric_text_begin(&text, skipped, "");
+        metric_text_uint(&text, 0);
+    }
     return text.err;
 }
