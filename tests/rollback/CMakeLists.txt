@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# Rollback and undelete against real servers. Exit code 77: no root or no micromamba.
+if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread" OR NOT TARGET reckon)
+    return()
+endif()
+
+function(rollback_test name script)
+    add_test(NAME rollback/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon> ${ARGN})
+    set_tests_properties(rollback/${name} PROPERTIES LABELS programs ${cluster_load}
+        SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+endfunction()
+
+rollback_test(histories histories_test.py --rounds 1 ${length})
+rollback_test(advice advice_test.py ${length})

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Advice about the command itself: flags, scopes, plan IDs and large plans."""
+
+import base64
+import random
+import shutil
+
+from tests.programs.harness import expect
+from tests.rollback.advice import follows
+from tests.rollback.cluster import Key
+
+WRITER = """#!/bin/sh
+{kubectl} "$@" > response || exit
+if grep -q '"remaining"' response; then {kubectl} {writes} > /dev/null; fi
+cat response
+"""
+
+
+@follows("To apply this plan: ", "is out of date; repeat the dry run")
+def dry_run(user):
+    good = user.break_settings()
+    user.roll_back(good, "--dry-run")
+    user.cluster.patch(user.settings, data={"colour": "green"})
+    user.run(user.printed("To apply this plan: (.*)"), fails=True)
+    user.roll_back(good, "--dry-run")
+    user.run(user.printed("To apply this plan: (.*)"))
+    user.expect_restored()
+
+
+@follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ")
+def data_loss(user):
+    good = user.mark()
+    first, second = (user.bound_claim("Delete", name)[0] for name in ("first", "second"))
+    user.reckon("rollback", first, "--to", good, fails=True)
+    user.repeat_with(r"to confirm, use (\S+)")
+    user.reckon("rollback", second, "--to", good, "--dry-run")
+    user.run(user.printed("To apply it anyway: (.*)"))
+    user.wait(user.key(first.kind, ""), lambda claims: not claims["items"])
+
+
+@follows("to proceed, add --yes", "minutes ago, use --to -")
+def early_revision(user):
+    user.reckon("rollback", user.settings, "--to 15", fails=True)
+    # The cluster is too young for that time, so only the spelling can be checked.
+    expect(user.printed(r"use (--to \S+)\.") == "--to -15m", "the manual's form of a relative time")
+    user.repeat_with(r"to proceed, add (\S+)")
+    expect(user.cluster.find(user.settings) is None, "the object is deleted")
+
+
+@follows("for the whole namespace, use: reckon")
+def all_with_a_namespace(user):
+    good = user.break_settings()
+    user.reckon("rollback --all -n", user.namespace.name, "--to", good, fails=True)
+    user.run("%s --to %d" % (user.printed("use: (.*)"), good))
+    user.expect_restored()
+
+
+@follows("omit -n, or name the objects")
+def session_in_another_namespace(user):
+    user.cluster.client.ask("PATCH", user.cluster.path(user.settings), {"data": {"colour": "red"}},
+                            headers={"Kubectl-Session": "elsewhere"})
+    user.reckon("rollback --session elsewhere -n default", fails=True)
+    user.run(user.command.replace(" -n default", ""))
+    user.expect_restored()
+
+
+@follows("name single objects instead")
+def partial_permissions(user):
+    subjects = [user.account._asdict()]
+    user.create("Role", "editor", rules=[
+        {"apiGroups": [""], "resources": ["configmaps", "namespaces"], "verbs": ["*"]}])
+    user.create("RoleBinding", "editor", subjects=subjects,
+                roleRef={"kind": "Role", "name": "editor"})
+    user.create("ClusterRoleBinding", user.namespace.name, subjects=subjects,
+                roleRef={"kind": "ClusterRole", "name": "reckon:rollback"})
+    flags = "--kubeconfig %s --to %d" % (user.kubeconfig(user.account), user.break_settings())
+    user.create("Secret", "login")
+    user.run("reckon rollback %s %s" % (user.namespace, flags), fails=True)
+    user.run("reckon rollback %s %s" % (user.settings, flags))
+    user.expect_restored()
+
+
+def delete_large_objects(user):
+    """Return the keys of more deleted objects than one entry holds, and the revision before."""
+    dice = random.Random(1)
+    keys = [user.create("ConfigMap", "large-%d" % i, binaryData={
+        "noise": base64.b64encode(dice.randbytes(900_000)).decode()}) for i in range(5)]
+    good = user.mark()
+    for key in keys:
+        user.delete(key)
+    return keys, good
+
+
+def run_with_writer(user, command, writes):
+    """Run a command that fails, because kubectl runs with `writes` after each of its entries."""
+    script = user.cluster.folder / "kubectl"
+    script.write_text(WRITER.format(kubectl=shutil.which("kubectl"), writes=writes))
+    script.chmod(0o755)
+    try:
+        user.run(command, fails=True)
+    finally:
+        script.unlink()
+
+
+@follows("use several entries (ifTooLarge", "If it is interrupted, resume it with: ",
+         "stop what writes them")
+def large_plan(user):
+    keys, good = delete_large_objects(user)
+    user.transcript += user.cluster.client.ask("POST", "/record/rollback", {
+        "to": good, "objects": [{"resource": "namespaces", "name": user.namespace.name}]},
+        codes=[413])["message"]
+    run_with_writer(user, "reckon rollback %s --to %d" % (user.namespace, good),
+                    "delete --raw " + user.cluster.path(user.key("ConfigMap", "")))
+    user.run(user.printed("resume it with: (.*)"))
+    for key in keys:
+        user.expect_exists(key)
+
+
+@follows("the plan did not list: see a dry run")
+def new_data_loss_between_entries(user):
+    keys, good = delete_large_objects(user)
+    listed, _ = user.bound_claim("Delete")
+    claim, volume = user.bound_claim("Retain", "unlisted")
+    command = "reckon rollback %s %s --to %d" % (
+        " ".join(map(Key.operand, [*keys, listed])), claim, good)
+    run_with_writer(user, command + " --delete-data",
+                    "patch %s -p 'spec: {persistentVolumeReclaimPolicy: Delete}'" % (volume,))
+    user.expect_exists(claim)
+    user.run(command + " --dry-run")
+    user.printed("DESTROY +(%s)" % claim.operand())

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Advice of a mirror. Its source is Kubernetes, whose controllers decide whether advice works."""
+
+from tests.rollback.advice import follows
+from tests.rollback.cluster import wait_for
+
+
+def apply_to(user):
+    return "--apply-to " + user.cluster.kubeconfig
+
+
+@follows("run kubectl apply -f on", needs_mirror=True)
+def manifests(user):
+    user.roll_back(user.break_settings(), "> back.yaml")
+    for command in [user.printed("run (kubectl .* -f)"), user.printed("then (kubectl .* -f)")]:
+        user.run(command + " back.yaml")
+    user.expect_restored()
+    user.roll_back(user.break_settings())
+    user.run(user.command + user.printed("repeat this command with( .*)KUBECONFIG") + "$KUBECONFIG")
+    user.expect_restored()
+
+
+@follows("it binds only after you remove spec.claimRef.uid", needs_mirror=True)
+def retained_volume(user):
+    claim, volume = user.bound_claim("Retain")
+    user.mark(claim, volume)
+    user.delete(claim)
+    user.wait(volume, lambda one: one["status"]["phase"] == "Released")
+    user.mark(claim, volume)
+    user.reckon("undelete", claim, apply_to(user))
+    user.run(user.printed("(kubectl patch pv .*')"))
+    user.await_bound(claim, volume)
+
+
+@follows("the plan would destroy data; to confirm, use --delete-data", needs_mirror=True)
+def data_loss_in_the_source(user):
+    good = user.mark()
+    claim, volume = user.bound_claim("Delete")
+    user.mark(claim, volume)
+    user.reckon("rollback", claim, "--to", good, "--yes", apply_to(user), fails=True)
+    user.repeat_with(r"to confirm, use (\S+)")
+    user.wait(claim, lambda one: one is None)
+
+
+@follows("delete it in the source, then repeat the rollback", needs_mirror=True)
+def immutable_in_the_source(user):
+    good = user.break_settings()
+    user.cluster.patch(user.settings, immutable=True)
+    user.mark()
+    user.roll_back(good, "--replace", apply_to(user), fails=True)
+    user.delete(user.settings)
+    user.mark()
+    user.run(user.command)
+    user.expect_restored()
+
+
+@follows("to continue, repeat the command with --to", needs_mirror=True)
+def failure_halfway(user):
+    good, is_failing = user.break_settings(), True
+    other = user.create("ConfigMap", "other")
+    user.guard("configmaps", user.webhook(
+        lambda request: {"allowed": request["dryRun"] or not is_failing, "warnings": ["checked"]}))
+    client = user.cluster.client
+    wait_for("the webhook is called", lambda: client.ask(
+        "PATCH", user.cluster.path(other) + "?dryRun=All", {}) and client.warnings())
+    user.mark(other)
+    user.roll_back(good, apply_to(user), fails=True)
+    is_failing = False
+    user.mark(other)
+    user.roll_back(user.printed(r"repeat the command with --to (\d+)"), apply_to(user))
+    user.expect_restored()
+
+
+@follows("may need --force-conflicts", needs_mirror=True)
+def field_managers_not_restored(user):
+    user.create("Role", "creator", rules=[
+        {"apiGroups": [""], "resources": ["configmaps", "namespaces"], "verbs": ["get", "create"]}])
+    user.create("RoleBinding", "creator", roleRef={"kind": "Role", "name": "creator"},
+                subjects=[user.account._asdict()])
+    apply = ("kubectl create configmap applied --from-literal=colour=%s --dry-run=client -o json | "
+             "kubectl apply --server-side --validate=false -f - -n " + user.namespace.name)
+    key = user.key("ConfigMap", "applied")
+    user.run(apply % "red")
+    user.mark(key)
+    user.delete(key)
+    user.mark(key)
+    user.reckon("undelete", key, "--apply-to", user.kubeconfig(user.account))
+    user.run(apply % "blue" + user.printed("may need( [a-z-]+)"))
+    user.expect_restored(key)

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Advice about a built-in object that a plan refuses, keeps or warns of."""
+
+from tests.programs.harness import expect
+from tests.rollback.advice import HOLD, MANIFESTS, follows
+from tests.rollback.cluster import HELM_UPGRADE, wait_for
+
+
+@follows("is being deleted: try again when it is gone")
+def terminating_object(user):
+    user.cluster.patch(user.settings, metadata=HOLD)
+    good = user.mark()
+    user.delete(user.settings, wait=False)
+    user.roll_back(good, fails=True)
+    user.release(user.settings)
+    user.run(user.command)
+    user.expect_exists(user.settings)
+
+
+@follows("does not exist: undelete it first")
+def token_without_its_account(user):
+    account = user.create("ServiceAccount", "robot")
+    token = user.create("Secret", "token", type="kubernetes.io/service-account-token", metadata={
+        "annotations": {"kubernetes.io/service-account.name": account.name}})
+    user.wait(token, lambda one: "token" in one.get("data", {}))
+    user.delete(account)
+    user.wait(token, lambda one: one is None)
+    user.reckon("undelete", token, fails=True)
+    user.reckon("undelete", user.key(*user.printed(r"(\S+ \S+) does not exist").split()))
+    user.reckon("undelete", token)
+    user.wait(token, lambda one: "token" in one.get("data", {}))
+
+
+@follows("when they are gone, run:", "reckon undelete ")
+def replacement_is_denied(user):
+    good = user.break_settings()
+    user.cluster.patch(user.settings, immutable=True)
+    quota = user.create("ResourceQuota", "none", spec={"hard": {"configmaps": "0"}})
+    user.wait(quota, lambda one: "used" in one["status"])
+    user.reckon("rollback", user.settings, "--to", good, "--replace", fails=True)
+    user.delete(quota)
+    user.run(user.printed(r"run:\s+(.*)"))
+    user.expect_restored()
+
+
+@follows("for the state before that operation, roll back with --to")
+def target_inside_a_helm_upgrade(user):
+    def upgrade(version):
+        user.run("%s%d -n %s" % (HELM_UPGRADE, version, user.namespace.name))
+
+    upgrade(1)
+    upgrade(3)
+    config = user.key("ConfigMap", "store-1")
+    user.roll_back(int(user.cluster.find(config)["metadata"]["resourceVersion"]) - 1, "--dry-run")
+    user.roll_back(user.printed(r"roll back with --to (\d+)"))
+    expect(user.cluster.find(config)["data"] == {"version": "1"}, "the first version")
+    upgrade(5)
+
+
+@follows("to delete and recreate it, add --replace")
+def immutable_object(user):
+    good = user.break_settings()
+    user.cluster.patch(user.settings, immutable=True)
+    user.roll_back(good, fails=True)
+    user.repeat_with(r"recreate it, add (\S+)")
+    user.expect_restored()
+
+
+@follows("choose another revision, or name only the other objects")
+def redacted_version(user):
+    key = user.create("ConfigMap", "leak", data={"colour": "blue"})
+    earlier = user.mark()
+    user.cluster.patch(key, data={"password": "a-leaked-password"})
+    good = user.break_settings()
+    user.cluster.patch(key, data={"password": None, "colour": "red"})
+    user.reckon("redact", key, "--field password --yes")
+    # A read of the past can fail while the server rewrites its log.
+    wait_for("the value is erased", lambda: "erased data in the journal" in user.cluster.log())
+    user.roll_back(good, fails=True)
+    user.reckon("rollback", user.settings, "--to", good)
+    user.expect_restored()
+    user.roll_back(earlier)
+    user.expect_restored(key)
+
+
+@follows("undelete the namespace first")
+def deleted_namespace(user):
+    user.delete(user.settings)
+    user.delete(user.namespace)
+    user.reckon("undelete", user.settings, fails=True)
+    user.reckon("undelete", user.namespace)
+    user.reckon("undelete", user.settings)
+    user.expect_restored()
+
+
+@follows("change or delete that one first")
+def node_port_in_use(user):
+    old = user.create("Service", "public")
+    user.delete(old)
+    new = user.create("Service", "other", spec=MANIFESTS["Service", "public"]["spec"])
+    user.reckon("undelete", old, fails=True)
+    user.delete(new)
+    user.run(user.command)
+    user.expect_exists(old)
+
+
+@follows("a Node is rolled back only if you name it", "removes no Node: use kubectl delete")
+def nodes(user):
+    absent = user.mark()
+    node = user.create("Node", "spare")
+    good = user.mark()
+    user.run("kubectl taint node spare --overwrite dedicated=typo:NoSchedule")
+    user.reckon("rollback --all --to", good)
+    user.name_kept(node, good)
+    expect(MANIFESTS["Node", "spare"]["spec"]["taints"][0]
+           in user.cluster.find(node)["spec"]["taints"], "the former taint")
+    user.reckon("rollback", node, "--to", absent)
+    user.run("%s %s" % (user.printed("use (kubectl delete)"), node))
+    expect(user.cluster.find(node) is None, "the Node is deleted")
+
+
+@follows("this kind is never rolled back: use kubectl")
+def lease(user):
+    good = user.mark()
+    key = user.create("Lease", "lock")
+    user.reckon("rollback", key, "--to", good)
+    user.run("kubectl delete %s" % (key,))
+    expect(user.cluster.find(key) is None, "the Lease is deleted")
+
+
+def suspend(user, rule):
+    user.reckon(user.printed("see reckon (admission suspend)"), rule.name, "--for 1h --reason test")
+
+
+@follows("to get past this rule, see reckon admission suspend", "by naming the other objects")
+def denied_by_a_webhook(user):
+    secret = user.create("Secret", "login")
+    good = user.break_settings()
+    user.delete(secret)
+    rule = user.guard("secrets", user.webhook(lambda _: {"allowed": False}))
+    user.roll_back(good, fails=True)
+    user.printed("leave out (%s) by naming" % secret.operand())
+    user.reckon("rollback", user.settings, "--to", good)
+    user.expect_restored()
+    user.roll_back(good, fails=True)
+    suspend(user, rule)
+    user.roll_back(good)
+    user.expect_exists(secret)
+
+
+@follows("to get past it, see reckon admission suspend")
+def webhook_blocks_the_first_entry(user):
+    # The webhook's Service returns in one entry with its owner, which the webhook must admit.
+    widget = user.widget()
+    service = user.create("Service", "web", metadata=user.cluster.owned_by(widget))
+    rule = user.guard("widgets", {"service": {"namespace": service.namespace, "name": "web"}})
+    user.delete(widget)
+    user.wait(service, lambda one: one is None)
+    user.reckon("undelete", widget, fails=True)
+    suspend(user, rule)
+    user.reckon("undelete", widget)
+    user.expect_exists(service)

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Advice about pods that keep a reverted template."""
+
+from tests.rollback.advice import follows
+
+
+def template(image):
+    return {"metadata": {"labels": {"app": "db"}},
+            "spec": {"containers": [{"name": "app", "image": image}]}}
+
+
+def await_image(user, image):
+    """Wait until the only pod has this image, and return its key."""
+    pods = user.key("Pod", "")
+    user.wait(pods, lambda found: [
+        one["spec"]["containers"][0]["image"] for one in found["items"]] == [image])
+    return user.key("Pod", user.cluster.find(pods)["items"][0]["metadata"]["name"])
+
+
+def make_ready(user, pod):
+    """Stands in for a node."""
+    user.cluster.patch(pod, subresource="/status", status={
+        "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+
+
+def bad_rollout(user, kind, spec, change=None):
+    """Return the workload, its pod with the bad image, and the revision before the rollout."""
+    key = user.create(kind, "db", spec={
+        "selector": {"matchLabels": {"app": "db"}}, "template": template("good"), **spec})
+    pod = await_image(user, "good")
+    user.wait(key, lambda one: one["status"].get("observedGeneration") == 1)
+    good = user.mark()
+    user.cluster.patch(key, spec={"template": template("bad"), **(change or {})})
+    if kind != "Deployment":
+        user.delete(pod, wait=False)
+    return key, await_image(user, "bad"), good
+
+
+@follows("roll that back instead")
+def pod_of_a_workload(user):
+    _, pod, good = bad_rollout(user, "Deployment", {"strategy": {"type": "Recreate"}})
+    user.reckon("rollback", pod, "--to", good, fails=True)
+    for is_last in (False, True):
+        owner = user.key(*user.printed(r"is managed by (\S+ \S+):").split())
+        user.reckon("rollback", owner, "--to", good, fails=not is_last)
+    await_image(user, "good")
+
+
+@follows("until you delete them with kubectl delete pod")
+def unready_pod_of_a_stateful_set(user):
+    _, pod, good = bad_rollout(user, "StatefulSet", {})
+    user.roll_back(good)
+    user.run("%s %s -n %s" % (user.printed("with (kubectl delete pod)"), pod.name, pod.namespace))
+    await_image(user, "good")
+
+
+def delete_kept_pod(user, kind, spec):
+    user.roll_back(bad_rollout(user, kind, spec)[2])
+    user.delete(user.key("Pod", user.printed(r"keep +pod/(\S+) .* until you")), wait=False)
+    await_image(user, "good")
+
+
+@follows("keeps the newer template until you delete it")
+def on_delete_strategy(user):
+    delete_kept_pod(user, "StatefulSet", {"updateStrategy": {"type": "OnDelete"}})
+
+
+@follows("may keep the newer template until you delete it")
+def replica_set(user):
+    delete_kept_pod(user, "ReplicaSet", {})
+
+
+@follows("until you set its StatefulSet's partition to 0")
+def canary(user):
+    def partition(number):
+        return {"updateStrategy": {"rollingUpdate": {"partition": number}}}
+
+    key, pod, good = bad_rollout(user, "StatefulSet", partition(1), partition(0))
+    make_ready(user, pod)
+    user.roll_back(good)
+    user.cluster.patch(key, spec=partition(int(user.printed(r"partition to (\d+)"))))
+    await_image(user, "good")
+
+
+@follows("until you resume its Deployment with kubectl rollout resume")
+def paused_deployment(user):
+    key, _, good = bad_rollout(user, "Deployment", {"strategy": {"type": "Recreate"}})
+    bad = user.mark()
+    user.cluster.patch(key, spec={"paused": True})
+    user.reckon("rollback", key, "--to", good, "--until", bad)
+    user.run("%s %s" % (user.printed("with (kubectl rollout resume)"), key))
+    await_image(user, "good")

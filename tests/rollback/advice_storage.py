@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Advice about claims and volumes. The goal is a binding to the former volume: no node has data."""
+
+from tests.programs.harness import expect
+from tests.rollback.advice import HOLD, follows
+
+
+@follows("which can erase data: now run kubectl patch pv", "$(kubectl get pvc")
+def terminating_namespace_with_a_claim(user):
+    claim, volume = user.bound_claim("Delete")
+    user.cluster.patch(claim, metadata=HOLD)
+    user.delete(user.namespace, wait=False)
+    user.wait(claim, lambda one: "deletionTimestamp" in one["metadata"])
+    user.reckon("undelete", user.namespace, fails=True)
+    user.run(user.printed("now run (.*?), and try again"))
+    user.release(claim)
+    user.wait(user.namespace, lambda one: one is None)
+    user.reckon("undelete", user.namespace)
+    user.await_bound(claim, volume)
+
+
+@follows("a claim is deleted only if you name it")
+def new_claim(user):
+    good = user.mark()
+    claim, _ = user.bound_claim("Retain")
+    user.roll_back(good)
+    user.name_kept(claim, good)
+    user.wait(claim, lambda one: one is None)
+
+
+@follows("a PersistentVolume is rolled back only if you name it")
+def changed_volume(user):
+    _, volume = user.bound_claim("Retain")
+    good = user.mark()
+    user.cluster.patch(volume, spec={"persistentVolumeReclaimPolicy": "Delete"})
+    user.reckon("rollback --all --to", good)
+    user.name_kept(volume, good)
+    expect(user.cluster.find(volume)["spec"]["persistentVolumeReclaimPolicy"] == "Retain", "Retain")
+
+
+def local_claim(user):
+    """The keys of a new claim and of the volume that the default class has provisioned for it."""
+    name = user.namespace.name
+    labels = {"kubernetes.io/hostname": name}
+    if user.cluster.find(user.key("Node", name)) is None:
+        user.create("Node", name, metadata={"labels": labels},
+                    spec={"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}, status={
+                        "capacity": {"cpu": "1", "memory": "1Gi", "pods": "10"},
+                        "conditions": [{"type": "Ready", "status": "True"}]})
+    claim = user.create("PersistentVolumeClaim", "data", spec={
+        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}})
+    pod = user.create("Pod", "db", spec={
+        "nodeSelector": labels, "tolerations": [{"operator": "Exists"}],
+        "terminationGracePeriodSeconds": 0, "containers": [{"name": "db", "image": "db"}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim.name}}]})
+    user.wait(claim, lambda one: one["status"]["phase"] == "Bound")
+    user.delete(pod)
+    return claim, user.key("PersistentVolume", user.cluster.find(claim)["spec"]["volumeName"])
+
+
+@follows("undelete the claim instead")
+def reclaimed_volume(user):
+    claim, volume = local_claim(user)
+    user.delete(claim)
+    user.wait(volume, lambda one: one is None)
+    user.reckon("undelete", volume, fails=True)
+    user.reckon("undelete", claim)
+    user.await_bound(claim, volume)
+
+
+@follows("stop the claim's workload, delete the claim, and undelete it with --to")
+def recreated_claim(user):
+    claim, volume = local_claim(user)
+    good = user.mark()
+    user.delete(claim)
+    user.wait(volume, lambda one: one is None)
+    local_claim(user)
+    user.roll_back(good)
+    user.delete(claim)
+    user.reckon("undelete", claim, user.printed(r"undelete it with (--to \d+)"))
+    user.await_bound(claim, volume)
+
+
+@follows("delete the namespace, and undelete it with --to this revision")
+def recreated_namespace(user):
+    claim, volume = local_claim(user)
+    good = user.mark()
+    user.delete(user.namespace)
+    user.wait(volume, lambda one: one is None)
+    user.cluster.create(user.namespace)
+    user.reckon("undelete", claim, "--to", good)
+    user.delete(user.namespace)
+    user.reckon("undelete", user.namespace, "--to", good)
+    user.await_bound(claim, volume)
