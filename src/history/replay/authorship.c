@@ -46,6 +46,14 @@ enum authorship authorship_of_entry(const struct entry_header *header)
                : AUTHORSHIP_USER;
 }
 
+enum authorship authorship_of_secret(const struct entry_header *header)
+{
+    return text_is(header->actor.method, MIRROR_BY_FIELD_MANAGER) &&
+                   authorship_may_be_operator(header->actor.user)
+               ? AUTHORSHIP_ACCOUNT
+               : authorship_of_entry(header);
+}
+
 /* -- Field managers ---------------------------------------------------------------------------- */
 
 bool authorship_is_component(struct bytes manager)

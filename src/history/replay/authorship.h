@@ -24,6 +24,10 @@ enum authorship {
 
 enum authorship authorship_of_entry(const struct entry_header *header);
 
+/* The same for a write of a Secret. If a mirror knows only the field manager, one that may be an
+ * operator counts as a ServiceAccount, because restoring a retired key is the worse mistake. */
+enum authorship authorship_of_secret(const struct entry_header *header);
+
 /* Whether a field manager is a part of Kubernetes. */
 bool authorship_is_component(struct bytes manager);
 

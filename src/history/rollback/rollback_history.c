@@ -157,13 +157,15 @@ static enum err scope_of(
 static enum err on_entry(void *history, const struct log_filter_match *match)
 {
     for (uint32_t i = 0; i < match->count; i++) {
+        const struct object_key *written = &match->operations[i].operation.key;
         struct object_key_bytes key;
 
-        if (object_key_encode(&match->operations[i].operation.key, &key) != ERR_OK) {
+        if (object_key_encode(written, &key) != ERR_OK) {
             return ERR_CORRUPT;
         }
-        rollback_history_add_author(
-            history, object_key_bytes_of(&key), authorship_of_entry(match->header));
+        rollback_history_add_author(history, object_key_bytes_of(&key),
+            text_is(written->resource, "secrets") ? authorship_of_secret(match->header)
+                                                  : authorship_of_entry(match->header));
     }
     return ERR_OK;
 }

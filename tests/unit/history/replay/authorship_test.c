@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/doc_yaml.h"
+#include "state/mirror.h"
 #include "unit/unit.h"
 
 static enum authorship classify(const char *user, const char *method)
@@ -20,6 +21,17 @@ TEST(whoever_impersonates_is_a_user)
     assert_int_equal(classify("system:reckon", "server"), AUTHORSHIP_CLUSTER);
     assert_int_equal(classify("system:reckon", "impersonation"), AUTHORSHIP_USER);
     assert_int_equal(classify("system:node:a", "certificate"), AUTHORSHIP_CLUSTER);
+}
+
+TEST(a_mirror_without_audit_records_judges_secrets_by_the_field_manager)
+{
+    struct entry_header header = {.actor = {.user = bytes_of_string("cert-manager"),
+                                      .method = bytes_of_string(MIRROR_BY_FIELD_MANAGER)}};
+
+    assert_int_equal(authorship_of_secret(&header), AUTHORSHIP_ACCOUNT);
+    assert_int_equal(authorship_of_entry(&header), AUTHORSHIP_USER);
+    header.actor.user = bytes_of_string("kubectl-edit");
+    assert_int_equal(authorship_of_secret(&header), AUTHORSHIP_USER);
 }
 
 TEST(deployment_tools_are_not_operators)
