@@ -62,9 +62,9 @@ static bool is_changed_by_user(
     const struct doc *object = subject->now != NULL ? &subject->is : &subject->was;
     struct object_owner owner;
 
-    /* Controllers delete users' objects for them, and Leases of ServiceAccounts are not looked up.
-     */
-    if ((subject->now == NULL || subject->kind->builtin == KIND_LEASE) &&
+    /* The log may not show the user: controllers delete users' objects for them, Leases of
+     * ServiceAccounts are not looked up, and a mirror may know no author. */
+    if ((subject->now == NULL || rollback_excludes_object(subject)) &&
         is_handwritten(subject, object)) {
         return true;
     }
