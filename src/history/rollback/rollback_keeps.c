@@ -14,6 +14,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/field_set.h"
+#include "state/mirror.h"
 
 enum { FIELDS_NAMED = 4 };
 
@@ -129,7 +130,14 @@ static void find_remaining(struct rollback_planner *planner, const struct rollba
     /* Field managers are not tracked for an object that was created without any. */
     const bool is_tracked =
         HAS(subject->now != NULL ? &subject->is : &subject->was, Object.metadata.managedFields);
-    const bool needs_author = !is_tracked || (planner->reason.size > 0 && !subject->is_named);
+    /* Without them, a mirror may know no author either. An owner or the kind can still explain it.
+     */
+    const bool is_unattributed = !is_tracked && view_is_mirror(planner->source->now) &&
+                                 !HAS(&planned, Object.metadata.ownerReferences) &&
+                                 subject->kind->builtin != KIND_ENDPOINTS &&
+                                 subject->kind->builtin != KIND_LEASE;
+    const bool needs_author =
+        !is_unattributed && (!is_tracked || (planner->reason.size > 0 && !subject->is_named));
 
     if (subject->kind->builtin == KIND_NODE &&
         subject->now != NULL) { /* Without condition taints. */
