@@ -316,7 +316,7 @@ static void receive_timeout_now(struct consensus *consensus, uint64_t id, struct
 
     /* A sole voter ignores TimeoutNow and waits for its election timer, because libraft would make
      * it leader without starting a new term. */
-    if (message_timeout_now_get(payload, &timeout) != ERR_OK || consensus->is_degraded ||
+    if (message_timeout_now_get(payload, &timeout) != ERR_OK ||
         members_is_sole_voter(&consensus->members, consensus->options.id)) {
         return;
     }

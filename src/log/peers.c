@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/trace.h"
 
+enum { IDLE_MS = 150 /* Without a message, until a keepalive. */ };
+
 /* The connections that can exist between us and another server. */
 enum way {
     TO,        /* We made it, to send messages. */
@@ -44,6 +46,7 @@ struct peer {
     bool is_timing;
     bool has_health;  /* As its last hello said. */
     bool is_pinged;   /* A reply is awaited. */
+    uint64_t sent_ms; /* When the last message was sent. */
     uint64_t ping_ms; /* When that ping was sent, or the health connection was opened. */
     char address[ENV_ADDRESS_MAX];
     struct channel channels[WAY_COUNT];
@@ -234,7 +237,8 @@ static void on_closed(void *data, struct link *link, const struct error *error)
         peer->image_retry_ms = now_ms + PEERS_RECONNECT_MAX_MS / 4;
     }
     /* Who ends closes all its connections. Where ours stands it only makes its own anew. */
-    if (channel->way == TO || (channel->way == FROM && !is_up(peer, TO))) {
+    if (channel->way == TO ||
+        (channel->way == FROM && !is_up(peer, TO) && !is_up(peer, TO_HEALTH))) {
         tell_down(peer, was_ready, is_gone);
     }
 }
@@ -612,11 +616,12 @@ static bool send_frame(struct peers *peers, struct link *link, enum frame_type t
 
 static void note_sending(struct peer *peer)
 {
+    peer->sent_ms = env_now_ms(peer->peers->env);
     if (peer->is_unheard) {
         return;
     }
     peer->is_unheard = true;
-    peer->unheard_ms = env_now_ms(peer->peers->env);
+    peer->unheard_ms = peer->sent_ms;
     if (!peer->is_timing) {
         start_timer(peer, PEERS_SILENCE_MS);
     }
@@ -682,8 +687,26 @@ bool peers_send_health(
     if (peer == NULL || !peer->has_health || (kind == PEERS_PING && !prepare_ping(peer))) {
         return false;
     }
+    if (kind == PEERS_PONG && is_up(peer, TO) &&
+        env_now_ms(peers->env) - peer->sent_ms >= IDLE_MS &&
+        link_send(peer->channels[TO].link, FRAME_HEALTH, &payload, 1) == ERR_OK) {
+        peer->sent_ms = env_now_ms(peers->env);
+    }
     return is_up(peer, ways[kind]) &&
            link_send(peer->channels[ways[kind]].link, FRAME_HEALTH, &payload, 1) == ERR_OK;
+}
+
+void peers_reconnect_silent(struct peers *peers, uint64_t id, uint64_t silence_ms)
+{
+    struct peer *peer = find(peers, id);
+
+    /* The first reply on a new health connection may overtake its keepalive. A large frame
+     * gets more time, because it would have to start again. */
+    if (peer != NULL && is_up(peer, FROM) &&
+        peers_silence_ms(peers, id) >= (peers_is_receiving(peers, id) ? 3 : 1) * silence_ms &&
+        env_now_ms(peers->env) - peer->channels[TO_HEALTH].ready_ms >= silence_ms) {
+        reach(peer, true);
+    }
 }
 
 bool peers_has_health(const struct peers *peers, uint64_t id)

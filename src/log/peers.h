@@ -36,7 +36,7 @@ struct peers;
 enum peers_health {
     PEERS_PING,     /* On the sender's health connection, one at a time. */
     PEERS_PONG,     /* The reply, on the same connection. */
-    PEERS_KEEPALIVE /* On the connection for messages, while replies there are delayed. */
+    PEERS_KEEPALIVE /* On the connection for messages, while that has nothing else. */
 };
 
 /* Each may be NULL. */
@@ -129,6 +129,10 @@ bool peers_send_image(struct peers *peers, uint64_t id, enum frame_type type,
  * ping is unanswered. */
 bool peers_send_health(
     struct peers *peers, uint64_t id, enum peers_health kind, struct bytes payload);
+
+/* Call when a ping was answered promptly. The server then also uses its connection for messages, so
+ * one that was silent for `silence_ms` is dead. Both servers replace theirs. */
+void peers_reconnect_silent(struct peers *peers, uint64_t id, uint64_t silence_ms);
 
 /* Whether server `id` takes HEALTH frames: from version 0.7.0 on. */
 bool peers_has_health(const struct peers *peers, uint64_t id);

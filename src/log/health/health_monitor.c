@@ -4,7 +4,6 @@
 #include <sys/param.h>
 
 enum {
-    NORMAL_MS = 100,      /* Healthy machines have delays up to this under load. */
     OUTLIER_FACTOR = 4,   /* Equal machines do not differ by this much. */
     UNHEALTHY_FACTOR = 3, /* Moving all clients costs more than moving the leadership. */
     DRAIN_US_PER_MS = 250,
@@ -15,6 +14,7 @@ enum {
     BULK_BYTES = 32 << 10, /* In one step. They may queue up on a slow link. */
     BULK_EXCUSE_MS = 3000,
     FLUSH_PERIOD_MS = 500,
+    RECOVERED_MS = 300, /* Without a slow flush. Less than the tolerance, for the next handover. */
     PEAK_PERIOD_MS = 3000,
     FRESH_MS = 2000,
     PROBE_MS = 1000,
@@ -48,7 +48,7 @@ bool health_peer_is_fresh(const struct health_peer *peer, uint64_t now_ms)
 void health_monitor_add_rtt(
     struct health_monitor *monitor, struct health_peer *peer, uint32_t rtt_ms, uint64_t now_ms)
 {
-    monitor->late_replies += peer->rtts_count > 0 && rtt_ms > peer->rtts_ms[0] + NORMAL_MS;
+    monitor->late_replies += peer->rtts_count > 0 && rtt_ms > peer->rtts_ms[0] + HEALTH_NORMAL_MS;
     memmove(peer->rtts_ms + 1, peer->rtts_ms, sizeof peer->rtts_ms - sizeof peer->rtts_ms[0]);
     peer->rtts_ms[0] = rtt_ms;
     peer->rtts_count += peer->rtts_count < HEALTH_RTT_SAMPLES;
@@ -117,7 +117,7 @@ static bool is_outlier(const struct health_monitor *monitor, const struct health
 {
     uint32_t own_ms = monitor->delays_ms[delay];
 
-    return own_ms > NORMAL_MS &&
+    return own_ms > HEALTH_NORMAL_MS &&
            own_ms / OUTLIER_FACTOR > reached_by(input, needed, delay, UNKNOWN);
 }
 
@@ -125,7 +125,7 @@ static bool is_outlier(const struct health_monitor *monitor, const struct health
 
 static void fill(struct health_bucket *bucket, const struct health_input *input, uint32_t cost_ms)
 {
-    uint64_t limit_us = UINT64_C(1000) * (input->tolerance_ms - NORMAL_MS);
+    uint64_t limit_us = UINT64_C(1000) * (input->tolerance_ms - HEALTH_NORMAL_MS);
 
     bucket->level_us += UINT64_C(1000) * cost_ms;
     bucket->is_degraded |= bucket->level_us >= limit_us;
@@ -156,6 +156,7 @@ static void measure_disk(
         monitor->flush_ms = MIN(monitor->flush_ms + elapsed_ms, SAMPLE_MAX_MS);
     } else if (monitor->is_flushing || (has_begun && !input->is_flushing)) {
         monitor->flush_ms = monitor->is_flushing ? monitor->flush_ms : 0;
+        monitor->last_flush_ms = monitor->flush_ms;
         monitor->flushed_ms = input->now_ms;
         peak_window_add(&monitor->flushes, monitor->flush_ms, input->now_ms, FLUSH_PERIOD_MS);
     }
@@ -164,36 +165,58 @@ static void measure_disk(
     }
     monitor->flush_id = input->flush_id;
     monitor->is_flushing = input->is_flushing;
-    peak_ms = peak_window_max(&monitor->flushes);
+    if (monitor->flush_ms > HEALTH_NORMAL_MS && monitor->is_flushing) {
+        monitor->slow_ms = input->now_ms;
+    }
+    peak_ms =
+        monitor->last_flush_ms > HEALTH_NORMAL_MS || input->now_ms < monitor->slow_ms + RECOVERED_MS
+            ? peak_window_max(&monitor->flushes)
+            : monitor->last_flush_ms;
     monitor->delays_ms[HEALTH_DISK] = MAX(peak_ms, monitor->flush_ms);
 }
 
-/* The disk of an older version is assumed to be fast. */
+/* Older versions report nothing, but they commit entries without us. */
 static bool has_faster_disk(const struct health_monitor *monitor, const struct health_input *input)
 {
     for (uint32_t i = 0; i < input->voters_count; i++) {
-        if (input->voters[i]->is_older) {
-            return monitor->delays_ms[HEALTH_DISK] > NORMAL_MS;
+        if (input->voters[i]->is_older && input->is_overtaken) {
+            return monitor->delays_ms[HEALTH_DISK] > HEALTH_NORMAL_MS;
         }
     }
     return is_outlier(monitor, input, HEALTH_DISK, 1);
+}
+
+static bool has_unhealthy_peer(const struct health_input *input)
+{
+    for (uint32_t i = 0; i < input->voters_count; i++) {
+        if (health_peer_is_fresh(input->voters[i], input->now_ms) &&
+            input->voters[i]->report.health != MEMBER_HEALTHY) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void judge_disk(
     struct health_monitor *monitor, const struct health_input *input, uint32_t elapsed_ms)
 {
     struct health_bucket *bucket = &monitor->buckets[HEALTH_DISK];
+    bool was_unhealthy = bucket->is_unhealthy;
     bool is_slower = has_faster_disk(monitor, input);
     /* The others' reports of the same entries take a round trip or two. */
-    bool is_proven =
-        is_slower &&
-        (input->is_overtaken || (monitor->flush_ms > NORMAL_MS + 2 * quorum_ms(input, RTT) &&
-                                    is_outlier(monitor, input, HEALTH_DISK, majority(input))));
+    bool is_slowest = monitor->flush_ms > HEALTH_NORMAL_MS + 2 * quorum_ms(input, RTT) &&
+                      is_outlier(monitor, input, HEALTH_DISK, majority(input));
 
-    if (is_proven && monitor->is_flushing && monitor->flush_ms > NORMAL_MS) {
-        fill(bucket, input, elapsed_ms);
-    } else if (!is_slower) {
+    if (!is_slower) {
         drain(bucket, elapsed_ms);
+        /* A disk that works again is better than none, if another server is failing. */
+        bucket->is_unhealthy &= !has_unhealthy_peer(input);
+    } else if (monitor->is_flushing && monitor->flush_ms > HEALTH_NORMAL_MS &&
+               (is_slowest || input->is_overtaken)) {
+        fill(bucket, input, elapsed_ms);
+        /* A slow majority keeps its clients. */
+        bucket->is_unhealthy &=
+            was_unhealthy || is_slowest || monitor->flush_ms >= LAG_FACTOR * input->tolerance_ms;
     }
 }
 
@@ -204,8 +227,8 @@ static void judge_stalls(
 
     peak_window_add(&monitor->stalls, gap_ms, input->now_ms, PEAK_PERIOD_MS);
     monitor->delays_ms[HEALTH_STALL] = peak_window_max(&monitor->stalls);
-    if (gap_ms > NORMAL_MS && is_outlier(monitor, input, HEALTH_STALL, majority(input))) {
-        fill(bucket, input, MIN(gap_ms - NORMAL_MS, STALL_COST_MAX_MS));
+    if (gap_ms > HEALTH_NORMAL_MS && is_outlier(monitor, input, HEALTH_STALL, majority(input))) {
+        fill(bucket, input, MIN(gap_ms - HEALTH_NORMAL_MS, STALL_COST_MAX_MS));
     } else {
         drain(bucket, MIN(gap_ms, STALL_COST_MAX_MS));
     }
@@ -218,8 +241,9 @@ static void judge_links(
 
     if (input->traffic - monitor->traffic > BULK_BYTES) {
         monitor->excused_until_ms = input->now_ms + BULK_EXCUSE_MS;
-    } else if (gap_ms > NORMAL_MS) {
-        monitor->excused_until_ms = MAX(monitor->excused_until_ms, input->now_ms + NORMAL_MS);
+    } else if (gap_ms > HEALTH_NORMAL_MS) {
+        monitor->excused_until_ms =
+            MAX(monitor->excused_until_ms, input->now_ms + HEALTH_NORMAL_MS);
     }
     monitor->delays_ms[HEALTH_JITTER] = quorum_ms(input, JITTER_PEAK);
     if (monitor->late_replies > 0 && input->voters_count > 0 &&
@@ -237,7 +261,7 @@ static void judge_lag(
     struct health_monitor *monitor, const struct health_input *input, uint32_t gap_ms)
 {
     if (input->applied < monitor->lag_index) {
-        monitor->lag_ms += monitor->lag_ms < UINT32_MAX / 2 ? MIN(gap_ms, NORMAL_MS) : 0;
+        monitor->lag_ms += monitor->lag_ms < UINT32_MAX / 2 ? MIN(gap_ms, HEALTH_NORMAL_MS) : 0;
         monitor->is_lagging |= monitor->lag_ms >= LAG_FACTOR * input->tolerance_ms;
         return;
     }
@@ -294,9 +318,11 @@ const char *health_monitor_degradation(const struct health_monitor *monitor)
 /* A slow probe delays the next write, so those are rarer. */
 bool health_monitor_wants_probe(const struct health_monitor *monitor)
 {
-    uint64_t pause_ms = monitor->flush_ms > NORMAL_MS ? PROBE_MS : FLUSH_PERIOD_MS / 2;
+    uint64_t pause_ms = monitor->flush_ms > HEALTH_NORMAL_MS ? PROBE_MS : FLUSH_PERIOD_MS / 2;
 
-    return !monitor->is_flushing && monitor->delays_ms[HEALTH_DISK] > NORMAL_MS &&
+    return !monitor->is_flushing &&
+           (monitor->last_flush_ms > HEALTH_NORMAL_MS ||
+               monitor->buckets[HEALTH_DISK].is_degraded) &&
            monitor->step_ms - monitor->flushed_ms >= pause_ms;
 }
 

@@ -16,6 +16,7 @@
 #include "log/consensus.h"
 #include "log/health/peak_window.h"
 
+#define HEALTH_NORMAL_MS 100 /* Healthy machines have delays up to this under load. */
 #define HEALTH_RTT_SAMPLES 4
 
 /* What is known of another server. */
@@ -43,8 +44,10 @@ struct health_monitor {
 
     uint64_t flush_id;
     bool is_flushing;
-    uint32_t flush_ms;   /* The duration of the current flush, or else of the last one. */
-    uint64_t flushed_ms; /* When the disk was last busy. */
+    uint32_t flush_ms;      /* The duration of the current flush, or else of the last one. */
+    uint32_t last_flush_ms; /* The duration of the last completed one. */
+    uint64_t flushed_ms;    /* When the disk was last busy. */
+    uint64_t slow_ms;       /* When a slow flush was last under way. */
     struct peak_window flushes;
     struct peak_window stalls;
 

@@ -65,6 +65,10 @@ void replica_health_receive(
     remote->health.report_ms = now_ms;
     if (kind == PEERS_PONG) {
         health_monitor_add_rtt(&replica->monitor, &remote->health, rtt_ms, now_ms);
+        if (rtt_ms <= health_peer_rtt_ms(&remote->health) + HEALTH_NORMAL_MS) {
+            peers_reconnect_silent(
+                replica->peers, id, replica->election_ms + FOLLOWER_PING_MS + 2 * rtt_ms);
+        }
     }
 }
 
@@ -87,8 +91,7 @@ static void keep_in_touch(struct replica *replica, struct remote *remote, uint64
     if (is_receiving) {
         consensus_note_contact(replica->consensus, remote->id);
     }
-    if ((is_receiving || (is_leader && replica->votes_pending > 0)) &&
-        now_ms >= remote->keepalive_ms + PING_MS) {
+    if (is_receiving && now_ms >= remote->keepalive_ms + PING_MS) {
         remote->keepalive_ms = now_ms;
         (void)send_report(replica, remote->id, PEERS_KEEPALIVE);
     }
@@ -124,19 +127,29 @@ static bool is_responsive_voter(const struct replica *replica, const struct remo
            peers_silence_ms(replica->peers, remote->id) < replica->election_ms;
 }
 
+/* A server that has just recovered is better than a leader whose disk hangs now. */
+static bool may_succeed(const struct replica *replica, const struct remote *remote, uint64_t match)
+{
+    return !is_degraded(remote) ||
+           (replica->monitor.is_flushing && replica->monitor.flush_ms >= replica->election_ms &&
+               match > consensus_stored_index(replica->consensus) &&
+               remote->health.report.delays_ms[HEALTH_DISK] <= HEALTH_NORMAL_MS);
+}
+
 uint64_t replica_health_successor(const struct replica *replica)
 {
     uint64_t best_id = 0;
-    uint64_t best_match = 0;
+    uint64_t best_rank = 0;
 
     for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
         const struct remote *remote = LIST_ITEM(at, struct remote, link);
         uint64_t match = consensus_match_index(replica->consensus, remote->id);
+        uint64_t rank = is_degraded(remote) ? 1 : 1 + match;
 
-        if (match > best_match && is_responsive_voter(replica, remote) && !remote->is_disk_full &&
-            !is_degraded(remote)) {
+        if (rank > best_rank && match > 0 && is_responsive_voter(replica, remote) &&
+            !remote->is_disk_full && may_succeed(replica, remote, match)) {
             best_id = remote->id;
-            best_match = match;
+            best_rank = rank;
         }
     }
     return best_id;
@@ -148,9 +161,12 @@ static void hand_over(struct replica *replica, uint64_t now_ms)
     const char *cause = store_is_full(replica->store)
                             ? "the disk is full"
                             : health_monitor_degradation(&replica->monitor);
+    bool has_recovered = !store_is_full(replica->store) &&
+                         replica->monitor.buckets[HEALTH_DISK].is_degraded &&
+                         replica->monitor.delays_ms[HEALTH_DISK] <= HEALTH_NORMAL_MS;
     uint64_t successor;
 
-    if (cause == NULL || now_ms < replica->handover_ms ||
+    if (cause == NULL || has_recovered || now_ms < replica->handover_ms ||
         consensus_is_transferring(replica->consensus)) {
         return;
     }

@@ -24,7 +24,7 @@ void replica_health_resign(struct replica *replica);
 /* Whether server `id` has reported that it should not lead. */
 bool replica_health_is_degraded(struct replica *replica, uint64_t id);
 
-/* The most advanced voter that responds, is not degraded and has disk space; 0: none. */
+/* The most advanced voter that responds, may lead and has disk space; 0: none. */
 uint64_t replica_health_successor(const struct replica *replica);
 
 #endif

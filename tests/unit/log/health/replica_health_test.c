@@ -144,3 +144,48 @@ TEST_WITH(an_explicit_timeout_is_not_adapted, setup, teardown)
     assert_int_equal(rig_status(&rig.servers[0]).election_ms, 700);
     assert_true(rig_status(&rig.servers[1]).election_ms > 1000);
 }
+
+TEST_WITH(writes_go_on_while_the_disks_hang_in_turn, setup, teardown)
+{
+    struct rig_server *sick = start();
+
+    for (uint64_t i = 0; i < 2 * SERVERS; i++) {
+        uint64_t began_ns = env_sim_now_ns(rig.sim);
+
+        sick = after(sick);
+        env_sim_host_hang_disk(sick->host, true);
+        rig_commit(after(sick), i);
+        assert_true(env_sim_now_ns(rig.sim) - began_ns < ENV_SIM_SECOND);
+        rig_run_ms(&rig, 2000);
+        assert_int_equal(rig_status(sick).health, MEMBER_DISK_SLOW);
+        assert_int_equal(rig_status(after(sick)).health, MEMBER_HEALTHY);
+        assert_int_equal(rig_status(after(after(sick))).health, MEMBER_HEALTHY);
+        env_sim_host_hang_disk(sick->host, false);
+        rig_run_ms(&rig, 50);
+    }
+}
+
+TEST_WITH(a_majority_of_slow_disks_keeps_serving, setup, teardown)
+{
+    struct rig_server *leader = start();
+    struct env_sim_disk_options slow = {.latency_min_us = 200000, .latency_max_us = 800000};
+
+    env_sim_host_set_disk(after(leader)->host, &slow);
+    env_sim_host_set_disk(after(after(leader))->host, &slow);
+    for (uint64_t i = 0; i < 60; i++) {
+        rig_commit(leader, i);
+        assert_int_equal(rig_status(after(leader)).health, MEMBER_HEALTHY);
+    }
+}
+
+TEST_WITH(idle_servers_keep_their_connections, setup, teardown)
+{
+    struct rig_server *follower = after(start());
+    struct peers_stat before, stat;
+
+    peers_stat(follower->peers, &before);
+    rig_run_ms(&rig, 10000);
+    peers_stat(follower->peers, &stat);
+    assert_int_equal(stat.connects, before.connects);
+    assert_true(peers_silence_ms(follower->peers, after(follower)->id) < REPLICA_ELECTION_MS);
+}
