@@ -12,4 +12,5 @@ function(rollback_test name script)
 endfunction()
 
 rollback_test(histories histories_test.py --rounds 1 ${length})
+rollback_test(apply-to histories_test.py --apply-to reckon --rounds 1 ${length})
 rollback_test(advice advice_test.py ${length})

@@ -200,9 +200,7 @@ class Verdict:
         for key in self.keys:
             found = list(self.check_intent(key))
             # After writes by both a user and the operator, either of the two rules may apply.
-            # So it is on this mirror, which has no audit records to tell the two apart.
-            if self.is_maintained(key) and (
-                    found or not (self.request.is_remote or self.was_edited_by_user(key))):
+            if self.is_maintained(key) and (found or not self.was_edited_by_user(key)):
                 found = list(self.check_maintained(key))
             if key in self.after:
                 found += self.check_facts(key)
