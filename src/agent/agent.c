@@ -7,6 +7,7 @@
 #include "agent/agent_impl.h"
 #include "agent/pod_files.h"
 #include "agent/probes/handler.h"
+#include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/tree.h"
@@ -415,7 +416,11 @@ static void on_pressure_changed(void *data)
 
 static bool on_disk_measured(void *data, bool has_pressure)
 {
-    return trash_purge_step(&((struct agent *)data)->trash, has_pressure);
+    struct agent *agent = data;
+
+    /* Erasing volumes on a disk of their own would not relieve the pressure. */
+    return trash_purge_step(&agent->trash,
+        has_pressure && !volume_disk_is_separate(agent->options.data_dir, "persistent"));
 }
 
 static enum err create_eviction_manager(struct agent *agent)

@@ -74,6 +74,16 @@ enum err volume_disk_folder(const char *path, uint32_t mode, int64_t group, stru
     return err == ERR_OK ? set_rights(file, mode, group, error) : err;
 }
 
+bool volume_disk_is_separate(const char *parent, const char *name)
+{
+    char path[VOLUMES_PATH_MAX];
+    struct stat inside, outside;
+
+    return (size_t)snprintf(path, sizeof path, "%s/%s", parent, name) < sizeof path &&
+           stat(path, &inside) == 0 && stat(parent, &outside) == 0 &&
+           inside.st_dev != outside.st_dev;
+}
+
 enum err volume_disk_memory(
     const char *path, uint64_t size_max, uint32_t mode, int64_t group, struct error *error)
 {

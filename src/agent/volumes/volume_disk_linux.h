@@ -49,6 +49,9 @@ MUST_USE enum err volume_disk_sub_path(
 /* Whether something is mounted at `path` itself. */
 bool volume_disk_is_mount(const char *path);
 
+/* Whether the directory `name` in `parent` exists and is on another file system. */
+bool volume_disk_is_separate(const char *parent, const char *name);
+
 /* Whether NFS is mounted below the local directory `path`. Asks no server. */
 bool volume_disk_has_nfs(const char *path);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/volume/volume_trash.h"
 
+#include <string.h>
+
 #include "base/timestamp.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
@@ -143,6 +145,31 @@ static struct doc volume_to_erase(struct tree *tree, const struct doc *trashed)
     return volume;
 }
 
+/* Whether the path in a volume's source, which is still encoded, contains `directory`. */
+static bool has_path(const struct object *volume, const char *source, struct bytes directory)
+{
+    struct bytes value = object_peek_value(volume, "spec", source);
+
+    return value.size > 0 && memmem(value.base, value.size, directory.base, directory.size) != NULL;
+}
+
+/* Whether an administrator has recovered the data by hand, with a volume of another name. */
+static bool is_directory_used(const struct view *view, const struct doc *trashed)
+{
+    struct bytes directory =
+        GET_TEXT(GET(trashed, TrashedVolume.spec.volume), PersistentVolumeSpec.local.path);
+    const struct object *volume;
+    struct view_list volumes;
+
+    lookup_list_all(&volumes, view, KIND_PERSISTENT_VOLUME);
+    while ((volume = view_list_next(&volumes)) != NULL) {
+        if (has_path(volume, "local", directory) || has_path(volume, "hostPath", directory)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct tree tree = {.arena = input->arena};
@@ -165,7 +192,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return volume == NULL ? count_down(input, out_reaction, trashed)
                               : reaction_delete(out_reaction, KIND_TRASHED_VOLUME, trashed);
     }
-    if (volume == NULL) {
+    if (volume == NULL && !is_directory_used(input->view, &trashed)) {
         err = reaction_create(
             out_reaction, &tree, KIND_PERSISTENT_VOLUME, volume_to_erase(&tree, &trashed));
     }

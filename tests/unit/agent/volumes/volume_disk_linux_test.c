@@ -281,9 +281,18 @@ static void removal_takes_mounts_links_and_deep_trees_but_nothing_outside(void *
     assert_int_equal(volume_disk_remove(at("v"), &error), ERR_OK);
 }
 
+static void a_directory_on_another_file_system_is_separate(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_true(volume_disk_is_separate("/", "proc"));
+    assert_false(volume_disk_is_separate("/proc", "self"));
+    assert_false(volume_disk_is_separate("/proc", "missing"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_directory_on_another_file_system_is_separate),
         cmocka_unit_test_setup_teardown(
             folders_have_their_rights_whatever_the_umask, set_up, tear_down),
         cmocka_unit_test_setup_teardown(memory_has_its_size_and_is_mounted_once, set_up, tear_down),

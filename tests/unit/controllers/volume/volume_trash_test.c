@@ -90,3 +90,14 @@ TEST_WITH(a_volume_that_an_administrator_recreates_is_not_erased, setup, teardow
     volume_rig_assert(
         &rig, "persistentvolumes", "v", "spec.persistentVolumeReclaimPolicy", "Retain");
 }
+
+TEST_WITH(a_directory_that_another_volume_uses_is_not_erased, setup, teardown)
+{
+    put_volume("Delete", "Bound");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolume, metadata: {name: saved}, spec: "
+                       "{capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: "
+                       "/data/persistent/v/db}}}");
+    crew_rig_wait(&rig, 4 * HOUR_MS);
+    assert_int_equal(crew_rig_count(&rig, "trashedvolumes"), 0);
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 1);
+}
