@@ -38,7 +38,7 @@ def changed_volume(user):
     expect(user.cluster.find(volume)["spec"]["persistentVolumeReclaimPolicy"] == "Retain", "Retain")
 
 
-def local_claim(user):
+def local_claim(user, claim_name="data"):
     """The keys of a new claim and of the volume that the default class has provisioned for it."""
     name = user.namespace.name
     labels = {"kubernetes.io/hostname": name}
@@ -47,7 +47,7 @@ def local_claim(user):
                     spec={"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}, status={
                         "capacity": {"cpu": "1", "memory": "1Gi", "pods": "10"},
                         "conditions": [{"type": "Ready", "status": "True"}]})
-    claim = user.create("PersistentVolumeClaim", "data", spec={
+    claim = user.create("PersistentVolumeClaim", claim_name, spec={
         "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}})
     pod = user.create("Pod", "db", spec={
         "nodeSelector": labels, "tolerations": [{"operator": "Exists"}],
@@ -78,6 +78,24 @@ def recreated_claim(user):
     user.roll_back(good)
     user.delete(claim)
     user.reckon("undelete", claim, user.printed(r"undelete it with (--to \d+)"))
+    user.await_bound(claim, volume)
+
+
+@follows("name this claim too, in reckon rollback --to")
+def claim_outside_the_scope(user):
+    claim, volume = local_claim(user, "data-store-0")
+    labels = {"app": "store"}
+    workload = user.create("StatefulSet", "store", spec={
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels},
+                     "spec": {"containers": [{"name": "db", "image": "db"}]}},
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}]})
+    user.delete(workload)
+    user.delete(claim)
+    user.wait(volume, lambda one: one is None)
+    user.reckon("undelete", workload, "--dry-run")
+    user.reckon(user.printed(r"too, in reckon (rollback --to \d+)"), claim.operand(), workload)
     user.await_bound(claim, volume)
 
 

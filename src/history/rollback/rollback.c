@@ -9,6 +9,7 @@
 #include "history/rollback/rollback_merge.h"
 #include "history/rollback/rollback_owner.h"
 #include "history/rollback/rollback_siblings.h"
+#include "history/rollback/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_validate.h"
@@ -380,6 +381,15 @@ static bool is_claim_at_risk(const struct rollback_planner *planner,
            (text_is(owner->kind, "StatefulSet") && view_get(planner->source->then, &set) == NULL);
 }
 
+/* Whether the subject is a claim whose data is in the trash. No controller can bring that back. */
+static bool has_trashed_data(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    return subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && subject->then != NULL &&
+           !planner->source->is_fork &&
+           rollback_trash_has_data(planner->source->now, subject->then);
+}
+
 /* Whether controllers make such objects from their owner's template. An operator may be unable to
  * recreate any other, such as a generated password. */
 static bool is_from_template(const struct rollback_subject *subject)
@@ -397,7 +407,7 @@ static bool overrides_controller(
 {
     struct object_owner before;
 
-    if (subject->is_named && !is_from_template(subject)) {
+    if (subject->is_named && (!is_from_template(subject) || has_trashed_data(planner, subject))) {
         return true;
     }
     return subject->then != NULL && subject->now != NULL &&
@@ -414,7 +424,9 @@ static enum err leave_to_controller(struct rollback_planner *planner,
     if (!subject->is_named || rollback_managers_is_version(subject->then, subject->now)) {
         planner->reason =
             text_format(arena, "%.*s %.*s manages it%s", TEXT_OF(owner->kind), TEXT_OF(owner->name),
-                is_from_template(subject) ? "" : ": to roll it back anyway, name it");
+                is_from_template(subject) && !has_trashed_data(planner, subject)
+                    ? ""
+                    : ": to roll it back anyway, name it");
         return ERR_OK;
     }
     return refuse(planner, subject,
@@ -733,8 +745,11 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
     struct bytes obstacle;
     enum err err;
 
-    /* Treat a terminating object as deleted. */
-    if (then != NULL && rollback_is_terminating(then)) {
+    /* Treat a terminating object as deleted, unless the user asks for a claim's data. A claim can
+     * be terminating and in use for months. */
+    if (then != NULL && rollback_is_terminating(then) &&
+        !(subject->is_named && planner->source->after == NULL &&
+            has_trashed_data(planner, subject))) {
         if (rollback_is_same_uid(then, now)) {
             return ERR_OK;
         }

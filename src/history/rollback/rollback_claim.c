@@ -238,15 +238,16 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     if (trash.object != NULL && trash.obstacle == NULL) {
         doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
         step->trash = trash.object;
-        step->why =
-            text_format(tree->arena, "with its data, which is in %.*s", TEXT_OF(trash.place));
+        rollback_add_note(tree, step,
+            text_format(tree->arena, "with its data, which is in %.*s", TEXT_OF(trash.place)));
         return;
     }
     if (object != NULL && is_own && !is_being_reclaimed(&volume) &&
         (is_bound_to(&volume, uid) || is_available_to(&volume, &subject->key))) {
         doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
         step->volume = object;
-        step->why = text_format(tree->arena, "reattached to volume %.*s", TEXT_OF(name));
+        rollback_add_note(
+            tree, step, text_format(tree->arena, "reattached to volume %.*s", TEXT_OF(name)));
         if (!is_bound_to(&volume, uid)) {
             assess_volume(planner, old, step);
         }
@@ -263,11 +264,12 @@ void rollback_claim_undelete(struct rollback_planner *planner,
      * volume or its directory still exists. */
     step->keeps_uid = object == NULL && trash.object == NULL;
     if (!planner->source->is_fork) {
-        step->why = text_format(tree->arena,
-            "volume %.*s %s: the claim comes back without its data", TEXT_OF(name),
-            trash.object != NULL          ? trash.obstacle
-            : object == NULL              ? "no longer exists"
-            : is_being_reclaimed(&volume) ? "is being deleted"
-                                          : "was taken by another claim");
+        rollback_add_note(tree, step,
+            text_format(tree->arena, "volume %.*s %s: the claim comes back without its data",
+                TEXT_OF(name),
+                trash.object != NULL          ? trash.obstacle
+                : object == NULL              ? "no longer exists"
+                : is_being_reclaimed(&volume) ? "is being deleted"
+                                              : "was taken by another claim"));
     }
 }

@@ -94,7 +94,8 @@ static enum err add_claims(struct search *search)
 static struct bytes status_manager(const struct doc *object)
 {
     FOR_EACH (entry, GET(object, Object.metadata.managedFields)) {
-        if (TEXT_IS(entry, ManagedFieldsEntry.subresource, "status")) {
+        if (TEXT_IS(entry, ManagedFieldsEntry.subresource, "status") &&
+            authorship_may_be_operator(GET_TEXT(entry, ManagedFieldsEntry.manager))) {
             return GET_TEXT(entry, ManagedFieldsEntry.manager);
         }
     }

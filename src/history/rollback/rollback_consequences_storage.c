@@ -8,6 +8,7 @@
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_claim.h"
+#include "history/rollback/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -303,6 +304,22 @@ static enum err check_candidates(const struct search *search, struct object *obj
             .why = bytes_of_string("may be bound to a volume that holds another claim's data")});
 }
 
+/* Warn if a controller creates the claim anew, although the plan could have recovered it. */
+static enum err check_trash(const struct search *search, const struct object *claim)
+{
+    const struct object *then = rollback_version_in(search->then, claim);
+
+    if (then == NULL || !rollback_trash_has_data(search->outcome->planned, then)) {
+        return ERR_OK;
+    }
+    return rollback_consequences_add(search->plan, claim,
+        (struct rollback_consequence){.effect = ROLLBACK_WARNS,
+            .why = text_format(search->tree->arena,
+                "starts empty, although its data is in the trash: name this claim too, "
+                "in reckon rollback --to %llu",
+                (unsigned long long)view_stat(search->then)->revision)});
+}
+
 static enum err add_risky_reattachments(struct rollback *plan)
 {
     enum err err = ERR_OK;
@@ -317,6 +334,61 @@ static enum err add_risky_reattachments(struct rollback *plan)
                           .key = step->key,
                           .volume = lookup_key(step->volume).name,
                           .why = step->volume_risk});
+        }
+    }
+    return err;
+}
+
+/* -- Claims that are newer than the target ----------------------------------------------------- */
+
+/* Collect the namespaces in which a custom resource gets a claim back from the trash. */
+static void find_operator_namespaces(const struct search *search, struct object_map *out_namespaces)
+{
+    for (uint32_t i = 0; i < search->plan->count; i++) {
+        const struct rollback_step *step = &search->plan->steps[i];
+        struct object_owner owner;
+
+        if (step->trash != NULL && object_peek_controller(step->then, &owner) &&
+            schema_kind_typed(owner.version, owner.kind) == NULL) {
+            add_namespace(out_namespaces, search->outcome->planned, step->key.namespace);
+        }
+    }
+}
+
+/* A database may have moved its primary to a claim that the target lacks. The trash does not record
+ * a claim's owner, so every such claim of the namespace is listed. */
+static enum err add_newer_claims(const struct search *search)
+{
+    AUTO(object_map_deinit) struct object_map namespaces = {0};
+    const struct view *planned = search->outcome->planned;
+    struct rollback_consequence warning = {.effect = ROLLBACK_WARNS,
+        .kind = builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM),
+        .why = bytes_of_string("is newer than the target and stays in the trash, "
+                               "but may hold an operator's latest data")};
+    const struct object *trashed;
+    struct view_list trash;
+    enum err err = ERR_OK;
+
+    find_operator_namespaces(search, &namespaces);
+    lookup_list_all(&trash, search->outcome->before, KIND_TRASHED_VOLUME);
+    while (err == ERR_OK && namespaces.count > 0 && (trashed = view_list_next(&trash)) != NULL) {
+        struct arena_mark mark = arena_mark(search->tree->arena);
+        const struct doc doc = decode(search->tree, trashed, KIND_TRASHED_VOLUME);
+        const struct doc *holder = GET(&doc, TrashedVolume.spec.volume.claimRef);
+        struct bytes name = GET_TEXT(holder, ObjectReference.namespace);
+        const struct object *namespace = get_global(planned, "namespaces", name);
+
+        warning.key = lookup_key_in(KIND_PERSISTENT_VOLUME_CLAIM,
+            text_format(search->tree->arena, "%.*s", TEXT_OF(name)),
+            text_format(
+                search->tree->arena, "%.*s", TEXT_OF(GET_TEXT(holder, ObjectReference.name))));
+        if (namespace != NULL &&
+            object_map_get(&namespaces, object_key_encoded(namespace)) != NULL &&
+            rollback_version_in(search->then, trashed) == NULL &&
+            view_get(search->then, &warning.key) == NULL) {
+            err = rollback_add_consequence(search->plan, &warning);
+        } else {
+            arena_release(search->tree->arena, mark);
         }
     }
     return err;
@@ -408,9 +480,15 @@ enum err rollback_consequences_of_claims(
         if (claim != NULL && rollback_is_deleted_in(outcome->settled, claim)) {
             err = add_deleted(&search, claim);
         }
+        if (err == ERR_OK && claim == NULL) {
+            err = check_trash(&search, object);
+        }
         if (err == ERR_OK && search.used.count > 0 && needs_volume(outcome, object)) {
             err = check_candidates(&search, object);
         }
+    }
+    if (err == ERR_OK) {
+        err = add_newer_claims(&search);
     }
     if (err == ERR_OK && !outcome->is_complete) {
         err = assume_the_worst(&search);

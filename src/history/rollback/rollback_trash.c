@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/rollback_trash.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
@@ -13,6 +14,8 @@
 #include "state/object_doc.h"
 #include "writer/metadata.h"
 #include "writer/writing.h"
+
+enum { SCRATCH_MAX = 64 << 20 };
 
 static const struct object *get(const struct view *view, enum builtin kind, struct bytes name)
 {
@@ -66,6 +69,22 @@ struct rollback_trash rollback_trash_find(struct tree *tree, const struct rollba
         .place = text_format(tree->arena, "the trash of %snode %.*s until %.*s",
             get(source->now, KIND_NODE, node) == NULL ? "the deleted " : "", TEXT_OF(node),
             TEXT_OF(GET_TEXT(&trashed, TrashedVolume.status.expirationTimestamp)))};
+}
+
+bool rollback_trash_has_data(const struct view *now, const struct object *claim)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    const struct object *object =
+        get(now, KIND_TRASHED_VOLUME, object_peek_text(claim, "spec", "volumeName"));
+    char uid[UUID_TEXT_SIZE + 1];
+    struct doc trashed;
+
+    uuid_write(object_uid(claim), uid);
+    return object != NULL && !rollback_is_terminating(object) && !view_is_mirror(now) &&
+           object_doc_of(object, builtin_kind(KIND_TRASHED_VOLUME), 0, &scratch, &trashed) ==
+               ERR_OK &&
+           TEXT_IS(
+               GET(&trashed, TrashedVolume.spec.volume), PersistentVolumeSpec.claimRef.uid, uid);
 }
 
 enum err rollback_trash_restore(struct writing *writing, const struct object *trashed)

@@ -24,6 +24,10 @@ struct rollback_trash {
 struct rollback_trash rollback_trash_find(struct tree *tree, const struct rollback_source *source,
     const struct doc *claim, struct bytes name);
 
+/* Whether the volume of `claim`, a version from an earlier state, is in the trash and is not being
+ * erased. */
+bool rollback_trash_has_data(const struct view *now, const struct object *claim);
+
 /* Replace the TrashedVolume with its PersistentVolume. The command fails if the erasure begins
  * first. Fails like writing_put(). */
 MUST_USE enum err rollback_trash_restore(struct writing *writing, const struct object *trashed);

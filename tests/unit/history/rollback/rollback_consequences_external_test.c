@@ -19,25 +19,30 @@ static void apply_widget(const char *query, const char *content)
     assert_in_range(rollback_rig.answer.code, 200, 201);
 }
 
-TEST_WITH(an_operator_and_its_claims_are_named, rollback_rig_setup, rollback_rig_teardown)
+/* Returns a patch that makes the new widget an object's controller. */
+static const char *create_widget(void)
 {
-    const char *owner;
-
     api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
     rollback_rig_create("crd/widgets.example.com",
         "spec: {group: example.com, scope: Namespaced, names: {plural: widgets, kind: Widget}, "
         "versions: [{name: v1, served: true, storage: true, subresources: {status: {}}, schema: "
         "{openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}");
     apply_widget("?fieldManager=kubectl", "spec: {instances: 2}");
-    owner =
-        TEXT("{\"metadata\":{\"ownerReferences\":[{\"apiVersion\":\"example.com/"
-             "v1\",\"kind\":\"Widget\",\"name\":\"pg\",\"controller\":true,\"uid\":\"%.*s\"}]}}",
-            TEXT_OF(api_answer_text(&rollback_rig.answer, "metadata.uid")));
+    return TEXT("{\"metadata\":{\"ownerReferences\":[{\"apiVersion\":\"example.com/"
+                "v1\",\"kind\":\"Widget\",\"name\":\"pg\",\"controller\":true,\"uid\":\"%.*s\"}]}}",
+        TEXT_OF(api_answer_text(&rollback_rig.answer, "metadata.uid")));
+}
+
+TEST_WITH(an_operator_and_its_claims_are_named, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *owner = create_widget();
+
     rollback_rig_mark();
     apply_widget("?fieldManager=kubectl", "spec: {instances: 3}");
     rollback_rig_ask(PREVIEW, 200);
     assert_string_equal(rollback_rig_listed("consequences"), "");
 
+    apply_widget("/status?fieldManager=kubectl-cnpg", "status: {primary: 2}");
     apply_widget("/status?fieldManager=pg-operator", "status: {ready: 3}");
     rollback_rig_create_set(1, "");
     rollback_rig_patch("statefulsets/db", owner);
@@ -46,6 +51,23 @@ TEST_WITH(an_operator_and_its_claims_are_named, rollback_rig_setup, rollback_rig
     assert_non_null(strstr(rollback_rig_listed("consequences"),
         "unknown widget/pg, unknown persistentvolumeclaim/d-db-0"));
     assert_true(rollback_rig_says("field manager pg-operator"));
+}
+
+TEST_WITH(a_newer_claim_that_stays_in_the_trash_is_named, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *owner = create_widget();
+
+    rollback_rig_create_set(1, "");
+    rollback_rig_settle();
+    rollback_rig_patch("pvc/d-db-0", owner);
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":2}}");
+    rollback_rig_settle();
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+    rollback_rig_ask(PREVIEW, 200);
+    assert_string_equal(
+        rollback_rig_listed("consequences"), "warning persistentvolumeclaim/d-db-1");
 }
 
 TEST_WITH(a_target_inside_a_helm_upgrade_offers_the_revision_before, rollback_rig_setup,

@@ -124,6 +124,37 @@ TEST_WITH(a_plan_that_fills_the_trash_still_needs_confirmation, setup, rollback_
     assert_true(rollback_rig_says("stays in the trash for up to 24h"));
 }
 
+TEST_WITH(a_claim_that_a_scale_down_deleted_can_be_named, setup, rollback_rig_teardown)
+{
+    rollback_rig_patch("pvc/d-db-0",
+        TEXT("{\"metadata\":{\"ownerReferences\":[{\"apiVersion\":\"v1\",\"kind\":\"Pod\","
+             "\"name\":\"db-0\",\"uid\":\"%s\",\"controller\":true}]}}",
+            rollback_rig_field("pods/db-0", "metadata.uid")));
+    rollback_rig_patch("statefulsets/db",
+        "{\"spec\":{\"replicas\":0,"
+        "\"persistentVolumeClaimRetentionPolicy\":{\"whenScaled\":\"Delete\"}}}");
+    api_rig_keep_past(&rollback_rig.api, 0);
+    rollback_rig_settle();
+    rollback_rig_ask(CLAIM, 200);
+    assert_data_is_back();
+}
+
+TEST_WITH(a_claim_that_was_terminating_at_the_target_can_be_named, setup, rollback_rig_teardown)
+{
+    delete_and_settle("pvc/d-db-0");
+    rollback_rig_mark();
+    delete_and_settle("namespaces/shop");
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("starts empty, although its data is in the trash"));
+    rollback_rig_settle();
+    rollback_rig_ask(CLAIM, 200);
+    assert_true(rollback_rig_says("stop the claim's workload, delete the claim, and undelete it"));
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":0}}");
+    delete_and_settle("pvc/d-db-0");
+    rollback_rig_ask(CLAIM, 200);
+    assert_data_is_back();
+}
+
 TEST_WITH(an_ephemeral_volume_skips_the_trash, setup, rollback_rig_teardown)
 {
     rollback_rig_create("pods/p", "spec: {containers: [{name: c, image: i}], volumes: [{name: tmp, "
