@@ -560,7 +560,9 @@ static void reach(struct peer *peer, bool was_replaced)
     if (to->link != NULL && is_up(peer, TO) && !was_replaced) {
         return;
     }
-    if (to->link != NULL && now_ms - since_ms < PEERS_RECONNECT_MAX_MS) {
+    /* Its new connection may be the answer to ours, which takes as long as our handshake did. */
+    if (to->link != NULL &&
+        now_ms - since_ms < PEERS_RECONNECT_MAX_MS + (since_ms - peer->attempt_ms)) {
         return;
     }
     peer->wait_ms = PEERS_RECONNECT_MS;
@@ -587,7 +589,8 @@ void peers_adopt(struct peers *peers, struct link *link)
         return;
     }
     channel = &peer->channels[way];
-    was_replaced = channel->link != NULL;
+    /* The old connection may have been closed first. */
+    was_replaced = channel->link != NULL || (channel->was_ready && hello->has_health);
     link_destroy(&channel->link, false);
     channel->link = link;
     channel->was_ready = true;
@@ -653,6 +656,15 @@ bool peers_send_image(
         connect_way(peer, TO_IMAGES);
     }
     return false;
+}
+
+void peers_pause_images(struct peers *peers, uint64_t id, bool is_paused)
+{
+    struct peer *peer = find(peers, id);
+
+    if (peer != NULL && is_up(peer, FROM_IMAGES)) {
+        (is_paused ? link_pause : link_resume)(peer->channels[FROM_IMAGES].link);
+    }
 }
 
 /* Only one ping is outstanding. Linux then retransmits it twice before it backs off, and it never

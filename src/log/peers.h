@@ -125,6 +125,9 @@ bool peers_send(struct peers *peers, uint64_t id, enum frame_type type, const st
 bool peers_send_image(struct peers *peers, uint64_t id, enum frame_type type,
     const struct bytes *parts, size_t count);
 
+/* Stop or resume delivering frames from the current images connection of `id`. */
+void peers_pause_images(struct peers *peers, uint64_t id, bool is_paused);
+
 /* Send a HEALTH frame. False if the server takes none, the connection is being opened, or the last
  * ping is unanswered. */
 bool peers_send_health(

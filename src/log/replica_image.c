@@ -2,9 +2,9 @@
 /*
  * Images of the state: taken of our own, sent to a follower that is too far behind, received.
  *
- * Consensus only decides that an image is due; the bytes travel outside of it, chunk by chunk, each
- * answered before the next is sent. When all are stored, the follower's consensus is told as if the
- * image had come in one message (thesis 5, figure 5.3).
+ * Consensus only decides that an image is due; the bytes travel outside of it, chunk by chunk, with
+ * more of them in flight on a longer link. When all are stored, the follower's consensus is told as
+ * if the image had come in one message (thesis 5, figure 5.3).
  *
  *   receive   begun ──▶ chunks ──▶ complete ──▶ installing ──▶ installed
  */
@@ -19,6 +19,8 @@
 #include "log/replica_read.h"
 
 enum {
+    WINDOW_PER_MS = 16 << 10, /* Bytes in flight for each millisecond of round trip. */
+    WINDOW_MAX = 4 << 20,
     ANSWER_MS_MAX = 2000,   /* Then the sender begins again, where the receiver is. */
     IDLE_MS_MAX = 10000,    /* Then the receiver drops what it has. */
     IMAGE_SMALL = 1 << 20,  /* An image of so few bytes costs nothing worth mentioning. */
@@ -194,7 +196,7 @@ static enum err read_bytes(
 {
     struct image_send *send = LIST_ITEM(job, struct image_send, job);
 
-    return ops->image_read(archive, send->image.index, send->offset, &send->chunk);
+    return ops->image_read(archive, send->image.index, send->chunk_offset, &send->chunk);
 }
 
 static void on_read(struct store_job *job, enum err result)
@@ -222,6 +224,7 @@ static void read_more(struct remote *remote)
     struct image_send *send = &remote->image;
 
     buffer_clear(&send->chunk);
+    send->chunk_offset = send->sent;
     send->is_reading = true;
     send->job = (struct store_job){
         .run = send->image.index == 0 ? read_meta : read_bytes, .on_done = on_read};
@@ -236,7 +239,7 @@ static bool send_step(struct remote *remote, enum frame_type type)
     uint8_t head[MESSAGE_HEAD_MAX];
     struct message_image_begin begin = {
         .term = consensus_term(replica->consensus), .image = send->image};
-    struct message_image_chunk chunk = {.index = send->image.index, .offset = send->offset};
+    struct message_image_chunk chunk = {.index = send->image.index, .offset = send->sent};
     struct message_image_result end = {
         .term = begin.term, .index = send->image.index, .offset = send->offset};
     struct bytes parts[2];
@@ -258,6 +261,17 @@ static bool send_step(struct remote *remote, enum frame_type type)
     return true;
 }
 
+/* Versions before 0.7.0 drop a chunk that arrives while they store the previous one. */
+static bool is_window_full(const struct remote *remote)
+{
+    const struct image_send *send = &remote->image;
+    uint64_t rtt_ms = remote->health.is_older ? 0 : health_peer_rtt_ms(&remote->health);
+    uint64_t in_flight = send->sent - send->offset;
+
+    return in_flight > 0 && (send->sent >= send->image.size || in_flight >= WINDOW_MAX ||
+                                in_flight >= rtt_ms * WINDOW_PER_MS);
+}
+
 static void advance_send(struct remote *remote)
 {
     struct image_send *send = &remote->image;
@@ -273,10 +287,14 @@ static void advance_send(struct remote *remote)
         if (send_step(remote, FRAME_IMAGE_END)) {
             send->is_active = false;
         }
-    } else if (send->chunk.size == 0) {
+    } else if (send->chunk.size == 0 || send->chunk_offset != send->sent) {
         read_more(remote);
-    } else {
-        (void)send_step(remote, FRAME_IMAGE_CHUNK);
+    } else if (send_step(remote, FRAME_IMAGE_CHUNK)) {
+        send->sent += send->chunk.size;
+        send->is_waiting = is_window_full(remote);
+        if (!send->is_waiting) {
+            read_more(remote);
+        }
     }
 }
 
@@ -295,6 +313,7 @@ void replica_image_send(struct replica *replica, struct remote *remote)
     send->is_begun = false;
     send->is_waiting = false;
     send->offset = 0;
+    send->sent = 0;
     send->active_ms = env_now_ms(replica->env);
     advance_send(remote);
 }
@@ -309,7 +328,8 @@ static void receive_result(struct replica *replica, uint64_t id, struct bytes pa
         return;
     }
     send = &remote->image;
-    if (!send->is_active || !send->is_waiting || result.index != send->image.index) {
+    if (!send->is_active || (!send->is_waiting && !send->is_begun) ||
+        result.index != send->image.index) {
         return;
     }
     if (result.result != ERR_OK || result.offset > send->image.size ||
@@ -318,10 +338,12 @@ static void receive_result(struct replica *replica, uint64_t id, struct bytes pa
         return;
     }
     send->is_begun = true;
-    send->is_waiting = false;
+    if (result.offset < send->offset || result.offset > send->sent) {
+        send->sent = result.offset;
+    }
     send->offset = result.offset;
+    send->is_waiting = is_window_full(remote);
     send->active_ms = env_now_ms(replica->env);
-    buffer_clear(&send->chunk);
     advance_send(remote);
 }
 
@@ -402,6 +424,7 @@ static void on_step_stored(struct store_install *install, enum err result)
     }
     free(receive->frame);
     receive->frame = NULL;
+    peers_pause_images(replica->peers, receive->from, false);
     if (receive->is_unwanted) {
         abort_receive(replica);
         return;
@@ -497,6 +520,7 @@ static void receive_chunk(struct replica *replica, uint64_t id, struct frame *fr
     }
     receive->frame = frame_take(frame);
     receive->install.chunk = chunk.bytes;
+    peers_pause_images(replica->peers, id, true);
     submit(replica, on_step_stored, store_install_chunk);
 }
 

@@ -39,12 +39,13 @@
 /* An image on its way to a follower. */
 struct image_send {
     bool is_active;
-    bool is_begun;      /* IMAGE_BEGIN was answered. */
-    bool is_reading;    /* A job is under way. */
-    bool is_waiting;    /* A frame was sent and its answer is awaited. */
-    bool is_ended;      /* IMAGE_END was sent. */
-    uint64_t offset;    /* Bytes that the follower has. */
-    uint64_t active_ms; /* When something last happened. */
+    bool is_begun;         /* IMAGE_BEGIN was answered. */
+    bool is_reading;       /* A job is under way. */
+    bool is_waiting;       /* Nothing more is sent until an answer arrives. */
+    uint64_t sent;         /* Bytes that it has or that are in flight. */
+    uint64_t chunk_offset; /* Of `chunk`. */
+    uint64_t offset;       /* Bytes that the follower has. */
+    uint64_t active_ms;    /* When something last happened. */
     struct archive_image image;
     struct buffer configuration;
     struct buffer chunk;

@@ -189,3 +189,31 @@ TEST_WITH(idle_servers_keep_their_connections, setup, teardown)
     assert_int_equal(stat.connects, before.connects);
     assert_true(peers_silence_ms(follower->peers, after(follower)->id) < REPLICA_ELECTION_MS);
 }
+
+TEST_WITH(a_snapshot_needs_no_round_trip_for_each_chunk, setup, teardown)
+{
+    struct rig_server *leader, *far;
+    uint64_t in_flight = 0;
+
+    for (size_t i = 0; i < SERVERS; i++) {
+        rig.servers[i].options.image_entries = 1000;
+        rig.servers[i].options.trail_entries = 16;
+    }
+    leader = start();
+    far = after(leader);
+    rig_stop(far);
+    rig_commit_many(leader, 1, 10000, 0);
+    rig_run_ms(&rig, 2000);
+    rig_commit(leader, 0);
+    env_sim_set_link(rig.sim, far->host, NULL,
+        &(struct env_sim_link){.latency_min_us = 300000, .latency_max_us = 300000});
+    rig_start(far, SERVERS);
+    for (int ms = 0; ms < 10000; ms += 10) {
+        const struct image_send *send = &replica_remote(leader->replica, far->id)->image;
+
+        in_flight = send->sent - send->offset > in_flight ? send->sent - send->offset : in_flight;
+        rig_run_ms(&rig, 10);
+    }
+    assert_true(in_flight > ARCHIVE_IMAGE_CHUNK);
+    assert_int_equal(rig_length(far), 10001);
+}
