@@ -167,16 +167,17 @@ static bool is_leader(void *data)
     return replica_is_leader(((struct log_core *)data)->replica);
 }
 
-static bool is_unhealthy(void *data)
-{
-    return replica_health(((struct log_core *)data)->replica) != MEMBER_HEALTHY;
-}
-
 static bool is_isolated(void *data)
 {
     enum { ISOLATED_MS = 5000 };
 
     return replica_leaderless_ms(((struct log_core *)data)->replica) >= ISOLATED_MS;
+}
+
+static bool is_unhealthy(void *data)
+{
+    return replica_health(((struct log_core *)data)->replica) != MEMBER_HEALTHY ||
+           is_isolated(data);
 }
 
 static enum err past_read(void *data, struct core_read_past *request)

@@ -79,8 +79,12 @@ static const char *name_history(const struct status_record *own)
 /* NULL if it is not known. A member that is too sick to answer may still have told its peers. */
 static const char *name_health(const struct replica_member *member, const struct status_record *own)
 {
+    if (own != NULL && own->replica.health == MEMBER_HEALTHY && own->replica.leader_id == 0) {
+        return "no-leader";
+    }
     if (own != NULL) {
-        return member_health_name(own->replica.health);
+        /* Versions before 0.7.0 report neither their timeout nor their health. */
+        return own->replica.election_ms != 0 ? member_health_name(own->replica.health) : NULL;
     }
     return member->is_connected && member->health != MEMBER_HEALTHY
                ? member_health_name(member->health)

@@ -81,6 +81,19 @@ def a_leader_with_a_hung_disk_is_replaced(group):
     return [*names, write(group, sick)]
 
 
+def an_isolated_server_closes_its_connections(group):
+    def closes():
+        with group.connect(cut) as client, client.open("GET", "/version") as response:
+            return response.getheader("Connection") == "close"
+
+    cut = others(group.leader_and_term()[0])[0]
+    with group.network.isolated(cut):
+        wait_for("the member list names the cause", lambda: re.search(
+            "(?m)^%d .* (no-leader|lagging)$" % cut, group.run(cut, "member", "list").stdout))
+        wait_for("the server closes connections", closes)
+        return [write(group, number) for number in others(cut)]
+
+
 def writes_succeed_with_a_round_trip_of_260_ms(group):
     with group.network.impaired(between(*SERVERS), Link(delay_s=0.13)):
         return [write(group, number) for number in 2 * SERVERS]
@@ -91,6 +104,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder, FaultyGroup(sys.argv[1], folder) as group:
         group.begin(len(SERVERS))
         for case in (a_leader_with_a_hung_disk_is_replaced,
+                     an_isolated_server_closes_its_connections,
                      writes_succeed_with_a_round_trip_of_260_ms):
             print(case.__name__, flush=True)
             for name in case(group):
