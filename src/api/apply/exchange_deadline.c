@@ -12,12 +12,13 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/crash/activity.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
 
-#define CONTROLLER_USER "system:rollback-deadline-controller"
+#define CONTROLLER_USER "system:" EXCHANGE_DEADLINE_CONTROLLER
 
 enum {
     JOBS_MAX = 16,
@@ -233,8 +234,11 @@ static void start_if_due(struct exchange_shared *shared, struct object *object)
     struct exchange_deadline_job *former = find_job(shared, object), *job;
     struct rollback_deadline deadline = {0};
     struct tree tree = {.arena = &scratch};
+    AUTO(activity_end) struct activity activity;
 
-    if ((former != NULL && former->exchange != NULL) ||
+    activity_begin(
+        &activity, ACTIVITY_RECONCILE, EXCHANGE_DEADLINE_CONTROLLER, object_key_encoded(object));
+    if (activity_is_skipped(&activity) || (former != NULL && former->exchange != NULL) ||
         rollback_deadline_decide(&tree, shared->window.view, object,
             former != NULL ? &former->log : NULL, exchange_deadline_now_s(shared),
             &deadline) == ROLLBACK_DEADLINE_WAIT ||

@@ -14,6 +14,8 @@
 
 #include "api/exchange.h"
 
+#define EXCHANGE_DEADLINE_CONTROLLER "rollback-deadline-controller"
+
 /* Start a job for each deadline that needs action. Call this about once a second. */
 void exchange_deadline_tick(struct exchange_shared *shared);
 

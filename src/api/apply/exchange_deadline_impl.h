@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Declarations shared by the files exchange_deadline*.c.
+ * Declarations shared by the files exchange_deadline*.c and exchange_activity.c.
  *
  * Owner    exchange_deadline.c.
  * Thread   the API I/O thread.

@@ -3,6 +3,7 @@
 #include "api/apply/exchange_deadline_impl.h"
 
 #include "api/errors/exchange_errors.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
 #include "schema/field/field.h"
@@ -38,6 +39,7 @@ static bool is_temporary(enum err err)
 
 static void on_page(struct core_catchup *catchup)
 {
+    AUTO(exchange_activity_end) struct exchange_activity activity = {0};
     AUTO(change_list_deinit) struct change_list changes = catchup->changes;
     struct exchange_deadline_job *job =
         LIST_ITEM(catchup, struct exchange_deadline_job, scan.catchup);
@@ -47,6 +49,7 @@ static void on_page(struct core_catchup *catchup)
     if (!exchange_stop_waiting(exchange)) {
         return;
     }
+    exchange_activity_begin(&activity, exchange);
     if (is_temporary(catchup->result)) {
         exchange_fail_err(exchange, catchup->result);
         return;

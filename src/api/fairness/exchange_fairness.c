@@ -39,7 +39,7 @@ static void start_queued(struct exchange_dispatcher *dispatcher)
         exchange = exchange_of(ticket);
         exchange_fairness_record_dequeued(exchange, FAIRNESS_DISPATCHED);
         fairness_metrics_add_seats(exchange->fairness.series, ticket->seats);
-        exchange->fairness.on_seated(exchange);
+        exchange_activity_run(exchange, exchange->fairness.on_seated);
     }
     exchange_dispatcher_post(dispatcher);
 }

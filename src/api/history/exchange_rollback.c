@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "api/errors/exchange_errors.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/exchange_past.h"
 #include "api/history/exchange_plan.h"
 #include "api/history/past_access.h"
@@ -439,7 +440,7 @@ static void on_resumed(struct env_job *job)
     struct exchange *exchange = LIST_ITEM(job, struct exchange_rollback, resume)->exchange;
 
     if (exchange_stop_waiting(exchange)) {
-        exchange->past.back.rollback->on_slot(exchange);
+        exchange_activity_run(exchange, exchange->past.back.rollback->on_slot);
     }
 }
 

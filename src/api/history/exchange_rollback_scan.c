@@ -7,6 +7,7 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/errors/exchange_errors.h"
+#include "api/health/exchange_activity.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/check.h"
@@ -93,6 +94,7 @@ static bool read_next_range(struct exchange *exchange)
 
 static void on_page(struct core_catchup *catchup)
 {
+    AUTO(exchange_activity_end) struct exchange_activity activity = {0};
     AUTO(change_list_deinit) struct change_list changes = catchup->changes;
     struct exchange_rollback_scan *scan =
         LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
@@ -102,6 +104,7 @@ static void on_page(struct core_catchup *catchup)
     if (!exchange_stop_waiting(exchange)) {
         return;
     }
+    exchange_activity_begin(&activity, exchange);
     for (uint32_t i = 0; err == ERR_OK && i < changes.count; i++) {
         if (scan->range == SCAN_VOLUMES) {
             record_if_reused(exchange, &changes.items[i]);
@@ -132,6 +135,7 @@ static void on_page(struct core_catchup *catchup)
 
 static void on_history(struct core_catchup *catchup)
 {
+    AUTO(exchange_activity_end) struct exchange_activity activity = {0};
     struct exchange_rollback_scan *scan =
         LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
     struct exchange *exchange = scan->exchange;
@@ -139,6 +143,7 @@ static void on_history(struct core_catchup *catchup)
     if (!exchange_stop_waiting(exchange) || !exchange_check(exchange, catchup->result)) {
         return;
     }
+    exchange_activity_begin(&activity, exchange);
     rollback_history_finish(&scan->history);
     /* In a busy cluster, every newer state raises new lookups. */
     scan->keeps_view = ++scan->history_reads > 1;

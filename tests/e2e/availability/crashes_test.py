@@ -104,6 +104,22 @@ def a_background_job_is_skipped(group):
     expect(group.create(1, "after")[0] == 201, "the server serves")
 
 
+def an_automatic_rollback_is_skipped(group):
+    def apply(name):
+        item = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}
+        body = {"items": [item], "confirmWithinSeconds": 1}
+        group.until(name + " is applied", lambda: (
+            group.ask(1, "GET", CORE + "configmaps/" + name)[0] == 200
+            or group.ask(1, "POST", "/record/apply", body)[0] == 200))
+
+    group.begin(1)
+    apply("bad-rollback")
+    group.shows("/metrics", 'reckon_skipped_work{name="rollback-deadline-controller"} 1')
+    apply("good")
+    group.shows(CORE + "configmaps/good", "NotFound")
+    expect(group.log().count("crashed with") == 2, "two crashes")
+
+
 def a_disabled_controller_does_not_run(group):
     refused = group.run(1, "server", "--disable-controllers", "deployments", check=False)
     expect(refused.returncode == 2 and "deployment-controller" in refused.stderr, refused)
@@ -134,7 +150,7 @@ def main():
     os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":handle_segv=0"
     for case in (a_bad_object_is_skipped_by_every_leader, other_work_goes_on_and_skips_expire,
                  a_background_job_is_skipped, a_disabled_controller_does_not_run,
-                 a_truncated_archive_is_named):
+                 an_automatic_rollback_is_skipped, a_truncated_archive_is_named):
         if "".join(sys.argv[3:]) in case.__name__:
             print(case.__name__, flush=True)
             with tempfile.TemporaryDirectory() as folder, Group(sys.argv[2], folder) as group:

@@ -9,6 +9,7 @@
 #include "controllers/reconcile.h"
 #include "controllers/scheduler/placement.h"
 #include "history/query/query_question.h"
+#include "history/rollback/rollback_stuck_pods.h"
 
 #define WRAPPED(name)                                                                              \
     typeof(name) real_##name __asm__("__real_" #name), buggy_##name __asm__("__wrap_" #name)
@@ -17,6 +18,7 @@ WRAPPED(reconcile_run);
 WRAPPED(reactor_touch);
 WRAPPED(placement_read_pod);
 WRAPPED(query_question_run);
+WRAPPED(rollback_stuck_pods_resolve);
 
 static bool has(struct bytes key, const char *word)
 {
@@ -51,4 +53,11 @@ enum err buggy_query_question_run(const struct query_question *question,
 {
     CHECK(question->verb != QUERY_INCIDENTS || getenv("BAD_INCIDENTS") == NULL);
     return real_query_question_run(question, history_query, now_ms, arena, out_result, error);
+}
+
+enum err buggy_rollback_stuck_pods_resolve(struct rollback *plan,
+    const struct rollback_source *source, bool deletes, struct bytes *out_text)
+{
+    CHECK(plan->count == 0 || !has(plan->steps[0].key.name, "bad-rollback"));
+    return real_rollback_stuck_pods_resolve(plan, source, deletes, out_text);
 }
