@@ -216,6 +216,10 @@ static enum err begin_object(struct writing *writing, const struct schema_kind *
     uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
     enum err err = uid == NULL ? ERR_NO_MEMORY : ERR_OK;
 
+    /* The status of a recreated custom resource refers to its earlier generations. */
+    if (kind->custom != NULL && past->created.size > 0 && HAS(from, ObjectMeta.generation)) {
+        metadata.generation = GET_INT(from, ObjectMeta.generation);
+    }
     if (metadata.name.size == 0 && prefix.size > 0) {
         metadata.name = writing_name(writing, prefix);
     }

@@ -126,6 +126,20 @@ static struct view *view_for_service(
     return view_create(&map, view_index(rollback->now), NULL, view_stat(rollback->now));
 }
 
+/* Remove an operation. Quotas refer to their operations by position. */
+static void remove_operation(struct writing *writing, uint32_t index)
+{
+    writing->count--;
+    memmove(&writing->operations[index], &writing->operations[index + 1],
+        (writing->count - index) * sizeof writing->operations[0]);
+    for (struct admission_quota_page *page = writing->admission_quota.pages; page != NULL;
+         page = page->next) {
+        for (uint32_t i = 0; i < page->count; i++) {
+            page->quotas[i].place -= page->quotas[i].place > index ? 1 : 0;
+        }
+    }
+}
+
 /* Write a Service against the planned state, so that it can take what another Service gives up. The
  * taker overwrites the reservation, which the same entry therefore must not delete. The allocator
  * treats a reservation that nobody takes as free. */
@@ -134,20 +148,19 @@ static enum err write_service(
 {
     AUTO(view_release) struct view *planned = view_for_service(exchange->past.back.rollback, step);
     const struct view *now = writing->source.view;
-    uint32_t count = writing->count;
+    const uint32_t first = writing->count;
     enum err err;
 
     writing->source.view = planned;
     err = write_step(exchange, writing, step);
     writing->source.view = now;
-    for (uint32_t i = count; i < writing->count; i++) {
-        const struct operation operation = writing->operations[i];
+    for (uint32_t i = writing->count; i > first; i--) {
+        const struct operation *operation = &writing->operations[i - 1];
 
-        if (operation.kind != OPERATION_DELETE || text_is(operation.key.resource, "services")) {
-            writing->operations[count++] = operation;
+        if (operation->kind == OPERATION_DELETE && !text_is(operation->key.resource, "services")) {
+            remove_operation(writing, i - 1);
         }
     }
-    writing->count = count;
     return err;
 }
 
@@ -232,6 +245,25 @@ static bool take_step(struct exchange *exchange, struct writing *writing,
            (exchange_check_grant(exchange, old) && exchange_check_node(exchange, old));
 }
 
+/* The order in which the steps of one entry are admitted. */
+enum pass {
+    PASS_QUOTAS, /* Steps that change a ResourceQuota, or may free some of it. */
+    PASS_OTHERS,
+    PASS_ALLOCATIONS, /* These must not take an address or port that another step restores. */
+    PASSES
+};
+
+static enum pass pass_of(const struct exchange_rollback *rollback, const struct rollback_step *step)
+{
+    /* A fork's state has never passed this cluster's quotas, and a mirror's plan is not atomic. */
+    if ((step->verb == ROLLBACK_DELETE || step->kind->builtin == KIND_RESOURCE_QUOTA) &&
+        rollback->changes.type == DOC_NULL && !view_is_mirror(rollback->now) &&
+        admission_quota_is_kept(rollback->now, step->key.namespace)) {
+        return PASS_QUOTAS;
+    }
+    return step->allocates ? PASS_ALLOCATIONS : PASS_OTHERS;
+}
+
 bool exchange_rollback_write_steps(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -250,13 +282,11 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
             rollback_planned_services(&rollback->plan, rollback->now, &rollback->services))) {
         return false;
     }
-    /* Steps that allocate addresses or ports run last, so that they cannot take one that another
-     * step restores. */
-    for (int pass = 0; pass < 2; pass++) {
+    for (enum pass pass = 0; pass < PASSES; pass++) {
         for (uint32_t i = 0; i < rollback->plan.count; i++) {
             struct rollback_step *step = &rollback->plan.steps[i];
 
-            if (step->verb == ROLLBACK_REFUSE || step->allocates != (pass == 1)) {
+            if (step->verb == ROLLBACK_REFUSE || pass_of(rollback, step) != pass) {
                 continue;
             }
             rollback->spans[i].begin = rollback->writing.count;

@@ -7,9 +7,11 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
+#include "base/map.h"
 #include "base/text.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/rollback_command.h"
+#include "cli/output/shown_print.h"
 #include "schema/field/field.h"
 
 enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20, POLL_MS = 1000, WAIT_S = 120 };
@@ -77,6 +79,45 @@ static enum err approve_losses(const struct parts *parts, struct tree *tree, str
     return ERR_OK;
 }
 
+/* "TYPE/NAME -n NAMESPACE" if the consequence is a `keep` line; otherwise empty. */
+static struct bytes kept_object(struct arena *arena, const struct doc *line)
+{
+    const struct bytes namespace = tree_text(line, "namespace");
+
+    return !text_is(tree_text(line, "effect"), "keep")
+               ? bytes_of(NULL, 0)
+               : text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(line, "kind")),
+                     TEXT_OF(tree_text(line, "name")), namespace.size > 0 ? " -n " : "",
+                     TEXT_OF(namespace));
+}
+
+/* The user sees the first plan. Changes between the entries can make the last one leave more. */
+static void warn_of_new_keeps(struct arena *arena, const struct doc *first, const struct doc *last)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE]; /* The server limits the number of lines. */
+    AUTO(map_deinit) struct map listed = {0};
+
+    map_init(&listed, seed, MAP_COUNT_MAX);
+    FOR_EACH (line, tree_at(first, "consequences")) {
+        const struct bytes object = kept_object(arena, line);
+
+        if (object.size > 0 && map_set(&listed, object, &listed) != ERR_OK) {
+            break; /* Some lines are then printed twice. */
+        }
+    }
+    FOR_EACH (line, tree_at(last, "consequences")) {
+        const struct bytes object = kept_object(arena, line);
+
+        if (object.size > 0 && map_get(&listed, object) == NULL) {
+            shown_text_print(stderr,
+                text_format(arena, "Warning: %.*s is also kept: %.*s", TEXT_OF(object),
+                    TEXT_OF(tree_text(line, "why"))),
+                false);
+            fprintf(stderr, "\n");
+        }
+    }
+}
+
 static enum err commit_part(struct parts *parts)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
@@ -101,6 +142,9 @@ static enum err commit_part(struct parts *parts)
         parts->revision = tree_int(&response, "revision");
         fprintf(stderr, "Entry %lld is committed as revision %lld; changes left: %lld.\n",
             (long long)++parts->count, (long long)parts->revision, (long long)parts->remaining);
+    }
+    if (parts->remaining == 0) {
+        warn_of_new_keeps(&arena, parts->plan, &response);
     }
     return parts->remaining < before
                ? ERR_OK

@@ -19,10 +19,13 @@ static bool begins_with_one(struct bytes name, const char *const *prefixes)
     return *prefixes != NULL;
 }
 
+/* A match begins a word, so that "influxdb" is not taken for "flux". */
 static bool contains_one(struct bytes name, const char *const *words)
 {
     for (size_t i = 0; i < name.size; i++) {
-        if (begins_with_one(bytes_of(name.base + i, name.size - i), words)) {
+        const bool is_inside = i > 0 && name.base[i - 1] >= 'a' && name.base[i - 1] <= 'z';
+
+        if (!is_inside && begins_with_one(bytes_of(name.base + i, name.size - i), words)) {
             return true;
         }
     }
@@ -69,7 +72,8 @@ bool authorship_is_component(struct bytes manager)
 bool authorship_is_deploy_tool(struct bytes name)
 {
     static const char *const others[] = {"helm", "Helm", "fleet", "kapp", "Terraform", "terraform",
-        "pulumi", "kubectl-client-side-apply", NULL};
+        "pulumi", "kluctl", "nelm", "skaffold", "spinnaker", "tanka", "timoni", "werf", "zarf",
+        "kubectl-client-side-apply", NULL};
 
     return contains_one(name, gitops_tools) || contains_one(name, others);
 }

@@ -224,6 +224,9 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     if (planner->is_partial) {
         step.why = bytes_of_string("what was changed again since stays");
     }
+    step.managers = planner->options->is_exact
+                        ? rollback_exact_managers(planner, subject)
+                        : rollback_managers_combine(tree, &subject->was, &subject->is);
     rollback_facts_keep_maintained(planner, subject, &subject->is, &target, &step);
     rollback_exclude_fields(planner, subject, &target, &step);
     rollback_replicas_keep(planner, subject, &target, &step);
@@ -237,9 +240,6 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return refuse(planner, subject, step.why);
     }
     step.wanted = build_desired(tree, subject, &current, &target);
-    step.managers = planner->options->is_exact
-                        ? rollback_exact_managers(planner, subject)
-                        : rollback_managers_combine(tree, &subject->was, &subject->is);
     if (applier.size > 0) {
         step.is_reapplied = true;
         rollback_add_note(tree, &step,

@@ -14,6 +14,8 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/field_set.h"
+#include "schema/generation.h"
+#include "state/mirror.h"
 #include "state/object_custom.h"
 
 /* -- What operators maintain ------------------------------------------------------------------- */
@@ -77,6 +79,29 @@ static struct doc with_maintained(struct tree *tree, const struct rollback_subje
     return merged;
 }
 
+/* Let `manager` go on owning the fields that it added since, or the next plan would remove them. */
+static void keep_ownership(struct tree *tree, const struct rollback_subject *subject,
+    const struct doc *latest, struct bytes manager, struct doc *managers)
+{
+    struct ownership ownership = {.manager = manager, .own = doc_object(), .others = doc_object()};
+
+    add_fields(tree, &subject->was, &ownership);
+    add_fields(tree, latest, &ownership);
+    ownership.own = field_set_difference(tree, &ownership.own, &ownership.others);
+    for (uint32_t i = 0; i < tree_count(managers); i++) {
+        struct doc *entry = &managers->elements[i];
+        const struct doc *fields = rollback_managers_fields(entry);
+
+        if (fields != NULL && GET_TEXT(entry, ManagedFieldsEntry.subresource).size == 0 &&
+            bytes_are_equal(GET_TEXT(entry, ManagedFieldsEntry.manager), manager)) {
+            *entry = tree_shallow(tree, entry);
+            SET_FIELD(tree, entry, ManagedFieldsEntry.fieldsV1,
+                field_set_union(tree, fields, &ownership.own));
+            return;
+        }
+    }
+}
+
 void rollback_facts_keep_maintained(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *latest, struct doc *target,
     struct rollback_step *step)
@@ -90,9 +115,17 @@ void rollback_facts_keep_maintained(struct rollback_planner *planner,
                                       ? with_maintained(tree, subject, latest, manager, target)
                                       : *target;
 
-        if (!doc_is_equal(&merged, target) && rollback_authors_of(planner, subject).has_account) {
+        if (doc_is_equal(&merged, target)) {
+            continue;
+        }
+        if (rollback_authors_of(planner, subject).has_account) {
             *target = merged;
+            keep_ownership(tree, subject, latest, manager, &step->managers);
             rollback_add_note(tree, step, explain(tree, manager));
+        } else if (view_is_mirror(planner->source->now)) { /* It may lack audit records. */
+            rollback_add_note(tree, step,
+                text_format(tree->arena, "this reverts fields of %.*s, which may be an operator",
+                    TEXT_OF(manager)));
         }
     }
 }
@@ -143,7 +176,8 @@ void rollback_facts_undelete(struct rollback_planner *planner,
             (is_custom && object_custom_needs_webhook(object, subject->kind))) {
             doc_path_set(tree, &step->wanted, "status", NULL);
             rollback_add_note(tree, step,
-                bytes_of_string("its last version cannot be read, so it gets no status"));
+                bytes_of_string("its last version cannot be read, so it gets no status, "
+                                "and lacks what an operator has renewed since"));
             return;
         }
         last = rollback_open(planner, subject->kind, object);
@@ -155,6 +189,14 @@ void rollback_facts_undelete(struct rollback_planner *planner,
     }
     if (step->keeps_status && (is_custom || is_service)) {
         doc_path_set(tree, &step->wanted, "status", doc_path_get(&last, "status"));
-        step->managers = rollback_managers_combine(tree, &subject->was, &last);
+        doc_path_set(tree, &step->wanted, "metadata managedFields",
+            step->managers.count > 0 ? &step->managers : NULL);
+        step->managers = rollback_managers_combine(tree, &step->wanted, &last);
+    }
+    if (is_custom) { /* Operators skip a generation that the status says they have seen. */
+        const struct doc generation =
+            doc_int(generation_next(subject->kind, &last, &step->wanted, false));
+
+        doc_path_set(tree, &step->wanted, "metadata generation", &generation);
     }
 }

@@ -6,6 +6,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "controllers/scheduler/taint.h"
 #include "history/diff/diff.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_managers.h"
@@ -120,6 +121,17 @@ static void ignore_template(const struct rollback_planner *planner,
     }
 }
 
+/* Unlike the other taints that describe a node's condition, this one is set by hand. */
+static bool is_out_of_service(const struct doc *node)
+{
+    FOR_EACH (taint, GET_LIST(node, Node.spec.taints)) {
+        if (TEXT_IS(taint, Taint.key, TAINT_OUT_OF_SERVICE)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Find where `planned` misses the target, other than in values that the cluster assigns. */
 static void find_remaining(struct rollback_planner *planner, const struct rollback_subject *subject,
     const struct doc *object, struct diff *out_diff)
@@ -139,9 +151,9 @@ static void find_remaining(struct rollback_planner *planner, const struct rollba
     const bool needs_author =
         !is_unattributed && (!is_tracked || (planner->reason.size > 0 && !subject->is_named));
 
-    if (subject->kind->builtin == KIND_NODE &&
-        subject->now != NULL) { /* Without condition taints. */
-        struct doc node = target;
+    if (subject->kind->builtin == KIND_NODE && subject->now != NULL &&
+        is_out_of_service(&target) == is_out_of_service(&planned)) {
+        struct doc node = target; /* Without condition taints. */
 
         rollback_node_restore(tree, subject, &node);
         doc_path_set(tree, &target, "spec taints", GET(&node, Node.spec.taints));
@@ -179,6 +191,7 @@ static const char *default_reason(const struct diff_field *field)
     static const char *const reasons[][2] = {
         {"metadata.finalizers", "finalizers are left to their controllers"},
         {"metadata.ownerReferences", "its former owner stays deleted"},
+        {"spec.taints", "the out-of-service taint describes the machine"},
         {"spec.template.metadata", "reverting a restart would restart the pods again"}};
 
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {

@@ -265,6 +265,7 @@ struct doc rollback_merge_forced(
 /* One field. The recursion ends with `set`, which is a decoded document and so of bounded depth. */
 struct selection {
     struct field_shape shape;
+    struct field_shape managed; /* As field managers see it: an atomic map is a leaf. */
     const struct doc *set, *from, *into;
 };
 
@@ -283,6 +284,9 @@ static struct doc take_members(struct tree *tree, const struct selection *at)
         }
         key = bytes_of(key.base + 2, key.size - 2);
         below.shape = diff_shape_below(&at->shape, key);
+        if (at->managed.form == FIELD_STRUCT || at->managed.form == FIELD_MAP) {
+            (void)field_shape_below(&at->managed, key, &below.managed);
+        }
         below.from = doc_get(at->from, key);
         below.into = doc_get(at->into, key);
         if (!doc_is_equal(below.from, below.into)) {
@@ -297,6 +301,8 @@ static struct doc take_item(
     struct tree *tree, const struct selection *list, const struct doc *from, const struct doc *into)
 {
     const struct selection item = {.shape = diff_shape_of_element(&list->shape),
+        .managed = is_list(&list->managed) ? field_shape_of_element(&list->managed)
+                                           : (struct field_shape){.form = FIELD_LEAF},
         .set = doc_get(
             list->set, field_key_of_element(tree, &list->shape, into != NULL ? into : from)),
         .from = from,
@@ -335,6 +341,11 @@ static struct doc take(struct tree *tree, const struct selection *at)
     const enum doc_type type = is_list(&at->shape) ? DOC_ARRAY : DOC_OBJECT;
     struct doc result;
 
+    /* Whoever created a map or list still owns it after others have taken over all its entries. */
+    if (tree_count(at->set) == 0 && at->from != NULL && at->into != NULL &&
+        field_shape_fits(&at->managed, at->from) && field_shape_fits(&at->managed, at->into)) {
+        return *at->into;
+    }
     if (!is_of(DOC_OBJECT, at->set) || at->set->count == 0 || at->shape.form == FIELD_LEAF ||
         (at->shape.form == FIELD_KEYED && diff_shape_keys(&at->shape) == NULL) ||
         (at->from != NULL && at->from->type != type) ||
@@ -348,8 +359,11 @@ static struct doc take(struct tree *tree, const struct selection *at)
 struct doc rollback_merge_fields(struct tree *tree, const struct schema_kind *kind,
     const struct doc *set, const struct doc *from, const struct doc *into)
 {
-    const struct selection all = {
-        .shape = diff_shape_of_kind(kind), .set = set, .from = from, .into = into};
+    const struct selection all = {.shape = diff_shape_of_kind(kind),
+        .managed = diff_shape_of_kind(kind),
+        .set = set,
+        .from = from,
+        .into = into};
 
     return take_members(tree, &all);
 }

@@ -41,6 +41,7 @@ struct grouping {
     struct map namespaces;  /* Recreated Namespaces, by name. */
     struct map definitions; /* Recreated CRDs, by name. */
     struct map read;        /* A ConfigMap or Secret that causes restarts, by namespace. */
+    struct map late_claims; /* A recreated claim that awaits admission, by namespace. */
     bool awaits_admission, needs_operator; /* Whether any step does. */
 };
 
@@ -50,6 +51,16 @@ static void grouping_deinit(struct grouping *grouping)
     map_deinit(&grouping->namespaces);
     map_deinit(&grouping->definitions);
     map_deinit(&grouping->read);
+    map_deinit(&grouping->late_claims);
+}
+
+/* Whether the step must wait for a postponed claim. Its controller would create an empty one. */
+static bool awaits_claim(const struct grouping *grouping, const struct rollback_step *step)
+{
+    return (step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE) &&
+           (step->kind->builtin == KIND_STATEFUL_SET || step->kind->custom != NULL) &&
+           step->key.namespace.size > 0 &&
+           map_get(&grouping->late_claims, step->key.namespace) != NULL;
 }
 
 static enum phase phase_of(const struct rollback_step *step)
@@ -122,10 +133,11 @@ static enum err add_member(struct grouping *grouping, uint32_t index)
     const bool is_recreated = step->verb == ROLLBACK_UNDELETE && step->then != NULL;
     enum err err = ERR_OK;
 
-    *member = (struct member){.phase = phase_of(step),
-        .has_namespace = is_recreated && kind == KIND_NAMESPACE,
-        .has_claim = is_recreated && kind == KIND_PERSISTENT_VOLUME_CLAIM,
-        .size = grouping->options->sizes[index]};
+    *member =
+        (struct member){.phase = awaits_claim(grouping, step) ? PHASE_AFTER_RULES : phase_of(step),
+            .has_namespace = is_recreated && kind == KIND_NAMESPACE,
+            .has_claim = is_recreated && kind == KIND_PERSISTENT_VOLUME_CLAIM,
+            .size = grouping->options->sizes[index]};
     if (grouping->awaits_admission && step->verb == ROLLBACK_DELETE &&
         rollback_is_admission_rule(step->kind)) {
         member->phase = PHASE_RULES;
@@ -176,7 +188,8 @@ static enum err join_related(struct grouping *grouping, uint32_t index)
         (void)join(member, map_get(&grouping->read, step->key.namespace));
     }
     if (step->kind->custom != NULL && grouping->definitions.count > 0 &&
-        !(step->awaits_admission && grouping->options->is_cluster)) {
+        !((step->awaits_admission || awaits_claim(grouping, step)) &&
+            grouping->options->is_cluster)) {
         const struct arena_mark mark = arena_mark(arena);
         const struct bytes name =
             text_format(arena, "%.*s.%.*s", TEXT_OF(step->key.resource), TEXT_OF(step->key.group));
@@ -212,11 +225,16 @@ static enum err find_groups(struct grouping *grouping)
     struct member *replaced = NULL, *service = NULL;
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < plan->count; i++) {
-        grouping->awaits_admission |= plan->steps[i].awaits_admission;
-        grouping->needs_operator |= plan->steps[i].needs_operator;
-    }
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        struct rollback_step *step = &plan->steps[i];
 
+        grouping->awaits_admission |= step->awaits_admission;
+        grouping->needs_operator |= step->needs_operator;
+        if (step->awaits_admission && step->now == NULL &&
+            step->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+            err = map_set(&grouping->late_claims, step->key.namespace, step);
+        }
+    }
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         err = add_member(grouping, i);
     }
@@ -308,6 +326,7 @@ enum err rollback_parts_assign(const struct rollback *plan,
     map_init(&grouping.namespaces, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.definitions, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.read, seed, ROLLBACK_STEPS_MAX);
+    map_init(&grouping.late_claims, seed, ROLLBACK_STEPS_MAX);
     err = find_groups(&grouping);
     if (err != ERR_OK) {
         return err;

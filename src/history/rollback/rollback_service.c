@@ -213,6 +213,17 @@ enum err rollback_planned_services(
 
 /* -- The latest allocations -------------------------------------------------------------------- */
 
+static bool has_node_port(const struct doc *service, int64_t number)
+{
+    FOR_EACH (port, GET_LIST(service, Service.spec.ports)) {
+        if (GET_INT(port, ServicePort.nodePort) == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node port that the Service already had goes back to the port that had it. */
 static struct doc with_assigned_port(
     struct tree *tree, const struct doc *was, const struct doc *latest, const struct doc *port)
 {
@@ -222,6 +233,7 @@ static struct doc with_assigned_port(
         if (GET_INT(other, ServicePort.port) == GET_INT(port, ServicePort.port) &&
             doc_is_equal(GET(other, ServicePort.protocol), GET(port, ServicePort.protocol)) &&
             HAS(port, ServicePort.nodePort) && HAS(other, ServicePort.nodePort) &&
+            !has_node_port(was, GET_INT(other, ServicePort.nodePort)) &&
             !is_chosen(tree, was, port, "f:nodePort") &&
             !is_chosen(tree, latest, other, "f:nodePort")) {
             result = tree_shallow(tree, port);

@@ -31,6 +31,7 @@ def a_recreated_object_gets_its_last_status(cluster):
     roll_back(cluster, target, "ns/default")
     found = cluster.call("GET", path("Database", "a"))
     expect((found["spec"], found["status"]) == ({"color": "blue"}, {"size": 2}), found)
+    expect(found["metadata"]["generation"] == 3, "the operator has seen generations 1 and 2")
 
 
 def a_renewed_key_stays_unless_it_is_named(cluster):
@@ -56,6 +57,23 @@ def a_renewed_key_stays_unless_it_is_named(cluster):
     expect(data("issuer") == {"key": "bmV3"}, "it returns with the last key")
     roll_back(cluster, target, "ns/default", "secret/issuer")
     expect(data("issuer") == {"key": "b2xk"}, "the user insists")
+
+
+def keys_in_a_placeholder_outlast_repeated_rollbacks(cluster):
+    secret, renewed = CORE + "secrets/placeholder", {"key": "bmV3", "ca": "bmV3"}
+    cluster.k("create", "serviceaccount", "issuer")
+    cluster.k("create", "rolebinding", "issuer", "--clusterrole=cluster-admin",
+              "--serviceaccount=default:issuer")
+    cluster.k("create", "secret", "generic", "placeholder", "--from-literal=key=")
+    with cluster.connect(token=cluster.k("create", "token", "issuer").strip()) as issuer:
+        issuer.ask("PATCH", secret + "?fieldManager=issuer", {"data": {"key": "b2xk"}})
+        target = cluster.revision()
+        issuer.ask("PATCH", secret + "?fieldManager=issuer", {"data": renewed})
+    cluster.k("label", "secret/placeholder", "by=mistake")
+    for _ in range(2):
+        roll_back(cluster, target, "ns/default")
+        found = cluster.call("GET", secret)
+        expect(found["data"] == renewed and "labels" not in found["metadata"], found)
 
 
 def an_adopted_secret_outlives_its_new_owner(cluster):
@@ -135,8 +153,12 @@ def an_operator_is_deleted_after_its_objects(cluster):
             "GET", path("Bucket", "a"))["metadata"])
         expect("a.test/b" in roll_back(cluster, target, "--all", code=1), "the rest must wait")
         expect(cluster.exists(operator), "the operator still runs")
+        cluster.call("POST", CORE + "persistentvolumeclaims", {
+            "metadata": {"name": "late"}, "spec": {
+                "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}})
         cluster.edit(path("Bucket", "a"), lambda one: one["metadata"].pop("finalizers"))
         expect("in 2 entries" in command.result(), command.result())
+    expect("/late -n default is also kept" in command.result(), command.result())
     expect(not cluster.exists(operator), "the operator is deleted")
 
 
@@ -174,6 +196,7 @@ def a_handwritten_endpoint_slice_is_the_users(cluster):
 
 if __name__ == "__main__":
     main(1, [a_recreated_object_gets_its_last_status, a_renewed_key_stays_unless_it_is_named,
+             keys_in_a_placeholder_outlast_repeated_rollbacks,
              an_adopted_secret_outlives_its_new_owner,
              replicas_are_left_only_to_an_autoscaler_that_remains,
              a_period_is_reverted_in_a_namespace_by_list_keys,

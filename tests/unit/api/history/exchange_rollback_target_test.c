@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A rollback reaches its target, or says what it leaves. */
+#include "base/auto.h"
+#include "state/command.h"
 #include "state/level.h"
+#include "state/mirror.h"
 #include "support/rollback_rig.h"
 #include "unit/unit.h"
 
@@ -195,4 +198,106 @@ TEST_WITH(
     rollback_rig_settle();
     rollback_rig_ask(SHOP, 200);
     assert_true(rollback_rig_says("admission changes it (spec.imagePullSecrets)"));
+}
+
+TEST_WITH(a_stateful_set_waits_for_its_postponed_claim, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *uid;
+
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
+    rollback_rig_create_set(1, "");
+    rollback_rig_mark();
+    uid = rollback_rig_field("pvc/d-db-0", "metadata.uid");
+    rollback_rig_patch(
+        rollback_rig_volume("d-db-0"), "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}");
+    rollback_rig_delete("statefulsets/db");
+    rollback_rig_delete("pvc/d-db-0");
+    rollback_rig_settle();
+    rollback_rig_create("validatingadmissionpolicies/never",
+        "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
+        "operations: [CREATE], resources: [persistentvolumeclaims]}]}, "
+        "validations: [{expression: 'false'}]}");
+    rollback_rig_create("validatingadmissionpolicybindings/never",
+        "spec: {policyName: never, validationActions: [Deny]}");
+    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    rollback_rig_settle();
+    assert_string_equal(rollback_rig_field("pvc/d-db-0", "metadata.uid"), "absent");
+    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    assert_string_equal(rollback_rig_field("pvc/d-db-0", "metadata.uid"), uid);
+    assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "1");
+}
+
+TEST_WITH(quota_that_the_plan_frees_can_be_used, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("resourcequotas/q", "spec: {hard: {secrets: '1'}}");
+    rollback_rig_create("secrets/a", "");
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_delete("secrets/a");
+    rollback_rig_delete("configmaps/a");
+    rollback_rig_create("secrets/b", "");
+    rollback_rig_ask(SHOP ",\"keepNew\":true", 403);
+    rollback_rig_create("resourcequotas/new", "spec: {hard: {configmaps: '0'}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("secrets/a", "metadata.name"), "a");
+    assert_string_equal(rollback_rig_field("configmaps/a", "metadata.name"), "a");
+    assert_string_equal(rollback_rig_field("resourcequotas/q", "status.used.secrets"), "1");
+}
+
+TEST_WITH(a_node_port_moves_under_a_quota, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("resourcequotas/q", "spec: {hard: {services.nodeports: '5'}}");
+    rollback_rig_create("services/a", "spec: {ports: [{port: 80}]}");
+    rollback_rig_create("services/b", NODE_PORT("30001"));
+    rollback_rig_mark();
+    rollback_rig_delete("services/b");
+    rollback_rig_patch("services/a",
+        "{\"spec\":{\"type\":\"NodePort\",\"ports\":[{\"port\":80,\"nodePort\":30001}]}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("services/a", "spec.type"), "ClusterIP");
+    assert_string_equal(rollback_rig_field("services/b", "spec.ports.0.nodePort"), "30001");
+}
+
+TEST_WITH(renumbered_ports_keep_their_node_ports, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *assigned;
+
+    rollback_rig_create(
+        "services/a", "spec: {type: NodePort, ports: [{name: a, port: 80}, {name: b, port: 81}]}");
+    rollback_rig_mark();
+    assigned = rollback_rig_field("services/a", "spec.ports.1.nodePort");
+    rollback_rig_patch("services/a",
+        "{\"spec\":{\"ports\":[{\"name\":\"a\",\"port\":81},{\"name\":\"b\",\"port\":82}]}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("services/a", "spec.ports.1.port"), "81");
+    assert_string_equal(rollback_rig_field("services/a", "spec.ports.1.nodePort"), assigned);
+}
+
+TEST_WITH(an_out_of_service_taint_is_listed, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_mark();
+    rollback_rig_patch("nodes/n", "{\"spec\":{\"taints\":[{\"effect\":\"NoExecute\","
+                                  "\"key\":\"node.kubernetes.io/out-of-service\"}]}}");
+    rollback_rig_ask(GLOBAL("nodes", "n"), 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep node/n");
+}
+
+TEST_WITH(a_mirror_names_a_possible_operator, rollback_rig_setup, rollback_rig_teardown)
+{
+    static const uint8_t zeros[OBJECT_UID_SIZE];
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
+    const struct operation mirror = {.kind = OPERATION_PUT,
+        .key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME),
+        .uid = zeros,
+        .payload = bytes_of_string("\x80")};
+
+    rollback_rig_create("configmaps/a", "data: {owner: staff}");
+    rollback_rig_patch("configmaps/a?fieldManager=issuer", "{\"data\":{\"ca\":\"old\"}}");
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a?fieldManager=issuer", "{\"data\":{\"ca\":\"new\"}}");
+    assert_int_equal(buffer_append(&body, zeros, sizeof zeros), ERR_OK);
+    assert_int_equal(command_encode(&mirror, 1, &body), ERR_OK);
+    api_rig_apply(&rollback_rig.api, buffer_bytes(&body));
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("fields of issuer, which may be an operator"));
 }

@@ -37,6 +37,8 @@ TEST(a_mirror_without_audit_records_judges_secrets_by_the_field_manager)
 TEST(deployment_tools_are_not_operators)
 {
     assert_true(authorship_may_be_operator(bytes_of_string("cert-manager-certificates-issuing")));
+    assert_true(authorship_may_be_operator(bytes_of_string("influxdb-operator")));
+    assert_false(authorship_may_be_operator(bytes_of_string("werf")));
     assert_false(authorship_may_be_operator(bytes_of_string("argocd-controller")));
     assert_false(authorship_may_be_operator(bytes_of_string("kubectl-edit")));
     assert_false(authorship_may_be_operator(bytes_of_string("kube-controller-manager")));
