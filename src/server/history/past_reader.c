@@ -90,6 +90,9 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     }
     if (err == ERR_OK && request->view == NULL) {
         err = read_state(log, &point, &scope, &request->view);
+        if (err == ERR_GONE) { /* A redaction may have replaced the snapshot during the read. */
+            err = read_state(plain, &point, &scope, &request->view);
+        }
     }
     if (err == ERR_GONE && past_oldest(log, &point) != ERR_OK) {
         point = (struct past_point){0};
