@@ -74,8 +74,9 @@ def redacted_version(user):
     good = user.break_settings()
     user.cluster.patch(key, data={"password": None, "colour": "red"})
     user.reckon("redact", key, "--field password --yes")
-    # A read of the past can fail while the server rewrites its log.
-    wait_for("the value is erased", lambda: "erased data in the journal" in user.cluster.log())
+    # The last pass deletes historical snapshots, which can fail a query that reads one.
+    wait_for("the value is erased", lambda: "erased data in the archive"
+             in user.cluster.log().partition("erased data in the journal")[2])
     user.roll_back(good, fails=True)
     user.reckon("rollback", user.settings, "--to", good)
     user.expect_restored()
