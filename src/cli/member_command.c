@@ -341,13 +341,25 @@ static enum err check_majority(
 {
     uint32_t voters = 0;
     uint32_t reached = 0;
+    uint32_t slow = 0;
+    uint64_t slow_id = 0;
 
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct replica_member *member = &status->members[i];
         if (member->is_voter && member->id != id) {
             voters++;
             reached += member->is_connected;
+            if (member->is_connected && member->health == MEMBER_DISK_SLOW) {
+                slow++;
+                slow_id = member->id;
+            }
         }
+    }
+    if (reached > voters / 2 && reached - slow <= voters / 2) {
+        return error_set(error, ERR_FORBIDDEN,
+            "removing server %" PRIu64 " would make all writes wait for the slow or hung disk of "
+            "server %" PRIu64 ": fix or remove that server first",
+            id, slow_id);
     }
     return reached > voters / 2 ? ERR_OK
                                 : error_set(error, ERR_FORBIDDEN,

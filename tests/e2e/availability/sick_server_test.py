@@ -76,6 +76,9 @@ def a_leader_with_a_hung_disk_is_replaced(group):
         await_status(group, sick, CORE + "pods?watch=1&timeoutSeconds=1", 503)
         expect(group.ask(sick, "GET", "/livez")[0] == 200, "the server is still live")
         await_reports(group, sick)
+        asked, healthy = others(sick)
+        refused = group.run(asked, "member", "remove", str(healthy), check=False)
+        expect(refused.returncode != 0 and "hung disk of server" in refused.stderr, refused)
     await_endpoints(group, list(SERVERS))
     await_status(group, sick, "/readyz", 200)
     return [*names, write(group, sick)]
