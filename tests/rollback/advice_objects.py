@@ -149,6 +149,24 @@ def denied_by_a_webhook(user):
     user.expect_exists(secret)
 
 
+@follows("raise the quota first")
+def quota_that_a_later_entry_frees(user):
+    quota = user.create("ResourceQuota", "one", spec={"hard": {"secrets": "1"}})
+    secret = user.create("Secret", "login")
+    good = user.break_settings()
+    user.delete(secret)
+    newer = user.create("Secret", "newer")
+    rule = user.guard("configmaps", user.webhook(lambda _: {"allowed": False}))
+    scope = (user.namespace, rule, "--to", good, "--yes")
+    user.reckon("rollback", *scope, "--dry-run", fails=True)
+    user.cluster.patch(quota, spec={"hard": {"secrets": "2"}})
+    user.reckon("rollback", *scope)
+    user.expect_restored()
+    user.expect_exists(secret)
+    expect(user.cluster.find(newer) is None, "the newer Secret is deleted")
+    expect(user.cluster.find(quota)["spec"]["hard"] == {"secrets": "1"}, "the former quota")
+
+
 @follows("to get past it, see reckon admission suspend")
 def webhook_blocks_the_first_entry(user):
     # The webhook's Service returns in one entry with its owner, which the webhook must admit.

@@ -302,8 +302,10 @@ static bool make_plan(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct rollback_source source = exchange_rollback_source(exchange);
-    enum err err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
+    enum err err;
 
+    rollback->options.is_split = rollback->overflow == OVERFLOW_SPLIT;
+    err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
     rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
     if (err == ERR_NOT_FOUND) {
         return exchange_reject(exchange, 404, "NotFound",

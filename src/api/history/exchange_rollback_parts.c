@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/rollback/rollback_parts.h"
+#include "schema/builtin.h"
 #include "state/command_pack.h"
 #include "state/level.h"
 
@@ -161,6 +162,58 @@ static bool check_quota(struct exchange *exchange, uint64_t pending)
                       core_state_quota(exchange->shared->core), pending, command_of(exchange)));
 }
 
+static bool may_free_quota(const struct rollback_step *step)
+{
+    return step->verb == ROLLBACK_DELETE || step->kind->builtin == KIND_RESOURCE_QUOTA;
+}
+
+/* Charge the steps of a part that may free quota, or the others. */
+static enum err charge_steps(
+    const struct exchange_rollback *rollback, struct writing *trial, uint32_t part, bool is_freeing)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
+        const struct rollback_step *step = &rollback->plan.steps[i];
+        const bool is_written = step->wanted.type == DOC_OBJECT;
+
+        if (rollback->parts[i] != part || may_free_quota(step) != is_freeing ||
+            !admission_quota_is_kept(rollback->now, step->key.namespace)) {
+            continue;
+        }
+        err = admission_quota_charge(trial, step->kind, step->now != NULL ? &step->old : NULL,
+            is_written ? &step->wanted : NULL, is_written);
+        if (step->kind->builtin == KIND_RESOURCE_QUOTA) {
+            admission_quota_leave(trial, step->now);
+        }
+    }
+    return err;
+}
+
+/* The plan has passed the ResourceQuotas as a whole, but a part cannot use what a later one frees.
+ */
+static bool check_resource_quotas(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct writing trial;
+    enum err err = ERR_OK;
+
+    writing_init(&trial, &rollback->writing.source);
+    for (uint32_t part = 0; err == ERR_OK && part + 1 < rollback->parts_count; part++) {
+        err = charge_steps(rollback, &trial, part, true);
+        if (err == ERR_OK) {
+            err = charge_steps(rollback, &trial, part, false);
+        }
+    }
+    if (err == ERR_FORBIDDEN) {
+        return exchange_reject(exchange, 403, "Forbidden",
+            "nothing was changed: %.*s; the plan takes several entries, and frees that quota too "
+            "late: raise the quota first",
+            TEXT_OF(trial.failure.message));
+    }
+    return exchange_check(exchange, err);
+}
+
 static bool divide(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -191,7 +244,8 @@ static bool divide(struct exchange *exchange)
 
         pending += is_added ? sizes[i] : 0;
     }
-    return check_order(exchange) && check_parts(exchange) && check_quota(exchange, pending);
+    return check_order(exchange) && check_parts(exchange) && check_resource_quotas(exchange) &&
+           check_quota(exchange, pending);
 }
 
 bool exchange_rollback_check_size(struct exchange *exchange)

@@ -41,6 +41,8 @@ struct rollback_options {
      * and refuse those whose fields were changed again (rollback_exact.c). */
     bool is_exact;
     bool deletes_claims; /* With is_exact: also delete new claims that have a volume. */
+    /* One of several named objects may be in no view, because an earlier entry has deleted it. */
+    bool is_split;
 };
 
 /* The history of PersistentVolumes since the target state, as read from the log. */

@@ -355,8 +355,8 @@ static void find_operator_namespaces(const struct search *search, struct object_
     }
 }
 
-/* A database may have moved its primary to a claim that the target lacks. The trash does not record
- * a claim's owner, so every such claim of the namespace is listed. */
+/* A database may have moved its primary to a claim that the target lacks. Those that do not return
+ * with an owner (rollback_claim_newer.c) are listed. */
 static enum err add_newer_claims(const struct search *search)
 {
     AUTO(object_map_deinit) struct object_map namespaces = {0};
@@ -385,6 +385,8 @@ static enum err add_newer_claims(const struct search *search)
         if (namespace != NULL &&
             object_map_get(&namespaces, object_key_encoded(namespace)) != NULL &&
             rollback_version_in(search->then, trashed) == NULL &&
+            (view_get(planned, &warning.key) == NULL ||
+                view_get(search->outcome->before, &warning.key) != NULL) &&
             view_get(search->then, &warning.key) == NULL) {
             err = rollback_add_consequence(search->plan, &warning);
         } else {

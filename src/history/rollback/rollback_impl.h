@@ -208,6 +208,9 @@ struct bytes rollback_claim_lost_volume(
  * true if it cannot be decoded. */
 bool rollback_claim_holds(const struct object *claim, const struct object *volume);
 
+/* rollback_claim_newer.c: add the claims that recreated custom resources got after the target. */
+MUST_USE enum err rollback_claim_plan_newer(struct rollback_planner *planner);
+
 /* rollback_claim_rescue.c: cancel the deletion of a claim that a pod still holds. Returns whether
  * the subject is such a claim, and `out_step` is set. */
 bool rollback_claim_rescue(struct rollback_planner *planner, const struct rollback_subject *subject,
@@ -232,6 +235,9 @@ void rollback_service_keep_assigned(struct tree *tree, const struct rollback_sub
 /* rollback_service.c: whether a recreated Service gets the load balancer addresses of `last`. */
 bool rollback_service_keeps_ingress(
     struct rollback_planner *planner, const struct doc *last, struct rollback_step *step);
+
+/* rollback_service.c: note the restored load balancer addresses that another step may take. */
+void rollback_service_note_contested(struct rollback *rollback);
 
 /* rollback_infrastructure.c: restore only a Node's labels, taints and cordon. */
 void rollback_node_restore(

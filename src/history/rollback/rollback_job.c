@@ -4,11 +4,13 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
+#include "writer/admission/admission_pod.h"
 
 /* The condition Complete or Failed; NULL while the Job has not finished. */
 static const struct doc *final_condition(const struct doc *job)
@@ -44,6 +46,40 @@ static bool is_expired(const struct doc *job, struct bytes now)
     return ttl != NULL && finished + ttl->integer <= lookup_seconds(now);
 }
 
+static struct bytes find_violation(
+    struct tree *tree, const struct view *view, const struct doc *pod)
+{
+    const struct admission_pod admission = {
+        .view = view, .namespace = GET_TEXT(pod, Object.metadata.namespace)};
+    const struct pod_security security =
+        admission_pod_security(tree, &admission, pod, POD_SECURITY_ENFORCE);
+
+    return pod_security_evaluate(tree, &security, pod);
+}
+
+/* A pod can be older than the Pod Security label that it violates. Admission would refuse it, and
+ * with it the whole namespace, so it stays deleted unless it is named. */
+static bool review_security(const struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step)
+{
+    const struct rollback_source *source = planner->source;
+    const struct object_key namespace = lookup_cluster_key(KIND_NAMESPACE, subject->key.namespace);
+    struct bytes violation;
+
+    if (subject->is_named) {
+        return true;
+    }
+    violation = find_violation(planner->tree, source->then, &step->wanted);
+    if (violation.size > 0 && view_get(source->now, &namespace) != NULL) {
+        violation = find_violation(planner->tree, source->now, &step->wanted);
+    }
+    if (violation.size > 0) {
+        step->why =
+            text_format(source->arena, "stays deleted: it violates %.*s", TEXT_OF(violation));
+    }
+    return violation.size == 0;
+}
+
 bool rollback_job_undelete(struct rollback_planner *planner, const struct rollback_subject *subject,
     struct rollback_step *step)
 {
@@ -61,7 +97,7 @@ bool rollback_job_undelete(struct rollback_planner *planner, const struct rollba
     if (subject->kind->builtin == KIND_POD) {
         doc_path_set(tree, &step->wanted, "spec nodeName", NULL);
         doc_path_set(tree, &step->wanted, "spec ephemeralContainers", NULL);
-        return !step->keeps_status;
+        return !step->keeps_status && review_security(planner, subject, step);
     }
     if (!step->keeps_status) {
         step->why = bytes_of_string(source->is_fork ? "" : "it had not finished and starts over");

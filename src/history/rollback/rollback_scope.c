@@ -240,6 +240,9 @@ static enum err plan_named(
     const struct schema_kind *kind = rollback_custom_kind(planner, scope->kind);
     enum err err = kind == NULL ? ERR_NOT_FOUND : rollback_plan_object(planner, kind, &key);
 
+    if (err == ERR_NOT_FOUND && planner->options->is_split && planner->scope->also != NULL) {
+        return ERR_OK;
+    }
     if (err != ERR_OK || planner->options->is_exact) {
         return err;
     }
@@ -329,6 +332,9 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     tree_init(&rollback->tree, source.arena);
     source.open = source.open != NULL ? source.open : open_stored;
     err = plan_steps(&planner);
+    if (err == ERR_OK) {
+        err = rollback_claim_plan_newer(&planner);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -339,6 +345,7 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     if (err != ERR_OK) {
         return err;
     }
+    rollback_service_note_contested(rollback);
     rollback_stuck_pods_note(rollback, &source);
     return rollback_find_stale_pods(rollback, &source, options->restarts);
 }

@@ -327,3 +327,55 @@ bool rollback_service_keeps_ingress(
     }
     return true;
 }
+
+static bool recreates_load_balancer(const struct rollback_step *step)
+{
+    return step->kind->builtin == KIND_SERVICE && step->verb == ROLLBACK_UNDELETE &&
+           step->now == NULL && TEXT_IS(&step->wanted, Service.spec.type, "LoadBalancer");
+}
+
+static struct doc class_of(const struct rollback_step *step)
+{
+    const struct doc *name = GET(&step->wanted, Service.spec.loadBalancerClass);
+
+    return name != NULL ? *name : doc_text("");
+}
+
+/* A load balancer such as MetalLB handles the Services of one entry in any order, and regards an
+ * address as free until it has seen its Service. */
+void rollback_service_note_contested(struct rollback *rollback)
+{
+    struct tree *tree = &rollback->tree;
+    struct doc classes = doc_array(); /* Of the Services that need a new address. */
+
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        const struct rollback_step *step = &rollback->steps[i];
+
+        if (recreates_load_balancer(step) && !step->keeps_status) {
+            const struct doc name = class_of(step);
+
+            if (!tree_has(&classes, &name)) {
+                tree_append(tree, &classes, name);
+            }
+        }
+    }
+    for (uint32_t i = 0; classes.count > 0 && i < rollback->count; i++) {
+        struct rollback_step *step = &rollback->steps[i];
+
+        if (!recreates_load_balancer(step) || !step->keeps_status) {
+            continue;
+        }
+        FOR_EACH (ingress, GET(&step->wanted, Service.status.loadBalancer.ingress)) {
+            const struct bytes address = GET_TEXT(ingress, LoadBalancerIngress.ip);
+            const struct doc name = class_of(step);
+
+            if (address.size > 0 && tree_has(&classes, &name)) {
+                rollback_add_note(tree, step,
+                    text_format(tree->arena,
+                        "the load balancer may give %.*s to a Service that returns without an "
+                        "address",
+                        TEXT_OF(address)));
+            }
+        }
+    }
+}

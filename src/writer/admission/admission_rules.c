@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/admission/admission_rules.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/batch/job_identity.h"
 #include "schema/pod/pod_limits.h"
 #include "schema/resize/pod_size.h"
+#include "state/view_resource.h"
 #include "writer/admission/admission_external_ips.h"
 #include "writer/admission/admission_level.h"
 #include "writer/admission/admission_limits.h"
@@ -55,10 +57,46 @@ static enum err check_containers(const struct admission *admission)
                        count, POD_LIMITS_CONTAINERS_MAX));
 }
 
+/* If a rollback recreates the pod's Namespace in the same command, return a new view that has it,
+ * so that its Pod Security labels and node selector apply. Otherwise NULL. */
+static struct view *view_with_namespace(const struct admission *admission)
+{
+    const struct writing *writing = admission->writing;
+    const struct view *view = writing->source.view;
+    const struct bytes name = GET_TEXT(admission->object, Object.metadata.namespace);
+
+    if (writing->restored == NULL ||
+        view_get_named(view, "", "namespaces", VIEW_NO_NAMESPACE, name) != NULL) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < writing->count; i++) {
+        const struct operation *operation = &writing->operations[i];
+        struct object_key_bytes key;
+
+        if (operation->kind == OPERATION_PUT && operation->key.group.size == 0 &&
+            text_is(operation->key.resource, "namespaces") &&
+            bytes_are_equal(operation->key.name, name) &&
+            object_key_encode(&operation->key, &key) == ERR_OK) {
+            AUTO(object_map_deinit) struct object_map map = {0};
+            const struct object_parts parts = {.key = object_key_bytes_of(&key),
+                .uid = operation->uid,
+                .created_revision = view_stat(view)->revision,
+                .revision = view_stat(view)->revision,
+                .body = operation->payload};
+
+            object_map_ref(view_map(view), &map);
+            object_unref(object_map_put(&map, object_create(&parts)));
+            return view_create(&map, view_index(view), NULL, view_stat(view));
+        }
+    }
+    return NULL;
+}
+
 static enum err fill_pod(const struct admission *admission)
 {
+    AUTO(view_release) struct view *planned = view_with_namespace(admission);
     struct writing *writing = admission->writing;
-    struct admission_pod pod = {.view = writing->source.view,
+    struct admission_pod pod = {.view = planned != NULL ? planned : writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
         .suffix = admission->suffix};
     enum err err = check_containers(admission);
@@ -98,8 +136,9 @@ static enum err check_plugins(const struct admission *admission, const struct ad
 
 static enum err check_new_pod(const struct admission *admission)
 {
+    AUTO(view_release) struct view *planned = view_with_namespace(admission);
     struct writing *writing = admission->writing;
-    struct admission_pod pod = {.view = writing->source.view,
+    struct admission_pod pod = {.view = planned != NULL ? planned : writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
         .user = writing->source.caller.user};
     enum err err = check_containers(admission);

@@ -301,3 +301,45 @@ TEST_WITH(a_mirror_names_a_possible_operator, rollback_rig_setup, rollback_rig_t
     rollback_rig_ask(SHOP, 200);
     assert_true(rollback_rig_says("fields of issuer, which may be an operator"));
 }
+
+TEST_WITH(a_recreated_namespace_enforces_pod_security, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("pods/plain", ROLLBACK_RIG_POD);
+    rollback_rig_create("pods/host", "spec: {hostPID: true, containers: [{name: c, image: i}]}");
+    rollback_rig_patch("namespaces/shop",
+        "{\"metadata\":{\"labels\":{\"pod-security.kubernetes.io/enforce\":\"baseline\"}}}");
+    rollback_rig_mark();
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+    rollback_rig_ask("\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"},"
+                     "{\"resource\":\"pods\",\"namespace\":\"shop\",\"name\":\"host\"}]",
+        403);
+    assert_true(rollback_rig_says("violates PodSecurity"));
+    for (int round = 0; round < 2; round++) { /* As for a plan of two entries. */
+        rollback_rig_ask(SHOP, 200);
+        assert_string_equal(rollback_rig_listed("consequences"), "keep pod/host");
+        assert_true(rollback_rig_says("violates PodSecurity"));
+        assert_string_equal(rollback_rig_field("pods/host", "metadata.name"), "absent");
+        assert_string_equal(rollback_rig_field("pods/plain", "metadata.name"), "plain");
+    }
+    rollback_rig_patch("namespaces/shop", "{\"metadata\":{\"labels\":null}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("pods/host", "metadata.name"), "host");
+}
+
+TEST_WITH(an_address_that_may_move_is_named, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("services/a", BALANCED);
+    rollback_rig_create("services/b", BALANCED);
+    rollback_rig_create("services/other", BALANCED);
+    rollback_rig_patch("services/a/status", INGRESS("192.0.2.1"));
+    rollback_rig_patch("services/b/status", INGRESS("192.0.2.2"));
+    rollback_rig_mark();
+    rollback_rig_delete("services/a");
+    rollback_rig_delete("services/b");
+    rollback_rig_ask(SHOP ",\"dryRun\":true", 200);
+    assert_false(rollback_rig_says("may give"));
+    rollback_rig_patch("services/other/status", INGRESS("192.0.2.1"));
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("may give 192.0.2.2 to a Service that returns without"));
+}

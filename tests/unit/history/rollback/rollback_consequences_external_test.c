@@ -70,6 +70,42 @@ TEST_WITH(a_newer_claim_that_stays_in_the_trash_is_named, rollback_rig_setup, ro
         rollback_rig_listed("consequences"), "warning persistentvolumeclaim/d-db-1");
 }
 
+TEST_WITH(newer_claims_return_with_their_owner, rollback_rig_setup, rollback_rig_teardown)
+{
+    const char *owner = create_widget(), *volumes[4];
+
+    rollback_rig_create_set(1, "");
+    rollback_rig_settle();
+    rollback_rig_patch("pvc/d-db-0", owner);
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":4}}");
+    rollback_rig_settle();
+    for (int i = 0; i < 4; i++) {
+        rollback_rig_patch(TEXT("pvc/d-db-%d", i), owner);
+        volumes[i] = rollback_rig_volume(TEXT("d-db-%d", i));
+    }
+    rollback_rig_patch(volumes[2], "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}");
+    /* The operator has retired the last instance. */
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":3}}");
+    rollback_rig_delete("pvc/d-db-3");
+    rollback_rig_settle();
+    apply_widget("/status?fieldManager=pg-operator", "status: {primary: 1}");
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 200);
+    assert_string_equal(
+        rollback_rig_listed("consequences"), "warning persistentvolumeclaim/d-db-3");
+    rollback_rig_settle();
+    for (int i = 0; i < 3; i++) {
+        assert_string_equal(rollback_rig_field(TEXT("pvc/d-db-%d", i), "status.phase"), "Bound");
+        assert_string_equal(rollback_rig_volume(TEXT("d-db-%d", i)), volumes[i]);
+    }
+    assert_string_equal(rollback_rig_field("pvc/d-db-3", "metadata.name"), "absent");
+    rollback_rig_ask(PREVIEW, 200);
+    assert_string_equal(rollback_rig_listed("changes"), "");
+}
+
 TEST_WITH(a_target_inside_a_helm_upgrade_offers_the_revision_before, rollback_rig_setup,
     rollback_rig_teardown)
 {
