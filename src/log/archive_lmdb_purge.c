@@ -410,9 +410,9 @@ enum err archive_lmdb_purge_body(struct archive *archive, uint64_t index)
     if (err == ERR_OK) {
         err = archive_lmdb_get_floor(archive, &floor);
     }
-    /* The shelf may have the same. Behind an entry that is gone it could not be filled again. */
+    /* Later snapshots may contain the data. The one that stays is rewritten by its owner. */
     if (err == ERR_OK && index >= floor.index) {
-        err = archive_lmdb_shelf_clear(archive, index);
+        err = archive_lmdb_shelf_thin(archive, floor.index, index);
     }
     if (err == ERR_OK) {
         err = archive_lmdb_write(archive, purge_body, &purge);

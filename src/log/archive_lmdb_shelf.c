@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_shelf.h"
 
+#include "base/auto.h"
+#include "base/trace.h"
+
 enum { KEY_SIZE = 12 };
 
 struct part_key {
@@ -228,7 +231,7 @@ enum err archive_lmdb_shelf_trim(struct archive *archive, MDB_txn *txn, uint64_t
 }
 
 struct clear {
-    uint64_t from;
+    uint64_t from, end;
     bool is_done;
 };
 
@@ -236,12 +239,12 @@ static enum err clear_some(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct clear *clear = data;
 
-    return drop_some(archive, txn, clear->from, UINT64_MAX, &clear->is_done);
+    return drop_some(archive, txn, clear->from, clear->end, &clear->is_done);
 }
 
-enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t index)
+static enum err clear_range(struct archive *archive, uint64_t from, uint64_t end)
 {
-    struct clear clear = {.from = index};
+    struct clear clear = {.from = from, .end = end};
     enum err err = ERR_OK;
 
     while (err == ERR_OK && !clear.is_done) {
@@ -250,11 +253,59 @@ enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t index)
     return err;
 }
 
-enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor)
+static enum err verify(struct archive *archive, uint64_t index)
 {
-    uint64_t first = floor - 1;
-    enum err err = floor > 1 ? search(archive, first, true, &first) : ERR_OK;
+    AUTO(buffer_deinit) struct buffer content = {.size_max = ARCHIVE_SHELF_PART};
+    enum err err = ERR_OK;
 
-    return err == ERR_OK || err == ERR_NOT_FOUND ? archive_lmdb_shelf_clear(archive, first + 1)
-                                                 : err;
+    for (uint32_t part = 0; err == ERR_OK; part++) {
+        buffer_clear(&content);
+        err = archive_lmdb_shelf_get(archive, index, part, &content);
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Find the first intact snapshot from `*index` on, and delete the damaged ones before it. */
+static enum err find_intact(struct archive *archive, uint64_t *index)
+{
+    enum err err;
+
+    while ((err = search(archive, *index, true, index)) == ERR_OK &&
+           (err = verify(archive, *index)) == ERR_CORRUPT) {
+        trace(TRACE_WARNING, "store",
+            "%s: deleting the damaged historical snapshot at entry %llu, which cannot be redacted",
+            archive->path, (unsigned long long)*index);
+        err = clear_range(archive, *index, *index + 1);
+        if (err != ERR_OK) {
+            break;
+        }
+    }
+    return err;
+}
+
+enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor, uint64_t index)
+{
+    uint64_t base = floor - 1, next = 0;
+    enum err err = ERR_OK;
+
+    if (floor > 1) {
+        err = search(archive, base, true, &base);
+    }
+    /* A redaction purges many entries. Only the first has snapshots to delete. */
+    if (floor > 1 && err == ERR_OK &&
+        (index == 0 || search(archive, index > base ? index : base + 1, true, &next) == ERR_OK)) {
+        err = find_intact(archive, &base);
+    }
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        return err;
+    }
+    return clear_range(archive, index > base ? index : base + 1, UINT64_MAX);
+}
+
+bool archive_lmdb_shelf_is_base(
+    struct archive *archive, MDB_txn *txn, uint64_t floor, uint64_t index)
+{
+    struct find find = {.index = floor - 1, .is_forwards = true};
+
+    return floor > 1 && find_record(archive, txn, &find) == ERR_OK && find.found == index;
 }

@@ -23,11 +23,13 @@ MUST_USE enum err archive_lmdb_shelf_next(
  * entries. */
 MUST_USE enum err archive_lmdb_shelf_trim(struct archive *archive, MDB_txn *txn, uint64_t index);
 
-/* Delete all snapshots at or after entry `index`. */
-MUST_USE enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t index);
+/* Delete the snapshots from entry `index` on that can be rebuilt from a log that starts at `floor`.
+ * The oldest intact snapshot of a trimmed log cannot, and stays. */
+MUST_USE enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor, uint64_t index);
 
-/* Delete all snapshots that can be rebuilt from a log whose oldest entry is `floor`. */
-MUST_USE enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor);
+/* Whether the snapshot at `index` is the oldest one of a trimmed log that starts at `floor`. */
+bool archive_lmdb_shelf_is_base(
+    struct archive *archive, MDB_txn *txn, uint64_t floor, uint64_t index);
 
 /* Whether a record of the table passes its check. */
 bool archive_lmdb_shelf_is_intact(struct bytes key, struct bytes record);

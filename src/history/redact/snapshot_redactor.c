@@ -2,6 +2,7 @@
 #include "history/redact/snapshot_redactor.h"
 
 #include "base/auto.h"
+#include "history/redact/snapshot_redactor_purge.h"
 #include "history/redact/tombstone.h"
 #include "history/replay/marker.h"
 #include "history/replay/partial_replay.h"
@@ -19,6 +20,7 @@ struct tombstones {
     struct buffer items; /* struct tombstone, which point into the arena. */
     struct arena arena;
     uint64_t index; /* The last entry that was read. */
+    bool has_purges;
 };
 
 static void tombstones_deinit(struct tombstones *tombstones)
@@ -43,6 +45,8 @@ static enum err collect(void *data, const struct archive_entry *entry)
     const uint8_t *copy;
     enum err err;
 
+    tombstones->has_purges |= entry->entry.type == ENTRY_COMMAND &&
+                              entry_header_kind(entry->entry.header) == COMMAND_REDACTION;
     if (!marker_of_entry(entry, &origin) || origin.tombstone.key.size == 0) {
         return ERR_OK;
     }
@@ -113,8 +117,24 @@ static enum err probe_snapshot(const struct past_log *log, const struct snapshot
     return err == ERR_OK ? apply(&tombstone->mask, &partial_replay.map, is_hit) : err;
 }
 
+static enum err apply_all(const struct tombstones *found, const struct snapshot_header *head,
+    struct object_map *map, bool *is_changed)
+{
+    const struct tombstone *tombstones = (const struct tombstone *)(void *)found->items.base;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; err == ERR_OK && i < found->items.size / sizeof *tombstones; i++) {
+        if (may_apply(&tombstones[i], head)) {
+            err = apply(&tombstones[i].mask, map, is_changed);
+        }
+    }
+    return err;
+}
+
+/* The draft stays empty if the snapshot has nothing to erase. */
 static enum err rewrite_snapshot(struct snapshot_writer_draft *draft, const struct past_log *log,
-    const struct snapshot_header *head, const struct tombstone *tombstones, size_t count)
+    const struct snapshot_header *head, const struct tombstones *found,
+    const struct object_map *stubs)
 {
     const struct past_scope all = {0};
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
@@ -122,18 +142,32 @@ static enum err rewrite_snapshot(struct snapshot_writer_draft *draft, const stru
     bool is_changed = false;
     enum err err = read_snapshot(&partial_replay, log, head, &all);
 
-    for (size_t i = 0; err == ERR_OK && i < count; i++) {
-        if (may_apply(&tombstones[i], head)) {
-            err = apply(&tombstones[i].mask, &partial_replay.map, &is_changed);
-        }
+    if (err == ERR_OK) {
+        is_changed = snapshot_redactor_purge_apply(stubs, &partial_replay.map);
+        err = apply_all(found, head, &partial_replay.map, &is_changed);
     }
-    if (err != ERR_OK) {
+    if (err != ERR_OK || !is_changed) {
         return err;
     }
     view = partial_replay_view(&partial_replay, head->revision);
     err = snapshot_writer_begin(draft, view, head->time_ms);
     draft->replaced = head->pieces;
     return err;
+}
+
+static enum err purge_oldest(struct snapshot_writer_draft *draft, const struct past_log *log,
+    const struct snapshot_header *head, const struct tombstones *found)
+{
+    AUTO(object_map_deinit) struct object_map stubs = {0};
+    bool is_changed = false;
+    enum err err = snapshot_redactor_purge_collect(log, head->index, &stubs);
+
+    if (err != ERR_OK || stubs.count == 0) {
+        return err;
+    }
+    /* Otherwise a stub and a mask could undo each other for ever. */
+    err = apply_all(found, head, &stubs, &is_changed);
+    return err == ERR_OK ? rewrite_snapshot(draft, log, head, found, &stubs) : err;
 }
 
 /* Find the first snapshot after index `seen`, and collect the tombstones that follow it. */
@@ -167,6 +201,13 @@ enum err snapshot_redactor_draft(
     enum err err = find_tombstones(log, *seen, &head, &found);
 
     *draft = (struct snapshot_writer_draft){0};
+    if (err == ERR_OK && *seen == 0 && found.has_purges) {
+        err = purge_oldest(draft, log, &head, &found);
+        if (draft->head.index != 0) {
+            *seen = head.index;
+            return err;
+        }
+    }
     tombstones = (const struct tombstone *)(void *)found.items.base;
     count = found.items.size / sizeof *tombstones;
     while (err == ERR_OK && count > 0 && head.index < tombstones[count - 1].index) {
@@ -182,7 +223,7 @@ enum err snapshot_redactor_draft(
         }
         *seen = head.index;
         if (is_found) {
-            return rewrite_snapshot(draft, log, &head, tombstones, count);
+            return rewrite_snapshot(draft, log, &head, &found, &(struct object_map){0});
         }
         err = snapshot_store_next(log, head.index + 1, &head);
     }

@@ -93,7 +93,7 @@ enum err archive_erasure_step(struct archive *archive, struct archive_erasure *e
         err = erase_images(archive, &erasure->next);
         break;
     case PHASE_SNAPSHOTS:
-        err = archive_lmdb_shelf_thin(archive, state.floor_index);
+        err = archive_lmdb_shelf_thin(archive, state.floor_index, 0);
         break;
     default:
         err = erase_pages(archive, &erasure->next);

@@ -228,6 +228,11 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
     }
     /* The memory may have run out while the job was waiting. */
     err = watch_memory_is_spent() ? ERR_TOO_MANY : past_changes(log, &walk);
+    if (err == ERR_GONE) { /* An erasure may have deleted the snapshot during the read. */
+        change_list_clear(&request->changes);
+        request->size = 0;
+        err = past_changes(log, &walk);
+    }
     if (err == ERR_CANCELED) {
         request->revision = request->changes.items[request->changes.count - 1].revision;
         err = ERR_OK;

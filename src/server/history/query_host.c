@@ -7,7 +7,7 @@
 #include "base/doc_json.h"
 #include "server/history/secret_reader.h"
 
-enum { ARENA_MAX = 256 << 20 };
+enum { ARENA_MAX = 256 << 20, ATTEMPTS = 3 };
 
 struct query_job {
     struct past_job job;
@@ -37,7 +37,7 @@ static void decrypt(void *data, const struct object *object, struct arena *arena
     secret_reader_decrypt(&((struct context *)data)->reader, object, arena, doc);
 }
 
-static enum err run_query(struct past_job *job, const struct past_log *log)
+static enum err try_query(struct past_job *job, const struct past_log *log)
 {
     struct core_inquiry *request = LIST_ITEM(job, struct query_job, job)->request;
     /* The result exists as a document and as JSON, and then as JSON and as the response. */
@@ -75,6 +75,18 @@ static enum err run_query(struct past_job *job, const struct past_log *log)
     return err == ERR_NO_MEMORY && arena_refusal(&arena, OBJECT_BODY_MAX) == ERR_TOO_BIG
                ? ERR_TOO_BIG
                : err;
+}
+
+/* An erasure may delete or rewrite the snapshot that the query is reading. */
+static enum err run_query(struct past_job *job, const struct past_log *log)
+{
+    enum err err = ERR_GONE;
+
+    for (int i = 0; err == ERR_GONE && i < ATTEMPTS; i++) {
+        LIST_ITEM(job, struct query_job, job)->request->error = (struct error){0};
+        err = try_query(job, log);
+    }
+    return err;
 }
 
 static void on_query_done(struct past_job *job, enum err result)

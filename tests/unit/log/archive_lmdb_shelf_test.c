@@ -107,3 +107,17 @@ TEST_WITH(a_snapshot_survives_reopening_the_archive, begin, end)
     assert_int_equal(archive_rig_open(&rig), ERR_OK);
     assert_has(10, 1, "one");
 }
+
+TEST_WITH(purging_an_entry_before_the_base_snapshot_keeps_it, begin, end)
+{
+    bool is_done = false;
+
+    for (uint64_t i = 70; i <= 80; i += 10) {
+        assert_int_equal(put(i, 1, "one"), ERR_OK);
+        assert_int_equal(put(i, 0, "head"), ERR_OK);
+    }
+    assert_int_equal(archive_lmdb_ops.trim(rig.archive, 71, &is_done), ERR_OK);
+    assert_int_equal(archive_lmdb_ops.purge_body(rig.archive, 68), ERR_OK);
+    assert_has(70, 1, "one");
+    assert_has(80, 0, NULL);
+}

@@ -117,3 +117,31 @@ TEST_WITH(a_reader_of_the_old_snapshot_gets_no_parts_of_the_new_one, begin, end)
     assert_int_equal(snapshot_redactor(), 1);
     assert_int_equal(partial_replay_complete(&partial_replay), ERR_GONE);
 }
+
+TEST_WITH(a_purge_before_the_oldest_snapshot_erases_only_its_own_data, begin, end)
+{
+    uint64_t first, last;
+
+    history_rig_fill(&rig, 10);
+    first = rig.index_next;
+    (void)history_rig_put(&rig, "edited", "{'data': {'password': 'hidden'}}");
+    (void)history_rig_put(&rig, "recreated", "{'data': {'password': 'hidden'}}");
+    (void)history_rig_edit(&rig, "edited", "{'data': [2, {'user': [1, 'later']}]}");
+    (void)history_rig_delete(&rig, "recreated");
+    (void)history_rig_put(&rig, "recreated", "{'data': {'password': 'second'}}");
+    last = history_rig_put(&rig, "other", "{'data': {'password': 'others'}}");
+    history_rig_snapshot(&rig);
+    history_rig_trim(&rig, first);
+    history_rig_redact(&rig, first);
+    history_rig_redact(&rig, first + 1);
+    assert_int_equal(snapshot_redactor(), 1);
+    assert_int_equal(snapshot_redactor(), 0);
+    assert_false(has(last, "edited", "hidden"));
+    assert_true(has(last, "edited", "later"));
+    assert_true(has(last, "recreated", "second"));
+    assert_true(has(last, "other", "others"));
+
+    history_rig_redact(&rig, first + 2);
+    assert_int_equal(snapshot_redactor(), 1);
+    assert_false(has(last, "edited", "later"));
+}
