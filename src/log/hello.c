@@ -20,7 +20,7 @@ size_t hello_encode(uint8_t *out, const struct link_hello *hello)
 
     CHECK(address_size < ENV_ADDRESS_MAX);
     bytes_put_u16(out, HELLO_FORMAT);
-    bytes_put_u16(out + 2, hello->has_health ? HELLO_FORMAT_HEALTH : HELLO_FORMAT);
+    bytes_put_u16(out + 2, hello->has_health ? HELLO_FORMAT_CHAIN : HELLO_FORMAT);
     out[4] = (uint8_t)hello->purpose;
     out[5] = 0;
     bytes_put_u16(out + 6, (uint16_t)address_size);
@@ -65,6 +65,7 @@ enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct
                       ? bytes_get_u16(at + HEAD_SIZE + address_size)
                       : 1;
     hello.has_health = bytes_get_u16(at + 2) >= HELLO_FORMAT_HEALTH;
+    hello.has_chain = bytes_get_u16(at + 2) >= HELLO_FORMAT_CHAIN;
     hello.purpose = (enum link_purpose)at[4];
     hello.server_id = bytes_get_u64(at + 8);
     memcpy(hello.cluster_id, at + 16, CLUSTER_ID_SIZE);

@@ -14,6 +14,7 @@
 
 #define HELLO_FORMAT 1 /* Of frames and their payloads. */
 #define HELLO_FORMAT_HEALTH 2
+#define HELLO_FORMAT_CHAIN 3
 #define HELLO_SIZE_MAX (32 + ENV_ADDRESS_MAX + 2)
 
 /* Up to which level this program reads what is in the log: LEVEL_NEWEST of the state, which the log

@@ -56,6 +56,7 @@ struct link_hello {
     char address[ENV_ADDRESS_MAX]; /* Where the sender listens; "" where it does not. */
     unsigned level;                /* Up to which the other end reads; of our own: HELLO_LEVEL. */
     bool has_health;               /* It takes LINK_HEALTH and FRAME_HEALTH: frame format 2. */
+    bool has_chain;                /* In a received hello: it also takes FRAME_CHAIN. */
 };
 
 struct link_callbacks {

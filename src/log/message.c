@@ -13,6 +13,7 @@ enum {
     COMMIT_SIZE = 24,
     CONFIRM_SIZE = 17,
     HEALTH_SIZE = 38,
+    CHAIN_SIZE = 33,
     READ_INDEX_SIZE = 18,
     PROPOSE_SIZE = 44,
     PROPOSE_RESULT_SIZE = 27,
@@ -194,6 +195,18 @@ size_t message_health_put(uint8_t *out, const struct message_health *message)
     at = put_u8(at, (uint8_t)message->health);
     at = put_u8(at, flags_of(message->is_degraded, false));
     return put_end(out, at, HEALTH_SIZE);
+}
+
+size_t message_chain_put(uint8_t *out, const struct message_chain *message)
+{
+    uint8_t *at = out;
+
+    at = put_u64(at, message->index);
+    at = put_u64(at, message->asked_ms);
+    at = put_u64(at, message->fingerprint);
+    at = put_u64(at, message->wall_ms);
+    at = put_u8(at, flags_of(message->is_reply, false));
+    return put_end(out, at, CHAIN_SIZE);
 }
 
 size_t message_read_index_put(uint8_t *out, const struct message_read_index *message)
@@ -474,6 +487,24 @@ enum err message_health_get(struct bytes payload, struct message_health *out)
         .delays_ms = {bytes_get_u32(at + 24), bytes_get_u32(at + 28), bytes_get_u32(at + 32)},
         .health = (enum member_health)at[36],
         .is_degraded = at[37] != 0,
+    };
+    return ERR_OK;
+}
+
+enum err message_chain_get(struct bytes payload, struct message_chain *out)
+{
+    const uint8_t *at = payload.base;
+
+    if (payload.size != CHAIN_SIZE || bytes_get_u64(at + 24) > INT64_MAX ||
+        !are_flags_known(at[32], 1)) {
+        return ERR_MALFORMED;
+    }
+    *out = (struct message_chain){
+        .index = bytes_get_u64(at),
+        .asked_ms = bytes_get_u64(at + 8),
+        .fingerprint = bytes_get_u64(at + 16),
+        .wall_ms = bytes_get_u64(at + 24),
+        .is_reply = at[32] != 0,
     };
     return ERR_OK;
 }

@@ -97,6 +97,14 @@ struct message_health {
     bool is_degraded; /* The sender should not lead. */
 };
 
+struct message_chain {
+    bool is_reply;
+    uint64_t index;       /* A reply lowers it to the sender's last applied entry. */
+    uint64_t asked_ms;    /* The asker's monotonic clock; the reply repeats it. */
+    uint64_t fingerprint; /* In a reply, as in divergence/chain_lookup.h. */
+    uint64_t wall_ms;     /* In a reply. */
+};
+
 struct message_read_index {
     uint64_t request; /* Chosen by the asker; the answer repeats it. */
     uint64_t index;   /* In the answer: apply up to here, then read. */
@@ -176,6 +184,7 @@ size_t message_vote_result_put(uint8_t *out, const struct message_vote_result *m
 size_t message_timeout_now_put(uint8_t *out, const struct message_timeout_now *message);
 size_t message_commit_put(uint8_t *out, const struct message_commit *message);
 size_t message_confirm_put(uint8_t *out, const struct message_confirm *message);
+size_t message_chain_put(uint8_t *out, const struct message_chain *message);
 size_t message_health_put(uint8_t *out, const struct message_health *message);
 size_t message_read_index_put(uint8_t *out, const struct message_read_index *message);
 size_t message_propose_put(uint8_t *out, const struct message_propose *message);
@@ -200,6 +209,7 @@ MUST_USE enum err message_vote_result_get(struct bytes payload, struct message_v
 MUST_USE enum err message_timeout_now_get(struct bytes payload, struct message_timeout_now *out);
 MUST_USE enum err message_commit_get(struct bytes payload, struct message_commit *out);
 MUST_USE enum err message_confirm_get(struct bytes payload, struct message_confirm *out);
+MUST_USE enum err message_chain_get(struct bytes payload, struct message_chain *out);
 MUST_USE enum err message_health_get(struct bytes payload, struct message_health *out);
 MUST_USE enum err message_read_index_get(struct bytes payload, struct message_read_index *out);
 MUST_USE enum err message_propose_get(struct bytes payload, struct message_propose *out);

@@ -46,6 +46,7 @@ struct peer {
     bool is_timing;
     bool has_health;  /* As its last hello said. */
     bool is_pinged;   /* A reply is awaited. */
+    uint64_t session; /* As peers_chain_session(). */
     uint64_t sent_ms; /* When the last message was sent. */
     uint64_t ping_ms; /* When that ping was sent, or the health connection was opened. */
     char address[ENV_ADDRESS_MAX];
@@ -67,6 +68,7 @@ struct peers {
     size_t count;
     struct peer *peers[PEERS_MAX]; /* In the order in which they became known. */
     struct peers_stat stat;
+    uint64_t sessions;
 };
 
 static struct peer *find(const struct peers *peers, uint64_t id)
@@ -597,6 +599,9 @@ void peers_adopt(struct peers *peers, struct link *link)
     channel->ready_ms = env_now_ms(peers->env);
     link_set_callbacks(link, &link_callbacks, channel);
     peer->has_health = hello->has_health;
+    if (way == FROM) {
+        peer->session = hello->has_chain ? ++peers->sessions : 0;
+    }
     peer->told = TOLD_NOTHING;
     reach(peer, was_replaced && way == FROM);
 }
@@ -726,6 +731,13 @@ bool peers_has_health(const struct peers *peers, uint64_t id)
     const struct peer *peer = find(peers, id);
 
     return peer != NULL && peer->has_health;
+}
+
+uint64_t peers_chain_session(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = find(peers, id);
+
+    return peer != NULL && is_up(peer, FROM) ? peer->session : 0;
 }
 
 uint64_t peers_silence_ms(const struct peers *peers, uint64_t id)

@@ -140,6 +140,10 @@ void peers_reconnect_silent(struct peers *peers, uint64_t id, uint64_t silence_m
 /* Whether server `id` takes HEALTH frames: from version 0.7.0 on. */
 bool peers_has_health(const struct peers *peers, uint64_t id);
 
+/* A number that changes with each connection for messages from server `id`; 0 without one, or if
+ * the server takes no CHAIN frames. */
+uint64_t peers_chain_session(const struct peers *peers, uint64_t id);
+
 /* The time since a byte arrived on its connection for messages; UINT64_MAX without one. */
 uint64_t peers_silence_ms(const struct peers *peers, uint64_t id);
 

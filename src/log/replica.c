@@ -161,6 +161,25 @@ static void set_tick(struct replica *replica)
     env_timer_start(replica->timer, wait_ms, CONSENSUS_TICK_MS);
 }
 
+static void on_logs_differ(void *data, const char *text)
+{
+    struct replica *replica = data;
+
+    if (replica->callbacks.on_repair != NULL) {
+        replica->callbacks.on_repair(replica->data, REPLICA_LOGS_DIFFER, text);
+    }
+}
+
+static void compare_chains(struct replica *replica)
+{
+    struct error error = {0};
+
+    if (replica->is_started && chain_check_tick(replica->chains,
+                                   consensus_members(replica->consensus), &error) != ERR_OK) {
+        replica_stop(replica, error.code, "%s", error.text);
+    }
+}
+
 static void on_turn_ended(void *data)
 {
     struct replica *replica = data;
@@ -177,6 +196,7 @@ static void on_turn_ended(void *data)
     if (is_tick_due && !replica->is_stopped) {
         replica_propose_tick(replica, now_ms);
         replica_read_tick(replica, now_ms);
+        compare_chains(replica);
     }
     if (replica->is_started && !replica->is_stopped) {
         if (is_tick_due) {
@@ -327,6 +347,23 @@ static void init_lists(struct replica *replica)
     }
 }
 
+static enum err create_parts(struct replica *replica)
+{
+    struct env *env = replica->env;
+    const struct chain_check_options chains = {.env = env,
+        .store = replica->store,
+        .peers = replica->peers,
+        .on_difference = on_logs_differ,
+        .data = replica};
+    enum err err = consensus_create(env, &replica->options, replica->store,
+        &replica_consensus_callbacks, replica, &replica->consensus);
+
+    if (err == ERR_OK) {
+        err = chain_check_create(&chains, &replica->chains);
+    }
+    return err == ERR_OK ? recent_create(&replica->recent) : err;
+}
+
 enum err replica_create(struct env *env, const struct replica_options *options, struct store *store,
     struct store_start *start, struct peers *peers, struct machine *machine,
     const struct replica_callbacks *callbacks, void *data, struct replica **out_replica,
@@ -365,11 +402,7 @@ enum err replica_create(struct env *env, const struct replica_options *options, 
     replica->revision_next = 1;
     replica->restore.start = *start;
     *start = (struct store_start){0};
-    err = consensus_create(
-        env, &replica->options, store, &replica_consensus_callbacks, replica, &replica->consensus);
-    if (err == ERR_OK) {
-        err = recent_create(&replica->recent);
-    }
+    err = create_parts(replica);
     if (err == ERR_OK) {
         err = env_timer_create(env, on_timer_expired, replica, &replica->timer);
     }
@@ -413,6 +446,7 @@ void replica_destroy(struct replica **pointer)
     cancel_all(replica, ERR_SHUTDOWN);
     replica_propose_answer(replica);
     replica_change_answer(replica);
+    chain_check_destroy(&replica->chains);
     replica->is_destroyed = true;
     if (replica->pending == 0) {
         free_replica(replica);
@@ -431,8 +465,10 @@ static void fill_members(const struct replica *replica, struct replica_status *s
             replica_remote((struct replica *)(uintptr_t)replica, members->items[i].id);
         member->id = members->items[i].id;
         member->is_voter = members->items[i].is_voter;
-        member->is_connected =
-            member->id == replica->options.id || peers_is_up(replica->peers, member->id);
+        member->is_connected = member->id == replica->options.id ||
+                               (peers_is_up(replica->peers, member->id) &&
+                                   !chain_check_differs(replica->chains, member->id));
+        member->clock_offset_ms = chain_check_clock_offset_ms(replica->chains, member->id);
         snprintf(member->address, sizeof member->address, "%s", members->items[i].address);
         if (member->id == replica->options.id) {
             member->health = replica->health;

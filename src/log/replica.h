@@ -56,6 +56,7 @@ struct replica_member {
     bool is_connected;         /* In a status: we reach it now, or are it. */
     bool is_disk_full;         /* In the status of a leader. */
     enum member_health health; /* As it last reported. */
+    int64_t clock_offset_ms;   /* How far its clock is ahead of ours; not sent to clients. */
 };
 
 struct replica_repair_status {
@@ -72,6 +73,7 @@ enum replica_repair_event {
     REPLICA_DAMAGE_FOUND,
     REPLICA_REPAIRED,
     REPLICA_REPAIR_FAILED,     /* Nobody has an intact copy at present. */
+    REPLICA_LOGS_DIFFER,       /* Another server has applied other entries. */
     REPLICA_FOLLOWER_REGRESSED /* On the leader: a follower has lost acknowledged entries. */
 };
 

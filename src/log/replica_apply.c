@@ -82,6 +82,7 @@ static enum err apply_one(struct replica *replica, uint64_t index, const struct 
         return err;
     }
     replica->applied = index;
+    chain_check_add(replica->chains, index, &replica->chain);
     replica->applied_term = entry->term;
     replica->applied_bytes += size;
     if (entry->type == ENTRY_COMMAND) {

@@ -17,6 +17,7 @@
 #define LOG_REPLICA_IMPL_H
 
 #include "log/consensus.h"
+#include "log/divergence/chain_check.h"
 #include "log/health/health_monitor.h"
 #include "log/image_sink.h"
 #include "log/inflight.h"
@@ -138,6 +139,7 @@ struct replica {
     struct env_timer *kick; /* Makes a turn happen. */
     struct env_turn *turn;
     struct consensus *consensus;
+    struct chain_check *chains;
     uint32_t pending; /* Operations of the store that will come back to us; any file adds to it. */
     bool is_destroyed;
     bool is_stopped; /* For good, after a failure: see error. */

@@ -241,6 +241,7 @@ void replica_on_frame(void *data, uint64_t id, struct frame *frame)
     struct message_propose_result result;
 
     if (!replica->is_started || replica->is_stopped ||
+        !chain_check_filter(replica->chains, id, frame) ||
         (replica->receive.is_installing && !is_for_installing(frame->type))) {
         return; /* As lost on the network. */
     }

@@ -15,6 +15,7 @@ enum err replica_adopt_image(
     replica->applied = image->index;
     replica->applied_term = image->term;
     replica->chain = image->chain;
+    chain_check_add(replica->chains, image->index, &image->chain);
     replica->revision_next = image->revision_next;
     replica->image_index = image->index;
     replica->image_size = image->size;

@@ -358,6 +358,9 @@ void replica_on_peer_up(void *data, uint64_t id)
     struct replica *replica = data;
 
     replica_forget_told(replica, id);
+    if (replica->is_started && !replica->is_stopped) {
+        chain_check_connect(replica->chains, id);
+    }
     if (replica->is_started && !replica->is_stopped && replica->leader_id == id) {
         replica_propose_send(replica);
         replica_read_role_changed(replica);

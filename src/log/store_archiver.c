@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store_archiver.h"
+#include "log/retention/clock_record.h"
+#include "log/retention/entry_age.h"
 #include "log/store_impl.h"
 
 #include "base/check.h"
@@ -318,41 +320,15 @@ void store_archiver_orphaned(struct store *store)
 
 /* -- Retention ------------------------------------------------------------------------------- */
 
-/* Finds the time of an entry: that of the first command at or behind it. */
-static enum err find_time(void *data, const struct archive_entry *entry)
+static enum err is_old(const struct archive_ops *ops, struct archive *archive, uint64_t first,
+    uint64_t end, const struct store_archiver_bounds *bounds, bool *out_old)
 {
-    uint64_t *time_ms = data;
-    struct entry_header header;
+    const struct entry_age_query query = {.first = first < end ? first : end - 1,
+        .last = end - 1,
+        .now_ms = bounds->now_ms,
+        .age_ms = bounds->age_ms};
 
-    if (entry->entry.type != ENTRY_COMMAND) {
-        return ERR_OK;
-    }
-    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
-        return ERR_CORRUPT;
-    }
-    *time_ms = header.time_ms;
-    return ERR_CANCELED;
-}
-
-/* Whether the last entry before `end` is too old; false where its time is not known. */
-static enum err is_old(const struct archive_ops *ops, struct archive *archive, uint64_t end,
-    uint64_t before_ms, bool *out_old)
-{
-    uint64_t time_ms = UINT64_MAX;
-    enum err err = ops->read(archive, end - 1, TRIM_FINE, find_time, &time_ms);
-
-    /* Damage must not stop retention. If a later entry is too old, so is the damaged one. */
-    for (uint64_t step = 1; err == ERR_CORRUPT && step <= UINT32_MAX; step *= 2) {
-        err = ops->read(archive, end - 1 + step, TRIM_FINE, find_time, &time_ms);
-    }
-    *out_old = time_ms < before_ms;
-    return err == ERR_CANCELED ? ERR_OK : err;
-}
-
-/* What is from before this time is too old. */
-static uint64_t before(const struct store_archiver_bounds *bounds)
-{
-    return bounds->now_ms > bounds->age_ms ? bounds->now_ms - bounds->age_ms : 0;
+    return entry_age_is_expired(ops, archive, &query, out_old);
 }
 
 static uint64_t later(uint64_t one, uint64_t other)
@@ -362,13 +338,13 @@ static uint64_t later(uint64_t one, uint64_t other)
 
 /* Where to cut: 0 where everything is still covered. */
 static enum err choose_cut(const struct archive_ops *ops, struct archive *archive,
-    const struct archive_stat *stat, uint64_t limit, uint64_t before_ms, uint64_t bytes_max,
+    const struct archive_stat *stat, const struct store_archiver_bounds *bounds, uint64_t limit,
     uint64_t *out_cut)
 {
     const uint64_t steps[] = {TRIM_STEP, TRIM_FINE};
 
     *out_cut = 0;
-    if (bytes_max != 0 && stat->used_bytes > bytes_max) {
+    if (bounds->bytes_max != 0 && stat->used_bytes > bounds->bytes_max) {
         *out_cut = later(stat->index_first + 16 * TRIM_FINE, stat->index_next);
         return ERR_OK;
     }
@@ -378,7 +354,7 @@ static enum err choose_cut(const struct archive_ops *ops, struct archive *archiv
         enum err err;
 
         end = end < limit ? end : limit;
-        err = is_old(ops, archive, end, before_ms, &old);
+        err = is_old(ops, archive, stat->index_first, end, bounds, &old);
 
         if (err != ERR_OK) {
             return err;
@@ -406,7 +382,7 @@ static enum err choose_base(const struct archive_ops *ops, struct archive *archi
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     }
     if (!is_due) {
-        err = is_old(ops, archive, base + 1, before(bounds), &is_due);
+        err = is_old(ops, archive, stat->index_first, base + 1, bounds, &is_due);
     }
     *out_cut = is_due ? base + 1 : 0;
     return err;
@@ -435,9 +411,8 @@ enum err store_archiver_trim(const struct archive_ops *ops, struct archive *arch
     if (stat.index_next > limit) {
         return ERR_OK;
     }
-    err = bounds->is_replayable
-              ? choose_base(ops, archive, &stat, bounds, limit, &cut) /* I-27 */
-              : choose_cut(ops, archive, &stat, limit, before(bounds), bounds->bytes_max, &cut);
+    err = bounds->is_replayable ? choose_base(ops, archive, &stat, bounds, limit, &cut) /* I-27 */
+                                : choose_cut(ops, archive, &stat, bounds, limit, &cut);
     if (err != ERR_OK || cut == 0) {
         return err;
     }
@@ -454,10 +429,16 @@ static void retain_run(struct env_job *job)
 {
     struct store *store = LIST_ITEM(job, struct store, retention.job);
     struct store_retention *retention = &store->retention;
+    bool has_dropped = retention->is_more;
+    struct archive_stat stat;
 
     retention->is_more = false;
     retention->result =
         store_archiver_trim(store->ops, store->archive, &retention->bounds, &retention->is_more);
+    if (has_dropped && !retention->is_more && store->ops->stat(store->archive, &stat) == ERR_OK) {
+        trace(TRACE_INFO, "store", "retention has removed the entries before %llu",
+            (unsigned long long)stat.index_first);
+    }
 }
 
 static void retain_done(struct env_job *job)
@@ -479,6 +460,7 @@ static void retain_done(struct env_job *job)
 void store_retain(struct store *store)
 {
     struct store_retention *retention = &store->retention;
+    uint64_t wall_ms = env_wall_ms(store->env);
 
     if (retention->is_under_way || store->is_failed || store->is_closing ||
         store->image_index == 0) {
@@ -487,8 +469,9 @@ void store_retain(struct store *store)
     retention->is_under_way = true;
     /* On a full disk nothing can be put on the shelf: then space comes first. */
     retention->bounds = (struct store_archiver_bounds){.image_index = store->image_index,
-        .now_ms = env_wall_ms(store->env),
-        .age_ms = store->options.retention_ms,
+        .now_ms = wall_ms,
+        .age_ms = wall_ms - clock_record_cutoff(store->options.clock, env_now_ms(store->env),
+                                wall_ms, store->options.retention_ms),
         .bytes_max = store->options.retention_bytes,
         .hold = store->is_full ? 0 : retention->hold,
         .is_replayable = store->options.is_replayable && !store->is_full};

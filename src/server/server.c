@@ -311,7 +311,8 @@ static void on_repair(void *data, enum replica_repair_event event, const char *t
     static const char *const reasons[] = {[REPLICA_DAMAGE_FOUND] = "StorageDamaged",
         [REPLICA_REPAIRED] = "StorageRepaired",
         [REPLICA_REPAIR_FAILED] = "StorageRepairFailed",
-        [REPLICA_FOLLOWER_REGRESSED] = "ServerLostEntries"};
+        [REPLICA_FOLLOWER_REGRESSED] = "ServerLostEntries",
+        [REPLICA_LOGS_DIFFER] = "ServerLogDiffers"};
     struct server *server = data;
 
     server_events_add(server->events, 0,
@@ -414,6 +415,9 @@ static enum err make_service(struct server *server, struct error *error)
         err = server_events_create(server->env, server->replica, server->machine, &server->events);
     }
     if (err == ERR_OK) {
+        err = clock_guard_start(&server->clock, server->store, server->replica, server->events);
+    }
+    if (err == ERR_OK) {
         crash_guard_add_events(&server->crashes, server->events);
         err = doorkeeper_create(&doorkeeper, &server->doorkeeper);
     }
@@ -498,6 +502,7 @@ static enum err make_backup(struct server *server, struct error *error)
         .replica = server->replica,
         .machine = server->machine,
         .authority = &server->authority,
+        .clock = &server->clock.record,
         .settings = *server->options.backup};
     enum err err = backup_shipper_create(&options, &server->backup, error);
 
@@ -674,6 +679,7 @@ void server_destroy(struct server **pointer)
     if (server == NULL) {
         return;
     }
+    clock_guard_close(&server->clock);
     joining_destroy(&server->joining);
     metrics_http_destroy(&server->http);
     porter_destroy(&server->porter);

@@ -227,11 +227,13 @@ static enum err open_store(struct server *server, struct error *error)
                                                           : STORE_JOURNAL_SIZE_DEFAULT,
         .retention_ms = server->options.retention_ms,
         .retention_bytes = server->options.retention_bytes,
+        .clock = &server->clock.record,
         .is_replayable = true,
         .rebuilds = true};
     enum err err = data_dir_make(server->env, server->options.dir, error);
 
     if (err == ERR_OK) {
+        clock_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
         err = store_open(server->env, &options, &server->store, &server->start, error);
     }
     if (err != ERR_OK) {

@@ -53,7 +53,8 @@ static void read_destination(void)
     for (uint64_t end = 0; backup_history_next(&history, &range); end = range.end.index) {
         CHECK(range.end.index > end && range.base.index <= range.end.index);
     }
-    CHECK(backup_catalog_expire(&catalog, timeline, input.size, ignore, NULL) == ERR_OK);
+    CHECK(
+        backup_catalog_expire(&catalog, timeline, input.size, UINT64_MAX, ignore, NULL) == ERR_OK);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -62,6 +62,7 @@ FEED_FIXED(timeout_now)
 FEED_FIXED(commit)
 FEED_FIXED(confirm)
 FEED_FIXED(health)
+FEED_FIXED(chain)
 FEED_FIXED(read_index)
 FEED_FIXED(propose_result)
 FEED_FIXED(image_result)
@@ -128,7 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     static void (*const feeds[])(struct bytes payload) = {feed_append, feed_append_result,
         feed_vote, feed_vote_result, feed_timeout_now, feed_commit, feed_confirm, feed_read_index,
         feed_propose, feed_propose_result, feed_image_begin, feed_image_chunk, feed_image_result,
-        feed_history_wanted, feed_history, feed_health};
+        feed_history_wanted, feed_history, feed_health, feed_chain};
 
     if (size > 0) {
         feeds[base[0] % (sizeof feeds / sizeof feeds[0])](bytes_of(base + 1, size - 1));

@@ -46,6 +46,9 @@ void replica_health_receive(
     if (kind == PEERS_PING) {
         (void)send_report(replica, id, PEERS_PONG);
     }
+    if (chain_check_differs(replica->chains, id)) {
+        return;
+    }
     /* A report bridges a retransmission on the connection for messages. If that stays silent,
      * nothing is replicated, and an election is right. */
     if (report.term == replica->term && report.leader_id == replica->leader_id &&
@@ -85,7 +88,8 @@ static void keep_in_touch(struct replica *replica, struct remote *remote, uint64
     uint32_t pause_ms = is_leader || replica->role == REPLICA_LEADER ? PING_MS : FOLLOWER_PING_MS;
     /* Heartbeats and their replies queue up behind a large frame, so its bytes stand in for them.
      */
-    bool is_receiving = peers_is_receiving(replica->peers, remote->id) &&
+    bool is_receiving = !chain_check_differs(replica->chains, remote->id) &&
+                        peers_is_receiving(replica->peers, remote->id) &&
                         peers_silence_ms(replica->peers, remote->id) < PING_MS;
 
     if (is_receiving) {

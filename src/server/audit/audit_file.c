@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/auto.h"
 #include "base/text.h"
@@ -98,10 +99,12 @@ static void on_name_pruned(void *data, const char *name)
 static void prune(struct audit_file *file)
 {
     uint64_t now_ms = env_wall_ms(file->env), age_ms = file->options.age_max_ms;
+    uint64_t cutoff_ms = file->sink.cutoff_ms;
     struct pruning pruning = {.file = file};
     enum err err = env_dir_list(file->env, file->dir, on_name_counted, &pruning);
 
-    write_stamp(age_ms != 0 && age_ms < now_ms ? now_ms - age_ms : 0, pruning.oldest);
+    write_stamp(
+        age_ms != 0 && age_ms < now_ms ? MIN(now_ms - age_ms, cutoff_ms) : 0, pruning.oldest);
     if (err == ERR_OK) {
         err = env_dir_list(file->env, file->dir, on_name_pruned, &pruning);
     }
@@ -245,6 +248,9 @@ enum err audit_file_create(struct env *env, const struct audit_file_options *opt
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     file->sink.ops = &ops;
+    file->sink.age_max_ms = options->age_max_ms;
+    file->sink.cutoff_ms = UINT64_MAX;
+    file->rotated_ms = env_wall_ms(env) - 1; /* A clock that jumps back backdates no file. */
     file->env = env;
     file->options = *options;
     split_path(file);

@@ -275,7 +275,7 @@ static void expire_timeline(
 }
 
 enum err backup_catalog_expire(const struct backup_catalog *catalog, uint64_t current,
-    uint64_t cutoff_ms, backup_store_name_fn on_name, void *data)
+    uint64_t cutoff_ms, uint64_t now_ms, backup_store_name_fn on_name, void *data)
 {
     struct expiry expiry = {.on_name = on_name, .data = data};
     bool has_current = backup_catalog_last(catalog, current, BACKUP_SNAPSHOT) != NULL;
@@ -283,14 +283,16 @@ enum err backup_catalog_expire(const struct backup_catalog *catalog, uint64_t cu
     for (size_t at = 0; at < catalog->count;) {
         const struct backup_name *first = &catalog->names[at];
         bool is_expired = has_current && first->timeline != current;
-        uint64_t base = 0;
+        uint64_t base = 0, latest_ms = 0;
 
         for (; at < catalog->count && catalog->names[at].timeline == first->timeline; at++) {
             const struct backup_name *name = &catalog->names[at];
 
             is_expired = is_expired && name->time_ms <= cutoff_ms;
-            if (name->kind == BACKUP_SNAPSHOT && name->time_ms <= cutoff_ms) {
-                base = name->index;
+            if (name->kind == BACKUP_SNAPSHOT && name->time_ms >= latest_ms &&
+                name->time_ms <= now_ms) {
+                latest_ms = name->time_ms;
+                base = name->time_ms <= cutoff_ms ? name->index : base;
             }
         }
         expire_timeline(catalog, first->timeline, is_expired ? UINT64_MAX : base, &expiry);

@@ -50,9 +50,10 @@ uint64_t backup_catalog_timeline(const struct backup_catalog *catalog, const str
 
 /* Call `on_name` for each object that is not needed to restore any point since `cutoff_ms`. The
  * order makes it safe to interrupt the deletion at any time. The timeline `current` keeps its
- * newest snapshot. An error from the callback ends the call. */
+ * newest snapshot. A snapshot that is dated before an earlier one, or after `now_ms`, makes nothing
+ * expire. An error from the callback ends the call. */
 MUST_USE enum err backup_catalog_expire(const struct backup_catalog *catalog, uint64_t current,
-    uint64_t cutoff_ms, backup_store_name_fn on_name, void *data);
+    uint64_t cutoff_ms, uint64_t now_ms, backup_store_name_fn on_name, void *data);
 
 /* -- The history of one timeline --------------------------------------------------------------- */
 

@@ -60,6 +60,7 @@ struct backup_snapshots {
     uint64_t copied_ms;
     uint64_t cleanup_ms; /* When retention runs next. */
     uint64_t expected;   /* The entry that must be restorable before retention deletes anything. */
+    uint64_t cutoff_ms;  /* Retention keeps every point since then. */
     bool is_intact;      /* The entry `expected` can be restored. */
 };
 

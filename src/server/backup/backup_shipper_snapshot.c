@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/crash/activity.h"
 #include "base/trace.h"
+#include "log/retention/clock_record.h"
 #include "security/pki.h"
 
 enum {
@@ -228,15 +229,14 @@ static void clean_up(struct env_job *job)
     struct backup_task *task = &snapshots->task;
     uint64_t timeline = shipper->timeline.timeline;
     uint64_t now_ms = env_wall_ms(shipper->options.env);
-    uint64_t retention_ms = shipper->options.settings.retention_ms;
     struct backup_range range;
     enum err err = load_history(shipper, &catalog, &history);
 
     snapshots->is_intact = err == ERR_OK && backup_history_find(&history, NULL, &range) &&
                            range.end.index >= snapshots->expected;
     if (snapshots->is_intact) {
-        err = backup_catalog_expire(&catalog, timeline,
-            now_ms > retention_ms ? now_ms - retention_ms : 0, on_name_expired, task);
+        err = backup_catalog_expire(
+            &catalog, timeline, snapshots->cutoff_ms, now_ms, on_name_expired, task);
     }
     task->result = err;
 }
@@ -264,8 +264,12 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
 {
     struct backup_snapshots *snapshots = &shipper->snapshots;
     struct env *env = shipper->options.env;
+    const struct backup_settings *settings = &shipper->options.settings;
+    uint64_t wall_ms = env_wall_ms(env);
+    /* The last snapshot may be from a time when the clock was ahead. */
     bool is_due = shipper->snapshot_index == 0 ||
-                  env_wall_ms(env) >= shipper->snapshot_ms + shipper->options.settings.snapshot_ms;
+                  wall_ms >= shipper->snapshot_ms + settings->snapshot_ms ||
+                  wall_ms + settings->snapshot_ms <= shipper->snapshot_ms;
 
     /* Request the periodic snapshot. If a retention run is due too, let it go first, unless the
      * last attempt failed or there is no snapshot yet. */
@@ -282,6 +286,8 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
     } else if (shipper->snapshot_wanted <= shipper->snapshot_index) {
         if (env_now_ms(env) >= snapshots->cleanup_ms) {
             snapshots->expected = shipper->shipped;
+            snapshots->cutoff_ms = clock_record_cutoff(
+                shipper->options.clock, env_now_ms(env), wall_ms, settings->retention_ms);
             backup_task_submit(&snapshots->task, clean_up, on_cleaned_up);
         }
     } else if (status->image_index < shipper->snapshot_wanted) {

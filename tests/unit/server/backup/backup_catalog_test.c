@@ -99,7 +99,8 @@ static enum err on_expired(void *data, const char *name)
 
 static enum err expire(uint64_t current, uint64_t cutoff_ms, int deletions)
 {
-    enum err err = backup_catalog_expire(&catalog, current, cutoff_ms, on_expired, &deletions);
+    enum err err =
+        backup_catalog_expire(&catalog, current, cutoff_ms, 100000, on_expired, &deletions);
 
     assert_int_equal(backup_catalog_load(&catalog, &store, NULL), ERR_OK);
     return err;
@@ -192,4 +193,22 @@ TEST_WITH(a_destination_has_one_owner, setup, teardown)
     assert_int_equal(names_count, 1);
     names[0][strlen("reckon-backup-")] = '2';
     assert_int_equal(backup_catalog_claim(&catalog, &store, &owner, NULL), ERR_VERSION);
+}
+
+TEST_WITH(snapshots_with_a_wrong_time_neither_cause_nor_stop_expiry, setup, teardown)
+{
+    const uint64_t times_ms[] = {100, 1, 9000000, 400, 500};
+
+    for (uint64_t i = 0; i < 5; i++) {
+        const struct backup_name name = {
+            BACKUP_SNAPSHOT, FIRST, 10 * i + 10, 1, 10 * i + 10, times_ms[i], 0};
+
+        backup_name_write(&name, names[names_count++]);
+        add(BACKUP_PART, FIRST, 0, name.index);
+        add(BACKUP_LOG, FIRST, 10 * i + 11, 10 * i + 20);
+    }
+    assert_int_equal(expire(FIRST, 150, 100), ERR_OK);
+    expect_ranges(FIRST, "10-60");
+    assert_int_equal(expire(FIRST, 450, 100), ERR_OK);
+    expect_ranges(FIRST, "40-60");
 }

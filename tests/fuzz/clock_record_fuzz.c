@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The file `clock`: no content makes data expire sooner than the wall clock would. */
+#include <xxhash.h>
+
+#include "base/check.h"
+#include "log/retention/clock_record.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
+{
+    const uint64_t wall_ms = 1798700003000, age_ms = 86400000;
+    uint8_t file[2 * CLOCK_RECORD_SIZE_MAX], again[CLOCK_RECORD_SIZE_MAX];
+    struct clock_record record;
+
+    if (size == 0 || size + 8 > sizeof file) {
+        return 0;
+    }
+    memcpy(file, base, size);
+    bytes_put_u64(file + size, XXH3_64bits(file, size));
+    if (clock_record_decode(bytes_of(file, size + 8), 5, &record) == ERR_OK) {
+        CHECK(clock_record_encode(&record, 5, again) == size + 8);
+        CHECK(memcmp(file, again, size + 8) == 0);
+        (void)clock_record_observe(&record, 6, wall_ms);
+        CHECK(clock_record_cutoff(&record, 6, wall_ms, age_ms) <= wall_ms - age_ms);
+    }
+    return 0;
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "log/retention/clock_record.h"
+
+#include "unit/unit.h"
+
+#define MINUTE INT64_C(60000)
+#define DAY (1440 * MINUTE)
+#define AGE (30 * DAY)
+
+static struct clock_record record;
+static uint64_t now_ms, true_ms;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    now_ms = 777;
+    true_ms = 1798700000000;
+    clock_record_init(&record, now_ms);
+    return 0;
+}
+
+/* Run with a clock that is wrong by `error_ms`. Returns how much too long data is then kept. */
+static int64_t run(int64_t duration_ms, int64_t error_ms)
+{
+    int64_t delay_ms = 0;
+
+    for (; duration_ms > 0; duration_ms -= MINUTE, now_ms += MINUTE, true_ms += MINUTE) {
+        uint64_t wall_ms = true_ms + (uint64_t)error_ms;
+
+        /* Retention may run before the jump is seen. */
+        delay_ms = (int64_t)(true_ms - AGE - clock_record_cutoff(&record, now_ms, wall_ms, AGE));
+        assert_true(delay_ms >= 0);
+        (void)clock_record_observe(&record, now_ms, wall_ms);
+    }
+    return delay_ms;
+}
+
+static void restart(uint64_t downtime_ms)
+{
+    uint8_t file[CLOCK_RECORD_SIZE_MAX];
+    size_t size = clock_record_encode(&record, now_ms, file);
+
+    now_ms = 5;
+    true_ms += downtime_ms;
+    assert_int_equal(clock_record_decode(bytes_of(file, size), now_ms, &record), ERR_OK);
+}
+
+TEST_WITH(a_jump_ahead_expires_nothing_even_after_a_restart, setup, NULL)
+{
+    assert_int_equal(run(2 * DAY, 0), 0);
+    assert_int_equal(run(3 * DAY, 400 * DAY), 0);
+    restart(0);
+    assert_int_equal(run(DAY, 400 * DAY), 0);
+    assert_int_equal(run(27 * DAY, 0), 0);
+    assert_int_equal(run(DAY, 400 * DAY), 0); /* The clock was as wrong 30 days ago. */
+}
+
+TEST_WITH(the_first_reading_is_not_trusted, setup, NULL)
+{
+    assert_true(run(DAY / 2, 400 * DAY) > 1000 * DAY);
+    assert_int_equal(run(DAY, 0), 0);
+    assert_int_equal(run(DAY, 400 * DAY), 0);
+}
+
+TEST_WITH(downtime_and_a_corrected_clock_delay_expiry_for_one_period, setup, NULL)
+{
+    (void)run(2 * DAY, -400 * DAY);
+    assert_int_equal(run(31 * DAY, 0), 0);
+    restart(10 * DAY);
+    assert_int_equal(run(29 * DAY, 0), 10 * DAY);
+    assert_int_equal(run(2 * DAY, 0), 0);
+    (void)run(MINUTE, -400 * DAY);
+    assert_int_equal(run(MINUTE, 0), 0);
+}
+
+TEST_WITH(many_jumps_do_not_push_the_true_time_out, setup, NULL)
+{
+    (void)run(2 * DAY, 0);
+    for (int64_t i = 1; i < INT64_C(4) * CLOCK_PERIODS_MAX; i++) {
+        assert_int_equal(run(MINUTE, i * DAY), 0);
+    }
+}
+
+TEST_WITH(a_jump_is_returned_once, setup, NULL)
+{
+    assert_int_equal(clock_record_observe(&record, now_ms, true_ms), 0);
+    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms + 9500), 0);
+    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms), -9000);
+    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms), 0);
+}
+
+TEST_WITH(a_damaged_file_is_refused, setup, NULL)
+{
+    uint8_t file[CLOCK_RECORD_SIZE_MAX];
+    size_t size;
+
+    (void)run(MINUTE, 0);
+    size = clock_record_encode(&record, now_ms, file);
+    for (size_t i = 0; i < size; i++) {
+        assert_int_equal(clock_record_decode(bytes_of(file, i), 0, &record), ERR_CORRUPT);
+        file[i] ^= 1;
+        assert_int_equal(clock_record_decode(bytes_of(file, size), 0, &record), ERR_CORRUPT);
+        file[i] ^= 1;
+    }
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "log/retention/entry_age.h"
+
+#include "base/auto.h"
+#include "support/store_rig.h"
+#include "unit/unit.h"
+
+#define HOUR UINT64_C(3600000)
+
+/* Entry i is from hour 1000 + i, but the leader's clock was wrong from 95 to 105. */
+static uint64_t wrong_ms;
+
+static enum err read_entry(struct archive *archive, uint64_t index, uint64_t entries_max,
+    archive_entry_fn on_entry, void *data)
+{
+    AUTO(run_unref)
+    struct run *run = store_rig_run_at(
+        index, 1, 1, 100, index >= 95 && index <= 105 ? wrong_ms : (1000 + index) * HOUR);
+    struct archive_entry entry = {.index = index};
+
+    (void)archive, (void)entries_max;
+    run_entry(run, 0, &entry.entry);
+    return index <= 200 ? on_entry(data, &entry) : ERR_OK;
+}
+
+static bool is_expired(uint64_t last, uint64_t hours)
+{
+    const struct archive_ops ops = {.read = read_entry};
+    const struct entry_age_query query = {1, last, 1200 * HOUR, hours * HOUR};
+    bool result;
+
+    assert_int_equal(entry_age_is_expired(&ops, NULL, &query, &result), ERR_OK);
+    return result;
+}
+
+TEST(a_wrong_timestamp_neither_causes_nor_stops_expiry)
+{
+    for (wrong_ms = HOUR; wrong_ms < 10000 * HOUR; wrong_ms += 9000 * HOUR) {
+        assert_false(is_expired(100, 500));
+        assert_false(is_expired(100, 101));
+        assert_true(is_expired(100, 90));
+        assert_false(is_expired(150, 50));
+        assert_true(is_expired(150, 49));
+    }
+}
