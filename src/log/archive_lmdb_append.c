@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "log/archive_bundle.h"
+#include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_tome.h"
 #include "log/proof.h"
 
@@ -258,14 +259,46 @@ enum err archive_lmdb_append(struct archive *archive, const struct archive_piece
 #define FLOOR_CHAIN_AT 8
 #define FLOOR_SIZE (FLOOR_CHAIN_AT + ENTRY_HASH_SIZE)
 
-enum err archive_lmdb_floor_put(
-    struct archive *archive, MDB_txn *txn, uint64_t index, const struct chain *chain)
+static enum err put_chain(struct archive *archive, MDB_txn *txn, enum archive_meta name,
+    uint64_t index, const struct chain *chain)
 {
     uint8_t content[FLOOR_SIZE];
 
     bytes_put_u64(content, index);
     memcpy(content + FLOOR_CHAIN_AT, chain->hash, sizeof chain->hash);
-    return archive_meta_put(archive, txn, ARCHIVE_META_FLOOR, bytes_of(content, sizeof content));
+    return archive_meta_put(archive, txn, name, bytes_of(content, sizeof content));
+}
+
+enum err archive_lmdb_floor_put(
+    struct archive *archive, MDB_txn *txn, uint64_t index, const struct chain *chain)
+{
+    return put_chain(archive, txn, ARCHIVE_META_FLOOR, index, chain);
+}
+
+enum err archive_lmdb_trimmed_put(
+    struct archive *archive, MDB_txn *txn, uint64_t index, const struct chain *chain)
+{
+    return put_chain(archive, txn, ARCHIVE_META_TRIMMED, index, chain);
+}
+
+/* Older versions stored no record, but a bundle or reference has the value too. */
+bool archive_lmdb_trimmed_get(
+    struct archive *archive, MDB_txn *txn, uint64_t index, struct chain *out_chain)
+{
+    struct bytes content = {0};
+    struct archive_view view;
+
+    if (archive_meta_get(archive, txn, ARCHIVE_META_TRIMMED, &content) == ERR_OK &&
+        content.size == FLOOR_SIZE && bytes_get_u64(content.base) == index) {
+        memcpy(out_chain->hash, content.base + FLOOR_CHAIN_AT, sizeof *out_chain);
+        return true;
+    }
+    if (archive_lmdb_group(archive, txn, index, NULL, &view) != ERR_OK ||
+        !(view.is_in_tome || view.is_bundle) || view.first_index != index) {
+        return false;
+    }
+    *out_chain = view.reference.before;
+    return true;
 }
 
 /* The record is of another floor once retention has moved it: then the chain is not known. */
@@ -293,10 +326,17 @@ static enum err floor_of(struct archive *archive, MDB_txn *txn, const struct arc
 
 static enum err get_floor(struct archive *archive, MDB_txn *txn, void *data)
 {
+    struct archive_floor *floor = data;
     struct archive_state state;
     enum err err = archive_state_get(archive, txn, &state);
 
-    return err == ERR_OK ? floor_of(archive, txn, &state, data) : err;
+    if (err == ERR_OK) {
+        err = floor_of(archive, txn, &state, floor);
+    }
+    if (err == ERR_OK && !floor->has_chain) {
+        (void)archive_lmdb_trimmed_get(archive, txn, floor->index, &floor->chain);
+    }
+    return err;
 }
 
 enum err archive_lmdb_get_floor(struct archive *archive, struct archive_floor *out_floor)

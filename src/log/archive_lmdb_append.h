@@ -38,4 +38,11 @@ MUST_USE enum err archive_lmdb_get_floor(struct archive *archive, struct archive
 MUST_USE enum err archive_lmdb_prepend(struct archive *archive, const struct archive_piece *piece,
     const struct chain *before, struct archive_floor *out_floor);
 
+/* The chain value before entry `index`, at which retention has cut the log. Unlike the floor's
+ * record, it does not make the server fetch older entries. get: false if it is unknown. */
+MUST_USE enum err archive_lmdb_trimmed_put(
+    struct archive *archive, MDB_txn *txn, uint64_t index, const struct chain *chain);
+bool archive_lmdb_trimmed_get(
+    struct archive *archive, MDB_txn *txn, uint64_t index, struct chain *out_chain);
+
 #endif

@@ -123,6 +123,7 @@ enum archive_meta {
     ARCHIVE_META_IMAGE,
     ARCHIVE_META_FLOOR,
     ARCHIVE_META_WIPE,
+    ARCHIVE_META_TRIMMED,
 };
 
 /* The record of a tome is named by this and its number. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_shelf.h"
 
-#include "base/auto.h"
 #include "base/trace.h"
+#include "log/repair/scrubber.h"
 
 enum { KEY_SIZE = 12 };
 
@@ -253,25 +253,14 @@ static enum err clear_range(struct archive *archive, uint64_t from, uint64_t end
     return err;
 }
 
-static enum err verify(struct archive *archive, uint64_t index)
-{
-    AUTO(buffer_deinit) struct buffer content = {.size_max = ARCHIVE_SHELF_PART};
-    enum err err = ERR_OK;
-
-    for (uint32_t part = 0; err == ERR_OK; part++) {
-        buffer_clear(&content);
-        err = archive_lmdb_shelf_get(archive, index, part, &content);
-    }
-    return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 /* Find the first intact snapshot from `*index` on, and delete the damaged ones before it. */
 static enum err find_intact(struct archive *archive, uint64_t *index)
 {
+    static const struct archive_ops reader = {.shelf_get = archive_lmdb_shelf_get};
     enum err err;
 
     while ((err = search(archive, *index, true, index)) == ERR_OK &&
-           (err = verify(archive, *index)) == ERR_CORRUPT) {
+           (err = scrubber_check_snapshot(&reader, archive, *index)) == ERR_CORRUPT) {
         trace(TRACE_WARNING, "store",
             "%s: deleting the damaged historical snapshot at entry %llu, which cannot be redacted",
             archive->path, (unsigned long long)*index);

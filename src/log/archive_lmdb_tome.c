@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "log/journal_slot.h"
+#include "log/repair/read_error.h"
 
 #define PATH_SIZE 4096
 #define NAME "volume-"
@@ -32,7 +33,7 @@ static enum err read_head(
     uint8_t bytes[JOURNAL_RECORD_HEAD] = {0};
     uint64_t checksum;
     size_t got = 0;
-    enum err err = env_file_read(file, place->offset, bytes, sizeof bytes, &got);
+    enum err err = read_error_read(file, place->offset, bytes, sizeof bytes, &got);
 
     if (err == ERR_OK &&
         (got != sizeof bytes ||
@@ -119,7 +120,7 @@ static enum err read_record(struct archive *archive, const struct journal_place 
     if (base == NULL) {
         return ERR_NO_MEMORY;
     }
-    err = env_file_read(
+    err = read_error_read(
         reader->file, place->offset + JOURNAL_RECORD_HEAD, base, head.payload_size, &got);
     if (err != ERR_OK) {
         return err;

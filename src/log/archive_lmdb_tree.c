@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "log/archive_lmdb_read.h"
+#include "log/transfer/tree_transfer.h"
 
 enum {
     GROW_HASHED = 16, /* Spans that one transaction may hash. */
@@ -304,4 +305,198 @@ enum err archive_lmdb_tree_leaves(struct archive *archive, uint64_t span,
 
     *out_count = err == ERR_OK ? reading.count : 0;
     return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* -- Transfer ---------------------------------------------------------------------------------- */
+
+/* Advance `*number` to the next marked span, which may be itself. */
+static bool find_mark(struct archive *archive, MDB_txn *txn, uint64_t *number)
+{
+    struct archive_key from = archive_key_of(MARK | *number);
+    MDB_val key = archive_key_val(&from), value;
+    MDB_cursor *cursor = NULL;
+    bool is_found;
+
+    if (*number > ~MARK || mdb_cursor_open(txn, archive->tree, &cursor) != 0) {
+        return false;
+    }
+    is_found = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE) == 0 &&
+               key.mv_size == sizeof from && bytes_get_key_u64(key.mv_data) >= (MARK | *number);
+    *number = is_found ? bytes_get_key_u64(key.mv_data) & ~MARK : *number;
+    mdb_cursor_close(cursor);
+    return is_found;
+}
+
+/* How many of a span's entries precede `floor`; 0 if all their hashes are saved. */
+static uint32_t count_missing_leaves(
+    struct archive *archive, MDB_txn *txn, uint64_t floor, uint64_t number)
+{
+    uint32_t dropped =
+        number < span_of(floor) ? MERKLE_SPAN : (uint32_t)((floor - 1) % MERKLE_SPAN);
+    struct span span;
+
+    return number > span_of(floor) || (get_hashes(archive, txn, LEAVES | number, span.hashes,
+                                           MERKLE_SPAN, &span.count) == ERR_OK &&
+                                          span.count >= dropped)
+               ? 0
+               : dropped;
+}
+
+/* The first span from `number` on that has no root, or else `end`. */
+static uint64_t skip_roots(struct archive *archive, MDB_txn *txn, uint64_t number, uint64_t end)
+{
+    while (number < end && has_root(archive, txn, number)) {
+        number++;
+    }
+    return number;
+}
+
+static enum err add_number(struct buffer *out, uint64_t number)
+{
+    uint8_t bytes[sizeof number];
+
+    bytes_put_u64(bytes, number);
+    return buffer_append(out, bytes, sizeof bytes);
+}
+
+static enum err list(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct archive_state state = {0};
+    enum err err = archive_state_get(archive, txn, &state);
+    uint64_t end = span_of(state.floor_index);
+
+    if (err != ERR_OK || skip_roots(archive, txn, 0, end) < end ||
+        count_missing_leaves(archive, txn, state.floor_index, end) > 0) {
+        return err;
+    }
+    err = add_number(data, 0);
+    for (uint64_t number = 0; err == ERR_OK && find_mark(archive, txn, &number); number++) {
+        if (count_missing_leaves(archive, txn, state.floor_index, number) == 0) {
+            err = add_number(data, number + 1);
+        }
+    }
+    return err;
+}
+
+enum err tree_transfer_list(struct archive *archive, struct buffer *out)
+{
+    return archive_lmdb_read(archive, list, out);
+}
+
+static enum err mark_all(struct archive *archive, MDB_txn *txn, void *data)
+{
+    const struct bytes *inventory = data;
+    enum err err = ERR_OK;
+
+    for (size_t at = 0; err == ERR_OK && at + sizeof(uint64_t) <= inventory->size;
+         at += sizeof(uint64_t)) {
+        uint64_t number = bytes_get_u64(inventory->base + at) - 1;
+
+        if (number <= span_of(UINT64_MAX) && !is_marked(txn, archive, number)) {
+            err = mark(archive, txn, &number);
+        }
+    }
+    return err;
+}
+
+enum err tree_transfer_mark(struct archive *archive, struct bytes inventory)
+{
+    return archive_lmdb_write(archive, mark_all, &inventory);
+}
+
+/* The roots come first, because they verify the leaves. */
+static enum err find_missing(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct tree_tile *tile = data;
+    struct archive_state state = {0};
+    enum err err = archive_state_get(archive, txn, &state);
+    uint64_t end = span_of(state.floor_index), number = tile->number + (tile->count > 0);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (tile->level == 1 || tile->count == 0) {
+        number = skip_roots(archive, txn, number * MERKLE_SPAN, end);
+        if (number < end) {
+            number /= MERKLE_SPAN;
+            *tile = (struct tree_tile){.level = 1,
+                .number = number,
+                .count = number < end / MERKLE_SPAN ? MERKLE_SPAN : (uint32_t)(end % MERKLE_SPAN)};
+            return ERR_OK;
+        }
+        number = 0;
+    }
+    for (; number <= end; number++) {
+        number = find_mark(archive, txn, &number) && number < end ? number : end;
+        *tile = (struct tree_tile){.number = number,
+            .count = count_missing_leaves(archive, txn, state.floor_index, number)};
+        if (tile->count > 0) {
+            return ERR_OK;
+        }
+    }
+    return ERR_NOT_FOUND;
+}
+
+enum err tree_transfer_find_missing(struct archive *archive, struct tree_tile *tile)
+{
+    return archive_lmdb_read(archive, find_missing, tile);
+}
+
+struct fetched_tile {
+    const struct tree_tile *tile;
+    const struct merkle_hash *hashes;
+};
+
+static enum err add_root(
+    struct archive *archive, MDB_txn *txn, uint64_t number, struct merkle_hash root)
+{
+    struct merkle_hash known = {0};
+    uint32_t count;
+
+    if (get_hashes(archive, txn, number, &known, 1, &count) == ERR_OK) {
+        return memcmp(&known, &root, sizeof root) == 0 ? ERR_OK : ERR_MALFORMED;
+    }
+    return put_hashes(archive, txn, number, &root, 1);
+}
+
+static enum err put_tile(struct archive *archive, MDB_txn *txn, void *data)
+{
+    const struct fetched_tile *fetched = data;
+    const struct tree_tile *tile = fetched->tile;
+    enum err err = ERR_OK;
+
+    archive->tree_next = 0;
+    if (tile->level == 1) {
+        for (uint32_t i = 0; err == ERR_OK && i < tile->count; i++) {
+            err = add_root(archive, txn, tile->number * MERKLE_SPAN + i, fetched->hashes[i]);
+        }
+        return err;
+    }
+    if (tile->count == MERKLE_SPAN) {
+        err = add_root(archive, txn, tile->number, merkle_fold(fetched->hashes, MERKLE_SPAN));
+    }
+    return err == ERR_OK
+               ? put_hashes(archive, txn, LEAVES | tile->number, fetched->hashes, tile->count)
+               : err;
+}
+
+enum err tree_transfer_put(
+    struct archive *archive, const struct tree_tile *tile, struct bytes hashes)
+{
+    struct fetched_tile fetched = {.tile = tile, .hashes = (const void *)hashes.base};
+
+    return hashes.size == tile->count * sizeof *fetched.hashes
+               ? archive_lmdb_write(archive, put_tile, &fetched)
+               : ERR_MALFORMED;
+}
+
+bool tree_transfer_covers(struct bytes inventory, struct bytes other)
+{
+    const size_t word = sizeof(uint64_t);
+    size_t found = 0;
+
+    for (size_t at = 0; at + word <= inventory.size && found + word <= other.size; at += word) {
+        found += memcmp(inventory.base + at, other.base + found, word) == 0 ? word : 0;
+    }
+    return found == other.size;
 }

@@ -2,6 +2,8 @@
 /*
  * Drops the oldest entries of the LMDB archive, for retention.
  */
+#include "base/auto.h"
+#include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_catalog.h"
 #include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_shelf.h"
@@ -39,6 +41,25 @@ static enum err trim_damaged(
     return err;
 }
 
+/* Without the chain value before the oldest entry, no other server could verify that entry. */
+static enum err keep_chain(struct archive *archive, MDB_txn *txn, uint64_t end)
+{
+    AUTO(archive_reader_deinit) struct archive_reader reader = {0};
+    struct archive_entry entry = {0};
+    struct archive_view view;
+
+    if (archive_lmdb_trimmed_get(archive, txn, end, &entry.chain)) {
+        return archive_lmdb_trimmed_put(archive, txn, end, &entry.chain);
+    }
+    if (archive_lmdb_group(archive, txn, end - 1, &reader, &view) != ERR_OK) {
+        return ERR_OK; /* Damage must not stop retention. */
+    }
+    while (archive_view_next(&view, &entry)) {
+    }
+    return entry.index + 1 == end ? archive_lmdb_trimmed_put(archive, txn, end, &entry.chain)
+                                  : ERR_OK;
+}
+
 /* Delete the oldest group if all of it lies before `trim->index`. */
 static enum err trim_group(
     struct archive *archive, MDB_txn *txn, struct archive_state *state, struct trim *trim)
@@ -57,6 +78,9 @@ static enum err trim_group(
     }
     err = archive_lmdb_tree_keep(
         archive, txn, state, state->floor_index, view.first_index + view.count);
+    if (err == ERR_OK) {
+        err = keep_chain(archive, txn, view.first_index + view.count);
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -365,7 +365,8 @@ static bool may_ask(const struct session *session, enum verb verb)
         return (verb_senders(verb) & FRAME_FROM_JOINER) != 0;
     }
     return (verb_senders(verb) & FRAME_FROM_CLIENT) != 0 &&
-           (session->is_admin || verb == VERB_ENTER || (verb == VERB_SHELF && is_member(session)));
+           (session->is_admin || verb == VERB_ENTER ||
+               ((verb == VERB_SHELF || verb == VERB_PROVE) && is_member(session)));
 }
 
 /* Refuse without a call of its own. */

@@ -85,6 +85,9 @@ const char *desk_caller(const struct desk_call *call);
 /* Up to which level the caller reads (link.h). */
 unsigned desk_caller_level(const struct desk_call *call);
 
+/* Send a reply that is not the last. False: there is nobody to send it to any more. */
+bool desk_reply(struct desk_call *call, struct bytes payload);
+
 /* End a call that was handed to a hook. `text` says why where `result` is not ERR_OK. */
 void desk_answer(struct desk_call *call, enum err result, const char *text, struct bytes payload);
 

@@ -5,6 +5,7 @@
 #include "log/desk_impl.h"
 
 #include "base/auto.h"
+#include "log/proof.h"
 #include "log/status_pack.h"
 
 /* -- Status: the replica's figures, then those of the archive, read by a worker ---------------- */
@@ -32,7 +33,7 @@ static enum err read_archive_stat(
     /* Without the chain value before the oldest entry, no other server can get that entry, or use
      * a snapshot before it. */
     if (err == ERR_OK) {
-        err = ops->shelf_next(archive, floor.index - floor.has_chain, &status->snapshot_first);
+        err = ops->shelf_next(archive, proof_first(&floor) - 1, &status->snapshot_first);
     }
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

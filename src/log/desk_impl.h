@@ -75,9 +75,6 @@ extern const struct call_ops desk_shelf_ops;
 
 /* -- desk.c -- */
 
-/* Send a reply that is not the last. False: there is nobody to send it to any more. */
-bool desk_reply(struct desk_call *call, struct bytes payload);
-
 /* Send the last reply; the call is gone then, unless something is pending. */
 void desk_end(struct desk_call *call, enum err result, const char *text, struct bytes payload);
 

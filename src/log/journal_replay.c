@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "log/repair/read_error.h"
 
 #define SCAN_SIZE (1u << 20)
 
@@ -48,7 +49,7 @@ static enum err read_head(const struct journal_replay *replay, uint64_t offset,
     if (slot->file == NULL) {
         return ERR_OK;
     }
-    err = env_file_read(slot->file, offset % replay->slot_size, bytes, sizeof bytes, &got);
+    err = read_error_read(slot->file, offset % replay->slot_size, bytes, sizeof bytes, &got);
     if (err != ERR_OK) {
         return err;
     }
@@ -78,7 +79,7 @@ static enum err read_payload(
     if (record->payload == NULL) {
         return ERR_NO_MEMORY;
     }
-    err = env_file_read(replay->slots[offset / replay->slot_size].file, at + JOURNAL_RECORD_HEAD,
+    err = read_error_read(replay->slots[offset / replay->slot_size].file, at + JOURNAL_RECORD_HEAD,
         record->payload, size, &got);
     if (err != ERR_OK) {
         return err;
@@ -249,9 +250,9 @@ static enum err has_damaged_head(
     struct env_file *file = replay->slots[offset / replay->slot_size].file;
     uint8_t bytes[JOURNAL_RECORD_HEAD] = {0};
     size_t got = 0;
-    enum err err = file == NULL
-                       ? ERR_OK
-                       : env_file_read(file, offset % replay->slot_size, bytes, sizeof bytes, &got);
+    enum err err =
+        file == NULL ? ERR_OK
+                     : read_error_read(file, offset % replay->slot_size, bytes, sizeof bytes, &got);
 
     *out_found = journal_record_head_resembles(
         bytes, replay->journal_id, replay->next.sequence, replay->next.checksum);
@@ -305,7 +306,7 @@ static enum err check_rest(
         size_t size = slot_end - at < SCAN_SIZE ? (size_t)(slot_end - at) : SCAN_SIZE;
         size_t got = 0;
 
-        err = env_file_read(file, at % replay->slot_size, buffer, size, &got);
+        err = read_error_read(file, at % replay->slot_size, buffer, size, &got);
         for (size_t i = 0; err == ERR_OK && i + JOURNAL_RECORD_HEAD <= got; i += JOURNAL_BLOCK) {
             struct journal_record_head head;
             uint64_t checksum;

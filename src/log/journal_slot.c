@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "log/archive.h"
+#include "log/repair/read_error.h"
 
 #define PATH_SIZE JOURNAL_SLOT_PATH_SIZE
 
@@ -87,7 +88,7 @@ enum err journal_slot_open(struct env *env, const char *dir, uint32_t number, bo
     }
     err = env_file_open(env, path, is_read_only ? ENV_FILE_READ_ONLY : 0, &file, error);
     if (err == ERR_OK) {
-        err = env_file_read(file, 0, bytes, sizeof bytes, &got);
+        err = read_error_read(file, 0, bytes, sizeof bytes, &got);
     }
     if (err == ERR_OK) {
         err = env_file_size(file, &size);

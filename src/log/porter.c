@@ -49,6 +49,10 @@ static void on_ready(void *data, struct link *link, const struct link_hello *hel
         peers_adopt(porter->options.peers, link);
         return;
     }
+    if (porter->options.desk == NULL) {
+        link_destroy(&link, false);
+        return;
+    }
     desk_stat(porter->options.desk, &stat);
     if (stat.sessions >= PORTER_SESSIONS_MAX) {
         turn_away(porter, link, "too many clients");
@@ -143,7 +147,7 @@ const char *porter_address(const struct porter *porter)
 
 void porter_open(struct porter *porter, const struct porter_options *options)
 {
-    CHECK(!porter->is_open);
+    CHECK(!porter->is_open || porter->options.desk == NULL);
     porter->options = *options;
     porter->is_open = true;
 }

@@ -38,7 +38,8 @@ MUST_USE enum err porter_create(
 /* The bound address with its real port; lives as long as the porter. */
 const char *porter_address(const struct porter *porter);
 
-/* Let in. What the options point to must stay until porter_close(). */
+/* Let in. What the options point to must stay until porter_close(). Without a desk, only servers
+ * are admitted, and the call may be repeated. */
 void porter_open(struct porter *porter, const struct porter_options *options);
 
 /* Close the listener and what waits; nobody is handed on any more. */

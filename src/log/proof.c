@@ -49,3 +49,11 @@ enum err proof_check(const struct archive_piece *piece, const struct chain *befo
         .has_chain = true};
     return ERR_OK;
 }
+
+uint64_t proof_first(const struct archive_floor *floor)
+{
+    static const struct chain unknown;
+
+    return floor->index +
+           (!floor->has_chain && memcmp(&floor->chain, &unknown, sizeof unknown) == 0);
+}

@@ -19,4 +19,8 @@
 MUST_USE enum err proof_check(const struct archive_piece *piece, const struct chain *before,
     const struct archive_floor *floor, struct archive_floor *out_floor);
 
+/* The oldest entry that another server can verify. After retention, `floor->chain` is the value
+ * before the floor, or zeros if that is unknown. */
+uint64_t proof_first(const struct archive_floor *floor);
+
 #endif

@@ -197,6 +197,9 @@ static void on_turn_ended(void *data)
         replica_propose_tick(replica, now_ms);
         replica_read_tick(replica, now_ms);
         compare_chains(replica);
+        if (replica_repair_tick_start(replica, now_ms)) {
+            replica_restore_resume(replica);
+        }
     }
     if (replica->is_started && !replica->is_stopped) {
         if (is_tick_due) {

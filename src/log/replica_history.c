@@ -11,6 +11,7 @@
  *
  * A body that was purged must not come back. Who gives entries has applied all that the asker has,
  * and has carried out every purge of theirs in it; what is purged later, the asker purges itself.
+ * If no such server has damaged entries, any copy is taken, and its owner repeats the purges.
  */
 #include "log/replica_history.h"
 
@@ -92,7 +93,7 @@ static enum err give_run(
     if (last > stat.index_last) {
         return ERR_BUSY; /* Not archived yet. */
     }
-    first = floor.has_chain ? floor.index : floor.index + 1;
+    first = proof_first(&floor);
     if (last < first || count == 0) {
         return last < first && floor.has_chain ? ERR_NOT_FOUND : ERR_GONE;
     }
@@ -242,6 +243,18 @@ static const struct archive_floor *wanted_end(const struct history_fetch *fetch)
     return fetch->is_repairing ? &fetch->damage.anchor : &fetch->floor;
 }
 
+/* The anchor may include the entry after the damage. It is not requested, because the other
+ * server's copy may be damaged. */
+static bool has_own_anchor(const struct history_fetch *fetch)
+{
+    return fetch->is_repairing && fetch->damage.anchor.index > fetch->damage.last + 1;
+}
+
+static uint64_t wanted_last(const struct history_fetch *fetch)
+{
+    return wanted_end(fetch)->index - 1 - has_own_anchor(fetch);
+}
+
 static uint64_t wanted_first(const struct history_fetch *fetch)
 {
     uint64_t first = fetch->is_repairing ? fetch->damage.first : 1;
@@ -255,9 +268,9 @@ static void ask(struct replica *replica, struct remote *remote)
     struct history_fetch *fetch = &replica->history;
     uint8_t head[MESSAGE_HEAD_MAX];
     struct message_history_wanted wanted = {.request = ++fetch->request,
-        .last = wanted_end(fetch)->index - 1,
-        .applied = replica->applied,
-        .count = (uint32_t)(wanted_end(fetch)->index - wanted_first(fetch))};
+        .last = wanted_last(fetch),
+        .applied = fetch->is_repairing && fetch->rounds > 0 ? 0 : replica->applied,
+        .count = (uint32_t)(wanted_last(fetch) + 1 - wanted_first(fetch))};
     struct bytes part = bytes_of(head, message_history_wanted_put(head, &wanted));
 
     fetch->from = remote->id;
@@ -300,7 +313,7 @@ static bool ask_other_source(struct replica *replica)
     if (replica->callbacks.request_history == NULL ||
         !(fetch->is_repairing || replica_repair_needs_history(replica)) ||
         !replica->callbacks.request_history(
-            replica->data, wanted_first(fetch), wanted_end(fetch)->index - 1)) {
+            replica->data, wanted_first(fetch), wanted_last(fetch))) {
         return false;
     }
     fetch->phase = HISTORY_SUPPLYING;
@@ -412,6 +425,29 @@ static void on_stored(struct store_job *job, enum err result)
     }
 }
 
+static enum err append_entry(void *data, const struct archive_entry *entry)
+{
+    return run_append(data, &entry->entry);
+}
+
+/* Replace `*inout_run` by a copy that ends with the archive's next entry. */
+static enum err add_anchor(
+    const struct archive_ops *ops, struct archive *archive, struct run **inout_run)
+{
+    AUTO(run_unref) struct run *fetched = *inout_run;
+    struct bytes packed = run_packed(fetched, 0, run_count(fetched));
+    enum err err;
+
+    *inout_run = run_create(packed.size);
+    err = *inout_run == NULL ? ERR_NO_MEMORY : run_append_packed(*inout_run, packed);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = ops->read(archive, run_last_index(fetched) + 1, 1, append_entry, *inout_run);
+    run_set_first_index(*inout_run, run_first_index(fetched));
+    return err == ERR_CORRUPT ? ERR_BUSY : err; /* The next scrub finds the larger range. */
+}
+
 /* On the archive worker. */
 static enum err store_piece(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
@@ -421,6 +457,15 @@ static enum err store_piece(
 
     if (!fetch->is_repairing) {
         return ops->prepend(archive, &piece, &fetch->answer.before, &fetch->found);
+    }
+    if (has_own_anchor(fetch)) {
+        enum err err = add_anchor(ops, archive, &fetch->answer.run);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        piece =
+            (struct archive_piece){.run = fetch->answer.run, .count = run_count(fetch->answer.run)};
     }
     /* ERR_CORRUPT would mean that our own archive cannot be written. */
     if (proof_check(&piece, &fetch->answer.before, &fetch->damage.anchor, &fetch->found) !=
@@ -432,12 +477,27 @@ static enum err store_piece(
     return piece.count > 0 ? ops->replace(archive, &piece, &fetch->found) : ERR_OK;
 }
 
+/* The start cannot apply such an entry. */
+static bool has_purged(const struct run *run)
+{
+    for (uint32_t i = 0; i < run_count(run); i++) {
+        struct entry entry;
+
+        run_entry(run, i, &entry);
+        if (entry.type == ENTRY_COMMAND && entry.body.size == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Takes the answer's run. */
 static void take_answer(struct replica *replica, struct message_history *answer)
 {
     struct history_fetch *fetch = &replica->history;
 
-    if (answer->run == NULL || answer->first + answer->count != wanted_end(fetch)->index ||
+    if (answer->run == NULL || answer->first + answer->count != wanted_last(fetch) + 1 ||
+        (!replica->is_started && has_purged(answer->run)) ||
         (fetch->is_repairing && answer->first < fetch->damage.first)) {
         run_unref(&answer->run);
         give_up(replica);

@@ -17,8 +17,9 @@ struct replica;
 /* Older entries for a server that does not have them. */
 struct history_give {
     bool is_reading;
-    uint64_t first;  /* Of those being read. */
-    uint64_t lacked; /* It has told us that it has nothing before this entry. */
+    uint64_t first;     /* Of those being read. */
+    uint64_t lacked;    /* It has told us that it has nothing before this entry. */
+    uint64_t search_ms; /* Before this time, a snapshot for it waits for no further repair. */
     struct run *run;
     struct message_history_wanted wanted;
     struct message_history answer;

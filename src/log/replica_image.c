@@ -303,7 +303,8 @@ void replica_image_send(struct replica *replica, struct remote *remote)
     struct image_send *send = &remote->image;
 
     /* An image that is being taken would replace the one to be sent: consensus asks again. */
-    if (send->is_active || send->is_reading || replica->take.is_active) {
+    if (send->is_active || send->is_reading || replica->take.is_active ||
+        replica_repair_delays_image(replica, remote->id)) {
         return;
     }
     buffer_clear(&send->configuration);

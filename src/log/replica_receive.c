@@ -240,6 +240,13 @@ void replica_on_frame(void *data, uint64_t id, struct frame *frame)
     struct replica *replica = data;
     struct message_propose_result result;
 
+    if (replica->repair.is_starting && !replica->is_stopped) {
+        if (frame->type == FRAME_HISTORY_WANTED || frame->type == FRAME_HISTORY) {
+            replica_history_receive(replica, id, frame);
+        } else {
+            replica->repair.has_heard = true;
+        }
+    }
     if (!replica->is_started || replica->is_stopped ||
         !chain_check_filter(replica->chains, id, frame) ||
         (replica->receive.is_installing && !is_for_installing(frame->type))) {

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "base/trace.h"
 #include "log/repair/quarantine.h"
 
@@ -14,6 +15,7 @@ enum {
     SCRUB_PAUSE_MAX_MS = 24 * 3600 * 1000, /* but starts at least once a day. */
     PROBE_PAUSE_MS = 1000,
     REMOVE_PAUSE_MS = 60000,
+    SEARCH_PAUSE_MS = 60000,
     STALL_ROUNDS = 3,
     LEADERLESS_REPORT_MS = 30000,
     FIRST_STEP = 4096 /* The noted oldest entry is updated after retention has dropped so many. */
@@ -107,7 +109,10 @@ static void end_pass(struct replica *replica, uint64_t now_ms)
     struct repair *repair = &replica->repair;
     uint64_t pause_ms = (now_ms - repair->pass_begun_ms) * SCRUB_PAUSE_FACTOR;
 
-    if (repair->has_pass_failed || pause_ms < replica->options.scrub_pause_ms) {
+    repair->was_base_damaged = repair->is_base_damaged;
+    repair->is_base_damaged = false;
+    if (repair->has_pass_failed || repair->was_base_damaged ||
+        pause_ms < replica->options.scrub_pause_ms) {
         pause_ms = replica->options.scrub_pause_ms;
     }
     if (!repair->has_pass_failed) {
@@ -117,6 +122,23 @@ static void end_pass(struct replica *replica, uint64_t now_ms)
     repair->passes++;
     repair->due_ms = now_ms + (pause_ms < SCRUB_PAUSE_MAX_MS ? pause_ms : SCRUB_PAUSE_MAX_MS);
     repair->pass.phase = SCRUB_START;
+}
+
+/* The peers have their snapshots at other entries, so the log is fetched back to one of them. */
+static void note_base_damage(struct replica *replica, const char *name)
+{
+    struct repair *repair = &replica->repair;
+
+    if (!repair->is_base_damaged && !repair->was_base_damaged) {
+        report(replica, REPLICA_DAMAGE_FOUND,
+            "%s/archive: %s is damaged; past states up to the next snapshot need a copy from "
+            "another server",
+            store_dir(replica->store), name);
+    }
+    repair->is_base_damaged = true;
+    if (store_repair_state(replica->store)->has_peers && !replica->history.is_missing) {
+        replica_history_look(replica, true);
+    }
 }
 
 static void take_finding(struct replica *replica, const struct scrubber *scrubber)
@@ -135,6 +157,9 @@ static void take_finding(struct replica *replica, const struct scrubber *scrubbe
         }
     } else if (scrubber->finding == SCRUB_FOUND_IMAGE) {
         replica_repair_replace_image(replica);
+    } else if (scrubber->finding == SCRUB_FOUND_RECORD &&
+               text_begins(bytes_of_string(scrubber->tables.repaired), SCRUBBER_BASE)) {
+        note_base_damage(replica, scrubber->tables.repaired);
     } else if (scrubber->finding == SCRUB_FOUND_RECORD) {
         report(replica, REPLICA_DAMAGE_FOUND, "%s/archive: %s is damaged", dir,
             scrubber->tables.repaired);
@@ -181,11 +206,30 @@ static void on_step_done(struct store_job *job, enum err result)
     repair->current->phase = SCRUB_DONE;
 }
 
+static void submit_step(struct replica *replica)
+{
+    struct repair *repair = &replica->repair;
+
+    repair->phase = REPAIR_SCRUBBING;
+    repair->job = (struct store_job){.run = run_step, .on_done = on_step_done};
+    replica->pending++;
+    store_submit(replica->store, &repair->job, scrubber_writes(repair->current));
+}
+
 static void scrub(struct replica *replica, uint64_t now_ms)
 {
     struct repair *repair = &replica->repair;
     uint64_t index = now_ms >= repair->probe_due_ms ? store_take_damaged_index(replica->store) : 0;
 
+    if (repair->probe.phase != SCRUB_ENTRIES) {
+        repair->is_searching = repair->wants_search && repair->unrepaired_last != 0;
+        repair->wants_search = false;
+        if (repair->is_searching) {
+            repair->probe = (struct scrubber){.phase = SCRUB_ENTRIES,
+                .next = repair->unrepaired_first,
+                .last = repair->unrepaired_last};
+        }
+    }
     if (index != 0 && repair->probe.phase != SCRUB_ENTRIES) {
         repair->probe = (struct scrubber){
             .phase = SCRUB_ENTRIES, .next = index, .last = store_archived(replica->store)};
@@ -201,10 +245,27 @@ static void scrub(struct replica *replica, uint64_t now_ms)
     if (repair->current->phase == SCRUB_START) {
         repair->pass_begun_ms = now_ms;
     }
-    repair->phase = REPAIR_SCRUBBING;
-    repair->job = (struct store_job){.run = run_step, .on_done = on_step_done};
-    replica->pending++;
-    store_submit(replica->store, &repair->job, scrubber_writes(repair->current));
+    submit_step(replica);
+}
+
+bool replica_repair_delays_image(struct replica *replica, uint64_t id)
+{
+    struct history_give *peer = &replica_remote(replica, id)->history;
+    struct repair *repair = &replica->repair;
+    uint64_t now_ms = env_now_ms(replica->env);
+    bool is_damaged = repair->unrepaired_last != 0 || repair->phase == REPAIR_WAITING ||
+                      repair->phase == REPAIR_FETCHING;
+
+    if (is_damaged && !peers_is_up(replica->peers, id)) {
+        peer->search_ms = 0;
+        return true;
+    }
+    repair->wants_search |= is_damaged && now_ms >= peer->search_ms;
+    if (!repair->wants_search && !repair->is_searching) {
+        return false;
+    }
+    peer->search_ms = now_ms + SEARCH_PAUSE_MS;
+    return true;
 }
 
 /* Replacing the archive takes this server out for a while, so the others must be complete. */
@@ -219,6 +280,81 @@ static bool can_be_spared(const struct replica *replica)
         }
     }
     return replica->leader_id != 0 && store_repair_state(replica->store)->has_peers;
+}
+
+/* -- Entries that the start replays ------------------------------------------------------------ */
+
+static void begin_attempt(struct replica *replica)
+{
+    struct repair *repair = &replica->repair;
+
+    repair->probe = (struct scrubber){.phase = SCRUB_ENTRIES,
+        .next = repair->start_index,
+        .last = store_archived(replica->store)};
+    repair->current = &repair->probe;
+    repair->has_pass_failed = false;
+    repair->had_heard = repair->has_heard;
+}
+
+bool replica_repair_begin_start(struct replica *replica)
+{
+    struct repair *repair = &replica->repair;
+
+    if (!store_repair_state(replica->store)->has_peers || repair->has_pass_failed ||
+        repair->start_index == replica->applied + 1 ||
+        replica_connect_archived(replica) != ERR_OK) {
+        return false;
+    }
+    repair->is_starting = true;
+    repair->start_index = replica->applied + 1;
+    begin_attempt(replica);
+    return true;
+}
+
+static bool has_contact(struct replica *replica)
+{
+    for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
+        if (peers_is_up(replica->peers, LIST_ITEM(at, struct remote, link)->id)) {
+            return true;
+        }
+    }
+    return replica->repair.has_heard;
+}
+
+/* The store is given up only if another server runs Raft, and so can fill a new one. Until then,
+ * the others may need its intact entries for their own start. */
+bool replica_repair_tick_start(struct replica *replica, uint64_t now_ms)
+{
+    struct repair *repair = &replica->repair;
+
+    if (!repair->is_starting) {
+        return false;
+    }
+    if (repair->phase == REPAIR_WAITING && now_ms >= repair->stall_report_ms) {
+        repair->stall_report_ms = now_ms + LEADERLESS_REPORT_MS;
+        trace(TRACE_WARNING, "repair",
+            "%s: the start waits for another server with entries %" PRIu64 " to %" PRIu64
+            ": start the other servers, or if their data is gone, restore a backup",
+            store_dir(replica->store), repair->probe.damage.first, repair->probe.damage.last);
+    }
+    if (repair->phase == REPAIR_FETCHING) {
+        replica_history_tick(replica, now_ms);
+    } else if (repair->phase == REPAIR_WAITING && has_contact(replica) &&
+               replica_history_repair(replica, &repair->probe.damage)) {
+        repair->phase = REPAIR_FETCHING;
+    }
+    if (repair->phase != REPAIR_RESTING) {
+        return false;
+    }
+    if (repair->probe.phase == SCRUB_ENTRIES) {
+        submit_step(replica);
+    } else if (repair->has_pass_failed && !repair->had_heard && !repair->needs_rebuild) {
+        begin_attempt(replica);
+    } else {
+        repair->is_starting = false;
+        repair->unrepaired_first = repair->unrepaired_last = 0;
+    }
+    return !repair->is_starting;
 }
 
 /* -- Lost entries and files -------------------------------------------------------------------- */
@@ -373,6 +509,14 @@ void replica_repair_tick(struct replica *replica, uint64_t now_ms)
     if (!repair->is_start_reported && log_loss_exists(&state->loss)) {
         report(replica, REPLICA_DAMAGE_FOUND, "%s", state->cause);
     }
+    if (!repair->is_start_reported && repair->start_index != 0 &&
+        replica->callbacks.on_repair != NULL) {
+        /* No event could be recorded before the start. */
+        replica->callbacks.on_repair(
+            replica->data, REPLICA_DAMAGE_FOUND, "the start found damaged entries in the archive");
+        replica->callbacks.on_repair(replica->data, REPLICA_REPAIRED,
+            "the start replaced the damaged entries with verified copies");
+    }
     repair->is_start_reported = true;
     update_state(replica, now_ms);
     if (state->quarantines > 0 && !log_loss_exists(&state->loss)) {
@@ -400,7 +544,8 @@ struct replica_repair_status replica_repair_status(const struct replica *replica
         .is_damaged = log_loss_exists(&state->loss) || state->quarantines > 0 ||
                       repair->unrepaired_last != 0 || repair->needs_rebuild ||
                       repair->phase == REPAIR_WAITING || repair->phase == REPAIR_FETCHING ||
-                      replica->is_image_damaged,
+                      replica->is_image_damaged || repair->is_base_damaged ||
+                      repair->was_base_damaged,
         .lacks_history = replica->history.is_expected && state->has_peers,
         .damages = repair->damages,
         .repairs = repair->repairs,

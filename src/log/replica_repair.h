@@ -33,6 +33,14 @@ struct repair {
     bool has_pass_failed; /* It was found again in this pass. */
     bool needs_rebuild;   /* The archive cannot be repaired in place. */
 
+    bool wants_search, is_searching;        /* The probe retries that damage, and snapshots wait. */
+    bool is_base_damaged, was_base_damaged; /* The oldest snapshot, in this pass and the last. */
+
+    /* The repair of entries that the start has to replay. */
+    bool is_starting;
+    bool has_heard, had_heard; /* From a server that runs Raft: by now, and before this attempt. */
+    uint64_t start_index;      /* From which the replay last failed; 0 if it never did. */
+
     bool is_start_reported, is_stall_reported;
     uint64_t stall_report_ms, remove_due_ms;
     uint64_t verified_passes; /* After so many, the replacement of set-aside files has been read. */
@@ -42,6 +50,18 @@ struct repair {
 };
 
 void replica_repair_tick(struct replica *replica, uint64_t now_ms);
+
+/* The start cannot read the next entries. Begin to fetch them from the peers. False if that is
+ * impossible, or did not help before. The tick returns true when the attempt has ended. */
+bool replica_repair_begin_start(struct replica *replica);
+bool replica_repair_tick_start(struct replica *replica, uint64_t now_ms);
+
+/* Connect to the members that the archive knows, before Raft runs (replica_send.c). */
+MUST_USE enum err replica_connect_archived(struct replica *replica);
+
+/* Whether the snapshot for server `id` has to wait. It replaces that server's log, which may have
+ * the last intact copy of entries that are damaged here. */
+bool replica_repair_delays_image(struct replica *replica, uint64_t id);
 
 /* The outcome of replica_history_repair(). */
 void replica_repair_note_fetched(struct replica *replica, enum err result);

@@ -139,7 +139,9 @@ static void on_entries_read(struct store_read *read, enum err result)
         return;
     }
     if (err == ERR_CORRUPT) {
-        stop_damaged(replica, "reading from entry", replica->applied + 1);
+        if (!replica_repair_begin_start(replica)) {
+            stop_damaged(replica, "reading from entry", replica->applied + 1);
+        }
         return;
     }
     if (err == ERR_OK) {
@@ -267,6 +269,11 @@ static void read_chunk(struct replica *replica)
                                : (struct store_job){.run = get_chunk, .on_done = on_chunk_got};
     replica->pending++;
     store_submit(replica->store, &replica->restore.job, false);
+}
+
+void replica_restore_resume(struct replica *replica)
+{
+    read_entries(replica);
 }
 
 void replica_restore_free(struct replica *replica)

@@ -29,6 +29,9 @@ struct restore {
 /* Begin to restore the machine from the store. */
 void replica_restore(struct replica *replica);
 
+/* Read the entries again after an attempt to repair them. */
+void replica_restore_resume(struct replica *replica);
+
 /* Free what the start still holds. */
 void replica_restore_free(struct replica *replica);
 

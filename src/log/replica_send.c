@@ -55,6 +55,14 @@ static enum err add_remotes(
     return err;
 }
 
+enum err replica_connect_archived(struct replica *replica)
+{
+    struct members members;
+    enum err err = members_decode(buffer_bytes(&replica->restore.start.configuration), &members);
+
+    return err == ERR_OK ? add_remotes(replica, &members, NULL) : err;
+}
+
 /* Who is in the newest configuration is talked to, committed or not (thesis 4.1); who was in the
  * last committed one stays until the next is: a leader that removes itself must be heard. */
 void replica_set_remotes(struct replica *replica)

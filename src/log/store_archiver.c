@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store_archiver.h"
+#include "log/repair/scrubber.h"
 #include "log/retention/clock_record.h"
 #include "log/retention/entry_age.h"
 #include "log/store_impl.h"
@@ -367,6 +368,17 @@ static enum err choose_cut(const struct archive_ops *ops, struct archive *archiv
     return ERR_OK;
 }
 
+/* Whether the snapshot at `base` is damaged, and can be computed again only before the cut. */
+static bool awaits_repair(
+    const struct archive_ops *ops, struct archive *archive, uint64_t first, uint64_t base)
+{
+    uint64_t oldest = 0;
+
+    return (first <= 1 ||
+               (ops->shelf_next(archive, first - 1, &oldest) == ERR_OK && oldest < base)) &&
+           scrubber_check_snapshot(ops, archive, base) == ERR_CORRUPT;
+}
+
 /* The same where the rest must begin with something on the shelf: behind the first such place. */
 static enum err choose_base(const struct archive_ops *ops, struct archive *archive,
     const struct archive_stat *stat, const struct store_archiver_bounds *bounds, uint64_t limit,
@@ -384,7 +396,7 @@ static enum err choose_base(const struct archive_ops *ops, struct archive *archi
     if (!is_due) {
         err = is_old(ops, archive, stat->index_first, base + 1, bounds, &is_due);
     }
-    *out_cut = is_due ? base + 1 : 0;
+    *out_cut = is_due && !awaits_repair(ops, archive, stat->index_first, base) ? base + 1 : 0;
     return err;
 }
 

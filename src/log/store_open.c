@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/trace.h"
 #include "log/repair/quarantine.h"
+#include "log/repair/read_error.h"
 
 static enum err lock_dir(struct store *store, struct error *error)
 {
@@ -71,7 +72,12 @@ static enum err open_archive(struct store *store, struct store_start *start,
     if (quarantine_lacks_archive(store->env, store->dir)) {
         return error_set(error, ERR_CORRUPT, "%s/archive is missing", store->dir);
     }
-    err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    err = store->watermark.repair.has_peers
+              ? read_error_check_archive(store->env, store->dir, error)
+              : ERR_OK;
+    if (err == ERR_OK) {
+        err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -137,7 +143,8 @@ static enum err open_journal(
         journal_open(store->env, &options, from, take_run, store, &store->journal, error);
 
     if (err == ERR_CORRUPT && error->code == ERR_OK) {
-        return error_set(error, err, "%s/journal-*: the entries are out of order", store->dir);
+        return error_set(
+            error, err, "%s/journal-*: the entries are unreadable or out of order", store->dir);
     }
     store->planned_last = store_position(store).index;
     return err;

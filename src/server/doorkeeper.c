@@ -12,6 +12,7 @@
 #include "log/client.h"
 #include "security/credential.h"
 #include "server/join_record.h"
+#include "server/joining.h"
 #include "server/kubelet/address_claim.h"
 #include "server/node_claim.h"
 #include "state/fork.h"
@@ -225,6 +226,19 @@ static void let_node_in(struct asking *asking)
     finish(asking, err, err == ERR_OK ? "" : err_text(err), buffer_bytes(&payload));
 }
 
+/* Older versions ignore a reply that is not the last. */
+static enum err send_former_keys(struct asking *asking, struct error *error)
+{
+    const struct doorkeeper_options *options = &asking->doorkeeper->options;
+    AUTO(pki_secret_deinit) struct buffer payload = {.size_max = JOINING_FORMER_MAX};
+    enum err err = joining_read_former(options->env, options->dir, &payload, error);
+
+    if (err == ERR_OK && payload.size > 0) {
+        (void)desk_reply(asking->call, buffer_bytes(&payload));
+    }
+    return err;
+}
+
 static void let_in(struct asking *asking)
 {
     const struct authority *authority = asking->doorkeeper->options.authority;
@@ -239,6 +253,9 @@ static void let_in(struct asking *asking)
     buffer_init(&payload, REPLY_MAX);
     err = authority_sign_server(asking->doorkeeper->options.env, authority, asking->server_id,
         asking->address, buffer_bytes(&asking->request), &certificate, &error);
+    if (err == ERR_OK) {
+        err = send_former_keys(asking, &error);
+    }
     if (err != ERR_OK) {
         finish_err(asking, err, error.text);
         return;

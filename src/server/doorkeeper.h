@@ -28,6 +28,7 @@ struct doorkeeper;
 
 struct doorkeeper_options {
     struct env *env;
+    const char *dir; /* The data directory. */
     struct replica *replica;
     const struct state_machine *machine;
     const struct authority *authority; /* Outlives the doorkeeper. */

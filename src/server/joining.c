@@ -18,6 +18,8 @@ struct joining {
     struct client_request request;
     struct buffer key; /* PEM */
     struct buffer arguments;
+    struct buffer former; /* From joining_read_former(). */
+    enum err former_result;
     joining_done_fn on_joined;
     void *data;
 };
@@ -32,6 +34,9 @@ static void on_reply(struct client_request *request, const struct reply *reply)
         return; /* We are being destroyed. */
     }
     if (!reply->is_last) {
+        buffer_clear(&joining->former);
+        joining->former_result =
+            buffer_append(&joining->former, reply->payload.base, reply->payload.size);
         return;
     }
     if (reply->result != ERR_OK) {
@@ -118,6 +123,7 @@ enum err joining_create(struct env *env, const char *text, const char *address, 
     joining->data = data;
     buffer_init(&joining->key, PKI_PEM_SIZE_MAX);
     buffer_init(&joining->arguments, ARGUMENTS_MAX);
+    buffer_init(&joining->former, JOINING_FORMER_MAX);
     err = encode_arguments(joining, &token, address, node, error);
     if (err == ERR_OK) {
         err = ask(env, joining, &token, error);
@@ -180,6 +186,7 @@ void joining_destroy(struct joining **pointer)
     tls_context_destroy(&joining->tls);
     pki_secret_deinit(&joining->key);
     pki_secret_deinit(&joining->arguments);
+    pki_secret_deinit(&joining->former);
     free(joining);
 }
 
@@ -196,6 +203,62 @@ enum err joining_save(struct env *env, const char *dir, const struct join_reply 
 
     for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
         err = data_dir_write(env, dir, files[i].file, files[i].content, error);
+    }
+    return err;
+}
+
+/* -- Former keys ------------------------------------------------------------------------------- */
+
+enum { FORMER_FILES = 2 };
+
+static const enum data_file former_files[FORMER_FILES] = {
+    DATA_FILE_SEAL_KEYS, DATA_FILE_FORMER_AUTHORITIES};
+
+enum err joining_read_former(
+    struct env *env, const char *dir, struct buffer *out, struct error *error)
+{
+    struct pack_writer writer;
+    size_t start = out->size, size = 0;
+
+    pack_writer_init(&writer, out);
+    pack_write_array(&writer, FORMER_FILES);
+    for (size_t i = 0; i < FORMER_FILES; i++) {
+        AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+        struct error cause = {0};
+        enum err err = data_dir_read(env, dir, former_files[i], &text, &cause);
+
+        if (err != ERR_OK && err != ERR_NOT_FOUND) {
+            return error_set(error, err, "%s", cause.text);
+        }
+        pack_write_bin(&writer, buffer_bytes(&text));
+        size += text.size;
+    }
+    out->size = size > 0 ? out->size : start;
+    return pack_writer_result(&writer) == ERR_OK ? ERR_OK
+                                                 : error_set(error, ERR_NO_MEMORY, "out of memory");
+}
+
+enum err joining_save_former(
+    const struct joining *joining, struct env *env, const char *dir, struct error *error)
+{
+    struct bytes texts[FORMER_FILES];
+    struct pack_reader reader;
+    enum err err = joining->former_result;
+
+    if (err == ERR_OK && joining->former.size == 0) {
+        return ERR_OK;
+    }
+    pack_reader_init(&reader, buffer_bytes(&joining->former));
+    pack_read_array_of(&reader, FORMER_FILES);
+    for (size_t i = 0; i < FORMER_FILES; i++) {
+        texts[i] = pack_read_bin(&reader, DATA_FILE_SIZE_MAX);
+    }
+    if (err != ERR_OK || pack_reader_end(&reader) != ERR_OK) {
+        return error_set(error, ERR_MALFORMED, "cannot decode the cluster's former keys");
+    }
+    for (size_t i = 0; err == ERR_OK && i < FORMER_FILES; i++) {
+        err =
+            texts[i].size > 0 ? data_dir_write(env, dir, former_files[i], texts[i], error) : ERR_OK;
     }
     return err;
 }

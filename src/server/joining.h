@@ -43,4 +43,14 @@ void joining_destroy(struct joining **joining);
 MUST_USE enum err joining_save(struct env *env, const char *dir, const struct join_reply *reply,
     struct bytes key, struct error *error);
 
+#define JOINING_FORMER_MAX (512u << 10)
+
+/* On the leader: encode its former encryption keys and CAs. Appends nothing if it has none. */
+MUST_USE enum err joining_read_former(
+    struct env *env, const char *dir, struct buffer *out, struct error *error);
+
+/* On the new server: store those that it has received. */
+MUST_USE enum err joining_save_former(
+    const struct joining *joining, struct env *env, const char *dir, struct error *error);
+
 #endif

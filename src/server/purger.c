@@ -11,17 +11,15 @@
 #include "history/replay/marker.h"
 #include "log/store_scrub.h"
 #include "server/data_dir.h"
+#include "server/repair/purge_list.h"
 
 enum {
     LOOK_MS = 100,
     RETRY_MS = 60000,
     NUMBER_SIZE = 8,
-    FILE_SIZE_MAX = (PURGER_PENDING_MAX + 1) * NUMBER_SIZE,
+    FILE_SIZE_MAX = PURGER_PENDING_MAX * NUMBER_SIZE + PURGE_LIST_OVERHEAD,
     BATCH_MAX = 64 /* Bodies per job; the archive's other writes wait meanwhile. */
 };
-
-/* In the file: not a body that is to go, but the purge behind which the archive is erased. */
-#define CLEANING (1ull << 63)
 
 struct purger {
     struct env *env;
@@ -85,21 +83,11 @@ static void on_file_written(struct store_job *job, enum err result)
 
 static void save(struct purger *purger)
 {
-    uint8_t *at;
-
     buffer_clear(&purger->file);
-    at = buffer_reserve(&purger->file, (purger->count + 1) * NUMBER_SIZE);
-    if (at == NULL) {
+    if (purge_list_encode(purger->pending, purger->count, purger->cleaning, &purger->file) !=
+        ERR_OK) {
         return; /* Tried again when the timer expires. */
     }
-    for (size_t i = 0; i < purger->count; i++) {
-        bytes_put_u64(at + i * NUMBER_SIZE, purger->pending[i]);
-    }
-    if (purger->cleaning != 0) {
-        bytes_put_u64(at + purger->count * NUMBER_SIZE, CLEANING | purger->cleaning);
-        buffer_commit(&purger->file, NUMBER_SIZE);
-    }
-    buffer_commit(&purger->file, purger->count * NUMBER_SIZE);
     purger->is_dirty = false;
     purger->unsaved = 0;
     purger->is_busy = true;
@@ -128,22 +116,25 @@ static bool add_pending(struct purger *purger, uint64_t index)
 static enum err load(struct purger *purger, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer file = {0};
+    struct purge_list list;
+    struct error cause = {0};
     enum err err;
 
     buffer_init(&file, FILE_SIZE_MAX);
-    err = data_dir_read(purger->env, purger->dir, DATA_FILE_PURGES, &file, error);
-    if (err != ERR_OK) {
-        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    err = data_dir_read(purger->env, purger->dir, DATA_FILE_PURGES, &file, &cause);
+    if (err != ERR_OK && err != ERR_IO) {
+        return err == ERR_NOT_FOUND ? ERR_OK : error_set(error, err, "%s", cause.text);
     }
-    if (file.size % NUMBER_SIZE != 0) {
-        return error_set(error, ERR_CORRUPT, "%s/purges: invalid file size", purger->dir);
+    if (err == ERR_IO || purge_list_decode(buffer_bytes(&file), &list) != ERR_OK) {
+        /* A wrong index would erase the wrong entry. purge_audit.h finds the right ones. */
+        trace(TRACE_WARNING, "purger", "%s/purges is damaged, and will be rebuilt from the log",
+            purger->dir);
+        list = (struct purge_list){.cleaning = store_archived(purger->store)};
+        purger->is_dirty = true;
     }
-    for (size_t at = 0; at < file.size; at += NUMBER_SIZE) {
-        uint64_t number = bytes_get_u64(file.base + at);
-
-        if (number & CLEANING) {
-            purger->cleaning = number & ~CLEANING;
-        } else if (!add_pending(purger, number)) {
+    purger->cleaning = list.cleaning;
+    for (size_t at = 0; at < list.indexes.size; at += NUMBER_SIZE) {
+        if (!add_pending(purger, bytes_get_u64(list.indexes.base + at))) {
             return error_set(error, ERR_NO_MEMORY, "%s/purges: out of memory", purger->dir);
         }
     }

@@ -193,7 +193,7 @@ static void on_admission(void *data, struct desk_call *call, enum verb verb, str
 
 static void on_proof(void *data, struct desk_call *call, struct bytes path)
 {
-    prover_host_ask(((struct server *)data)->record.prover, call, path);
+    history_hosts_prove(&((struct server *)data)->record, call, path);
 }
 
 static struct status_backup on_backup_asked(void *data)
@@ -306,6 +306,18 @@ static bool may_give_history(void *data, uint64_t first, uint64_t last)
     return !purger_has_pending(((struct server *)data)->purger, first, last);
 }
 
+static void open_port(struct server *server)
+{
+    struct porter_options porter = {.tls = certificates_tls(server->certificates),
+        .hello.server_id = server->identity.server_id,
+        .peers = server->peers,
+        .desk = server->desk};
+
+    memcpy(porter.hello.cluster_id, server->identity.cluster_id, sizeof porter.hello.cluster_id);
+    memcpy(porter.hello.address, server->address, sizeof porter.hello.address);
+    porter_open(server->porter, &porter);
+}
+
 static void on_repair(void *data, enum replica_repair_event event, const char *text)
 {
     static const char *const reasons[] = {[REPLICA_DAMAGE_FOUND] = "StorageDamaged",
@@ -318,7 +330,9 @@ static void on_repair(void *data, enum replica_repair_event event, const char *t
     server_events_add(server->events, 0,
         &(struct server_event){
             .reason = reasons[event], .message = text, .is_warning = event != REPLICA_REPAIRED});
-    if (event == REPLICA_REPAIRED) {
+    if (server->phase == RESTORING) {
+        open_port(server); /* The start needs entries from the peers. */
+    } else if (event != REPLICA_FOLLOWER_REGRESSED) {
         history_hosts_note_repair(&server->record);
     }
 }
@@ -381,6 +395,7 @@ static enum err make_service(struct server *server, struct error *error)
     struct doorkeeper_options doorkeeper = {.env = server->env,
         .replica = server->replica,
         .machine = server->machine,
+        .dir = server->options.dir,
         .tls_sans = server->options.tls_sans,
         .authority = &server->authority};
     struct desk_options desk = {.env = server->env,
@@ -577,7 +592,6 @@ static enum err make_reactors(struct server *server, struct error *error)
 /* Let everybody in. */
 static enum err serve(struct server *server, struct error *error)
 {
-    struct porter_options porter = {0};
     enum err err = make_service(server, error);
 
     if (err == ERR_OK && !server->options.is_rehearsal) {
@@ -610,14 +624,8 @@ static enum err serve(struct server *server, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    porter.tls = certificates_tls(server->certificates);
-    porter.hello.server_id = server->identity.server_id;
-    memcpy(porter.hello.cluster_id, server->identity.cluster_id, sizeof porter.hello.cluster_id);
-    memcpy(porter.hello.address, server->address, sizeof porter.hello.address);
-    porter.peers = server->peers;
-    porter.desk = server->desk;
     port_guard_serve(&server->guard, server->desk);
-    porter_open(server->porter, &porter);
+    open_port(server);
     certificates_serve(server->certificates);
     server->phase = SERVING;
     server->options.on_serving(server->options.data, server->address,

@@ -109,6 +109,9 @@ static enum err complete_join(
     if (err == ERR_OK) {
         err = joining_save(server->env, server->options.dir, reply, key, error);
     }
+    if (err == ERR_OK) {
+        err = joining_save_former(server->joining, server->env, server->options.dir, error);
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -276,7 +276,7 @@ void history_rig_purge(struct history_rig *rig, const struct purge *purge)
                     .body = buffer_bytes(&body)});
     rig->index_next++;
     for (uint32_t i = 0; i < purge->count; i++) {
-        enum err err = archive_lmdb_ops.purge_body(rig->log.archive, purge->indices[i]);
+        enum err err = rig->log.ops->purge_body(rig->log.archive, purge->indices[i]);
 
         CHECK(err == ERR_OK || err == ERR_GONE);
     }

@@ -18,6 +18,19 @@
 
 /* -- Servers ----------------------------------------------------------------------------------- */
 
+void server_rig_run_until(struct server_rig *rig, const int *counter, int value)
+{
+    uint64_t end_ms = env_now_ms(rig->world.env) + 300000;
+
+    if (rig->sim == NULL) {
+        posix_world_run_until(&rig->world, counter, value);
+        return;
+    }
+    while (*counter < value) {
+        assert_true(env_sim_step(rig->sim) && env_now_ms(rig->world.env) < end_ms);
+    }
+}
+
 static void on_stopped(void *data, const struct error *error)
 {
     struct rig_place *place = data;
@@ -33,7 +46,8 @@ static void on_serving(
 
     (void)api_address;
     snprintf(place->address, sizeof place->address, "%s", address);
-    snprintf(place->metrics, sizeof place->metrics, "%s", metrics_address);
+    snprintf(place->metrics, sizeof place->metrics, "%s",
+        metrics_address != NULL ? metrics_address : "");
     place->serving++;
 }
 
@@ -42,18 +56,18 @@ void server_rig_start(struct server_rig *rig, int number, const char *token)
     struct rig_place *place = &rig->places[number];
     struct error error = {0};
     struct server_options options = {.dir = place->data,
-        .listen = place->address[0] == '\0' ? "127.0.0.1:0" : NULL,
+        .listen = place->address[0] == '\0' ? place->listen : NULL,
         .token = token,
-        .metrics = "127.0.0.1:0",
-        .journal_size = 16u << 20,
-        .retention_ms = UINT64_C(3600000),
+        .metrics = rig->sim == NULL ? "127.0.0.1:0" : NULL,
+        .journal_size = rig->sim == NULL ? 16u << 20 : 4u << 20,
+        .retention_ms = UINT64_C(3600000) * 24,
         .on_stopped = on_stopped,
         .on_serving = on_serving,
         .data = place};
 
     place->stopped = 0;
     place->error = (struct error){0};
-    if (server_create(rig->world.env, &options, &place->server, &error) != ERR_OK) {
+    if (server_create(place->env, &options, &place->server, &error) != ERR_OK) {
         fail_msg("%s", error.text);
     }
 }
@@ -63,7 +77,7 @@ void server_rig_stop(struct server_rig *rig, int number)
     struct rig_place *place = &rig->places[number];
 
     server_stop(place->server);
-    posix_world_run_until(&rig->world, &place->stopped, 1);
+    server_rig_run_until(rig, &place->stopped, 1);
     server_destroy(&place->server);
 }
 
@@ -81,7 +95,7 @@ struct tls_context *server_rig_tls(
         .organizations = organizations,
         .usages = PKI_USAGE_CLIENT | PKI_USAGE_SERVER,
         .not_before_ms = env_wall_ms(rig->world.env) - 1000,
-        .not_after_ms = env_wall_ms(rig->world.env) + 3600000,
+        .not_after_ms = env_wall_ms(rig->world.env) + UINT64_C(3600000) * 24 * 30,
         .serial = {1, 2, 3}};
     struct tls_options options = {.accepts = TLS_ACCEPT(PKI_ROLE_SERVER)};
     struct pki_authority signer;
@@ -202,10 +216,18 @@ static void on_proposed(struct client_proposal *proposal, enum err result, bool 
 void server_rig_propose(struct server_rig *rig, struct client *client,
     const struct operation *operation, struct rig_answer *out_answer)
 {
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 8u << 20};
+
+    assert_int_equal(join_record_encode_body(rig->world.env, operation, 1, &body), ERR_OK);
+    server_rig_propose_body(rig, client, COMMAND_OBJECTS, buffer_bytes(&body), out_answer);
+}
+
+void server_rig_propose_body(struct server_rig *rig, struct client *client, uint32_t kind,
+    struct bytes body, struct rig_answer *out_answer)
+{
     answer_init(out_answer);
-    assert_int_equal(
-        join_record_encode_body(rig->world.env, operation, 1, &out_answer->bytes), ERR_OK);
-    out_answer->proposal = (struct client_proposal){.kind = COMMAND_OBJECTS,
+    assert_int_equal(buffer_append(&out_answer->bytes, body.base, body.size), ERR_OK);
+    out_answer->proposal = (struct client_proposal){.kind = kind,
         .body = buffer_bytes(&out_answer->bytes),
         .timeout_ms = 20000,
         .on_done = on_proposed};
@@ -227,8 +249,7 @@ void server_rig_put(
 
 void server_rig_await(struct server_rig *rig, struct rig_answer *answer)
 {
-    posix_world_run_until(
-        &rig->world, answer->request.on_reply != NULL ? &answer->last : &answer->done, 1);
+    server_rig_run_until(rig, answer->request.on_reply != NULL ? &answer->last : &answer->done, 1);
 }
 
 void server_rig_status(struct server_rig *rig, int place, struct status_record *out_record)
@@ -269,18 +290,19 @@ void server_rig_token(struct server_rig *rig, uint64_t expires_ms, char *out_tex
     struct token_record record = {.expires_ms = expires_ms};
     struct operation operation = {.kind = OPERATION_PUT, .is_expecting = true};
     struct pki_identity identity;
+    const struct rig_place *place = &rig->places[rig->places[0].server == NULL];
     uint8_t uid[OBJECT_UID_SIZE] = {2};
     char name[JOIN_RECORD_NAME_MAX];
 
     assert_true(size > TOKEN_TEXT_MAX);
     authority_init(&authority, rig->cluster_id);
-    assert_int_equal(authority_load(rig->world.env, rig->places[0].data, &authority, NULL), ERR_OK);
+    assert_int_equal(authority_load(rig->world.env, place->data, &authority, NULL), ERR_OK);
     assert_int_equal(
         pki_identity_read(buffer_bytes(&authority.certificate), &identity, NULL), ERR_OK);
     memcpy(token.authority_fingerprint, identity.fingerprint, TOKEN_FINGERPRINT_SIZE);
     env_random(rig->world.env, token.id, sizeof token.id);
     env_random(rig->world.env, token.secret, sizeof token.secret);
-    snprintf(token.addresses[0], sizeof token.addresses[0], "%s", rig->places[0].address);
+    snprintf(token.addresses[0], sizeof token.addresses[0], "%s", place->address);
     memcpy(record.id, token.id, sizeof record.id);
     token_hash(token.id, token.secret, record.hash);
     join_record_name_token(token.id, name);
@@ -322,26 +344,37 @@ static bool are_voters(struct server_rig *rig, uint32_t count)
 
 void server_rig_init(struct server_rig *rig, int count)
 {
-    char token[TOKEN_TEXT_MAX + 1];
-
     memset(rig, 0, sizeof *rig);
     posix_world_init(&rig->world);
     snprintf(rig->dir, sizeof rig->dir, "/tmp/reckon-rig-XXXXXX");
+    for (int i = 0; i < SERVER_RIG_MAX; i++) {
+        rig->places[i] = (struct rig_place){.env = rig->world.env, .listen = "127.0.0.1:0"};
+    }
+    server_rig_form(rig, count);
+}
+
+void server_rig_form(struct server_rig *rig, int count)
+{
+    char token[TOKEN_TEXT_MAX + 1];
+
     assert_non_null(mkdtemp(rig->dir));
     for (int i = 0; i < SERVER_RIG_MAX; i++) {
         rig->places[i].rig = rig;
         snprintf(rig->places[i].data, sizeof rig->places[i].data, "%s/%d", rig->dir, i + 1);
     }
     server_rig_start(rig, 0, NULL);
-    posix_world_run_until(&rig->world, &rig->places[0].serving, 1);
+    server_rig_run_until(rig, &rig->places[0].serving, 1);
     read_cluster_id(rig);
     rig->tls = server_rig_tls(rig, "ann", PKI_ORGANIZATION_ADMINS, false);
     rig->client = make_client(rig, 0, 1);
     for (int i = 1; i < count; i++) {
         server_rig_token(rig, 0, token, sizeof token);
         server_rig_start(rig, i, token);
-        posix_world_run_until(&rig->world, &rig->places[i].serving, 1);
+        server_rig_run_until(rig, &rig->places[i].serving, 1);
         while (!are_voters(rig, (uint32_t)i + 1)) {
+            if (rig->sim != NULL) {
+                env_sim_run_until(rig->sim, env_sim_now_ns(rig->sim) + ENV_SIM_SECOND);
+            }
         }
     }
     client_destroy(&rig->client);
@@ -349,6 +382,12 @@ void server_rig_init(struct server_rig *rig, int count)
 }
 
 void server_rig_deinit(struct server_rig *rig)
+{
+    server_rig_dissolve(rig);
+    posix_world_deinit(&rig->world);
+}
+
+void server_rig_dissolve(struct server_rig *rig)
 {
     char command[100];
 
@@ -359,7 +398,6 @@ void server_rig_deinit(struct server_rig *rig)
         }
     }
     tls_context_destroy(&rig->tls);
-    posix_world_deinit(&rig->world);
     snprintf(command, sizeof command, "rm -rf %s", rig->dir);
     assert_int_equal(system(command), 0);
 }

@@ -9,6 +9,7 @@
 #ifndef SUPPORT_SERVER_RIG_H
 #define SUPPORT_SERVER_RIG_H
 
+#include "base/env_sim.h"
 #include "log/client.h"
 #include "log/status_pack.h"
 #include "security/pki.h"
@@ -21,10 +22,13 @@
 
 struct server_rig {
     struct posix_world world;
+    struct env_sim *sim; /* NULL, or the simulation that `world.env` belongs to. */
     char dir[64];
     struct rig_place {
         struct server_rig *rig;
         struct server *server;
+        struct env *env;
+        char listen[32]; /* For its first start. */
         char data[80];
         char address[ENV_ADDRESS_MAX]; /* "" before it served for the first time. */
         char metrics[ENV_ADDRESS_MAX];
@@ -40,6 +44,14 @@ struct server_rig {
 /* A cluster of `count` voters. */
 void server_rig_init(struct server_rig *rig, int count);
 void server_rig_deinit(struct server_rig *rig);
+
+/* The parts of those two for a caller that has set `sim`, `world.env`, the template of `dir`, and
+ * each place's `env` and `listen`. */
+void server_rig_form(struct server_rig *rig, int count);
+void server_rig_dissolve(struct server_rig *rig);
+
+/* Turn the loop until `*counter` is at least `value`. */
+void server_rig_run_until(struct server_rig *rig, const int *counter, int value);
 
 /* Start the server at `place`, with a token where it is to join; it may fail later. */
 void server_rig_start(struct server_rig *rig, int place, const char *token);
@@ -90,6 +102,10 @@ void server_rig_put(
 /* Propose one operation, without waiting. */
 void server_rig_propose(struct server_rig *rig, struct client *client,
     const struct operation *operation, struct rig_answer *out_answer);
+
+/* The same for a body of any kind, with its salt. */
+void server_rig_propose_body(struct server_rig *rig, struct client *client, uint32_t kind,
+    struct bytes body, struct rig_answer *out_answer);
 
 /* Turn the loop until the last reply, or the proposal's answer, has come. */
 void server_rig_await(struct server_rig *rig, struct rig_answer *answer);

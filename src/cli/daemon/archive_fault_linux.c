@@ -6,11 +6,13 @@
 #include <signal.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/env_crash.h"
 #include "cli/arguments.h"
 #include "log/archive_lmdb.h"
+#include "log/repair/read_error.h"
 
 /* Everything here runs in a signal handler, and so uses neither stdio nor the heap. */
 
@@ -21,6 +23,15 @@ static struct sigaction former_bus, former_segv;
 static void say(const char *text)
 {
     (void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+/* Tell the next start to look for unreadable blocks. */
+static void leave_marker(const char *path)
+{
+    char marker[LINE_MAX_SIZE + sizeof READ_ERROR_SUFFIX];
+
+    memcpy(stpcpy(marker, path), READ_ERROR_SUFFIX, sizeof READ_ERROR_SUFFIX);
+    (void)mknod(marker, S_IFREG | S_IRUSR | S_IWUSR, 0);
 }
 
 static void exit_damaged(const char *path)
@@ -55,6 +66,9 @@ static void check_mapping(const char *line, uintptr_t address)
     if (path != NULL && name != NULL && start <= address && address < end &&
         (strcmp(name, "/archive") == 0 || strcmp(name, "/archive-lock") == 0 ||
             strcmp(name, "/archive (deleted)") == 0)) {
+        if (strcmp(name, "/archive") == 0) {
+            leave_marker(path);
+        }
         exit_damaged(path);
     }
 }

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "cli/console.h"
+#include "cli/console_proof.h"
 #include "cli/data_log.h"
 #include "cli/history/since_file.h"
 #include "cli/number_text.h"
@@ -23,28 +24,6 @@
 enum { PATH_SIZE = 64, ARENA_MAX = 1 << 20 };
 
 /* -- Fetching checkpoints and proofs ----------------------------------------------------------- */
-
-static enum err on_reply(void *data, struct bytes payload, struct error *error)
-{
-    enum err err = buffer_append(data, payload.base, payload.size);
-
-    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
-}
-
-static enum err fetch_from_server(
-    struct console *console, const char *path, struct buffer *out_answer, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer arguments = {.size_max = 2 * PATH_SIZE};
-    struct pack_writer writer;
-
-    pack_writer_init(&writer, &arguments);
-    pack_write_array(&writer, 1);
-    pack_write_str(&writer, bytes_of_string(path));
-    return pack_writer_result(&writer) == ERR_OK
-               ? console_ask(
-                     console, VERB_PROVE, buffer_bytes(&arguments), on_reply, out_answer, error)
-               : error_set(error, ERR_NO_MEMORY, "out of memory");
-}
 
 /* Answer the request from a stopped server's data directory. Only archived entries are used,
  * because only they are known to be committed. */
@@ -98,7 +77,7 @@ static enum exit_code fetch_and_print(const struct arguments *arguments, const c
         err = read_from_directory(arguments->data, path, &answer, &error);
     } else {
         err = console_open(&console, arguments, &error);
-        err = err == ERR_OK ? fetch_from_server(&console, path, &answer, &error) : err;
+        err = err == ERR_OK ? console_proof_fetch(&console, path, &answer, &error) : err;
     }
     if (err == ERR_OK && finish != NULL) {
         err = finish(&answer, since, &error);

@@ -5,7 +5,9 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "cli/console_proof.h"
 #include "cli/output/text_table.h"
+#include "server/proofs/prover_fetcher.h"
 
 enum { MEMBER_TIMEOUT_S = 3, POLL_MS = 200, REPORT_MS = 2000 };
 
@@ -46,8 +48,8 @@ bool member_survey_covers(const struct status_record *holder, const struct statu
     if (leaving == NULL) {
         return !status->repair.lacks_history;
     }
-    /* A server cannot give the oldest entry of a trimmed log. The others are of use only with a
-     * snapshot to replay them from. */
+    /* An older version cannot give the oldest entry of a trimmed log. The others are of use only
+     * with a snapshot to replay them from. */
     has_entries = holder->index_first <= leaving->index_first + (leaving->index_first > 1);
     has_snapshot =
         !holder->has_repair || leaving->snapshot_first == 0 ||
@@ -166,6 +168,7 @@ struct survey {
     uint64_t best_id; /* The remaining member with the oldest entry; 0 if none has answered. */
     uint64_t best_first;
     bool is_best_damaged;
+    bool lacks_hashes; /* A member has the history, but cannot prove as much. */
 };
 
 /* The server that the console is connected to may have an address that only the others reach. */
@@ -181,10 +184,40 @@ static bool ask(struct console *console, const struct status_record *asked, uint
            ask_member(console, member, out_record);
 }
 
+/* Older versions have no inventory, and answer ERR_NOT_FOUND. */
+static enum err ask_inventory(struct console *console, const struct status_record *asked,
+    uint32_t position, const char *path, struct buffer *out)
+{
+    const struct replica_member *member = &asked->replica.members[position];
+    AUTO(console_close) struct console other = {0};
+    struct arguments arguments = *console->arguments;
+    struct error ignored = {0};
+    enum err err;
+
+    out->size_max = REPLY_PAYLOAD_MAX;
+    if (member->id == asked->replica.id) {
+        return console_proof_fetch(console, path, out, &ignored);
+    }
+    arguments.server = member->address;
+    arguments.timeout = MEMBER_TIMEOUT_S;
+    err = console_open(&other, &arguments, &ignored);
+    return err == ERR_OK ? console_proof_fetch(&other, path, out, &ignored) : err;
+}
+
+static bool has_hashes(struct console *console, const struct status_record *asked,
+    uint32_t position, struct bytes wanted)
+{
+    AUTO(buffer_deinit) struct buffer inventory = {0};
+
+    return ask_inventory(console, asked, position, PROVER_REFRESH, &inventory) == ERR_NOT_FOUND ||
+           tree_transfer_covers(buffer_bytes(&inventory), wanted);
+}
+
 static struct survey take_survey(
     struct console *console, const struct status_record *asked, uint64_t id)
 {
     const struct replica_status *status = &asked->replica;
+    AUTO(buffer_deinit) struct buffer wanted = {.size_max = REPLY_PAYLOAD_MAX};
     struct status_record leaving, holder;
     struct survey survey = {0};
 
@@ -193,6 +226,10 @@ static struct survey take_survey(
             knows_history(&leaving)) {
             survey.has_leaving = true;
             survey.leaving_first = leaving.index_first;
+            if (ask_inventory(console, asked, i, PROVER_INVENTORY, &wanted) != ERR_OK) {
+                /* Then a member must at least be able to compute the root. */
+                (void)!buffer_append(&wanted, &(uint64_t){0}, sizeof(uint64_t));
+            }
         }
     }
     for (uint32_t i = 0; i < status->members_count && !survey.is_covered; i++) {
@@ -203,6 +240,10 @@ static struct survey take_survey(
         /* A member that is behind may yet get a snapshot in place of its history. */
         survey.is_covered = holder.replica.stored_index >= status->commit_index &&
                             member_survey_covers(&holder, survey.has_leaving ? &leaving : NULL);
+        if (!has_hashes(console, asked, i, buffer_bytes(&wanted)) && survey.is_covered) {
+            survey.is_covered = false;
+            survey.lacks_hashes = true;
+        }
         if (survey.best_id == 0 || holder.index_first < survey.best_first) {
             survey.best_id = holder.replica.id;
             survey.best_first = holder.index_first;
@@ -216,6 +257,11 @@ static void describe(const struct survey *survey, uint64_t id, char *out, size_t
 {
     if (survey->best_id == 0) {
         snprintf(out, size, "no other server answers");
+    } else if (survey->lacks_hashes) {
+        snprintf(out, size,
+            "no other server has the Merkle hashes of server %" PRIu64
+            ", which checkpoints need (servers before 0.7.0 cannot send them)",
+            id);
     } else if (survey->is_best_damaged) {
         snprintf(out, size, "the history on server %" PRIu64 " is damaged", survey->best_id);
     } else if (!survey->has_leaving) {

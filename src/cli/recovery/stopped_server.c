@@ -55,6 +55,12 @@ enum err stopped_server_open(
     if (err != ERR_OK) {
         return error_set(error, ERR_CORRUPT, "%s: cannot read the log: %s", dir, err_text(err));
     }
+    if (server->members.count == 0 && server->log.loss.code != ERR_OK) {
+        return error_set(error, ERR_CORRUPT,
+            "%s: the damaged store was moved to damaged-*, and no other server has replaced it: "
+            "start the other servers, recover one of them, or restore a backup",
+            dir);
+    }
     if (server->members.count == 0) {
         return error_set(
             error, ERR_NOT_FOUND, "%s has no data: the server never finished joining", dir);

@@ -11,6 +11,7 @@
 #include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_shelf.h"
 #include "log/repair/lmdb_check.h"
+#include "log/repair/scrubber.h"
 
 enum { RECORD_COST = 256 /* What a record counts as at least, in a step of the scrub. */ };
 
@@ -225,7 +226,7 @@ enum err archive_repair_unmap(struct archive *archive)
 /* Damaged revision records are deleted before the groups are checked for missing ones. */
 enum table { META, REVISIONS, HEADERS, BODIES, IMAGES, SHELF, CATALOGS, TREE, TABLES };
 
-enum remedy { NO_REMEDY, DELETE_RECORD, DELETE_SNAPSHOT, WRITE_REVISION };
+enum remedy { NO_REMEDY, DELETE_RECORD, DELETE_SNAPSHOT, FETCH_BASE, WRITE_REVISION };
 
 struct step {
     struct archive_scrub *scrub;
@@ -275,6 +276,21 @@ static enum remedy check_group(
     return WRITE_REVISION;
 }
 
+static enum remedy check_snapshot(
+    struct archive *archive, MDB_txn *txn, struct bytes key, struct bytes record)
+{
+    struct archive_state state;
+
+    if (archive_lmdb_shelf_is_intact(key, record)) {
+        return NO_REMEDY;
+    }
+    return archive_state_get(archive, txn, &state) == ERR_OK &&
+                   archive_lmdb_shelf_is_base(
+                       archive, txn, state.floor_index, bytes_get_key_u64(key.base))
+               ? FETCH_BASE
+               : DELETE_SNAPSHOT;
+}
+
 static enum err check_record(
     struct archive *archive, MDB_txn *txn, struct bytes key, struct bytes record, struct step *step)
 {
@@ -289,7 +305,7 @@ static enum err check_record(
         step->remedy = is_sealed(key, record) ? NO_REMEDY : DELETE_RECORD;
         break;
     case SHELF:
-        step->remedy = archive_lmdb_shelf_is_intact(key, record) ? NO_REMEDY : DELETE_SNAPSHOT;
+        step->remedy = check_snapshot(archive, txn, key, record);
         break;
     case CATALOGS:
         step->remedy = archive_lmdb_catalog_is_intact(key, record) ? NO_REMEDY : DELETE_RECORD;
@@ -348,6 +364,18 @@ static enum err check_records(struct archive *archive, MDB_txn *txn, void *data)
     return err;
 }
 
+/* Let the server fetch older entries, as if it had joined at its floor. */
+static enum err reopen_floor(struct archive *archive, MDB_txn *txn)
+{
+    struct archive_state state;
+    struct chain chain;
+    enum err err = archive_state_get(archive, txn, &state);
+
+    return err == ERR_OK && archive_lmdb_trimmed_get(archive, txn, state.floor_index, &chain)
+               ? archive_lmdb_floor_put(archive, txn, state.floor_index, &chain)
+               : err;
+}
+
 static enum err apply_remedy(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct step *step = data;
@@ -358,9 +386,16 @@ static enum err apply_remedy(struct archive *archive, MDB_txn *txn, void *data)
     if (step->remedy == WRITE_REVISION) {
         return archive_lmdb_put_revision(archive, txn, step->revision, number);
     }
+    if (step->remedy == FETCH_BASE) {
+        err = reopen_floor(archive, txn);
+        /* The other parts stay readable, unless this is part 0, the header. */
+        if (err != ERR_OK || bytes_get_u32(step->key + sizeof number) != 0) {
+            return err;
+        }
+    }
     err = archive_lmdb_delete(
         archive, txn, table, (MDB_val){.mv_size = step->key_size, .mv_data = step->key});
-    return err == ERR_OK && step->remedy == DELETE_SNAPSHOT
+    return err == ERR_OK && step->remedy != DELETE_RECORD
                ? delete_range(archive, txn, table, number, number + 1)
                : err;
 }
@@ -369,7 +404,9 @@ static void describe(const struct step *step, uint32_t table, char *out, size_t 
 {
     uint64_t number = bytes_get_key_u64(step->key);
 
-    if (table == SHELF) {
+    if (step->remedy == FETCH_BASE) {
+        snprintf(out, size, SCRUBBER_BASE " at entry %" PRIu64, number);
+    } else if (table == SHELF) {
         snprintf(out, size, "the historical snapshot at entry %" PRIu64, number);
     } else if (table == CATALOGS) {
         snprintf(out, size, "the log index up to entry %" PRIu64, number);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "log/repair/read_error.h"
 
 /* LMDB's file layout, in the machine's byte order and word size. */
 struct page_header {
@@ -103,7 +104,7 @@ static void checker_deinit(struct checker *checker)
 static enum err read_exactly(struct checker *checker, uint64_t offset, void *base, size_t size)
 {
     size_t got = 0;
-    enum err err = env_file_read(checker->file, offset, base, size, &got);
+    enum err err = read_error_read(checker->file, offset, base, size, &got);
 
     return err == ERR_OK && got != size ? ERR_CORRUPT : err;
 }

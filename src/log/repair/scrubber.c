@@ -11,6 +11,19 @@ static bool is_damage(enum err err)
     return err == ERR_CORRUPT || err == ERR_IO;
 }
 
+enum err scrubber_check_snapshot(
+    const struct archive_ops *ops, struct archive *archive, uint64_t index)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = ARCHIVE_SHELF_PART};
+    enum err err = ERR_OK;
+
+    for (uint32_t part = 0; err == ERR_OK; part++) {
+        buffer_clear(&content);
+        err = ops->shelf_get(archive, index, part, &content);
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 bool scrubber_writes(const struct scrubber *scrubber)
 {
     return scrubber->phase == SCRUB_TABLES;

@@ -13,6 +13,9 @@
 
 #define SCRUBBER_STEP (1u << 20) /* Bytes per step, about. */
 
+/* Starts `tables.repaired` for the one record that cannot be computed again. */
+#define SCRUBBER_BASE "the oldest historical snapshot"
+
 enum scrubber_phase { SCRUB_START, SCRUB_ENTRIES, SCRUB_IMAGE, SCRUB_TABLES, SCRUB_DONE };
 
 enum scrubber_finding {
@@ -44,6 +47,10 @@ struct scrubber {
     enum scrubber_finding finding;
     struct damaged_range damage;
 };
+
+/* Read all parts of the historical snapshot at entry `index`. ERR_CORRUPT. */
+MUST_USE enum err scrubber_check_snapshot(
+    const struct archive_ops *ops, struct archive *archive, uint64_t index);
 
 bool scrubber_writes(const struct scrubber *scrubber);
 

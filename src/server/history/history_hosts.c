@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "state/level.h"
 
 /*
@@ -124,6 +125,17 @@ enum err history_hosts_open(
 {
     enum err err = open_services(hosts, options, error);
 
+    hosts->tree = (struct prover_fetcher){.env = options->env,
+        .store = options->store,
+        .replica = options->replica,
+        .tls = options->tls,
+        .cluster_id = options->cluster_id};
+    if (err == ERR_OK) {
+        err = prover_fetcher_open(&hosts->tree);
+    }
+    if (err == ERR_OK) {
+        err = purge_audit_open(&hosts->purges, options->env, hosts->past_read, options->purger);
+    }
     return err == ERR_OK || error->code != ERR_OK
                ? err
                : error_set(error, err, "cannot start: %s", err_text(err));
@@ -142,15 +154,29 @@ void history_hosts_forget(struct history_hosts *hosts)
     }
 }
 
+void history_hosts_prove(struct history_hosts *hosts, struct desk_call *call, struct bytes path)
+{
+    if (text_is(path, PROVER_REFRESH)) {
+        snapshot_fetcher_hurry(hosts->fetcher);
+        prover_fetcher_hurry(&hosts->tree);
+    }
+    prover_host_ask(hosts->prover, call, path);
+}
+
 void history_hosts_note_repair(struct history_hosts *hosts)
 {
     hosts->was_repaired = true;
+    snapshot_fetcher_hurry(hosts->fetcher);
+    prover_fetcher_hurry(&hosts->tree);
+    purge_audit_request(&hosts->purges);
     history_hosts_forget(hosts);
 }
 
 void history_hosts_close(struct history_hosts *hosts)
 {
     snapshot_fetcher_close(hosts->fetcher);
+    prover_fetcher_close(&hosts->tree);
+    purge_audit_close(&hosts->purges);
     snapshot_writer_host_close(hosts->snapshot_writer);
     log_indexer_host_close(hosts->log_indexer);
     witness_keeper_close(hosts->witness);
@@ -165,6 +191,7 @@ void history_hosts_close(struct history_hosts *hosts)
 void history_hosts_deinit(struct history_hosts *hosts)
 {
     snapshot_fetcher_destroy(&hosts->fetcher);
+    prover_fetcher_deinit(&hosts->tree);
     snapshot_writer_host_destroy(&hosts->snapshot_writer);
     record_writer_deinit(&hosts->writer);
     log_indexer_host_destroy(&hosts->log_indexer);

@@ -16,10 +16,12 @@
 #include "server/history/past_host.h"
 #include "server/history/snapshot_fetcher.h"
 #include "server/history/snapshot_writer_host.h"
+#include "server/proofs/prover_fetcher.h"
 #include "server/proofs/prover_host.h"
 #include "server/proofs/witness_keeper.h"
 #include "server/purger.h"
 #include "server/record_writer.h"
+#include "server/repair/purge_audit.h"
 
 struct history_hosts {
     struct past_host
@@ -28,6 +30,8 @@ struct history_hosts {
     struct log_indexer_host *log_indexer;
     struct snapshot_fetcher *fetcher;
     struct prover_host *prover;
+    struct prover_fetcher tree;
+    struct purge_audit purges;
     struct witness_keeper *witness; /* NULL: no witness is configured. */
     struct audit_host *audit;       /* NULL: no audit sink is configured. */
     struct record_writer writer;    /* Writes state-hash records. */
@@ -61,7 +65,10 @@ MUST_USE enum err history_hosts_open(
  */
 void history_hosts_forget(struct history_hosts *hosts);
 
-/* Damaged records were replaced or dropped: rebuild what is missing. */
+/* Implements desk_hooks.on_proof. */
+void history_hosts_prove(struct history_hosts *hosts, struct desk_call *call, struct bytes path);
+
+/* Damaged records were found, replaced or dropped: rebuild what is missing. */
 void history_hosts_note_repair(struct history_hosts *hosts);
 
 /* Start no more work. Accepts a zeroed struct, and may be called repeatedly. */

@@ -6,9 +6,9 @@
 
 #include "base/pack.h"
 #include "base/trace.h"
-#include "history/replay/replay.h"
 #include "history/replay/snapshot_store.h"
 #include "log/client.h"
+#include "log/repair/scrubber.h"
 
 enum { TICK_MS = 1000, REST_TICKS_MAX = 64, ARGUMENTS_MAX = 32 };
 
@@ -94,6 +94,12 @@ static void on_reply(struct client_request *request, const struct reply *reply)
     if (reply->result == ERR_NOT_FOUND && fetcher->part > fetcher->draft.head.pieces) {
         take_part(fetcher, bytes_of(NULL, 0)); /* Older versions wrote no table of contents. */
     }
+    if (reply->result == ERR_CORRUPT && fetcher->part > 0) {
+        uint64_t next = fetcher->draft.head.index + 1; /* The peer's copy is damaged. */
+
+        snapshot_writer_draft_deinit(&fetcher->draft);
+        request_part(fetcher, next, 0);
+    }
     if (reply->result != ERR_OK) {
         return;
     }
@@ -136,13 +142,19 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
     if (err != ERR_OK) {
         return err;
     }
-    err = replay_find_base(log, &fetcher->base);
-    if (err == ERR_OK && fetcher->base > 0 && snapshot_store_first(log, &first) == ERR_NOT_FOUND) {
-        /* Replay currently depends on the Raft snapshot, which will be replaced. Raise the limit,
-         * so that a historical snapshot at that same index is fetched too. */
-        fetcher->base++;
+    fetcher->base = 0;
+    if (floor.index <= 1) {
+        return ERR_OK;
     }
-    return err;
+    err = snapshot_store_first(log, &first);
+    while (err == ERR_OK &&
+           scrubber_check_snapshot(log->ops, log->archive, first.index) == ERR_CORRUPT) {
+        err = snapshot_store_next(log, first.index + 1, &first);
+    }
+    /* Without a historical snapshot, replay depends on the Raft snapshot, which will be replaced.
+     */
+    fetcher->base = err == ERR_OK ? first.index : log->last_index + 1;
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 /* Wait until old entries stop arriving, because each of them could require an older snapshot. */
@@ -218,6 +230,13 @@ enum err snapshot_fetcher_create(
     env_timer_start(fetcher->timer, TICK_MS, TICK_MS);
     *out_fetcher = fetcher;
     return ERR_OK;
+}
+
+void snapshot_fetcher_hurry(struct snapshot_fetcher *fetcher)
+{
+    if (fetcher != NULL) {
+        fetcher->rest = fetcher->pause = 0;
+    }
 }
 
 void snapshot_fetcher_close(struct snapshot_fetcher *fetcher)

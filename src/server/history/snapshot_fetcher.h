@@ -39,6 +39,9 @@ struct snapshot_fetcher_options {
 MUST_USE enum err snapshot_fetcher_create(
     const struct snapshot_fetcher_options *options, struct snapshot_fetcher **out_fetcher);
 
+/* Check again soon. Accepts NULL. */
+void snapshot_fetcher_hurry(struct snapshot_fetcher *fetcher);
+
 /* Send no more requests. Accepts NULL. */
 void snapshot_fetcher_close(struct snapshot_fetcher *fetcher);
 

@@ -10,6 +10,7 @@
 #include "base/trace.h"
 #include "log/request.h"
 #include "server/proofs/prover.h"
+#include "server/proofs/prover_fetcher.h"
 
 enum { TICK_MS = 1000 };
 
@@ -91,10 +92,19 @@ static struct bytes task_path(const struct task *task)
     return bytes_of(task->path, task->path_size);
 }
 
+/* Only the admin port has this path. */
+static bool is_inventory(const struct task *task)
+{
+    return task->caller.call != NULL && text_begins(task_path(task), PROVER_INVENTORY);
+}
+
 static enum err answer(struct past_job *job, const struct past_log *log)
 {
     struct task *task = LIST_ITEM(job, struct task, job);
 
+    if (is_inventory(task)) {
+        return tree_transfer_list(log->archive, &task->answer);
+    }
     return prover_respond(log, task->key, task_path(task), &task->answer, &task->error);
 }
 
@@ -105,7 +115,8 @@ static void on_answered(struct past_job *job, enum err result)
 
     /* Keep the hashes that later proofs for this checkpoint need. That is unnecessary for a
      * witness, which gets a new checkpoint long before retention drops the entries. */
-    if (result == ERR_OK && !text_begins(task_path(task), "witness/")) {
+    if (result == ERR_OK && !text_begins(task_path(task), "witness/") &&
+        !text_begins(task_path(task), "tile/") && !is_inventory(task)) {
         keep_checkpoint(task->host, job->log.last_index);
     }
     if (caller->request != NULL) {

@@ -106,6 +106,31 @@ TEST_WITH(damage_without_an_intact_copy_stays_reported, setup, teardown)
     rig_wait(&rig, is_repaired, damaged);
 }
 
+TEST_WITH(neighbouring_damage_on_two_servers_is_repaired, setup, teardown)
+{
+    rig_stop(third);
+    leader->faults.corrupt_index = 5;
+    damaged->faults.corrupt_index = 6;
+    rig_wait(&rig, is_repaired, leader);
+    rig_wait(&rig, is_repaired, damaged);
+    assert_int_equal(leader->faults.corrupt_index + damaged->faults.corrupt_index, 0);
+}
+
+TEST_WITH(servers_that_are_all_damaged_repair_each_other_at_the_start, setup, teardown)
+{
+    rig_run_ms(&rig, 2000);
+    for (size_t i = 0; i < 3; i++) {
+        rig_stop(&rig.servers[i]);
+        rig.servers[i].faults.corrupt_index = 5 + i;
+    }
+    rig_start_all(&rig, 3);
+    for (size_t i = 0; i < 3; i++) {
+        rig_wait(&rig, is_repaired, &rig.servers[i]);
+    }
+    rig_commit(rig_leader(&rig), 99);
+    assert_int_equal(rig_length(rig_leader(&rig)), 21);
+}
+
 TEST_WITH(a_deleted_archive_is_fetched_without_a_new_leader, setup, teardown)
 {
     const struct archive_identity identity = {.server_id = damaged->id};

@@ -242,6 +242,29 @@ static void a_snapshot_inside_a_group_does_not_stop_retention(void **cmocka_stat
     archive_lmdb_ops.close(&archive);
 }
 
+static enum err get_damaged(
+    struct archive *archive, uint64_t index, uint32_t part, struct buffer *out)
+{
+    return part == 1 ? ERR_CORRUPT : archive_lmdb_ops.shelf_get(archive, index, part, out);
+}
+
+static void the_log_is_not_cut_at_a_damaged_snapshot(void **cmocka_state)
+{
+    struct archive *archive = open_archive(*cmocka_state);
+    struct store_archiver_bounds bounds = {
+        .image_index = 2000, .bytes_max = 1, .is_replayable = true};
+    struct archive_ops damaged = archive_lmdb_ops;
+    bool has_dropped = true;
+
+    damaged.shelf_get = get_damaged;
+    append(archive, 2000);
+    shelve(archive, 1000);
+    assert_int_equal(store_archiver_trim(&damaged, archive, &bounds, &has_dropped), ERR_OK);
+    assert_false(has_dropped);
+    assert_true(trim_within(archive, &bounds) > 1);
+    archive_lmdb_ops.close(&archive);
+}
+
 static void held_entries_stay_with_the_state_before_them(void **cmocka_state)
 {
     struct archive *archive = open_archive(*cmocka_state);
@@ -426,6 +449,7 @@ int main(void)
         TEST(entries_older_than_retention_leave_and_no_others),
         TEST(what_is_left_begins_where_it_can_be_played_from),
         TEST(a_snapshot_inside_a_group_does_not_stop_retention),
+        TEST(the_log_is_not_cut_at_a_damaged_snapshot),
         TEST(held_entries_stay_with_the_state_before_them),
         TEST(nothing_behind_the_image_is_dropped),
         TEST(a_bound_on_bytes_is_kept),

@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "server/data_dir.h"
+#include "server/repair/purge_list.h"
 #include "support/store_rig.h"
 
 static struct store_rig rig;
@@ -34,7 +35,7 @@ static bool has_file(uint64_t size)
 
     posix_world_run_for(&rig.world, 5);
     return data_dir_read(rig.env, rig.dir, DATA_FILE_PURGES, &file, NULL) == ERR_OK &&
-           file.size == size;
+           file.size == PURGE_LIST_OVERHEAD + size;
 }
 
 static void await_file(uint64_t size)
@@ -67,7 +68,7 @@ static void what_is_pending_survives_a_restart(void **cmocka_state)
     end(&purger);
 }
 
-static void a_file_that_is_damaged_is_named(void **cmocka_state)
+static void a_damaged_file_erases_nothing(void **cmocka_state)
 {
     struct purger *purger = NULL;
     struct error error = {0};
@@ -76,9 +77,8 @@ static void a_file_that_is_damaged_is_named(void **cmocka_state)
     begin();
     assert_int_equal(
         data_dir_write(rig.env, rig.dir, DATA_FILE_PURGES, bytes_of_string("odd"), NULL), ERR_OK);
-    assert_int_equal(purger_create(rig.env, rig.dir, rig.store, &purger, &error), ERR_CORRUPT);
-    assert_non_null(strstr(error.text, "/purges"));
-    assert_null(purger);
+    assert_int_equal(purger_create(rig.env, rig.dir, rig.store, &purger, &error), ERR_OK);
+    assert_int_equal(purger_pending(purger), 0);
     end(&purger);
 }
 
@@ -138,7 +138,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_pending_survives_a_restart),
-        cmocka_unit_test(a_file_that_is_damaged_is_named),
+        cmocka_unit_test(a_damaged_file_erases_nothing),
         cmocka_unit_test(a_long_queue_loses_nothing_and_survives_a_restart),
         cmocka_unit_test(nothing_is_removed_before_an_image_holds_it),
     };

@@ -32,6 +32,7 @@ static int read_truncated(const char *name)
         _exit(*map);
     }
     assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(access(store_rig_path(&rig, "archive.fault"), F_OK) == 0, WIFEXITED(status));
     return status;
 }
 

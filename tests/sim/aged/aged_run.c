@@ -1,0 +1,388 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * aged_run [SEED [STEPS [--verbose]]]: every kind of step once in a random order, again and again.
+ */
+#include "sim/aged/aged.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/replay/snapshot_store.h"
+#include "log/archive_lmdb_read.h"
+#include "log/store_archiver.h"
+#include "server/data_dir.h"
+#include "server/seal_file.h"
+
+enum { PATIENCE_S = 200, SOME = 20 };
+
+static struct aged aged;
+static unsigned long seed = 1, steps_count;
+static bool is_verbose;
+
+/* -- Servers ----------------------------------------------------------------------------------- */
+
+static struct server *server_at(int place)
+{
+    return aged.rig.places[place].server;
+}
+
+static struct replica_status status_of(int place)
+{
+    struct replica_status status;
+
+    replica_status(server_at(place)->replica, &status);
+    return status;
+}
+
+static void start(int place, const char *token)
+{
+    aged.rig.places[place].serving = 0;
+    server_rig_start(&aged.rig, place, token);
+}
+
+static void await_start(int place)
+{
+    server_rig_run_until(&aged.rig, &aged.rig.places[place].serving, 1);
+    aged_run(&aged, 2);
+}
+
+static void restart(int place)
+{
+    server_rig_stop(&aged.rig, place);
+    start(place, NULL);
+    await_start(place);
+}
+
+static void replace(int place)
+{
+    static unsigned directories;
+    AUTO(rig_answer_deinit) struct rig_answer answer = {0};
+    struct rig_place *slot = &aged.rig.places[place];
+    uint64_t id = status_of(place).id;
+    char token[TOKEN_TEXT_MAX + 1], data[sizeof slot->data];
+
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        prover_fetcher_hurry(&server_at(i)->record.tree); /* As `member remove` does. */
+    }
+    aged_run(&aged, 4);
+    server_rig_stop(&aged.rig, place);
+    aged_write(&aged, 1);
+    server_rig_ask_number(aged.rig.client, VERB_REMOVE, id, &answer);
+    server_rig_await(&aged.rig, &answer);
+    assert_string_equal(answer.text, "");
+    server_rig_token(&aged.rig, 0, token, sizeof token);
+    snprintf(data, sizeof data, "%s/new-%u", aged.rig.dir, ++directories);
+    memcpy(slot->data, data, sizeof data);
+    slot->address[0] = '\0';
+    start(place, token);
+    await_start(place);
+}
+
+/* The old servers have a former key, as after a restore. */
+static void replace_all(int place)
+{
+    AUTO(buffer_deinit) struct buffer received = {.size_max = DATA_FILE_SIZE_MAX};
+    struct env *env = aged.rig.world.env;
+    char line[SEAL_FILE_LINE_SIZE + 1];
+
+    snprintf(line, sizeof line, "%0*d %0*d\n", 2 * SEAL_ID_SIZE, 1, 2 * SEAL_SECRET_SIZE, 2);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        assert_int_equal(data_dir_write(env, aged.rig.places[i].data, DATA_FILE_SEAL_KEYS,
+                             bytes_of_string(line), NULL),
+            ERR_OK);
+    }
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        replace((place + i) % AGED_SERVERS);
+        aged_check(&aged);
+    }
+    assert_int_equal(
+        data_dir_read(env, aged.rig.places[place].data, DATA_FILE_SEAL_KEYS, &received, NULL),
+        ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&received), bytes_of_string(line)));
+}
+
+/* -- Retention and purges ---------------------------------------------------------------------- */
+
+/* Much sooner than it would be due. The server then compresses the entries before it. */
+static void take_snapshot(int place)
+{
+    struct server *server = server_at(place);
+    AUTO(view_release) struct view *view = state_view(state_machine_state(server->machine));
+    struct snapshot_writer_draft draft;
+
+    assert_int_equal(snapshot_writer_begin(&draft, view, env_wall_ms(server->env)), ERR_OK);
+    while (!snapshot_writer_host_take(server->record.snapshot_writer, &draft)) {
+        assert_true(env_sim_step(aged.rig.sim));
+    }
+}
+
+static enum err trim(const struct past_log *log, void *data)
+{
+    bool has_more = true;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && has_more) {
+        err = store_archiver_trim(log->ops, log->archive, data, &has_more);
+    }
+    return err;
+}
+
+/* Each server has its snapshots at other entries, and so cuts its log elsewhere. */
+static void expire(int place)
+{
+    aged_checkpoint(&aged, place);
+    aged_write(&aged, 200 + aged_random(&aged, 900));
+    aged_run(&aged, 2);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        aged_write(&aged, 1 + aged_random(&aged, 2));
+        if (aged_random(&aged, 4) == 0) {
+            aged_run(&aged, 2); /* The next entries start a new group. */
+        }
+        take_snapshot((place + i) % AGED_SERVERS);
+    }
+    aged.horizon = aged.count - 1;
+    aged_write(&aged, SOME);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        struct store_archiver_bounds bounds = {
+            .bytes_max = 1, .hold = aged.writes[aged.horizon].index + 1, .is_replayable = true};
+
+        replica_want_image(server_at(i)->replica, status_of(i).applied_index);
+        aged_run(&aged, 2);
+        bounds.image_index = status_of(i).image_index;
+        assert_int_equal(aged_with_log(&aged, i, trim, &bounds), ERR_OK);
+    }
+}
+
+static enum err raise_to_floor(const struct past_log *log, void *data)
+{
+    struct archive_floor floor = {0};
+    unsigned *write = data;
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    while (*write < aged.count &&
+           (aged.writes[*write].index < floor.index || aged.writes[*write].is_purged)) {
+        (*write)++;
+    }
+    return err;
+}
+
+/* A write that the oldest state depends on, if every server still has one. */
+static unsigned find_old_write(void)
+{
+    unsigned write = aged.horizon - aged_random(&aged, AGED_OBJECTS);
+
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        assert_int_equal(aged_with_log(&aged, i, raise_to_floor, &write), ERR_OK);
+    }
+    return write;
+}
+
+static void purge(int place)
+{
+    take_snapshot(place);
+    aged_write(&aged, SOME);
+    aged_purge(&aged, find_old_write());
+    aged_run(&aged, 5);
+}
+
+static void purge_on_full_disk(int place)
+{
+    aged_fill_disk(server_at(place)->env);
+    purge(place);
+    server_rig_stop(&aged.rig, place);
+    aged_fill_disk(NULL);
+    start(place, NULL);
+    await_start(place);
+}
+
+/* The clock is ahead by more than the retention period, and retention has a place to cut. */
+static void jump_clock(int place)
+{
+    const int64_t jump_ms = INT64_C(3) * 24 * 3600 * 1000;
+
+    aged_write(&aged, 2 * ARCHIVE_GROUP_MAX);
+    take_snapshot(place);
+    aged_write(&aged, SOME);
+    env_sim_host_jump_wall(aged.hosts[place], jump_ms);
+    aged_run(&aged, 2);
+    replica_want_image(server_at(place)->replica, status_of(place).applied_index);
+    aged_run(&aged, 5);
+    env_sim_host_jump_wall(aged.hosts[place], -jump_ms);
+}
+
+/* -- Damage ------------------------------------------------------------------------------------ */
+
+static enum err flip(struct archive *archive, MDB_txn *txn, MDB_dbi table, MDB_val key)
+{
+    AUTO(buffer_deinit) struct buffer copy = {.size_max = ARCHIVE_SHELF_PART};
+    struct bytes record = {0};
+    enum err err = archive_lmdb_get(txn, table, key, &record);
+
+    if (err != ERR_OK || buffer_append(&copy, record.base, record.size) != ERR_OK) {
+        return ERR_NOT_FOUND;
+    }
+    copy.base[aged_random(&aged, (unsigned)copy.size)] ^= 1;
+    return archive_lmdb_put(archive, txn, table, key, buffer_bytes(&copy));
+}
+
+static enum err flip_group(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct archive_view view = {0};
+    enum err err = archive_lmdb_group(archive, txn, *(uint64_t *)data, NULL, &view);
+    struct archive_key key = archive_key_of(view.first_index);
+
+    return err == ERR_OK ? flip(archive, txn, archive->headers, archive_key_val(&key)) : err;
+}
+
+static enum err damage_entry(const struct past_log *log, void *data)
+{
+    return archive_lmdb_write(log->archive, flip_group, data);
+}
+
+static enum err flip_snapshot(struct archive *archive, MDB_txn *txn, void *data)
+{
+    uint8_t key[12] = {[11] = (uint8_t)aged_random(&aged, 2)};
+
+    bytes_put_key_u64(key, *(uint64_t *)data);
+    return flip(archive, txn, archive->shelf, (MDB_val){.mv_size = sizeof key, .mv_data = key});
+}
+
+static enum err damage_base(const struct past_log *log, void *data)
+{
+    struct snapshot_header head;
+    enum err err = snapshot_store_first(log, &head);
+
+    (void)data;
+    return err == ERR_OK ? archive_lmdb_write(log->archive, flip_snapshot, &head.index) : err;
+}
+
+static void await_scrub(int place)
+{
+    const uint64_t passes = status_of(place).repair.scrub_passes;
+
+    for (unsigned waited = 0; status_of(place).repair.scrub_passes == passes; waited++) {
+        assert_true(waited < PATIENCE_S);
+        aged_run(&aged, 1);
+    }
+}
+
+static void damage_snapshot(int place)
+{
+    assert_int_equal(aged_with_log(&aged, place, damage_base, NULL), ERR_OK);
+    await_scrub(place);
+}
+
+/* Returns an entry of a new group, which is archived. */
+static uint64_t write_group(void)
+{
+    aged_write(&aged, SOME);
+    aged_run(&aged, 2);
+    return aged.writes[aged.count - 1].index;
+}
+
+static void damage_neighbours(int place)
+{
+    uint64_t indexes[AGED_SERVERS + 1];
+
+    for (int i = 0; i <= AGED_SERVERS; i++) {
+        indexes[i] = write_group();
+    }
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        assert_int_equal(
+            aged_with_log(&aged, (place + i) % AGED_SERVERS, damage_entry, &indexes[i]), ERR_OK);
+    }
+}
+
+static void damage_all_and_restart(int place)
+{
+    damage_neighbours(place);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        server_rig_stop(&aged.rig, i);
+    }
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        start(i, NULL);
+    }
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        await_start(i);
+    }
+}
+
+/* The server misses purges, and so needs a Raft snapshot. It has the last copy of a group. */
+static void return_with_last_copy(int place)
+{
+    const unsigned old = find_old_write();
+    uint64_t index = write_group();
+
+    server_rig_stop(&aged.rig, place);
+    aged_write(&aged, SOME);
+    aged_purge(&aged, old);
+    aged_purge(&aged, aged.count - SOME - 1);
+    aged_purge(&aged, aged.count - SOME);
+    aged_run(&aged, 10);
+    for (int i = 1; i < AGED_SERVERS; i++) {
+        restart((place + i) % AGED_SERVERS);
+    }
+    for (int i = 1; i < AGED_SERVERS; i++) {
+        assert_int_equal(
+            aged_with_log(&aged, (place + i) % AGED_SERVERS, damage_entry, &index), ERR_OK);
+    }
+    for (int i = 1; i < AGED_SERVERS; i++) {
+        await_scrub((place + i) % AGED_SERVERS);
+    }
+    start(place, NULL);
+    await_start(place);
+}
+
+/* -- The run ----------------------------------------------------------------------------------- */
+
+static struct step {
+    const char *name;
+    void (*run)(int place);
+} steps[] = {
+    {"retention", expire},
+    {"retention", expire},
+    {"purge", purge},
+    {"purge on a full disk", purge_on_full_disk},
+    {"restart", restart},
+    {"clock jump", jump_clock},
+    {"replace all servers", replace_all},
+    {"damage the oldest snapshot", damage_snapshot},
+    {"damage neighbouring groups", damage_neighbours},
+    {"damage and restart all servers", damage_all_and_restart},
+    {"return with the last copy", return_with_last_copy},
+};
+
+enum { KINDS = sizeof steps / sizeof steps[0] };
+
+static void history_survives_maintenance(void **cmocka_state)
+{
+    (void)cmocka_state;
+    aged_open(&aged, seed, is_verbose);
+    aged_run(&aged, 5);
+    expire(0);
+    for (unsigned i = 0; i < steps_count; i++) {
+        const unsigned at = i % KINDS, chosen = at + aged_random(&aged, KINDS - at);
+        const int place = (int)aged_random(&aged, AGED_SERVERS);
+        const struct step step = steps[chosen];
+
+        steps[chosen] = steps[at];
+        steps[at] = step;
+        print_message("seed %lu, step %u, place %d: %s\n", seed, i + 1, place, step.name);
+        step.run(place);
+        aged_check(&aged);
+    }
+    print_message("hash %016llx\n", (unsigned long long)env_sim_hash(aged.rig.sim));
+    aged_close(&aged);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(history_survives_maintenance)};
+
+    seed = argc > 1 ? strtoul(argv[1], NULL, 10) : seed;
+    steps_count = argc > 2 ? strtoul(argv[2], NULL, 10) : KINDS;
+    is_verbose = argc > 3;
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

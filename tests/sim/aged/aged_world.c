@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#define OPENSSL_SUPPRESS_DEPRECATED
+#include "sim/aged/aged.h"
+
+#include <openssl/rand.h>
+#include <stdio.h>
+
+#include "base/env_ops.h"
+#include "base/trace.h"
+
+static struct env *disk;
+static const struct env *full;
+static struct env_sim *simulation;
+
+static enum err file_open(struct env *env, const char *path, unsigned flags,
+    struct env_file **out_file, struct error *error)
+{
+    return env == full && (flags & ENV_FILE_CREATE) != 0
+               ? error_set(error, ERR_NO_SPACE, "%s: the disk is full", path)
+               : env_file_open(disk, path, flags, out_file, error);
+}
+
+/* The POSIX functions for paths do not use their env. */
+static struct env *use_real_files(struct env *env)
+{
+    static struct env_ops ops;
+
+    ops = *env->ops;
+    ops.file_open = file_open;
+    ops.path_rename = disk->ops->path_rename;
+    ops.path_remove = disk->ops->path_remove;
+    ops.path_room = disk->ops->path_room;
+    ops.dir_make = disk->ops->dir_make;
+    ops.dir_sync = disk->ops->dir_sync;
+    ops.dir_list = disk->ops->dir_list;
+    env->ops = &ops;
+    return env;
+}
+
+/* The size of a signature depends on its nonce, and would change the order of events. */
+static int draw_bytes(unsigned char *out, int size)
+{
+    for (int i = 0; i < size; i++) {
+        out[i] = (unsigned char)env_sim_random(simulation, 256);
+    }
+    return 1;
+}
+
+static void on_trace(void *data, enum trace_level level, const char *line)
+{
+    (void)level;
+    printf("[%8.3f] %s\n", (double)env_sim_now_ns(data) / 1e9, line);
+}
+
+void aged_open(struct aged *aged, uint64_t seed, bool is_verbose)
+{
+    static const RAND_METHOD seeded = {.bytes = draw_bytes, .pseudorand = draw_bytes};
+    struct server_rig *rig = &aged->rig;
+
+    memset(aged, 0, sizeof *aged);
+    assert_int_equal(env_posix_create(&disk), ERR_OK);
+    assert_int_equal(env_sim_create(seed, &rig->sim), ERR_OK);
+    simulation = rig->sim;
+    RAND_set_rand_method(&seeded);
+    trace_set_sink(on_trace, rig->sim);
+    trace_set_level(is_verbose ? TRACE_INFO : TRACE_ERROR);
+    rig->world.env = use_real_files(env_sim_host_env(env_sim_host_create(rig->sim, "admin")));
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        const char name[] = {(char)('a' + i), '\0'};
+
+        aged->hosts[i] = env_sim_host_create(rig->sim, name);
+        rig->places[i].env = use_real_files(env_sim_host_env(aged->hosts[i]));
+        snprintf(rig->places[i].listen, sizeof rig->places[i].listen, "%s:7000", name);
+    }
+    snprintf(rig->dir, sizeof rig->dir, "/dev/shm/reckon-aged-XXXXXX");
+    server_rig_form(rig, AGED_SERVERS);
+}
+
+void aged_close(struct aged *aged)
+{
+    server_rig_dissolve(&aged->rig);
+    trace_set_sink(NULL, NULL);
+    RAND_set_rand_method(NULL);
+    env_sim_destroy(&aged->rig.sim);
+    env_posix_destroy(&disk);
+}
+
+void aged_run(struct aged *aged, uint64_t seconds)
+{
+    env_sim_run_until(aged->rig.sim, env_sim_now_ns(aged->rig.sim) + seconds * ENV_SIM_SECOND);
+}
+
+unsigned aged_random(struct aged *aged, unsigned bound)
+{
+    return (unsigned)env_sim_random(aged->rig.sim, bound);
+}
+
+void aged_fill_disk(const struct env *env)
+{
+    full = env;
+}
+
+struct call {
+    struct past_job job;
+    aged_log_fn fn;
+    void *data;
+    enum err result;
+    int done;
+};
+
+static enum err run_call(struct past_job *job, const struct past_log *log)
+{
+    struct call *call = LIST_ITEM(job, struct call, job);
+
+    return call->fn(log, call->data);
+}
+
+static void on_called(struct past_job *job, enum err result)
+{
+    struct call *call = LIST_ITEM(job, struct call, job);
+
+    call->result = result;
+    call->done = 1;
+}
+
+enum err aged_with_log(struct aged *aged, int place, aged_log_fn fn, void *data)
+{
+    struct call call = {.job = {.run = run_call, .on_done = on_called}, .fn = fn, .data = data};
+
+    assert_string_equal(aged->rig.places[place].error.text, "");
+    assert_int_equal(
+        past_host_submit(aged->rig.places[place].server->record.past_read, &call.job), ERR_OK);
+    server_rig_run_until(&aged->rig, &call.done, 1);
+    return call.result;
+}
