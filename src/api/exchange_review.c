@@ -167,8 +167,11 @@ static struct rbac_action action_of(const struct doc *spec)
     const struct doc *other = tree_at(spec, "nonResourceAttributes");
 
     if (other != NULL) {
+        struct bytes path = tree_text(other, "path");
+
+        /* An action without a path is about a resource. Only a wildcard allows "" or "*". */
         return (struct rbac_action){
-            .verb = tree_text(other, "verb"), .path = tree_text(other, "path")};
+            .verb = tree_text(other, "verb"), .path = path.size > 0 ? path : bytes_of_string("*")};
     }
     return (struct rbac_action){.verb = tree_text(resource, "verb"),
         .group = tree_text(resource, "group"),

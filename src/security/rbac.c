@@ -277,6 +277,18 @@ static bool has(const struct doc *rule, const char *list, struct bytes word, boo
     return false;
 }
 
+/* Whether `text` is "resource" or "resource/subresource". In an access review, both parts can
+ * contain slashes themselves. */
+static bool is_joined(struct bytes text, struct bytes resource, struct bytes subresource)
+{
+    if (subresource.size == 0) {
+        return bytes_are_equal(text, resource);
+    }
+    return text.size == resource.size + 1 + subresource.size && text.base[resource.size] == '/' &&
+           bytes_are_equal(bytes_of(text.base, resource.size), resource) &&
+           bytes_are_equal(bytes_of(text.base + resource.size + 1, subresource.size), subresource);
+}
+
 /* "*" is any, "pods" one, "pods/log" its part; a star before the slash means the part of any. */
 static bool has_resource(const struct doc *rule, struct bytes resource, struct bytes subresource)
 {
@@ -284,14 +296,8 @@ static bool has_resource(const struct doc *rule, struct bytes resource, struct b
 
     for (uint32_t i = 0; i < tree_count(words); i++) {
         struct bytes text = doc_bytes(&words->elements[i]);
-        const uint8_t *slash = text.size == 0 ? NULL : memchr(text.base, '/', text.size);
-        struct bytes first =
-            slash == NULL ? text : bytes_of(text.base, (size_t)(slash - text.base));
-        struct bytes second =
-            slash == NULL ? bytes_of(NULL, 0) : bytes_of(slash + 1, text.size - first.size - 1);
-        if (text_is(text, "*") ||
-            (bytes_are_equal(second, subresource) && (slash == NULL || second.size > 0) &&
-                (bytes_are_equal(first, resource) || (second.size > 0 && text_is(first, "*"))))) {
+        if (text_is(text, "*") || is_joined(text, resource, subresource) ||
+            (subresource.size > 0 && is_joined(text, bytes_of_string("*"), subresource))) {
             return true;
         }
     }
@@ -506,8 +512,8 @@ static bool covers(const struct doc *rule, const struct part *part)
         return has_path(rule, doc_bytes(&part->path));
     }
     resource = doc_bytes(&part->resource);
-    if (!text_next(&resource, '/', &first)) {
-        first = bytes_of(NULL, 0);
+    if (!text_next(&resource, '/', &first) || resource.size == 0) {
+        first = doc_bytes(&part->resource);
     }
     return has_word(rule, "apiGroups", &part->group) && has_resource(rule, first, resource) &&
            (tree_count(names) == 0 ||

@@ -5,6 +5,7 @@
 usage: rbac_test.py RECKON [SEED [STEPS]]
 
 Each step changes a random role or binding in the source, which then answers every question.
+A reckon server must also agree on spellings that only a review can have.
 """
 
 import pathlib
@@ -13,6 +14,7 @@ import sys
 import tempfile
 import urllib.parse
 
+from tests.e2e import server_group
 from tests.programs import harness
 from tests.programs.harness import expect, wait_for
 from tests.programs.source import RBAC, TOKENS, Mirror, Source
@@ -167,6 +169,37 @@ def compare_history(admin, mirror, dice, count):
     expect(len(constant) < len(QUESTIONS) / 3, "the history changes most answers")
 
 
+def review_spellings(admin):
+    """The pairs of rule and request that are allowed. Each rule has a user of its own."""
+    resources = ["", "*", "pods", "Pods", "pods/", "/log", "pods/log", "pods/*", "*/log", "*/*",
+                 "pods/log/a", "*/log/a"]
+    paths = ["*", "/", "/*", "/a", "/a/", "/a*", "/a/*"]
+    rules = [{"apiGroups": ["*"], "resources": [one]} for one in resources]
+    rules += [{"nonResourceURLs": [one]} for one in paths]
+    requests = [{"resource": one, "subresource": part}
+                for one in resources for part in ("", "*", "log", "a", "log/a")]
+    requests += [{"path": one} for one in ["", "a", "/a/../b", "/a?b", *paths]]
+    users = {"spelling-%d" % number: rule for number, rule in enumerate(rules)}
+    for user, rule in users.items():
+        admin.ask("POST", collection("ClusterRole"), {
+            "metadata": {"name": user}, "rules": [{"verbs": ["get"], **rule}]})
+        admin.ask("POST", collection("ClusterRoleBinding"), {
+            "metadata": {"name": user}, "roleRef": {"kind": "ClusterRole", "name": user},
+            "subjects": [{"kind": "User", "name": user}]})
+    wait_for("the authorizer has the last rule", lambda: is_allowed(
+        admin, {"user": list(users)[-1]}, "get", {"path": paths[-1]}))
+    return {(str(rule), str(request)) for user, rule in users.items() for request in requests
+            if is_allowed(admin, {"user": user}, "get", request)}
+
+
+def compare_spellings(admin, folder):
+    with server_group.Group(sys.argv[1], folder) as group:
+        group.begin(1)
+        with group.connect(1) as client:
+            different = review_spellings(admin) ^ review_spellings(client)
+    expect(not different, sorted(different))
+
+
 def check_refused_bindings(source, mirror):
     """A mirror that cannot follow the bindings grants nothing, and its reports say so."""
     def allow_reader(groups):
@@ -217,6 +250,7 @@ def main():
         source.wait_for_path("/api/v1/namespaces/" + OTHER)
         source.allow_reading()
         admin = source.client()
+        compare_spellings(admin, folder)
         for kind in KINDS:
             put_marker(admin, kind, "marker")
         with Mirror(pathlib.Path(folder, "mirror"),
