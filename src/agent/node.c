@@ -118,6 +118,7 @@ static void on_status_due(void *data)
         node_doc_replace_addresses(&tree, &status);
     }
     (void)tell_volumes(node, &tree, &status);
+    tree_set(&tree, &body, "metadata", node_doc_metadata(&tree));
     tree_set(&tree, &body, "status", status);
     snprintf(target, sizeof target, "/api/v1/nodes/%s/status", node->options.name);
     if (tree.err != ERR_OK || ask(node, "PATCH", target, API_CLIENT_STRATEGIC_PATCH, &body,

@@ -18,10 +18,21 @@ static struct doc time_text(struct tree *tree, uint64_t wall_ms, bool is_micro)
     return tree_copy_text(tree, bytes_of(text, moment_write(&moment, is_micro, text)));
 }
 
+struct doc node_doc_metadata(struct tree *tree)
+{
+    struct doc metadata = doc_object();
+    struct doc annotations = doc_object();
+
+    tree_set(tree, &annotations, "volumes.kubernetes.io/controller-managed-attach-detach",
+        doc_text("true"));
+    tree_set(tree, &metadata, "annotations", annotations);
+    return metadata;
+}
+
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
 {
     struct doc node = doc_object();
-    struct doc metadata = doc_object();
+    struct doc metadata = node_doc_metadata(tree);
     struct doc labels = doc_object();
     struct doc given = kubelet_flags_labels(tree, facts->flags);
     struct doc taints = kubelet_flags_taints(tree, facts->flags);

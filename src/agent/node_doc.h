@@ -38,6 +38,9 @@ struct node_doc_facts {
 /* A new Node, without status. */
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts);
 
+/* The metadata that the agent also sets on a Node that it did not create. */
+struct doc node_doc_metadata(struct tree *tree);
+
 /* Its status. `before` (NULL: none), what the API has, gives times of conditions that did not
  * change. */
 struct doc node_doc_status(

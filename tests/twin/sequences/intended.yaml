@@ -14,11 +14,6 @@
   reason: The history survives a change of the leader, and there is no metrics-server
   match:
   - '^HorizontalPodAutoscaler.*(\[reckon\.dev/|\.message=)'
-- case: A node's annotation `node.alpha.kubernetes.io/ttl`
-  reckon: Does not set it
-  reason: Agents, and kubelets by default, watch Secrets and ConfigMaps instead of caching them for a time
-  match:
-  - '^Node/\S+ \S+node.alpha.kubernetes.io/ttl='
 - case: A DaemonSet's annotation `deprecated.daemonset.template.generation`, and its pods' label `pod-template-generation`
   reckon: Does not update the annotation, and sets the label to the revision number
   reason: They serve API versions that no longer exist. A handback corrects the annotation
