@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Image and block volumes, with real containers and kubectl.
+"""Image, block and nested volumes, with real containers and kubectl.
 
 Files in an image volume can be read, but not written or executed. A missing image or path is
 reported with Kubernetes' message. A block volume appears as a device in the container. The node
@@ -140,7 +140,41 @@ def figures_of_claims(here):
     here.k("delete", "pod/full", "pvc/data", expect="deleted")
 
 
+def mounts_inside_read_only_volumes(here):
+    """Directories and files can be mounted in every volume of API data, and survive its updates."""
+    put(here, "ConfigMap", "outer", data={"key": "old", "tls": "hidden", "gone": "soon"})
+    put(here, "Secret", "inner", stringData={"key": "one"})
+    volumes = [
+        {"name": "map", "configMap": {"name": "outer"}},
+        {"name": "secret", "secret": {"secretName": "inner"}},
+        {"name": "projected", "projected": {"sources": [{"configMap": {"name": "outer"}}]}},
+        {"name": "downward", "downwardAPI": {"items": [
+            {"path": "key", "fieldRef": {"fieldPath": "metadata.name"}}]}},
+        {"name": "empty", "emptyDir": {}}]
+    mounts = [{"name": name, "mountPath": path} for name, path in [
+        ("secret", "/app/tls"), ("map", "/app/"), ("projected", "/app/tls/a/b"),
+        ("downward", "/app/tls/a/b/./c"), ("empty", "/app//tls/a/b/c/d"), ("empty", "/apple")]]
+    pod(here, "nested", volumes, securityContext={"runAsUser": 1000},
+        volumeMounts=[*mounts, {"name": "secret", "mountPath": "/app/file", "subPath": "key"}])
+    here.k("wait", "--for=condition=Ready", "pod/nested", WAIT, expect="met")
+    read = ["exec", "nested", "--", "sh", "-c", "cd /app; touch tls/a/b/c/d/new && "
+            "echo $(ls) $(cat key file tls/key tls/a/b/key tls/a/b/c/key)"]
+    here.k(*read, expect="file gone key tls oldoneoneoldnested")
+    here.k("patch", "configmap/outer", "-p", '{"data": {"key": "new", "gone": null}}')
+    here.k("patch", "secret/inner", "-p", '{"stringData": {"key": "two"}}')
+    here.await_output(*read, expect="file key tls newonetwonewnested")
+    here.k("delete", "pod/nested", "configmap/outer", "secret/inner", expect="deleted")
+
+
+def the_node_leaves_attaching_to_the_controller(here):
+    annotations = here.get("node", "node1")["metadata"].get("annotations", {})
+    if annotations.get("volumes.kubernetes.io/controller-managed-attach-detach") != "true":
+        raise SystemExit("the Node lacks the kubelet's annotation: %s" % annotations)
+
+
 def run(here):
+    mounts_inside_read_only_volumes(here)
+    the_node_leaves_attaching_to_the_controller(here)
     an_image_is_a_volume(here)
     what_is_missing_says_why(here)
     a_disk_is_a_device(here)

@@ -37,6 +37,11 @@ MUST_USE enum err volume_disk_huge_pages(const char *path, int64_t page_size, ui
 MUST_USE enum err volume_disk_files(const char *path, const struct volume_file *files, size_t count,
     int64_t group, struct error *error);
 
+/* Create the mount point `below`, a relative path, in a volume of volume_disk_files(). It survives
+ * updates of the files. It is a file if `source` is one, and a directory if `source` is NULL. */
+MUST_USE enum err volume_disk_mount_point(
+    const char *path, const char *below, const char *source, struct error *error);
+
 /* Check, or make, what a hostPath of this type asks for. ERR_NOT_FOUND, ERR_CONFLICT: it is not. */
 MUST_USE enum err volume_disk_host_path(const char *path, const char *type, struct error *error);
 

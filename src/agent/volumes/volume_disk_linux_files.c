@@ -146,7 +146,14 @@ static bool is_name_wanted(const char *name, const struct volume_file *files, si
     return false;
 }
 
-/* Remove names that no file has any more, and older folders. */
+static bool is_link(int folder, const char *name)
+{
+    struct stat about;
+
+    return fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(about.st_mode);
+}
+
+/* Remove links that no file has any more, and older folders. Mount points stay. */
 static enum err sweep(const char *path, int folder, const char *data_name,
     const struct volume_file *files, size_t count, struct error *error)
 {
@@ -170,7 +177,7 @@ static enum err sweep(const char *path, int folder, const char *data_name,
         if (strncmp(name, "..", 2) == 0 && strcmp(name, DATA_LINK_NEW) != 0) {
             snprintf(child, sizeof child, "%s/%.255s", path, name);
             err = volume_disk_remove(child, error);
-        } else if (unlinkat(folder, name, 0) != 0) {
+        } else if (is_link(folder, name) && unlinkat(folder, name, 0) != 0) {
             err = fail(error, name);
         }
     }
@@ -232,4 +239,45 @@ enum err volume_disk_files(const char *path, const struct volume_file *files, si
         err = link_names(folder, files, count, error);
     }
     return err == ERR_OK ? sweep(path, folder, data_name, files, count, error) : err;
+}
+
+/* Remove the link that `below` starts with. As with the kubelet, a mount point hides the
+ * key of that name: behind the link, the next update would remove the mount. */
+static enum err remove_link(int folder, const char *below, struct error *error)
+{
+    char name[VOLUME_FILE_PATH_MAX + 1];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(below, "/"), below);
+    return is_link(folder, name) && unlinkat(folder, name, 0) != 0 ? fail(error, name) : ERR_OK;
+}
+
+enum err volume_disk_mount_point(
+    const char *path, const char *below, const char *source, struct error *error)
+{
+    AUTO(close_file) int folder = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    char point[VOLUME_FILE_PATH_MAX + 1];
+    struct stat about;
+    bool is_file;
+    enum err err;
+
+    if (folder < 0) {
+        return fail(error, path);
+    }
+    is_file = source != NULL && stat(source, &about) == 0 && !S_ISDIR(about.st_mode);
+    if (snprintf(point, sizeof point, "%s/", below) >= (int)sizeof point || point[0] == '/' ||
+        strncmp(point, "..", 2) == 0 || strstr(point, "/../") != NULL) {
+        return error_set(error, ERR_INVALID, "\"%.200s\" is not a valid path in a volume", below);
+    }
+    if (is_file && faccessat(folder, below, F_OK, 0) == 0) {
+        return ERR_OK; /* It may be a key that other containers read. */
+    }
+    err = remove_link(folder, below, error);
+    if (err == ERR_OK) {
+        err = make_folders(folder, is_file ? below : point, error);
+    }
+    if (err == ERR_OK && is_file && mknodat(folder, below, S_IFREG | 0644, 0) != 0 &&
+        errno != EEXIST) {
+        return fail(error, below);
+    }
+    return err;
 }

@@ -84,6 +84,8 @@ struct volumes_mount {
     const char *source;   /* Without the subPath. */
     const char *sub_path; /* "": none. */
     const char *bind;     /* Where the subPath is mounted. */
+    bool has_files;       /* A ConfigMap, Secret, projected or downward API volume. */
+    bool is_host_path;
 };
 
 struct volumes_call {

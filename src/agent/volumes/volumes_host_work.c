@@ -342,6 +342,8 @@ static enum err plan_mount(
     if (target == NULL) {
         return error_set(&call->error, ERR_NO_MEMORY, "out of memory");
     }
+    wanted->has_files = plan.type == VOLUME_FILES;
+    wanted->is_host_path = plan.type == VOLUME_HOST_PATH;
     wanted->source =
         plan.type == VOLUME_HOST_PATH ? plan.host_path : join(call, pod_dir(call), plan.name);
     call->mounts[place] = (struct runtime_mount){
@@ -420,6 +422,54 @@ enum err volumes_host_plan_mounts(struct volumes_call *call, const char *const *
     return err;
 }
 
+/* Skip slashes and "." components. */
+static const char *next_component(const char *path)
+{
+    while (path[0] == '/' || (path[0] == '.' && (path[1] == '/' || path[1] == '\0'))) {
+        path++;
+    }
+    return path;
+}
+
+/* `inner` relative to `outer`, or "" if it is not below it. */
+static const char *path_below(const char *outer, const char *inner)
+{
+    outer = next_component(outer);
+    inner = next_component(inner);
+    while (outer[0] != '\0') {
+        size_t size = strcspn(outer, "/");
+
+        if (strcspn(inner, "/") != size || memcmp(outer, inner, size) != 0) {
+            return "";
+        }
+        outer = next_component(outer + size);
+        inner = next_component(inner + size);
+    }
+    return strncmp(inner, "../", 3) == 0 ? "" : inner;
+}
+
+/* The runtime cannot create mount points in `outer`, which is read-only in the container. */
+static enum err create_mount_points(struct volumes_call *call, const struct runtime_mount *outer)
+{
+    for (size_t i = 0; i < call->mounts_count; i++) {
+        const struct runtime_mount *inner = &call->mounts[i];
+        const char *below = path_below(outer->target, inner->target);
+        bool may_be_file = call->wanted[i].is_host_path || call->wanted[i].sub_path[0] != '\0';
+        enum err err;
+
+        if (below[0] == '\0' || inner->is_device) {
+            continue;
+        }
+        err = volume_disk_mount_point(
+            outer->source, below, may_be_file ? inner->source : NULL, &call->error);
+        if (err != ERR_OK) {
+            error_prefix(&call->error, "cannot create the mount point %.200s", inner->target);
+            return err;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err run_mounts(struct volumes_call *call)
 {
     const char *paths = NULL;
@@ -448,6 +498,11 @@ static enum err run_mounts(struct volumes_call *call)
         } else {
             error_prefix(&call->error, "failed to prepare subPath for volumeMount \"%.63s\"",
                 wanted->volume);
+        }
+    }
+    for (size_t i = 0; i < call->mounts_count && err == ERR_OK; i++) {
+        if (call->wanted[i].has_files) {
+            err = create_mount_points(call, &call->mounts[i]);
         }
     }
     return err;
