@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/replay/command_body.h"
+#include "history/replay/impersonation.h"
 #include "log/entry.h"
 #include "log/purge.h"
 #include "schema/tree.h"
@@ -321,13 +322,14 @@ static void add_login(struct text *text, const struct archive_entry *entry,
 
 static void add_header(struct text *text, const struct entry_header *header)
 {
+    const struct bytes real = impersonation_name(&header->actor), user = header->actor.user;
+
     if (text->err == ERR_OK) {
         text->err = log_text_time(header->time_ms, text->out);
     }
-    add(text, " by %.*s", (int)header->actor.user.size, (const char *)header->actor.user.base);
+    add(text, " by %.*s%s%.*s", TEXT_OF(real), real.size > 0 ? " as " : "", TEXT_OF(user));
     if (header->actor.source.size > 0) {
-        add(text, " from %.*s", (int)header->actor.source.size,
-            (const char *)header->actor.source.base);
+        add(text, " from %.*s", TEXT_OF(header->actor.source));
     }
     if (header->causes.reactor.size > 0) {
         add(text, " (%.*s)", (int)header->causes.reactor.size,
@@ -461,7 +463,8 @@ bool log_text_is_wanted(const struct archive_entry *entry, const char *user, con
     }
     return entry->entry.type == ENTRY_COMMAND &&
            entry_header_decode(entry->entry.header, &header) == ERR_OK &&
-           (user == NULL || text_is(header.actor.user, user)) &&
+           (user == NULL || text_is(header.actor.user, user) ||
+               text_is(impersonation_name(&header.actor), user)) &&
            (verb == NULL || has_verb(entry, header.kind, verb));
 }
 

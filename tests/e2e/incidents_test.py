@@ -110,7 +110,8 @@ def a_bad_image_is_undone_and_a_later_change_stays(shop):
     shop.k("label", "deployment", "web", "team=blue")
     text = shop.expect_incident("web", "ImagePull", (
         r"deployment/web +ImagePull +since .*ongoing.*cause: +deployment/web: "
-        r"spec.template.spec.containers\[main\].image .*typo.*by: +ann with kubectl set image.*"
+        r"spec.template.spec.containers\[main\].image .*typo.*"
+        r"by: +admin as ann with kubectl set image.*"
         r"reason: +recorded cause"))
     shop.undo("web", text)
     if shop.here.get("deployment", "web", "-n", "shop")["metadata"]["labels"] != {"team": "blue"}:

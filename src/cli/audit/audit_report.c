@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/output/shown_print.h"
+#include "history/replay/impersonation.h"
 #include "schema/field/field.h"
 
 enum { TABLE_FIELDS_MAX = 8 };
@@ -87,6 +88,11 @@ static struct bytes cell_of(
     const struct doc *value = tree_at(item, path);
     struct bytes namespace = tree_text(value, "namespace");
 
+    if (tree_at(value, "entry") != NULL) { /* The author of a change. */
+        return is_csv(writing) ? tree_text(value, "user")
+                               : impersonation_format(writing->tree.arena,
+                                     tree_text(value, "impersonator"), tree_text(value, "user"));
+    }
     switch (value != NULL ? value->type : DOC_NULL) {
     case DOC_STRING:
         return doc_bytes(value);
@@ -188,8 +194,10 @@ static void write_grants(struct history_printer *writing, const struct doc *answ
     bool is_point_in_time = writing->arguments->period == NULL;
     const struct column columns[] = {{"SUBJECT", "subject", false}, {"BINDING", "binding", false},
         {"ROLE", "role", false}, {"GRANTED", "start.time", is_point_in_time},
-        {"GRANTED BY", "start.user", is_point_in_time}, {"REVOKED", "end.time", is_point_in_time},
-        {"REVOKED BY", "end.user", true}, {"ONLY NAMES", "resourceNames", false}, {0}};
+        {"GRANTED BY", "start", is_point_in_time}, {"REVOKED", "end.time", is_point_in_time},
+        {"REVOKED BY", "end", true}, {"ONLY NAMES", "resourceNames", false},
+        {"GRANT IMPERSONATOR", "start.impersonator", true},
+        {"REVOCATION IMPERSONATOR", "end.impersonator", true}, {0}};
 
     write_report(writing, columns, answer);
 }

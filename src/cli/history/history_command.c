@@ -18,6 +18,7 @@
 #include "cli/history/kubectl_call.h"
 #include "cli/log_text.h"
 #include "cli/output/shown_print.h"
+#include "history/replay/impersonation.h"
 #include "schema/field/field.h"
 #include "state/when.h"
 
@@ -502,15 +503,13 @@ void history_command_add_author(struct history_printer *writing, const struct do
 {
     const struct doc *because = doc_get(who, bytes_of_string("because"));
     const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
-    struct bytes controller = tree_text(who, "reactor");
-    struct bytes name = controller.size > 0 ? controller : tree_text(who, "user");
+    struct bytes name = impersonation_author(writing->tree.arena, who);
     struct bytes source = tree_text(who, "authorSource");
     struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
 
     if (login.size > 0) {
         tree_set_bytes(&writing->tree, &writing->footer,
-            text_format(
-                writing->tree.arena, "%.*s: %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(login)),
+            text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(login)),
             doc_null());
     }
     text_table_add(&writing->table, text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name),

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "history/incidents/incidents.h"
+#include "history/replay/impersonation.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 
@@ -73,9 +74,9 @@ static struct bytes describe_author(struct history_printer *writing, const struc
     bool has_program = controller.size == 0 && with.size > 0;
 
     return text_format(writing->tree.arena, "%.*s%s%.*s, %.*s, revision %lld",
-        TEXT_OF(controller.size > 0 ? controller : tree_text(who, "user")),
-        has_program ? " with " : "", TEXT_OF(has_program ? with : bytes_of_string("")),
-        TEXT_OF(tree_text(who, "time")), (long long)tree_int(who, "revision"));
+        TEXT_OF(impersonation_author(writing->tree.arena, who)), has_program ? " with " : "",
+        TEXT_OF(has_program ? with : bytes_of_string("")), TEXT_OF(tree_text(who, "time")),
+        (long long)tree_int(who, "revision"));
 }
 
 struct bytes history_command_candidate(

@@ -4,6 +4,7 @@
  */
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "history/replay/impersonation.h"
 #include "schema/field/field.h"
 
 enum { FIELDS_MAX = 4 };
@@ -108,10 +109,10 @@ static void write_why(struct history_printer *writing, const struct doc *answer)
         struct bytes controller = tree_text(who, "reactor"), address = tree_text(who, "address");
         text_table_format(table, "entry %lld", (long long)tree_int(who, "entry"));
         if (controller.size > 0 || address.size == 0) {
-            text_table_add(table, controller.size > 0 ? controller : tree_text(who, "user"));
+            text_table_add(table, impersonation_author(writing->tree.arena, who));
         } else {
-            text_table_format(
-                table, "%.*s from %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(address));
+            text_table_format(table, "%.*s from %.*s",
+                TEXT_OF(impersonation_author(writing->tree.arena, who)), TEXT_OF(address));
         }
         text_table_add(table, describe_step(writing, step));
         text_table_end_line(table);

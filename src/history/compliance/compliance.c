@@ -139,6 +139,9 @@ enum err compliance_run(const struct query_question *question,
             "more than %d rows: choose a shorter period or a namespace", COMPLIANCE_ROWS_MAX);
     }
     if (err == ERR_OK) {
+        err = compliance_check_restores(&compliance);
+    }
+    if (err == ERR_OK) {
         err = compliance_check_log(&compliance);
     }
     if (err != ERR_OK) {

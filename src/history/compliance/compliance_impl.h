@@ -46,6 +46,9 @@ MUST_USE enum err compliance_find_changes(struct compliance *compliance, struct 
 MUST_USE enum err compliance_find_grants(struct compliance *compliance, struct error *error);
 MUST_USE enum err compliance_find_images(struct compliance *compliance);
 
+/* State the restores that affect the period. Errors as past_changes(). */
+MUST_USE enum err compliance_check_restores(struct compliance *compliance);
+
 /* -- compliance_omitted.c ---------------------------------------------------------------------- */
 
 /* Add a statement to `compliance->omitted`. history-api.md lists the reasons. */

@@ -283,6 +283,31 @@ static enum err open_pair(const struct history_query *history_query, const struc
                : err;
 }
 
+/* After a key rotation, a Secret's earlier values are not shown. They are still decrypted for the
+ * comparison, because otherwise the new encryption would look like a change. */
+static void compare_encrypted(const struct history_query *history_query, struct tree *tree,
+    const struct object *const objects[2], struct pair pair, unsigned flags, struct diff *diff)
+{
+    struct doc docs[2] = {pair.old, pair.new};
+    struct diff shown = {0};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (secret_is_in_doc(&docs[i])) {
+            history_query->decrypt(history_query->data, objects[i], tree->arena, &docs[i]);
+        }
+    }
+    diff_find(tree, pair.kind, &docs[0], &docs[1], flags & ~DIFF_SECRETS, diff);
+    if (flags & DIFF_SECRETS) {
+        diff_find(tree, pair.kind, &pair.old, &pair.new, flags, &shown);
+    }
+    /* `shown` has the same fields in the same order, and also those that were only re-encrypted. */
+    for (uint32_t i = 0, next = 0; i < shown.count && next < diff->count; i++) {
+        if (bytes_are_equal(shown.fields[i].path, diff->fields[next].path)) {
+            diff->fields[next++] = shown.fields[i];
+        }
+    }
+}
+
 enum err query_compare(const struct history_query *history_query, struct tree *tree,
     const struct object *before, const struct object *after, unsigned flags, struct diff *out_diff)
 {
@@ -290,8 +315,15 @@ enum err query_compare(const struct history_query *history_query, struct tree *t
     enum err err = open_pair(history_query, before, after, tree->arena, &pair);
 
     *out_diff = (struct diff){0};
-    if (err == ERR_OK) {
-        flags |= history_query->flags & QUERY_SECRETS ? DIFF_SECRETS : 0;
+    if (err != ERR_OK) {
+        return err;
+    }
+    flags |= history_query->flags & QUERY_SECRETS ? DIFF_SECRETS : 0;
+    if (secret_has(pair.kind) && history_query->decrypt != NULL &&
+        (secret_is_in_doc(&pair.old) || secret_is_in_doc(&pair.new))) {
+        compare_encrypted(
+            history_query, tree, (const struct object *[]){before, after}, pair, flags, out_diff);
+    } else {
         diff_find(tree, pair.kind, &pair.old, &pair.new, flags, out_diff);
     }
     return err;

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
 #include "history/replay/status_delta.h"
 #include "schema/field/field.h"
@@ -193,7 +194,7 @@ static enum err on_change(void *data, const struct past_change *change)
     struct blame *blame = data;
     enum err err = ERR_OK;
 
-    if (!query_is_visible(blame->history_query, change)) {
+    if (!endpoint_edits_is_visible(blame->history_query, change)) {
         return ERR_OK;
     }
     if (blame->seen++ == RECENT_CHANGES) {
@@ -353,7 +354,7 @@ static enum err find_unchanged(struct blame *blame, const struct past_scope *sco
     object =
         registry_kind_of(blame->history_query->types, &key) == NULL ? NULL : view_get(view, &key);
     if (object == NULL ||
-        !query_is_visible(blame->history_query,
+        !endpoint_edits_is_visible(blame->history_query,
             &(struct past_change){
                 .key = scope->key, .revision = object_revision(object), .after = object})) {
         return ERR_NOT_FOUND;

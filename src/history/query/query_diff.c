@@ -2,7 +2,9 @@
 #include "history/query/query_diff.h"
 
 #include "base/check.h"
+#include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
+#include "history/replay/authorship.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
 
@@ -40,7 +42,7 @@ static enum err collect(void *data, const struct past_change *change)
 {
     struct comparison *comparison = data;
 
-    if (!query_is_visible(comparison->history_query, change)) {
+    if (!endpoint_edits_is_visible(comparison->history_query, change)) {
         return ERR_OK;
     }
     if (object_map_get(&comparison->seen, change->key) == NULL) {
@@ -49,7 +51,9 @@ static enum err collect(void *data, const struct past_change *change)
             put(&comparison->then, change->before);
         }
     }
-    if (author_is_user(change->header)) {
+    if (endpoint_edits_has_key(change->key) && !comparison->diff->is_plan
+            ? authorship_of_entry(change->header) == AUTHORSHIP_USER
+            : author_is_user(change->header)) {
         put(&comparison->by_users, change->before == NULL ? change->after : change->before);
     }
     if (change->after != NULL) {
@@ -83,10 +87,13 @@ static enum err compare(struct comparison *comparison, struct bytes key)
     const struct object *then = object_map_get(&comparison->then, key);
     const struct object *now = object_map_get(&comparison->now, key);
     bool is_all = comparison->history_query->flags & QUERY_ALL;
+    bool is_derived = endpoint_edits_has_key(key) && !comparison->diff->is_plan
+                          ? object_map_get(&comparison->by_users, key) == NULL
+                          : is_owned(then) || is_owned(now);
     struct tree *tree = comparison->tree;
     enum err err;
 
-    if ((then == NULL && now == NULL) || (!is_all && (is_owned(then) || is_owned(now))) ||
+    if ((then == NULL && now == NULL) || (!is_all && is_derived) ||
         (comparison->diff->is_plan && (object_map_get(&comparison->by_users, key) == NULL ||
                                           is_allocated(now != NULL ? now : then)))) {
         return ERR_OK;
@@ -182,7 +189,7 @@ static enum err attribute(void *data, const struct past_change *change)
     enum err err;
 
     if (item == NULL || item->pending == 0 ||
-        !query_is_visible(comparison->history_query, change)) {
+        !endpoint_edits_is_visible(comparison->history_query, change)) {
         return ERR_OK;
     }
     if (object_map_get(&comparison->then, item->key) == NULL ||
@@ -296,7 +303,9 @@ static enum err attribute_all(struct comparison *comparison, struct past_walk wa
     }
     for (uint32_t i = 0; i < comparison->count; i++) {
         keys[i] = comparison->items[i].key;
+        walk.scope.excludes_noise &= !endpoint_edits_has_key(keys[i]);
     }
+    walk.scope.also = comparison->diff->scope.also;
     walk.scope.keys = keys;
     walk.scope.keys_count = comparison->count;
     walk.is_newest_first = true;
@@ -313,10 +322,14 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
         .on_change = collect,
         .data = comparison};
     struct doc items = doc_array(), answer = doc_object();
+    const bool is_all = comparison->history_query->flags & QUERY_ALL;
+    struct endpoint_scopes endpoints;
     enum err err;
 
-    walk.scope.excludes_noise = !(comparison->history_query->flags & QUERY_ALL);
-    if (walk.scope.excludes_noise && !comparison->diff->is_plan && !comparison->diff->has_patch) {
+    if (!is_all) {
+        endpoint_edits_include(&walk.scope, &endpoints);
+    }
+    if (!is_all && !comparison->diff->is_plan && !comparison->diff->has_patch) {
         walk.status = PAST_STATUS_IGNORED;
     }
     err = past_changes(comparison->history_query->log, &walk);

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
+#include "history/query/endpoint_edits.h"
 #include "history/replay/authorship.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
@@ -44,40 +45,9 @@ static bool is_by_user(struct listing *listing, const struct past_change *change
 /* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. */
 static bool is_listed(const struct listing *listing, const struct past_change *change)
 {
-    struct history_query query = *listing->history_query;
-    struct object_key key;
-
-    if (authorship_of_entry(change->header) == AUTHORSHIP_USER &&
-        object_key_decode(change->key, &key) == ERR_OK && !past_scope_is_periodic(&key)) {
-        query.flags |= QUERY_ALL;
-    }
-    return query_is_visible(&query, change);
-}
-
-struct endpoint_scopes {
-    struct object_key_range ranges[2];
-    struct past_scope scopes[2];
-};
-
-/* Leave out the noise, but not endpoints, without losing the help of the log index. */
-static void exclude_periodic(struct past_scope *scope, struct endpoint_scopes *endpoints)
-{
-    static const char *const resources[][2] = {
-        {"", "endpoints"}, {"discovery.k8s.io", "endpointslices"}};
-    struct object_key common;
-    struct bytes resource;
-
-    past_scope_common(scope, &common, &resource);
-    scope->excludes_noise = !past_scope_is_noise(&common) || past_scope_is_periodic(&common);
-    for (size_t i = 0; resource.size == 0 && scope->range == NULL && i < 2; i++) {
-        if (object_key_range_of(bytes_of_string(resources[i][0]), bytes_of_string(resources[i][1]),
-                scope->namespace, &endpoints->ranges[i]) == ERR_OK) {
-            endpoints->scopes[i] = *scope;
-            endpoints->scopes[i].range = &endpoints->ranges[i];
-            endpoints->scopes[i].excludes_noise = false;
-            scope->also = &endpoints->scopes[i];
-        }
-    }
+    return authorship_of_entry(change->header) == AUTHORSHIP_USER
+               ? endpoint_edits_is_visible(listing->history_query, change)
+               : query_is_visible(listing->history_query, change);
 }
 
 static enum err on_change(void *data, const struct past_change *change)
@@ -131,7 +101,7 @@ enum err query_history_run(const struct history_query *history_query,
     walk.who.is_asking = !is_all && history->scope.key.size == 0 && history->user.size == 0;
     walk.who.skips_routine = walk.who.is_asking;
     if (!is_all) {
-        exclude_periodic(&walk.scope, &endpoints);
+        endpoint_edits_include(&walk.scope, &endpoints);
     }
     walk.status = is_all ? PAST_STATUS_REPORTED : PAST_STATUS_IGNORED;
     if (filters_late(&listing)) {

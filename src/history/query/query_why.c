@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
 #include "history/replay/command_body.h"
 #include "schema/field/field.h"
@@ -291,7 +292,7 @@ static enum err on_change(void *data, const struct past_change *change)
     /* A cause is always shown, even one that is normally filtered out as noise. */
     history_query.flags |=
         chain->index != 0 || chain->is_inferred || chain->is_deletion ? QUERY_ALL : 0;
-    if (!query_is_visible(&history_query, change)) {
+    if (!endpoint_edits_is_visible(&history_query, change)) {
         chain->is_hidden = true;
         return ERR_OK;
     }

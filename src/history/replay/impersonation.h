@@ -19,4 +19,14 @@
 struct doc impersonation_find(
     struct tree *tree, const struct actor *actor, const struct doc *details);
 
+/* The impersonator's name in a header; empty if there is none. */
+struct bytes impersonation_name(const struct actor *actor);
+
+/* "IMPERSONATOR as USER", or only the user if `impersonator` is empty. */
+struct bytes impersonation_format(
+    struct arena *arena, struct bytes impersonator, struct bytes user);
+
+/* The author in the "who" of a query's result: a controller, or a user in that form. */
+struct bytes impersonation_author(struct arena *arena, const struct doc *who);
+
 #endif

@@ -25,7 +25,7 @@ export function changeList(changes, open) {
 
 function facts(who) {
   return factTable([
-    ["When", who.time], ["User", actor(who)], ["Known from", authorSource(who)],
+    ["When", who.time], ["User", actor(who)], ["Impersonated by", who.impersonator], ["Known from", authorSource(who)],
     ["From", who.address], ["Client", who.reactor ? undefined : who.with],
     ["Issuer", who.issuer], ["Subject", who.subject],
     ["Reason", who.reason], ["Because of", who.because?.revision], ["Revision", who.revision], ["Entry", who.entry],

@@ -28,7 +28,8 @@ function drawCause({ object, change, fields, who, evidence, gitops }) {
   return [
     factTable([
       ["Object", h("a", { href: address("object", { type, name, namespace, revision: who.revision }) }, objectCell(object))],
-      ["User", actor(who)], ["Known from", authorSource(who)], ["Client", who.reactor ? undefined : who.with], ["Reason", who.reason],
+      ["User", actor(who)], ["Impersonated by", who.impersonator],
+      ["Known from", authorSource(who)], ["Client", who.reactor ? undefined : who.with], ["Reason", who.reason],
       ["When", [time(who.time), `, revision ${who.revision}`]], ["Evidence", EVIDENCE[evidence] ?? evidence],
       [gitops?.tool, gitops && objectCell(gitops.object)], ["Commit", gitops?.commit],
     ]),
