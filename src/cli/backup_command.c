@@ -21,8 +21,10 @@
 #include "cli/progress.h"
 #include "cli/recovery/backup_checksum.h"
 #include "cli/recovery/backup_offline.h"
+#include "cli/recovery/backup_verify.h"
 #include "cli/recovery/new_cluster.h"
 #include "cli/recovery/point_restore.h"
+#include "cli/recovery/restore_marker.h"
 #include "history/replay/command_body.h"
 #include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
@@ -43,7 +45,6 @@ struct receiving {
     uint64_t size; /* Expected. */
     uint64_t offset;
     const char *path;
-    struct backup_checksum seal;
     struct progress progress;
     struct archive_import import;
 };
@@ -63,32 +64,12 @@ static enum err on_chunk(void *data, struct bytes payload, struct error *error)
         }
     }
     err = env_file_write(receiving->file, receiving->offset, &payload, 1);
-    if (err == ERR_OK) {
-        err = backup_checksum_add(&receiving->seal, payload);
-    }
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", receiving->path, err_text(err));
     }
     receiving->offset += payload.size;
     progress_step(&receiving->progress, receiving->offset);
     return ERR_OK;
-}
-
-/* The last bytes of the file say what must stand before them. */
-static enum err seal_backup(struct receiving *receiving, struct error *error)
-{
-    uint8_t seal[BACKUP_CHECKSUM_SIZE];
-    struct bytes part;
-    enum err err;
-
-    backup_checksum_write(&receiving->seal, seal);
-    part = bytes_of(seal, sizeof seal);
-    err = env_file_write(receiving->file, receiving->offset, &part, 1);
-    if (err == ERR_OK) {
-        err = env_file_sync(receiving->file);
-    }
-    receiving->offset += sizeof seal;
-    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", receiving->path, err_text(err));
 }
 
 static enum err on_records(void *data, struct bytes payload, struct error *error)
@@ -121,8 +102,8 @@ static enum err receive_records(
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", receiving->path, err_text(err));
     }
-    return backup_offline_finish(
-        receiving->env, receiving->path, receiving->seal.key, &receiving->offset, error);
+    archive_import_deinit(&receiving->import);
+    return backup_verify_file(receiving->env, receiving->path, error);
 }
 
 static enum err receive_file(
@@ -138,7 +119,16 @@ static enum err receive_file(
     }
     err =
         console_ask(console, VERB_BACKUP, bytes_of(none, sizeof none), on_chunk, receiving, error);
-    return err == ERR_OK ? seal_backup(receiving, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = backup_verify_foreign(receiving->env, receiving->path, error);
+    if (err == ERR_UNSUPPORTED) {
+        fprintf(stderr, "Warning: the snapshot cannot be opened here, so it is NOT verified: %s\n",
+            error->text);
+        return ERR_OK;
+    }
+    return err;
 }
 
 /* `key_id` goes into the seal. */
@@ -159,8 +149,6 @@ static enum err receive_backup(struct console *console, const char *path,
         err = env_path_check_room(console->env, path, receiving.size, error);
     }
     if (err == ERR_OK) {
-        backup_checksum_init(&receiving.seal);
-        memcpy(receiving.seal.key, key_id, SEAL_ID_SIZE);
         progress_init(&receiving.progress, "backup", receiving.size);
         err = receive_records(console, &receiving, error);
         archive_import_deinit(&receiving.import);
@@ -169,13 +157,17 @@ static enum err receive_backup(struct console *console, const char *path,
         }
         progress_deinit(&receiving.progress);
     }
-    backup_checksum_deinit(&receiving.seal);
+    if (err == ERR_OK) {
+        err = backup_offline_finish(console->env, path, key_id, out_size, error);
+    } else if (err == ERR_CORRUPT) {
+        error_prefix(error, "nothing was saved, because this server's storage is damaged; choose "
+                            "another with --server");
+    }
     env_file_close(&receiving.file);
     if (err != ERR_OK) {
         enum err ignored = env_path_remove(console->env, path);
         (void)ignored;
     }
-    *out_size = receiving.offset;
     return err;
 }
 
@@ -591,6 +583,56 @@ static enum err forget_journal(struct env *env, const char *dir, struct error *e
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s/archive: %s", dir, err_text(err));
 }
 
+static const char *address_of(const struct arguments *arguments)
+{
+    return arguments->advertise != NULL ? arguments->advertise : ADDRESS_DEFAULT;
+}
+
+/* Versions before 0.7.0 saved damaged records without noticing. */
+static enum err verify_copy(const struct arguments *arguments, struct archive *archive,
+    struct view **out_view, struct error *error)
+{
+    const char *path = arguments->operands[0];
+    enum err err = backup_verify_state(archive, out_view, error);
+
+    if (err != ERR_OK) {
+        error_prefix(error, "%s", path);
+        return err;
+    }
+    err = backup_verify_records(archive, error);
+    if (err == ERR_CORRUPT && arguments->skip_damaged) {
+        fprintf(stderr, "Warning: the history in %s is damaged: %s\n", path, error->text);
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    if (err == ERR_CORRUPT) {
+        error_prefix(error,
+            "%s has intact objects, which --skip-damaged restores, but a damaged history", path);
+    }
+    return err;
+}
+
+static enum err mark_restore(
+    struct env *env, const struct arguments *arguments, const char *dir, struct error *error)
+{
+    AUTO(view_release) struct view *view = NULL;
+    struct archive *archive = NULL;
+    enum err err = archive_lmdb_ops.open(env, dir, false, &archive, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = verify_copy(arguments, archive, &view, error);
+    if (err == ERR_OK) {
+        err = restore_marker_append(env, archive, view, address_of(arguments));
+        if (err != ERR_OK) {
+            error_set(error, err, "cannot record the restore in the log: %s", err_text(err));
+        }
+    }
+    archive_lmdb_ops.close(&archive);
+    return err;
+}
+
 struct restoring {
     const struct arguments *arguments;
 };
@@ -618,12 +660,10 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     if (err == ERR_OK) {
         err = forget_journal(env, dir, error);
     }
-    return err == ERR_OK ? fork_world_restore(env, dir, error) : err;
-}
-
-static const char *address_of(const struct arguments *arguments)
-{
-    return arguments->advertise != NULL ? arguments->advertise : ADDRESS_DEFAULT;
+    if (err == ERR_OK) { /* This sets a fork's clock. */
+        err = fork_world_restore(env, dir, error);
+    }
+    return err == ERR_OK ? mark_restore(env, arguments, dir, error) : err;
 }
 
 static enum err restore(struct env *env, const struct arguments *arguments, struct error *error)
@@ -659,12 +699,11 @@ static const char *check_flags(const struct arguments *arguments)
     }
     return backup_store_is_s3(arguments->operands[0]) || arguments->moment != NULL ||
                    arguments->period != NULL || arguments->timeline != NULL ||
-                   arguments->skip_damaged || arguments->backup_s3_endpoint != NULL ||
-                   arguments->backup_s3_region != NULL ||
+                   arguments->backup_s3_endpoint != NULL || arguments->backup_s3_region != NULL ||
                    arguments->backup_s3_endpoint_ca != NULL ||
                    arguments->backup_s3_credentials != NULL
                ? "restoring a continuous backup needs --backup-key; a snapshot file takes none of "
-                 "--to, --since, --timeline, --skip-damaged and --backup-s3-*"
+                 "--to, --since, --timeline and --backup-s3-*"
                : NULL;
 }
 

@@ -109,6 +109,11 @@ static void check_store(const struct status_record *record, struct report *repor
             .state = DOCTOR_ERROR,
             .text = "the disk is full: writes are rejected until space is freed",
             .next = "df -h"};
+    } else if (record->replica.repair.is_damaged) {
+        finding = (struct doctor_finding){.name = "store",
+            .state = DOCTOR_ERROR,
+            .text = "this server's storage is damaged and not yet repaired",
+            .next = "reckon log verify"};
     }
     print_finding(report, &finding);
 }

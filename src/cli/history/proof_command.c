@@ -16,6 +16,7 @@
 #include "cli/history/since_file.h"
 #include "cli/number_text.h"
 #include "cli/output/shown_print.h"
+#include "history/replay/impersonation.h"
 #include "server/authority.h"
 #include "server/data_dir.h"
 #include "server/proofs/inclusion_proof.h"
@@ -206,7 +207,11 @@ static enum err print_entry(const struct inclusion_proof *inclusion_proof, struc
     timestamp_write(header.time_ms, time);
     err = buffer_append(out, " (", 2);
     if (err == ERR_OK) {
-        err = buffer_append(out, header.actor.user.base, header.actor.user.size);
+        AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+        const struct bytes author =
+            impersonation_format(&arena, impersonation_name(&header.actor), header.actor.user);
+
+        err = buffer_append(out, author.base, author.size);
     }
     size = snprintf(text, sizeof text, ", %s)", time);
     return err == ERR_OK ? buffer_append(out, text, (size_t)size) : err;
@@ -224,6 +229,31 @@ static bool has_checkpoint(const struct since_file *since, const struct checkpoi
     return false;
 }
 
+/* The restore of a snapshot replaces the key. The user's own copy of the earlier checkpoint needs
+ * no signature, and the caller compares `out_before` with it. */
+static enum err check_across_keys(struct inclusion_proof proof, const struct note_key *key,
+    struct checkpoint *out_log, struct checkpoint *out_before, struct error *error)
+{
+    const struct bytes since = proof.since;
+    enum err err;
+
+    proof.since = bytes_of(NULL, 0);
+    err = inclusion_proof_check(&proof, key, out_log, out_before, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (checkpoint_decode(since, out_before) != ERR_OK ||
+        !bytes_are_equal(out_before->origin, out_log->origin) ||
+        !merkle_has_prefix(
+            &proof.prefix, out_before->size, &out_before->root, out_log->size, &out_log->root)) {
+        return error_set(error, ERR_CORRUPT,
+            "the log does not begin with the entries of the earlier checkpoint");
+    }
+    fprintf(stderr, "Note: the earlier checkpoint is not signed with this key. That is expected "
+                    "after a restore.\n");
+    return ERR_OK;
+}
+
 /* Verify an inclusion proof, and append a line that states what it proves. */
 static enum err check_proof(const struct arguments *arguments, struct checking *checking,
     struct buffer *out, struct error *error)
@@ -238,7 +268,12 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
     if (err != ERR_OK) {
         return err;
     }
-    err = inclusion_proof_check(&inclusion_proof, checking->verifier, &log, &before, error);
+    if (arguments->since != NULL && inclusion_proof.since.size > 0 &&
+        note_open(checking->verifier, inclusion_proof.since, &(struct bytes){0}) != ERR_OK) {
+        err = check_across_keys(inclusion_proof, checking->verifier, &log, &before, error);
+    } else {
+        err = inclusion_proof_check(&inclusion_proof, checking->verifier, &log, &before, error);
+    }
     if (err != ERR_OK) {
         return err;
     }

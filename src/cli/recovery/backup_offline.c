@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/recovery/backup_offline.h"
 
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "cli/recovery/backup_checksum.h"
+#include "cli/recovery/backup_verify.h"
 #include "server/data_dir.h"
 
 struct appending {
@@ -103,6 +105,12 @@ enum err backup_offline_finish(struct env *env, const char *path,
     backup_checksum_init(&checksum);
     memcpy(checksum.key, key_id, SEAL_ID_SIZE);
     err = append_checksum(file, &checksum);
+    if (err == ERR_OK) {
+        char copy[PATH_MAX];
+
+        snprintf(copy, sizeof copy, "%s", path);
+        err = env_dir_sync(env, dirname(copy));
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", path, err_text(err));
     }
@@ -126,6 +134,9 @@ static enum err build(struct data_log *log, const char *dir, const char *path,
         return err;
     }
     err = append_journal(log, dir, error);
+    if (err == ERR_OK) {
+        err = backup_verify_file(log->env, copy, error);
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -17,7 +17,7 @@
 MUST_USE enum err backup_offline_write(struct stopped_server *server, const char *path,
     const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error);
 
-/* Make the archive file `path` a backup: append its checksum, and flush it. */
+/* Make the archive file `path` a backup: append its checksum, and flush it and its directory. */
 MUST_USE enum err backup_offline_finish(struct env *env, const char *path,
     const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error);
 

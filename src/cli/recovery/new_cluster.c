@@ -141,10 +141,66 @@ static enum err fill(const struct new_cluster_options *options, const char *dir,
     return set_up(options, dir, out_cluster, error);
 }
 
-static void ignore_name(void *data, const char *name)
+/* -- An existing directory --------------------------------------------------------------------- */
+
+#define INNER_STAGING ".incomplete"
+
+static void note_file(void *data, const char *name)
 {
-    (void)data;
-    (void)name;
+    *(bool *)data |= strcmp(name, "lost+found") != 0 && strcmp(name, INNER_STAGING) != 0;
+}
+
+/* ERR_NOT_FOUND, without a message, if there is no such directory. */
+static enum err check_empty(struct env *env, const char *dir, struct error *error)
+{
+    bool has_files = false;
+    enum err err = env_dir_list(env, dir, note_file, &has_files);
+
+    if (err == ERR_NOT_FOUND || (err == ERR_OK && !has_files)) {
+        return err;
+    }
+    return error_set(error, ERR_EXISTS,
+        "%s: already exists and is not empty: a new cluster needs its own directory", dir);
+}
+
+struct move {
+    struct env *env;
+    const char *from, *to;
+    enum err err;
+    struct error *error;
+};
+
+static void move_file(struct move *move, const char *name)
+{
+    char from[PATH_MAX + NAME_MAX + 1], to[sizeof from];
+
+    if (move->err == ERR_OK) {
+        snprintf(from, sizeof from, "%s/%s", move->from, name);
+        snprintf(to, sizeof to, "%s/%s", move->to, name);
+        move->err = data_dir_rename(move->env, from, to, move->error);
+    }
+}
+
+static void move_unless_archive(void *data, const char *name)
+{
+    if (strcmp(name, "archive") != 0) {
+        move_file(data, name);
+    }
+}
+
+/* A server refuses a directory that has keys but no archive. */
+static enum err move_files(struct env *env, const char *from, const char *to, struct error *error)
+{
+    struct move move = {env, from, to, check_empty(env, to, error), error};
+    enum err err;
+
+    move_file(&move, "pki");
+    err = env_dir_list(env, from, move_unless_archive, &move);
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: %s", from, err_text(err));
+    }
+    move_file(&move, "archive");
+    return move.err == ERR_OK ? data_dir_remove(env, from, error) : move.err;
 }
 
 enum err new_cluster_make(
@@ -154,20 +210,20 @@ enum err new_cluster_make(
     struct new_cluster cluster_info = {0};
     char staging[PATH_MAX];
     size_t size = strlen(options->dir);
-    enum err err;
+    enum err err = check_empty(env, options->dir, error);
+    const bool exists = err == ERR_OK;
 
+    if (err == ERR_EXISTS) {
+        return err;
+    }
     while (size > 1 && options->dir[size - 1] == '/') {
         size--;
     }
     if (snprintf(cluster_info.dir, sizeof cluster_info.dir, "%.*s", (int)size, options->dir) >=
             (int)sizeof cluster_info.dir ||
-        snprintf(staging, sizeof staging, "%s.%s", cluster_info.dir, options->doing) >=
-            (int)sizeof staging) {
+        snprintf(staging, sizeof staging, "%s%c%s", cluster_info.dir, exists ? '/' : '.',
+            exists ? INNER_STAGING : options->doing) >= (int)sizeof staging) {
         return error_set(error, ERR_INVALID, "%s: the path is too long", options->dir);
-    }
-    if (env_dir_list(env, cluster_info.dir, ignore_name, NULL) != ERR_NOT_FOUND) {
-        return error_set(error, ERR_EXISTS,
-            "%s: already exists: a new cluster needs its own directory", cluster_info.dir);
     }
     err = data_dir_remove(env, staging, error);
     if (err != ERR_OK) {
@@ -175,7 +231,7 @@ enum err new_cluster_make(
     }
     err = fill(options, staging, &cluster_info, error);
     if (err == ERR_OK) {
-        err = data_dir_rename(env, staging, cluster_info.dir, error);
+        err = (exists ? move_files : data_dir_rename)(env, staging, cluster_info.dir, error);
     }
     if (err != ERR_OK) {
         enum err ignored = data_dir_remove(env, staging, NULL);

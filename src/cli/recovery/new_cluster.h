@@ -4,7 +4,8 @@
  *
  * Thread   one; blocking.
  * Promise  the directory is renamed into place only when it is complete. A server that started in a
- *          partial one would create an empty cluster.
+ *          partial one would create an empty cluster. An existing directory may be a mount point,
+ * so the files are moved into it, in an order in which no server starts early.
  */
 #ifndef CLI_RECOVERY_NEW_CLUSTER_H
 #define CLI_RECOVERY_NEW_CLUSTER_H
@@ -16,7 +17,7 @@
 
 struct new_cluster_options {
     struct env *env;
-    const char *dir;     /* Must not exist yet. */
+    const char *dir;     /* Must be missing or empty. */
     const char *doing;   /* The temporary directory's suffix, such as "restoring". */
     const char *address; /* The server's advertised address. */
     bool keeps_ca;       /* on_fill provides the CA; otherwise one is generated. */
@@ -36,7 +37,7 @@ struct new_cluster {
 };
 
 /* Create the directory, with new certificates and this server as the only member. ERR_EXISTS if it
- * exists; otherwise on_fill's errors and I/O errors. A failure leaves nothing behind. */
+ * has files; otherwise on_fill's errors and I/O errors. A failure leaves nothing behind. */
 MUST_USE enum err new_cluster_make(const struct new_cluster_options *options,
     struct new_cluster *out_cluster, struct error *error);
 

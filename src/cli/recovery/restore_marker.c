@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/restore_marker.h"
+
+#include "api/history/timeline.h"
+#include "base/auto.h"
+#include "cli/recovery/lockout.h"
+#include "log/archive_lmdb.h"
+#include "log/entry.h"
+#include "server/backup/backup_object.h"
+
+/* The upper limit is about the bump that etcd's manual recommends for Kubernetes. */
+enum { MARGIN_MIN = 1 << 22, MARGIN_MAX = 1 << 30, ENTRIES_PER_RUN = 1024, RECENT_ENTRIES = 64 };
+
+static const struct archive_ops *const ops = &archive_lmdb_ops;
+
+/* This allows for 1,000 changes a second since the snapshot. */
+uint64_t restore_marker_margin(uint64_t age_ms)
+{
+    return age_ms < MARGIN_MAX - MARGIN_MIN ? MARGIN_MIN + age_ms : MARGIN_MAX;
+}
+
+static enum err note_time(void *data, const struct archive_entry *entry)
+{
+    struct entry_header header;
+
+    if (entry->entry.type == ENTRY_COMMAND &&
+        entry_header_decode(entry->entry.header, &header) == ERR_OK) {
+        *(uint64_t *)data = header.time_ms;
+    }
+    return ERR_OK;
+}
+
+/* If the time of the last write is unknown, the snapshot counts as very old. */
+static uint64_t find_age_ms(struct env *env, struct archive *archive, uint64_t last)
+{
+    const uint64_t now_ms = env_wall_ms(env);
+    uint64_t time_ms = 0;
+
+    for (uint64_t back = 0; time_ms == 0 && back < last && back < RECENT_ENTRIES; back++) {
+        (void)ops->read(archive, last - back, 1, note_time, &time_ms);
+    }
+    return now_ms > time_ms ? now_ms - time_ms : 0;
+}
+
+static enum err add_entry(
+    struct run *run, const struct lockout_options *options, uint64_t term, bool is_last)
+{
+    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    enum err err = (is_last ? lockout_encode : lockout_encode_skip)(options, &header, &body);
+    const struct entry entry = {.term = term,
+        .type = ENTRY_COMMAND,
+        .header = buffer_bytes(&header),
+        .body = buffer_bytes(&body)};
+
+    return err == ERR_OK ? run_append(run, &entry) : err;
+}
+
+static enum err append_entries(
+    struct archive *archive, const struct lockout_options *options, struct archive_mark mark)
+{
+    const uint64_t margin = restore_marker_margin(find_age_ms(options->env, archive, mark.index));
+    const uint64_t term = mark.term + 1;
+    const struct journal_position none = {0};
+    uint64_t left = margin / ENTRY_OPERATIONS_MAX + 1;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && left > 0) {
+        AUTO(run_unref) struct run *run = run_create(0);
+
+        if (run == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        run_set_first_index(run, mark.index + 1);
+        for (; err == ERR_OK && left > 0 && run_count(run) < ENTRIES_PER_RUN; left--) {
+            err = add_entry(run, options, term, left == 1);
+        }
+        if (err == ERR_OK) {
+            err = ops->append(archive, &(struct archive_piece){.run = run, .count = run_count(run)},
+                1, &none, &mark);
+        }
+    }
+    return err;
+}
+
+/* Only the object's revision changes: a continuous backup of this cluster has a new destination. */
+static enum err copy_timeline(const struct view *view, struct buffer *out)
+{
+    const struct object_key key = timeline_key();
+    const struct object *object = view_get(view, &key);
+
+    return object != NULL ? buffer_append(out, object_body(object).base, object_body(object).size)
+                          : backup_timeline_encode(
+                                &(struct backup_name){.timeline = BACKUP_TIMELINE_FIRST}, out);
+}
+
+enum err restore_marker_append(
+    struct env *env, struct archive *archive, const struct view *view, const char *address)
+{
+    AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    AUTO(buffer_deinit) struct buffer timeline = {.size_max = OBJECT_BODY_MAX};
+    struct members members = {0};
+    struct lockout_options options = {.env = env,
+        .view = view,
+        .members = &members,
+        .address = address,
+        .command = "reckon restore"};
+    struct archive_identity identity;
+    struct journal_position journal;
+    struct archive_mark mark;
+    uint64_t index;
+    enum err err = ops->get_identity(archive, &identity);
+
+    if (err == ERR_OK) {
+        err = ops->get_marks(archive, &mark, &journal, &index, &configuration);
+    }
+    if (err == ERR_OK && configuration.size > 0) {
+        err = members_decode(buffer_bytes(&configuration), &members);
+    }
+    if (err == ERR_OK) {
+        err = copy_timeline(view, &timeline);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    options.server_id = identity.server_id;
+    options.timeline = buffer_bytes(&timeline);
+    return append_entries(archive, &options, mark);
+}

@@ -1,0 +1,167 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""What clients and auditors see of a restore, an impersonation, an edit of endpoints and a key
+rotation, and that a damaged server gives no snapshot."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+from tests.e2e import server_group
+from tests.e2e.server_group import expect, wait_for
+from tests.support import https
+
+CORE = "/api/v1/namespaces/default/"
+SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
+
+
+def mark(group, name, number=1):
+    return json.loads(group.create(number, name)[1])["metadata"]["resourceVersion"]
+
+
+def save(group, number, name, *words):
+    path = pathlib.Path(group.folder, name)
+    path.write_text(group.run(number, *words).stdout)
+    return str(path)
+
+
+def query(group, *words):
+    return group.run(1, *words, "-n", "default").stdout
+
+
+def check_proof(group, *words):
+    return subprocess.run([group.reckon, "log", "check", *words], capture_output=True, text=True,
+                          check=False)
+
+
+def restore(group):
+    group.begin(1)
+    kept, snapshot = mark(group, "kept"), group.folder + "/snapshot"
+    earlier = save(group, 1, "earlier", "log", "checkpoint")
+    group.run(1, "snapshot", "save", snapshot)
+    lost = mark(group, "lost")
+    later = save(group, 1, "later", "log", "checkpoint")
+    group.kill(1)
+    os.makedirs(group.data(2))
+    subprocess.run(["mount", "-t", "tmpfs", "none", group.data(2)], check=True)
+    try:
+        os.mkdir(group.data(2) + "/lost+found")
+        group.run(2, "snapshot", "restore", snapshot, "--advertise", group.address(2),
+                  "--encryption-keys", group.data(1) + "/pki/ca.key")
+        group.start(2)
+        group.tls = https.admin_context(group.data(2))
+        wait_for("it serves", lambda: group.ask(2, "GET", CORE + "configmaps/kept")[0] == 200)
+        check_revisions(group, kept, lost)
+        check_checkpoints(group, earlier, later)
+    finally:
+        subprocess.run(["umount", "--lazy", group.data(2)], check=True)
+
+
+def check_revisions(group, kept, lost):
+    new = mark(group, "new", 2)
+    expect(int(new) > int(lost) + 1000000, "revisions are skipped")
+    for revision in kept, lost:
+        text = group.ask(2, "GET", CORE + "configmaps?watch=1&resourceVersion=" + revision)[1]
+        expect('"code":410' in text, text)
+    expect(group.ask(2, "GET", "/at/" + kept + CORE + "configmaps/kept")[0] == 200, "history")
+    for period, count in ("from=" + kept, 1), ("to=" + lost, 1), ("from=" + new, 0):
+        for report in "changes?", "images?", "who-can?verb=get&type=secrets&":
+            text = group.ask(2, "GET", "/record/" + report + period)[1]
+            expect(text.count("restored from a backup") == count, (period, text))
+    group.run(2, "log", "verify", "--decisions")
+
+
+def check_checkpoints(group, earlier, later):
+    key = save(group, 2, "key", "log", "key")
+    proof = save(group, 2, "proof", "log", "prove", "3", "--since", earlier)
+    for since, code in (["--since", earlier], 0), (["--since", later], 4), ([], 4):
+        done = check_proof(group, proof, "--key", key, *since)
+        expect(done.returncode == code, done)
+    # A proof that claims to extend the checkpoint with the lost write.
+    old, new = (pathlib.Path(one).read_text() for one in (earlier, later))
+    fields = json.loads(pathlib.Path(proof).read_text())
+    expect(old in fields.values(), fields)
+    pathlib.Path(proof).write_text(
+        json.dumps({name: new if value == old else value for name, value in fields.items()}))
+    done = check_proof(group, proof, "--key", key, "--since", later)
+    expect(done.returncode == 4 and "does not begin" in done.stderr, done)
+
+
+def damage(group):
+    group.begin(1)
+    mark(group, "to-be-damaged")
+    group.run(1, "snapshot", "save", group.folder + "/intact")
+    for path in pathlib.Path(group.data(1)).glob("[ajv]*"):
+        with open(path, "r+b") as file:
+            for found in re.finditer(b"to-be-damaged", file.read(16 << 20)):
+                os.pwrite(file.fileno(), b"T", found.start())
+    done = group.run(1, "snapshot", "save", group.folder + "/damaged", check=False)
+    expect(done.returncode == 4 and not os.path.exists(group.folder + "/damaged"), done)
+
+
+def impersonation(group):
+    group.begin(1)
+    start = mark(group, "start")
+    group.kubectl(1, "create", "rolebinding", "b", "--clusterrole=admin", "--user=visitor",
+                  "--as=ann", "--as-group=system:masters")
+    item, = json.loads(query(group, "history", "rolebinding/b", "-o", "json"))["items"]
+    proof = save(group, 1, "proof", "log", "prove", str(item["who"]["entry"]))
+    for text in (*(query(group, verb, "rolebinding/b") for verb in ("history", "why", "blame")),
+                 query(group, "diff", start + ".."),
+                 query(group, "audit", "who-can", "get", "secrets", "--since", start),
+                 group.run(1, "log", "show", "--user", "admin").stdout,
+                 check_proof(group, proof, "--key", save(group, 1, "key", "log", "key")).stdout):
+        expect("admin as ann" in text, text)
+
+
+def endpoints(group):
+    group.begin(1)
+    with group.connect() as client:
+        client.ask("POST", SLICES, {"metadata": {"name": "db-1"}, "addressType": "IPv4",
+                                    "endpoints": [{"addresses": ["192.0.2.7"]}]})
+        start = mark(group, "start")
+        client.ask("PATCH", SLICES + "/db-1", {"endpoints": [{"addresses": ["192.0.2.99"]}]})
+        client.ask("POST", CORE + "services", {
+            "metadata": {"name": "web"}, "spec": {"selector": {"a": "b"}, "ports": [{"port": 80}]}})
+    wait_for("the controller has written", lambda: "web-" in group.ask(1, "GET", SLICES)[1])
+    for text in (query(group, "diff", start + ".."), *(
+            query(group, verb, "endpointslice/db-1") for verb in ("history", "why", "blame"))):
+        expect("192.0.2.99" in text and "admin" in text, text)
+        expect(not re.search("endpoints(lice)?/web", text), text)
+
+
+def key_rotation(group):
+    group.begin(1)
+    key = wait_for("there is a key", lambda: re.search(
+        "[0-9a-f]{16}", group.run(1, "encryption", "list").stdout))[0]
+    group.ask(1, "POST", CORE + "secrets", {
+        "metadata": {"name": "db"}, "stringData": {"same": "0123456789", "edited": "first"}})
+    start = mark(group, "start")
+    group.run(1, "encryption", "rotate")
+    group.run(1, "object", "delete", "reckon.dev/sealkeys//" + key)  # As the leader does later.
+    for words in (("diff", start + ".."), ("diff", start + "..", "--show-secrets"),
+                  ("audit", "changes", "--not-by", "admin")):
+        expect("secret/" not in query(group, *words), words)
+    group.ask(1, "PATCH", CORE + "secrets/db", {"stringData": {"edited": "other"}})
+    text = query(group, "diff", start + "..", "--show-secrets")
+    expect("edited" in text and not re.search("same|first|Zmlyc3Q", text), text)
+
+
+CASES = [restore, damage, impersonation, endpoints, key_rotation]
+
+
+def main():
+    server_group.enter()
+    for case in CASES:
+        if case.__name__ in sys.argv[2:] or not sys.argv[2:]:
+            with tempfile.TemporaryDirectory() as folder, \
+                    server_group.Group(sys.argv[1], folder) as group:
+                case(group)
+
+
+if __name__ == "__main__":
+    main()
