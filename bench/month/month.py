@@ -176,22 +176,16 @@ class Benchmark:
     def has_value(self, value: str) -> bool:
         return subprocess.run(["grep", "-rqF", value, self.data], check=False).returncode == 0
 
-    def await_message(self, number: int, message: str, count: int) -> None:
-        while (self.folder / ("%d.log" % number)).read_text().count(message) < count:
-            time.sleep(0.5)
-
     def redact(self) -> None:
-        value, message = os.urandom(16).hex(), "overwrote the erased data in the archive"
+        value = os.urandom(16).hex()
         name = "leak-" + os.urandom(4).hex()
 
         def erase(server: Server) -> None:
-            count = (self.folder / "1.log").read_text().count(message)
-            with self.timed("redact: search", lambda: server.api_cpu() + children_cpu()):
-                subprocess.check_output([RECKON, "redact", "--value-stdin", "--yes", "--timeout",
-                                         "600", "--data", self.data], input=value.encode())
-            with self.timed("redact: erasure", server.api_cpu):
-                self.await_message(1, message, count + 1)
-            server_group.wait_for("no file has the value", lambda: not self.has_value(value))
+            for case, flags in ("search", []), ("search and erasure", ["--yes"]):
+                with self.timed("redact: " + case, lambda: server.api_cpu() + children_cpu()):
+                    subprocess.check_output([RECKON, "redact", "--value-stdin", *flags, "--timeout",
+                                             "600", "--data", self.data], input=value.encode())
+            harness.expect(not self.has_value(value), "no file has the value")
 
         with self.serving() as server, concurrent.futures.ThreadPoolExecutor() as pool:
             server.must("POST", CONFIG_MAPS, {"metadata": {"name": name}, "data": {"key": value}})

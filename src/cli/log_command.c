@@ -10,6 +10,7 @@
 #include "cli/audit/audit_export.h"
 #include "cli/data_log.h"
 #include "cli/history/console_entries.h"
+#include "cli/history/erasure_survey.h"
 #include "cli/history/log_decisions.h"
 #include "cli/history/log_outcome.h"
 #include "cli/history/since_file.h"
@@ -591,5 +592,10 @@ enum exit_code run_log_purge(const struct arguments *arguments)
     printf("purge committed as entry %" PRIu64
            "; every server will erase the body of entry %" PRIu64 "\n",
         outcome.index, index);
+    if (erasure_survey_await(&console, (struct erasure_goal){.last_purged = index}, &error) !=
+        ERR_OK) {
+        return console_fail(&console, "log purge", &error);
+    }
+    printf("every server has erased it\n");
     return EXIT_CODE_OK;
 }

@@ -19,6 +19,7 @@
 #ifndef LOG_DESK_H
 #define LOG_DESK_H
 
+#include "log/erasure/erasure_status.h"
 #include "log/link.h"
 #include "log/machine.h"
 #include "log/metrics.h"
@@ -46,6 +47,8 @@ struct desk_hooks {
     struct status_backup (*on_backup_asked)(void *data);
     /* The state of its audit sinks; NULL: there are none. */
     struct status_audit (*on_audit_asked)(void *data);
+    /* The state of its erasures; NULL: it does not tell. */
+    struct erasure_status (*on_erasure_asked)(void *data);
     /* How the server is with its witness; NULL: there is none. */
     struct status_witness (*on_witness_asked)(void *data);
 };

@@ -109,13 +109,32 @@ static void on_archive_late(void *data)
     }
 }
 
+static void answer_erasure(struct desk_call *call)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = REPLY_PAYLOAD_MAX};
+    const struct desk_options *options = &call->desk->options;
+    const struct erasure_status erasure = options->hooks.on_erasure_asked(options->data);
+    struct pack_writer writer;
+
+    pack_writer_init(&writer, &out);
+    pack_write_array(&writer, 2);
+    pack_write_uint(&writer, erasure.state);
+    pack_write_uint(&writer, erasure.progress);
+    desk_end(call, pack_writer_result(&writer), "", buffer_bytes(&out));
+}
+
 static void begin_status(struct desk_call *call, struct pack_reader *arguments)
 {
     struct status_call *status = LIST_ITEM(call, struct status_call, call);
+    const bool is_erasure = pack_read_array(arguments, 1) == 1 && pack_read_bool(arguments);
 
-    pack_read_array_of(arguments, 0);
-    if (pack_reader_end(arguments) != ERR_OK) {
+    if (pack_reader_end(arguments) != ERR_OK ||
+        (is_erasure && call->desk->options.hooks.on_erasure_asked == NULL)) {
         desk_end_err(call, ERR_MALFORMED);
+        return;
+    }
+    if (is_erasure) {
+        answer_erasure(call);
         return;
     }
     if (env_timer_create(call->desk->options.env, on_archive_late, status, &status->timer) ==

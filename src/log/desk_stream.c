@@ -12,16 +12,18 @@
 #include "base/auto.h"
 #include "base/trace.h"
 #include "log/log_cursor.h"
+#include "log/transfer/bundle_batch.h"
 
 /* -- Entries ----------------------------------------------------------------------------------- */
 
-enum { ENTRIES_FOLLOW = 1, ENTRIES_BODIES = 2, ENTRIES_LAST = 4 };
+enum { ENTRIES_FOLLOW = 1, ENTRIES_BODIES = 2, ENTRIES_LAST = 4, ENTRIES_BUNDLES = 8 };
 
 struct entries_call {
     struct desk_call call;
     struct log_cursor cursor;
     uint64_t left; /* Entries still to be given. */
     bool is_following;
+    struct store_job job; /* Reads bundles into the cursor's buffer. */
 };
 
 static uint64_t applied_index(const struct desk *desk)
@@ -94,6 +96,30 @@ static void advance_entries(struct desk_call *call)
     go_on(LIST_ITEM(call, struct entries_call, call));
 }
 
+static enum err read_bundles(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    struct entries_call *entries = LIST_ITEM(job, struct entries_call, job);
+
+    return bundle_batch_read(
+        ops, archive, entries->cursor.index, entries->left, &entries->cursor.out);
+}
+
+static void on_bundles_read(struct store_job *job, enum err result)
+{
+    struct entries_call *entries = LIST_ITEM(job, struct entries_call, job);
+
+    if (!desk_returned(&entries->call)) {
+        return;
+    }
+    /* The bundles before a damaged one are sent first, so that the error names the right entry. */
+    if (result == ERR_OK || (result == ERR_CORRUPT && entries->cursor.out.size > 0)) {
+        desk_end(&entries->call, ERR_OK, "", buffer_bytes(&entries->cursor.out));
+    } else {
+        end_entries(entries, result);
+    }
+}
+
 /* Arguments: first index (or, with ENTRIES_LAST, how many from the end), how many (0: all), flags.
  */
 static void begin_entries(struct desk_call *call, struct pack_reader *arguments)
@@ -106,7 +132,7 @@ static void begin_entries(struct desk_call *call, struct pack_reader *arguments)
     pack_read_array_of(arguments, 3);
     index = pack_read_uint(arguments, UINT64_MAX);
     entries->left = pack_read_uint(arguments, UINT64_MAX);
-    flags = (unsigned)pack_read_uint(arguments, ENTRIES_FOLLOW | ENTRIES_BODIES | ENTRIES_LAST);
+    flags = (unsigned)pack_read_uint(arguments, ENTRIES_BUNDLES);
     if (pack_reader_end(arguments) != ERR_OK) {
         desk_end_err(call, ERR_MALFORMED);
         return;
@@ -120,6 +146,12 @@ static void begin_entries(struct desk_call *call, struct pack_reader *arguments)
     entries->is_following = (flags & ENTRIES_FOLLOW) != 0;
     log_cursor_init(&entries->cursor, call->desk->options.store, index != 0 ? index : 1);
     entries->cursor.has_bodies = (flags & ENTRIES_BODIES) != 0;
+    if (flags == ENTRIES_BUNDLES) {
+        call->is_pending = true;
+        entries->job = (struct store_job){.run = read_bundles, .on_done = on_bundles_read};
+        store_submit(call->desk->options.store, &entries->job, false);
+        return;
+    }
     go_on(entries);
 }
 

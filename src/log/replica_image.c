@@ -15,6 +15,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "log/erasure/snapshot_hold.h"
 #include "log/replica_history.h"
 #include "log/replica_read.h"
 
@@ -155,7 +156,7 @@ void replica_image_take(struct replica *replica)
 
     if (take->is_active || replica->receive.is_active || replica->is_stopped || !is_wanted ||
         env_now_ms(replica->env) - replica->image_ms < replica->options.image_pace_ms ||
-        is_sending(replica)) {
+        replica->is_image_held || is_sending(replica)) {
         return;
     }
     if (prepare_take(replica) == ERR_OK) {
@@ -169,6 +170,11 @@ void replica_image_take(struct replica *replica)
     take->is_active = true;
     replica->pending++;
     store_image_write(replica->store, &take->image);
+}
+
+void replica_hold_snapshots(struct replica *replica, bool is_held)
+{
+    replica->is_image_held = is_held;
 }
 
 void replica_want_image(struct replica *replica, uint64_t index)

@@ -204,6 +204,7 @@ struct replica {
     uint64_t image_bytes;  /* applied_bytes when it was begun. */
     uint64_t image_ms;     /* When it was stored. */
     uint64_t image_wanted; /* One that holds this entry is to be made soon. */
+    bool is_image_held;    /* See erasure/snapshot_hold.h. */
     bool is_image_damaged; /* One is to be made soon, even of the same entry. */
     struct image_receive receive;
     struct image_take take;

@@ -9,6 +9,7 @@
 #include "base/crash/activity.h"
 #include "base/trace.h"
 #include "history/replay/marker.h"
+#include "log/erasure/snapshot_hold.h"
 #include "log/store_scrub.h"
 #include "server/data_dir.h"
 #include "server/repair/purge_list.h"
@@ -47,6 +48,7 @@ struct purger {
     uint64_t retry_ms; /* Not before this time. */
     void (*on_removed)(void *data); /* NULL: nobody is told. */
     void *removed_data;
+    uint64_t steps; /* Completed jobs that erased something. */
 };
 
 /* -- The file ---------------------------------------------------------------------------------- */
@@ -76,6 +78,9 @@ static void on_file_written(struct store_job *job, enum err result)
         }
     }
     purger->is_failing = result != ERR_OK;
+    if (!purger->is_dirty && purger->replica != NULL) {
+        replica_hold_snapshots(purger->replica, false);
+    }
     if (result == ERR_OK) {
         go_on(purger);
     }
@@ -207,7 +212,7 @@ static bool is_fetching(const struct purger *purger)
     if (purger->replica != NULL) {
         replica_status(purger->replica, &status);
     }
-    return purger->replica == NULL || status.is_fetching_history;
+    return purger->replica == NULL || (status.is_fetching_history && status.repair.lacks_history);
 }
 
 static void on_purged(struct store_job *job, enum err result)
@@ -235,6 +240,7 @@ static void on_purged(struct store_job *job, enum err result)
         return;
     }
     forget(purger, removed, count);
+    purger->steps++;
     purger->is_outdated = true;
     if (purger->on_removed != NULL) {
         purger->on_removed(purger->removed_data);
@@ -271,6 +277,7 @@ static void on_cleaned(struct store_job *job, enum err result)
     struct purger *purger = LIST_ITEM(job, struct purger, job);
 
     purger->is_busy = false;
+    purger->steps += result == ERR_OK;
     if (result == ERR_OK && purger->erasure.is_done) {
         note_cleaned(purger);
         if (purger->on_removed != NULL) {
@@ -408,6 +415,9 @@ void purger_clean(struct purger *purger, uint64_t index)
     purger->is_scrubbing = true;
     store_scrub_begin(purger->store);
     purger->is_dirty = true;
+    if (purger->replica != NULL) {
+        replica_hold_snapshots(purger->replica, true);
+    }
 }
 
 static bool is_erasing(const struct entry *entry)
@@ -498,6 +508,20 @@ void purger_destroy(struct purger **pointer)
     buffer_deinit(&purger->file);
     free(purger->pending);
     free(purger);
+}
+
+struct erasure_status purger_status(const struct purger *purger)
+{
+    struct erasure_status status = {.state = ERASURE_DONE, .progress = purger->steps};
+
+    if (purger->count > 0 || purger->cleaning != 0) {
+        const bool is_failing = purger->is_failing || env_now_ms(purger->env) < purger->retry_ms;
+
+        status.state = is_failing ? ERASURE_FAILING : ERASURE_RUNNING;
+    } else if (store_repair_state(purger->store)->quarantines > 0) {
+        status.state = ERASURE_QUARANTINED;
+    }
+    return status;
 }
 
 size_t purger_pending(const struct purger *purger)

@@ -18,6 +18,7 @@
 #ifndef SERVER_PURGER_H
 #define SERVER_PURGER_H
 
+#include "log/erasure/erasure_status.h"
 #include "log/purge.h"
 #include "log/replica.h"
 
@@ -51,6 +52,8 @@ void purger_close(struct purger *purger);
 
 /* After the store, which has answered what was under way. Leaves NULL; accepts NULL inside. */
 void purger_destroy(struct purger **purger);
+
+struct erasure_status purger_status(const struct purger *purger);
 
 /* Bodies still to be removed. */
 size_t purger_pending(const struct purger *purger);

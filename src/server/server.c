@@ -296,6 +296,19 @@ static void on_purge(void *data, const struct purge *purge, uint64_t index)
     on_removed(server);
 }
 
+static struct erasure_status on_erasure_asked(void *data)
+{
+    const struct server *server = data;
+    const struct snapshot_writer_host *snapshots = server->record.snapshot_writer;
+    struct erasure_status status = purger_status(server->purger);
+
+    if (status.state == ERASURE_DONE &&
+        (snapshots == NULL || !snapshot_writer_host_is_redacted(snapshots))) {
+        status.state = ERASURE_RUNNING;
+    }
+    return status;
+}
+
 static void on_history_fetched(void *data, const struct run *run)
 {
     purger_see_fetched(((struct server *)data)->purger, run);
@@ -406,6 +419,7 @@ static enum err make_service(struct server *server, struct error *error)
         .dir = server->options.dir,
         .hooks = {.on_admission = on_admission,
             .on_backup_asked = on_backup_asked,
+            .on_erasure_asked = on_erasure_asked,
             .on_proof = on_proof,
             .on_audit_asked = on_audit_asked,
             .on_witness_asked = on_witness_asked},

@@ -3,9 +3,11 @@
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "history/redact/entry_filter.h"
 #include "history/redact/tombstone.h"
 #include "history/redact/value_search.h"
 #include "history/replay/redacted.h"
+#include "log/transfer/bundle_batch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 
@@ -38,6 +40,38 @@ static void search_text(struct bytes text)
           memmem(text.base, text.size, "swordfish", strlen("swordfish")) == NULL);
 }
 
+static enum err ignore_entry(void *data, const struct archive_entry *entry)
+{
+    (void)data, (void)entry;
+    return ERR_OK;
+}
+
+/* The filter keeps the earlier inputs as samples, which must never hide a value. */
+static void filter_body(struct bytes body)
+{
+    static struct value_set set;
+    static struct entry_filter filter;
+    static struct buffer header = {.size_max = ENTRY_HEADER_MAX};
+    struct archive_entry entry = {.entry.body = body, .operations = 1};
+    struct string_walk walk;
+
+    if (header.size == 0) {
+        value_set_init(&set, 1 << 20);
+        CHECK(value_set_add(&set, bytes_of_string("swordfish")) == ERR_OK);
+        CHECK(entry_filter_init(&filter,
+                  &(struct value_search){.values = &set, .gunzip = gzip_decompress}) == ERR_OK);
+        CHECK(entry_header_encode(&(struct entry_header){.kind = COMMAND_OBJECTS}, &header) ==
+              ERR_OK);
+    }
+    entry.entry.header = buffer_bytes(&header);
+    if (entry_filter_rules_out(&filter, &entry)) {
+        string_walk_init(&walk, bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE));
+        while (string_walk_next(&walk)) {
+            CHECK(value_search_run(&filter.search, walk.text) == ERR_NOT_FOUND);
+        }
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
     AUTO(buffer_deinit) struct buffer out = {.size_max = OBJECT_BODY_MAX};
@@ -45,6 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     struct string_walk walk;
 
     search_text(input);
+    filter_body(input);
+    (void)!bundle_batch_decode(input, 1, UINT64_MAX, ignore_entry, NULL);
     CHECK(tombstone_decode(input, on_mask, &input) != ERR_NO_MEMORY);
     string_walk_init(&walk, input);
     while (string_walk_next(&walk)) {

@@ -5,9 +5,11 @@
 
 #include "base/auto.h"
 #include "log/log_cursor.h"
+#include "log/transfer/bundle_batch.h"
 
 enum {
     ENTRIES_BODIES = 2,
+    ENTRIES_BUNDLES = 8,
     BATCH = 4096,         /* Entries per request, */
     BATCH_SIZE = 8 << 20, /* and bytes after which further replies are dropped. */
     FIRST_BATCH = 256,
@@ -19,6 +21,7 @@ struct archive {
     struct console *console;
     struct error *error;
     uint64_t last_index;
+    bool reads_bundles;
 };
 
 static enum err collect(void *data, struct bytes payload, struct error *error)
@@ -71,6 +74,31 @@ static enum err forward_entry(void *data, const struct archive_entry *entry)
     return entry_counter->on_entry(entry_counter->data, entry);
 }
 
+/* Forwards nothing if the entry at `index` is not compressed, or the server is older than 0.7.0. */
+static enum err read_bundles(struct archive *archive, uint64_t index, uint64_t count,
+    struct buffer *batch, struct entry_counter *counter)
+{
+    enum err err =
+        call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BUNDLES}, 3, batch);
+
+    if (err == ERR_MALFORMED) {
+        archive->reads_bundles = false;
+        return ERR_OK;
+    }
+    return err == ERR_OK
+               ? bundle_batch_decode(buffer_bytes(batch), index, count, forward_entry, counter)
+               : err;
+}
+
+static enum err read_plain(struct archive *archive, uint64_t index, uint64_t count,
+    struct buffer *batch, struct entry_counter *counter)
+{
+    enum err err =
+        call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BODIES}, 3, batch);
+
+    return err == ERR_OK ? log_cursor_decode_all(buffer_bytes(batch), forward_entry, counter) : err;
+}
+
 static enum err read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
     archive_entry_fn on_entry, void *data)
 {
@@ -80,12 +108,13 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
     enum err err = ERR_OK;
 
     while (err == ERR_OK && entry_counter.count > 0 && entries_max > 0) {
-        err = call_server(archive, VERB_ENTRIES,
-            (uint64_t[]){index, entries_max < wanted ? entries_max : wanted, ENTRIES_BODIES}, 3,
-            &batch);
         entry_counter.count = 0;
-        if (err == ERR_OK) {
-            err = log_cursor_decode_all(buffer_bytes(&batch), forward_entry, &entry_counter);
+        if (archive->reads_bundles) {
+            err = read_bundles(archive, index, entries_max, &batch, &entry_counter);
+        }
+        if (err == ERR_OK && entry_counter.count == 0) {
+            err = read_plain(archive, index, entries_max < wanted ? entries_max : wanted, &batch,
+                &entry_counter);
         }
         wanted = batch.size >= BATCH_SIZE ? entry_counter.count : 2 * wanted;
         wanted = wanted < BATCH ? wanted : BATCH;
@@ -216,6 +245,12 @@ enum err console_log_open(struct console *console, struct console_log *out_log, 
     *out_log->log.archive =
         (struct archive){.console = console, .error = error, .last_index = out_log->log.last_index};
     return ERR_OK;
+}
+
+void console_log_skip_hashes(struct console_log *log)
+{
+    log->log.skips_body_hashes = true;
+    log->log.archive->reads_bundles = true;
 }
 
 void console_log_close(struct console_log *log)

@@ -22,6 +22,10 @@ struct console_log {
 MUST_USE enum err console_log_open(
     struct console *console, struct console_log *out_log, struct error *error);
 
+/* Read compressed entries as they are stored, which is many times faster. They then lack chain
+ * values and body hashes. */
+void console_log_skip_hashes(struct console_log *log);
+
 /* Accepts a zeroed struct. */
 void console_log_close(struct console_log *log);
 

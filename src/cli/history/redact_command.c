@@ -16,6 +16,7 @@
 #include "cli/console_query.h"
 #include "cli/history/console_entries.h"
 #include "cli/history/console_log.h"
+#include "cli/history/erasure_survey.h"
 #include "cli/number_text.h"
 #include "history/query/query_question.h"
 #include "server/data_dir.h"
@@ -30,6 +31,8 @@ enum {
 };
 
 struct redacting {
+    struct arguments redirected; /* Used if another member has a longer history. */
+    char address[ENV_ADDRESS_MAX];
     struct console console;
     struct console_log log;
     struct view *types; /* Read only if the type is not built in. */
@@ -129,15 +132,39 @@ static enum err read_latest(struct redacting *redacting)
     enum err err = console_query_status(&redacting->console, &status, &redacting->error);
 
     console_log_close(&redacting->log);
-    return err == ERR_OK ? console_log_open(&redacting->console, &redacting->log, &redacting->error)
-                         : err;
+    if (err == ERR_OK) {
+        err = console_log_open(&redacting->console, &redacting->log, &redacting->error);
+    }
+    if (err == ERR_OK) {
+        console_log_skip_hashes(&redacting->log);
+    }
+    return err;
+}
+
+static enum err connect_to_longest_history(
+    struct redacting *redacting, const struct arguments *arguments)
+{
+    enum err err = console_open(&redacting->console, arguments, &redacting->error);
+
+    if (err == ERR_OK) {
+        err = erasure_survey_choose(&redacting->console, redacting->address, &redacting->error);
+    }
+    if (err != ERR_OK || redacting->address[0] == '\0') {
+        return err;
+    }
+    fprintf(
+        stderr, "Searching the server at %s, which has more of the history.\n", redacting->address);
+    redacting->redirected = *arguments;
+    redacting->redirected.server = redacting->address;
+    console_close(&redacting->console);
+    return console_open(&redacting->console, &redacting->redirected, &redacting->error);
 }
 
 static enum err open_log(
     struct redacting *redacting, const struct arguments *arguments, bool reads_types)
 {
     struct error *error = &redacting->error;
-    enum err err = console_open(&redacting->console, arguments, error);
+    enum err err = connect_to_longest_history(redacting, arguments);
 
     if (err == ERR_OK) {
         err = read_latest(redacting);
@@ -325,6 +352,31 @@ static enum err next_round(struct redacting *redacting)
     return redact_command_commit(redaction, &redacting->console, false, &redacting->error);
 }
 
+static enum err await_servers(struct redacting *redacting)
+{
+    const struct buffer *all = &redacting->redaction.entries;
+    const struct redaction_entry *entries = (const void *)all->base;
+    struct erasure_goal goal = {.searched_from = redacting->log.first};
+
+    for (size_t i = 0; i < all->size / sizeof *entries; i++) {
+        goal.last_purged = entries[i].has_body ? entries[i].index : goal.last_purged;
+    }
+    return erasure_survey_await(&redacting->console, goal, &redacting->error);
+}
+
+/* Finding nothing on one server says nothing about the others, which an earlier run may have left
+ * unfinished. */
+static enum exit_code fail(struct redacting *redacting, const struct arguments *arguments)
+{
+    const struct error first = redacting->error;
+
+    if (first.code == ERR_NOT_FOUND && arguments->yes && redacting->log.log.ops != NULL &&
+        await_servers(redacting) == ERR_OK) {
+        fprintf(stderr, "Every server has completed all earlier redactions.\n");
+    }
+    return console_fail(&redacting->console, "redact", &first);
+}
+
 static enum err erase(struct redacting *redacting)
 {
     const struct redaction *redaction = &redacting->redaction;
@@ -340,10 +392,12 @@ static enum err erase(struct redacting *redacting)
     }
     if (redaction->entries.size == 0) {
         printf("redaction committed; every server will erase the values from its snapshots\n");
-    } else if (!redact_command_await(redaction, &redacting->console, false)) {
-        printf("This server is still erasing them; reckon log show marks each entry as purged.\n");
     }
-    return ERR_OK;
+    err = await_servers(redacting);
+    if (err == ERR_OK) {
+        printf("every server has erased the values\n");
+    }
+    return err;
 }
 
 static enum err execute_plan(struct redacting *redacting, const struct arguments *arguments)
@@ -407,7 +461,7 @@ enum exit_code run_redact(const struct arguments *arguments)
     }
     if ((!is_custom && open_log(redacting, arguments, false) != ERR_OK) ||
         plan(redacting, arguments, to) != ERR_OK || execute_plan(redacting, arguments) != ERR_OK) {
-        return console_fail(&redacting->console, "redact", &redacting->error);
+        return fail(redacting, arguments);
     }
     return EXIT_CODE_OK;
 }

@@ -9,8 +9,8 @@
  * Owner    init/deinit; the caller's storage. What the options point to outlives it.
  * Thread   one at a time; slow.
  * Limit    REDACTION_SIZE_MAX bytes each of values and of results. A plan covers the entries that
- *          fit into `round_size`; the others need further rounds. A round replays the log up to
- *          three times, with one whole state in memory.
+ *          fit into `round_size`; the others need further rounds. A round reads the log up to
+ *          three times, with up to two whole states in memory.
  * Promise  the plan contains none of the values. If `masks`, `entries` and `source_mask` are
  *          committed in this order and the work is interrupted, the same options find the rest.
  */
@@ -38,6 +38,7 @@ struct redaction_options {
     uint64_t to;           /* Only values that the object had up to this revision; 0: any. */
     bool keeps_live;       /* Skip live objects that still contain one of the values. */
     bool has_replacements; /* The cluster's storage format supports replacements and masks. */
+    bool is_exhaustive;    /* Decode and replay every entry: slower, with the same result. */
     size_t round_size;     /* Bytes of replacements and copies in one round; 0: no limit. */
     value_search_gunzip_fn gunzip;
     /* Return the encryption key with this ID in `view`, or NULL if it is unavailable. */

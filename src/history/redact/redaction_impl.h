@@ -7,6 +7,7 @@
 #ifndef HISTORY_REDACT_REDACTION_IMPL_H
 #define HISTORY_REDACT_REDACTION_IMPL_H
 
+#include "history/redact/entry_filter.h"
 #include "history/redact/redaction.h"
 #include "history/replay/replay.h"
 
@@ -20,18 +21,25 @@ static inline bool redaction_is_specific(const struct redaction *redaction)
 
 struct redaction_pass {
     struct redaction *redaction;
-    struct replay *replay;
-    uint64_t first; /* The oldest retained entry. */
-    /* The current entry's changes; empty if it precedes the oldest state. */
+    struct entry_filter filter;
+    struct replay *replay; /* May lag behind; see redaction_pass_catch_up(). */
+    uint64_t index;        /* The current entry. */
+    uint64_t follows_to;   /* Entries up to this one are replayed as they are read. */
+    uint64_t first;        /* The oldest retained entry. */
+    /* The current entry's changes; empty unless the replay has just applied it. */
     struct change_list changes;
     struct arena scratch; /* Reset for each entry, and each object of the oldest state. */
-    /* Called for each object of the oldest state, and then for each retained entry. */
+    /* Called for each object of the oldest state, and then for each retained entry that
+     * `filter` does not rule out. */
     enum err (*on_oldest)(struct redaction_pass *pass, const struct object *object);
     enum err (*on_entry)(struct redaction_pass *pass, const struct archive_entry *entry);
 };
 
 MUST_USE enum err redaction_pass_run(struct redaction_pass *pass);
 void redaction_pass_deinit(struct redaction_pass *pass);
+
+/* Bring `replay` and `changes` to the current entry. Errors as replay_apply(). */
+MUST_USE enum err redaction_pass_catch_up(struct redaction_pass *pass);
 
 /*
  * Get the current string of `walk`, decrypted if necessary. `uid` (may be NULL) is the object's

@@ -6,23 +6,80 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "history/replay/snapshot_store.h"
 #include "schema/field/field.h"
 #include "writer/secret.h"
 
 #define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
 
-static enum err on_entry_read(void *data, const struct archive_entry *entry)
+/* Replaying this many entries costs about as much as finding a snapshot or reading them again. */
+enum { NEARBY_ENTRIES = 1024 };
+
+static enum err apply_entry(void *data, const struct archive_entry *entry)
 {
     struct redaction_pass *pass = data;
     struct replay_step step;
+
+    return replay_apply(pass->replay, pass->redaction->options.log, entry, &pass->changes, &step);
+}
+
+/* A snapshot only saves time, so it does not matter if the server has just deleted it. */
+static enum err skip_to_snapshot(struct redaction_pass *pass)
+{
+    const struct past_log *log = pass->redaction->options.log;
+    const uint64_t nearby = replay_index(pass->replay) + NEARBY_ENTRIES;
+    struct snapshot_header head = {0};
+    enum err err = pass->index > nearby ? snapshot_store_last(log, pass->index - 1, &head) : ERR_OK;
+
+    if (err == ERR_OK && head.index > nearby) {
+        err = replay_load_snapshot(pass->replay, log, &head);
+    }
+    return err == ERR_NOT_FOUND || err == ERR_GONE ? ERR_OK : err;
+}
+
+enum err redaction_pass_catch_up(struct redaction_pass *pass)
+{
+    enum err err = skip_to_snapshot(pass);
+
+    pass->follows_to = pass->index + NEARBY_ENTRIES;
+    if (err != ERR_OK) {
+        return err;
+    }
+    return past_log_read_to(pass->redaction->options.log, replay_index(pass->replay) + 1,
+        pass->index, apply_entry, pass);
+}
+
+static enum err on_entry_read(void *data, const struct archive_entry *entry)
+{
+    struct redaction_pass *pass = data;
+    const bool is_exhaustive = pass->redaction->options.is_exhaustive;
     enum err err = ERR_OK;
 
-    if (entry->index > replay_index(pass->replay)) {
-        err =
-            replay_apply(pass->replay, pass->redaction->options.log, entry, &pass->changes, &step);
+    pass->index = entry->index;
+    change_list_clear(&pass->changes);
+    if ((is_exhaustive || entry->index <= pass->follows_to) &&
+        entry->index > replay_index(pass->replay)) {
+        err = apply_entry(pass, entry);
+    }
+    if (err != ERR_OK || (!is_exhaustive && entry_filter_rules_out(&pass->filter, entry))) {
+        return err;
     }
     arena_reset(&pass->scratch);
-    return err == ERR_OK ? pass->on_entry(pass, entry) : err;
+    return pass->on_entry(pass, entry);
+}
+
+static enum err init_filter(struct redaction_pass *pass)
+{
+    struct redaction *redaction = pass->redaction;
+    const struct value_search search = {.values = &redaction->values,
+        .mode = redaction_is_specific(redaction) ? VALUE_SET_WORD : VALUE_SET_WHOLE,
+        .gunzip = redaction->options.gunzip,
+        .cache = redaction->cache};
+    enum err err = entry_filter_init(&pass->filter, &search);
+
+    return err == ERR_OK && redaction->options.key.size > 0
+               ? entry_filter_watch(&pass->filter, redaction->options.key)
+               : err;
 }
 
 static enum err visit_oldest(struct redaction_pass *pass)
@@ -48,6 +105,9 @@ enum err redaction_pass_run(struct redaction_pass *pass)
     enum err err = log->ops->get_floor(log->archive, &floor);
 
     arena_init(&pass->scratch, REDACTION_SIZE_MAX);
+    if (err == ERR_OK) {
+        err = init_filter(pass);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -69,6 +129,7 @@ enum err redaction_pass_run(struct redaction_pass *pass)
 
 void redaction_pass_deinit(struct redaction_pass *pass)
 {
+    entry_filter_deinit(&pass->filter);
     replay_destroy(&pass->replay);
     change_list_deinit(&pass->changes);
     arena_deinit(&pass->scratch);

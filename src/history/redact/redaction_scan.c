@@ -223,7 +223,7 @@ static enum err track(struct scan *scan, struct bytes key, const struct object *
         return ERR_OK; /* A later round finds this version. */
     }
     holder = get_or_add_holder(scan, key);
-    if (holder == NULL) {
+    if (holder == NULL || entry_filter_watch(&scan->pass.filter, key) != ERR_OK) {
         return ERR_TOO_BIG;
     }
     if (holder->mask.strings.size > 0) {
@@ -420,12 +420,48 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
         reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry);
 }
 
+/* Whether the entry's effect matters, or a payload cannot be decrypted with the state so far. */
+static bool needs_state(struct scan *scan, const struct command_body *body)
+{
+    struct command_reader reader;
+    struct operation operation;
+
+    command_body_read(body, &reader);
+    while (command_reader_next(&reader, &operation)) {
+        struct redaction_masking masking = {0};
+        struct object_key_bytes encoded;
+        const struct holder *holder;
+        struct bytes key;
+
+        if (object_key_encode(&operation.key, &encoded) != ERR_OK) {
+            return true;
+        }
+        key = object_key_bytes_of(&encoded);
+        holder = map_get(&scan->holders, key);
+        masking.uid = find_uid(scan, &operation, key);
+        if ((holder != NULL && holder->mask.strings.size > 0) ||
+            redaction_mask(&scan->pass, operation.payload, &masking) != ERR_OK ||
+            masking.is_partial || (masking.masked.size > 0 && may_erase(scan, key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err scan_operations(struct scan *scan, const struct archive_entry *entry, uint32_t kind)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
     struct redaction *redaction = scan->pass.redaction;
     enum err err = redacted_open(&scan->redacted, redaction->options.log, entry, kind, &body);
 
+    if (err == ERR_OK && replay_index(scan->pass.replay) < entry->index &&
+        needs_state(scan, &body)) {
+        arena_reset(&scan->pass.scratch);
+        err = redaction_pass_catch_up(&scan->pass);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
     if (err == ERR_OK) {
         err = scan_command(scan, &body, &scan->pass.changes,
             (struct redaction_entry){.index = entry->index, .has_body = !entry->is_purged});
@@ -444,8 +480,11 @@ static enum err scan_operations(struct scan *scan, const struct archive_entry *e
 static enum err scan_dropped(struct scan *scan, uint64_t index, struct bytes remains)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
-    enum err err;
+    enum err err = redaction_pass_catch_up(&scan->pass);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     command_body_open_stripped(&body, remains);
     err = scan_command(
         scan, &body, &(struct change_list){0}, (struct redaction_entry){.index = index});
@@ -612,21 +651,18 @@ static enum err report_live(struct scan *scan)
     AUTO(view_release) struct view *view = replay_view(scan->pass.replay);
     struct object_map_cursor cursor;
     const struct object *object;
-    const bool was_full = scan->is_full;
     enum err err = ERR_OK;
 
     scan->is_full = false;
+    scan->index = scan->pass.index;
     scan->pass.redaction->is_mirror = view_is_mirror(view);
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
     while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
         struct bytes key = object_key_encoded(object);
         const struct holder *holder;
 
-        if (redacted_is_stub(object)) {
-            err = scan_stub(scan, key);
-        } else if (was_full) { /* The objects of later rounds were not tracked. */
-            err = scan_live(scan, object);
-        }
+        /* Objects of later rounds were not tracked, nor values whose entry was purged. */
+        err = redacted_is_stub(object) ? scan_stub(scan, key) : scan_live(scan, object);
         holder = map_get(&scan->holders, key);
         if (err == ERR_OK && holder != NULL && holder->mask.strings.size > 0) {
             err = report(scan, (struct redaction_copy){
@@ -653,6 +689,9 @@ enum err redaction_scan(struct redaction *redaction)
     map_init(&scan.entries, seed, MAP_COUNT_MAX);
     value_set_init(&scan.seen, REDACTION_SIZE_MAX);
     err = redaction_pass_run(&scan.pass);
+    if (err == ERR_OK) {
+        err = redaction_pass_catch_up(&scan.pass);
+    }
     if (err == ERR_OK) {
         err = report_live(&scan);
     }

@@ -145,11 +145,33 @@ static enum err on_version(struct redaction_pass *pass, const struct object *obj
     return add_values(selection, object, &selection->past);
 }
 
+static bool may_change(const struct archive_entry *entry, struct bytes key)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    struct object_key_bytes encoded;
+    struct command_reader reader;
+    struct operation operation;
+
+    if (entry->operations == 0 || entry->is_purged) {
+        return entry->operations > 0;
+    }
+    command_body_open_entry(&body, entry_header_kind(entry->entry.header), entry);
+    command_body_read(&body, &reader);
+    while (command_reader_next(&reader, &operation)) {
+        if (object_key_encode(&operation.key, &encoded) == ERR_OK &&
+            bytes_are_equal(object_key_bytes_of(&encoded), key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
 {
     const struct selection *selection = (struct selection *)(void *)pass;
     const uint32_t before = selection->past.values.count;
-    enum err err = ERR_OK;
+    enum err err =
+        may_change(entry, pass->redaction->options.key) ? redaction_pass_catch_up(pass) : ERR_OK;
 
     for (uint32_t i = 0; err == ERR_OK && i < pass->changes.count; i++) {
         err = on_version(pass, pass->changes.items[i].after);

@@ -12,6 +12,8 @@ enum {
     ESCAPES_MAX = 3,  /* Levels of JSON nested in JSON strings. */
     WRAPPED_MIN = 64, /* Minimum line length of line-wrapped base64. */
     TEXT_MIN = 12,    /* Shorter text within decoded binary data is likely there by chance. */
+    TIME_SIZE_MAX = 30,
+    DIGITS_MIN = (VALUE_SET_LONG * 4 + 2) / 3, /* Of a long value in base64. */
     NO_DIGIT = 0xff
 };
 
@@ -459,6 +461,22 @@ static enum err search_layers(const struct value_search *search, struct bytes te
     return scan.is_partial ? ERR_TOO_BIG : ERR_NOT_FOUND;
 }
 
+/* Whether a value could be encoded in the text. */
+static bool may_be_encoded(const struct value_search *search, struct bytes text)
+{
+    static const bool begins_escape[256] = {
+        ['\\'] = true, ['\n'] = true, ['+'] = true, ['%'] = true};
+    size_t digits = 0;
+
+    for (size_t at = 0; at < text.size; at++) {
+        digits = digit_of(text.base[at]) != NO_DIGIT ? digits + 1 : 0;
+        if (digits == DIGITS_MIN || begins_escape[text.base[at]]) {
+            return true;
+        }
+    }
+    return search->values->short_sizes != 0;
+}
+
 enum err value_search_run(const struct value_search *search, struct bytes text)
 {
     const uint8_t tag = (uint8_t)(TAG_TEXT + search->mode);
@@ -467,6 +485,10 @@ enum err value_search_run(const struct value_search *search, struct bytes text)
 
     if (text.size == 0 || (text.size < VALUE_SET_LONG && search->values->short_sizes == 0)) {
         return ERR_NOT_FOUND;
+    }
+    /* Times never recur, and would displace everything else from the cache. */
+    if (text.size <= TIME_SIZE_MAX && !may_be_encoded(search, text)) {
+        return matches(search, text) ? ERR_OK : ERR_NOT_FOUND;
     }
     slot = find_slot(search, tag, text);
     if (is_cached(slot, tag, text)) {

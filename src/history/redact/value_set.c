@@ -129,6 +129,21 @@ static size_t match_word(const struct value_set *set, struct bytes text)
     return 0;
 }
 
+/* The first position at which a long value may start; the text's size if there is none. */
+static size_t find_candidate(const struct value_set *set, struct bytes text)
+{
+    const uint8_t *filter = set->filter;
+
+    for (size_t at = 0; filter != NULL && at + VALUE_SET_LONG <= text.size; at++) {
+        const uint32_t bit = filter_bit(text.base + at);
+
+        if (filter[bit / 8] >> bit % 8 & 1) {
+            return at;
+        }
+    }
+    return text.size;
+}
+
 struct bytes value_set_find(struct value_set *set, struct bytes text, enum value_set_short mode)
 {
     bool has_words = mode == VALUE_SET_WORD && set->short_sizes != 0;
@@ -141,7 +156,7 @@ struct bytes value_set_find(struct value_set *set, struct bytes text, enum value
             compare_values);
         set->is_sorted = true;
     }
-    for (size_t at = 0; at < text.size; at++) {
+    for (size_t at = has_words ? 0 : find_candidate(set, text); at < text.size; at++) {
         struct bytes rest = bytes_of(text.base + at, text.size - at);
         size_t size = 0;
 

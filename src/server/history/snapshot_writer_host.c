@@ -262,6 +262,11 @@ void snapshot_writer_host_invalidate(struct snapshot_writer_host *host)
     host->is_invalidated = true;
 }
 
+bool snapshot_writer_host_is_redacted(const struct snapshot_writer_host *host)
+{
+    return host->is_redacted && !host->is_invalidated;
+}
+
 bool snapshot_writer_host_take(
     struct snapshot_writer_host *host, struct snapshot_writer_draft *draft)
 {

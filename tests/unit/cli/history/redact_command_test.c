@@ -104,7 +104,10 @@ TEST_WITH(a_value_that_was_redacted_is_in_no_byte_of_any_server, set_up, tear_do
     assert_non_null(strstr(rig.out, ": configmap/a -n default: data.p\n"));
     assert_non_null(strstr(rig.out, "Nothing was changed."));
     assert_true(count_value(1) > 0);
-    assert_int_equal(reckon_rig_run(&rig, "redact", "cm/a", "--yes", DATA, NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "redact", "cm/a", "--yes", DATA, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "Server 3 at "));
+    assert_non_null(strstr(rig.err, "1 of 3 servers have not confirmed"));
+    assert_int_equal(count_value(1) + count_value(2), 0);
     assert_non_null(strstr(rig.out, "snapshot files and other backups made after 20"));
 
     assert_non_null(strstr(rig.out, "server 3 does not answer"));

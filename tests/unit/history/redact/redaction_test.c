@@ -9,6 +9,7 @@
 #include "history/redact/snapshot_redactor.h"
 #include "history/replay/past.h"
 #include "history/replay/redacted.h"
+#include "support/dice.h"
 #include "support/history_rig.h"
 #include "support/packed.h"
 #include "unit/unit.h"
@@ -522,4 +523,95 @@ TEST_WITH(replacements_beyond_the_cache_are_read_on_demand, set_up, tear_down)
         past_changes(&rig.log, &(struct past_walk){.on_change = count_replaced, .data = &count}),
         ERR_OK);
     assert_int_equal(count, 10);
+}
+
+/* -- The fast search --------------------------------------------------------------------------- */
+
+static void append_part(struct buffer *out, uint64_t number, struct bytes bytes)
+{
+    assert_int_equal(buffer_append(out, &number, sizeof number), ERR_OK);
+    assert_int_equal(buffer_append(out, bytes.base, bytes.size), ERR_OK);
+}
+
+static void serialize_plan(struct redaction_options options, struct buffer *out)
+{
+    const enum err err = plan(options);
+    const struct redaction_copy *found = (const void *)redaction.copies.base;
+    const struct redaction_entry *entries = (const void *)redaction.entries.base;
+    const struct tombstone_mask *masks = (const void *)redaction.masks.base;
+
+    assert_int_equal(err, ERR_OK);
+    for (size_t i = 0; i < redaction.copies.size / sizeof *found; i++) {
+        append_part(out, found[i].index << 8 | found[i].place, found[i].key);
+        append_part(out, found[i].revision, found[i].fields);
+    }
+    for (size_t i = 0; i < redaction.entries.size / sizeof *entries; i++) {
+        append_part(out, entries[i].index << 1 | entries[i].is_last, entries[i].remains);
+    }
+    for (size_t i = 0; i < redaction.masks.size / sizeof *masks; i++) {
+        append_part(out, masks[i].from, masks[i].key);
+        append_part(out, masks[i].to, masks[i].strings);
+    }
+}
+
+static void assert_searches_agree(struct redaction_options options)
+{
+    AUTO(buffer_deinit) struct buffer full = {.size_max = 1 << 20};
+    AUTO(buffer_deinit) struct buffer fast = {.size_max = 1 << 20};
+
+    options.is_exhaustive = true;
+    serialize_plan(options, &full);
+    options.is_exhaustive = false;
+    serialize_plan(options, &fast);
+    assert_true(full.size > 0);
+    assert_true(bytes_are_equal(buffer_bytes(&fast), buffer_bytes(&full)));
+}
+
+/* All texts have one size, so that the entries look alike. Returns whether it wrote the value. */
+static bool write_randomly(struct dice *dice)
+{
+    static const char *const texts[] = {"is swordfish", "c3dvcmRmaXNo", "sw%6frdfish.",
+        "nothing here", "12:00:00.001", "a hunter pie"};
+    static const char *const names[] = {"a", "b", "c"};
+    const char *name = names[dice_below(dice, 3)];
+    const uint64_t choice = dice_below(dice, 6), field = dice_below(dice, 3);
+    char text[100];
+
+    if (field == 0) {
+        snprintf(text, sizeof text, "{'p': '%s', 'q': 'x'}", texts[choice]);
+        (void)history_rig_put(&rig, name, text);
+    } else {
+        snprintf(text, sizeof text, "{'%c': [1, '%s']}", field == 1 ? 'p' : 'q', texts[choice]);
+        (void)history_rig_edit(&rig, name, text);
+    }
+    return choice < 3;
+}
+
+static void put_all(const char *text)
+{
+    (void)history_rig_put(&rig, "a", text);
+    (void)history_rig_put(&rig, "b", text);
+    (void)history_rig_put(&rig, "c", text);
+}
+
+TEST_WITH(the_fast_search_finds_exactly_what_the_full_one_finds, set_up, tear_down)
+{
+    struct dice dice = dice_start("redaction", 1);
+    unsigned planted = 3;
+
+    put_all("{'p': 'swordfish', 'q': 'hunter'}");
+    for (int i = 0; i < 8; i++) {
+        for (uint64_t left = 1 + dice_below(&dice, 5); left > 0; left--) {
+            planted += write_randomly(&dice);
+        }
+        history_rig_fill(&rig, rig.index_next + 1100 + 1100 * dice_below(&dice, 2));
+        history_rig_snapshot(&rig);
+    }
+    assert_searches_agree(BY_VALUE("swordfish"));
+    assert_int_equal(redaction.entries_total, planted);
+    put_all("{'p': 'new', 'q': 'new'}");
+    assert_searches_agree(BY_FIELD("p"));
+    assert_searches_agree(BY_OBJECT);
+    redact(BY_VALUE("swordfish"));
+    assert_searches_agree(BY_VALUE("hunter"));
 }

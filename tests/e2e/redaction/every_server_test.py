@@ -1,0 +1,95 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""`reckon redact` succeeds only if no server has the value, and otherwise names the servers."""
+
+import os
+import subprocess
+import sys
+import tempfile
+
+from tests.e2e import server_group
+from tests.e2e.server_group import expect, wait_for
+
+MAPS = "/api/v1/namespaces/default/configmaps"
+VALUE = "hunter2-leaked-password"
+
+
+def leak(group, name):
+    with group.connect() as client:
+        client.ask("POST", MAPS, {"metadata": {"name": name}, "data": {"password": VALUE}})
+        client.ask("DELETE", MAPS + "/" + name)
+
+
+def redact(group, number, *flags):
+    return subprocess.run(
+        [group.reckon, "redact", "--value-stdin", "--data", group.data(1), "--server",
+         group.address(number), *flags], input=VALUE, text=True, capture_output=True, check=False)
+
+
+def has_value(group, number):
+    return subprocess.run(["grep", "-rqF", VALUE, group.data(number)], check=False).returncode == 0
+
+
+def find_entry(group, name):
+    with group.connect() as client:
+        found = client.get("/record/history?type=configmap&namespace=default&name=" + name)
+    return str(found["items"][0]["who"]["entry"])
+
+
+def unwritable_queue(group):
+    """As on a full disk, server 2 cannot replace the file with its pending erasures."""
+    group.begin(2)
+    leak(group, "app")
+    os.mkdir(group.data(2) + "/purges")
+    done = redact(group, 1, "--yes")
+    expect(done.returncode == 1 and "Server 2 at" in done.stderr, done)
+    expect("cannot write" in done.stderr and "Server 1 at" not in done.stderr, done)
+    expect(has_value(group, 2) and not has_value(group, 1), "only server 2 has the value")
+    group.kill(2)
+    os.rmdir(group.data(2) + "/purges")
+    group.start(2)
+    done = redact(group, 1, "--yes", "--timeout", "60")
+    expect("Every server has completed" in done.stderr and not has_value(group, 2), done)
+
+
+def fetching_server(group):
+    """The command is sent to a new server that does not have the first copy yet."""
+    group.begin(1)
+    leak(group, "app")
+    for name in "a", "b":
+        group.create(1, name)
+    first, second = (find_entry(group, name) for name in ("a", "b"))
+    group.run(1, "log", "purge", first, "--yes")  # This takes a Raft snapshot.
+    group.kill(1)
+    group.start(1)
+    # A server does not hand out entries that it has yet to purge.
+    os.remove(group.data(1) + "/purges")
+    os.mkdir(group.data(1) + "/purges")
+    done = group.run(1, "log", "purge", second, "--yes", check=False)
+    expect(done.returncode == 1 and "Server 1 at" in done.stderr, done)
+    group.start(2, "--join", group.run(1, "member", "add").stdout.strip())
+    wait_for("server 2 has the state", lambda: group.ask(2, "GET", MAPS + "/b")[0] == 200)
+    leak(group, "copy")
+    done = redact(group, 2, "--timeout", "60")
+    expect(group.status(2)["firstIndex"] > int(first), "server 2 is still fetching")
+    expect("configmap/app" in done.stdout, done)
+    os.rmdir(group.data(1) + "/purges")
+    done = redact(group, 2, "--yes", "--timeout", "60")
+    expect(done.returncode == 0 and "configmap/app" in done.stdout, done)
+    expect(not has_value(group, 1) and not has_value(group, 2), "no server has the value")
+
+
+CASES = [unwritable_queue, fetching_server]
+
+
+def main():
+    server_group.enter()
+    for case in CASES:
+        if case.__name__ in sys.argv[2:] or not sys.argv[2:]:
+            with tempfile.TemporaryDirectory() as folder, \
+                    server_group.Group(sys.argv[1], folder) as group:
+                case(group)
+
+
+if __name__ == "__main__":
+    main()
