@@ -265,7 +265,9 @@ static void a_purged_body_is_gone_everywhere_and_the_chain_is_whole(void **cmock
     assert_int_equal(
         reckon_rig_run(&rig, "log", "purge", "1", "--yes", DATA, NULL), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "entry 1 is not a command"));
-    assert_int_equal(reckon_rig_run(&rig, "log", "purge", index, "--yes", DATA, NULL), 0);
+    assert_int_equal(
+        reckon_rig_run(&rig, "log", "purge", index, "--yes", DATA, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "Server 3 at "));
     assert_int_equal(sscanf(rig.out, "purge committed as entry %15[0-9];", purge), 1);
     assert_int_equal(reckon_rig_start(&rig, 3, NULL, NULL), RECKON_RIG_SERVING);
     for (int i = 1; i <= 3; i++) {

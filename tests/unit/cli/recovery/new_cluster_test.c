@@ -39,6 +39,10 @@ TEST(a_failure_leaves_no_files_and_keeps_existing_ones)
     assert_true(was_filled);
     assert_int_equal(access(dir, F_OK), -1);
     assert_int_equal(access(half, F_OK), -1);
+    assert_int_equal(env_dir_make(env, dir), ERR_OK);
+    assert_int_equal(new_cluster_make(&options, &made, &error), ERR_IO);
+    assert_int_equal(rmdir(dir), 0); /* It is still there, and empty. */
+    assert_int_equal(env_dir_make(env, dir), ERR_OK);
     was_filled = false;
     options.dir = rig.dir;
     assert_int_equal(new_cluster_make(&options, &made, &error), ERR_EXISTS);
