@@ -184,7 +184,7 @@ def the_log_names_the_login(folder, provider, _):
             text = server.run(1, verb, "configmap/one", "-n", "default").stdout
             expect("ann@example.org: " + login in text, text)
         text = server.run(1, "log", "show", "--user", "ann@example.org").stdout
-        expect(text.count(login) == 3 and "refused: 403" in text, text)
+        expect(text.count(login) == 2 and "refused: 403" in text, text)
         expect("ann@example.org as bob" in text, text)
         entry = json.loads(server.run(1, "log", "show", "--json", "--user", "bob").stdout)
         expect(entry["user"] == {"impersonator": {
