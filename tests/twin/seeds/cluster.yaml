@@ -31,7 +31,7 @@ status: {phase: Active, conditions: [{type: Ready, status: "True"}]}
 ---
 apiVersion: v1
 kind: Node
-metadata: {name: a}
+metadata: {name: a, annotations: {node.alpha.kubernetes.io/ttl: "0"}}
 spec:
   podCIDR: 10.244.200.0/24
   podCIDRs: [10.244.200.0/24, "2001:db8::/64"]
