@@ -94,6 +94,12 @@ static bool receive(struct env_udp *udp)
                                           .msg_iovlen = 1}};
     }
     count = recvmmsg(udp->fd, headers, BATCH, MSG_DONTWAIT, NULL);
+    /* A connected socket reports an ICMP error as an empty datagram. */
+    if (count < 0 && udp->outgoing == NULL &&
+        (errno == ECONNREFUSED || errno == EHOSTUNREACH || errno == ENETUNREACH)) {
+        udp->world->has_happened = true;
+        udp->on_received(udp->data, &peers[0], bytes_of(NULL, 0));
+    }
     for (int i = 0; i < count && !udp->is_destroyed; i++) {
         if ((headers[i].msg_hdr.msg_flags & MSG_TRUNC) == 0) {
             udp->world->has_happened = true;

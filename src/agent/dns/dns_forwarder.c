@@ -167,15 +167,37 @@ static void retry_over_tcp(struct lookup *lookup)
         &lookup->stream, NULL);
 }
 
+/* The resolver's port is closed. Go on at once, unless a slow resolver may still answer. */
+static void on_refused(struct attempt *attempt)
+{
+    struct lookup *lookup = attempt->lookup;
+
+    env_udp_destroy(&attempt->udp);
+    for (unsigned i = 0; i < lookup->tries; i++) {
+        if (lookup->attempts[i].udp != NULL) {
+            return;
+        }
+    }
+    if (lookup->tries >= lookup->forwarder->count) {
+        finish(lookup, bytes_of(NULL, 0));
+    } else {
+        fail_try(lookup, bytes_of(NULL, 0));
+    }
+}
+
 static void on_received(void *data, const struct env_peer *from, struct bytes message)
 {
-    const struct attempt *attempt = data;
+    struct attempt *attempt = data;
     struct lookup *lookup = attempt->lookup;
     struct dns_forwarder *forwarder = lookup->forwarder;
     struct dns_upstream_query ask = lookup->ask;
     struct dns_reply_info info;
 
     (void)from;
+    if (message.size == 0) {
+        on_refused(attempt);
+        return;
+    }
     ask.id = attempt->id;
     if (dns_message_check(message, &ask, &info) != ERR_OK) {
         return; /* An unrelated or spoofed reply. */

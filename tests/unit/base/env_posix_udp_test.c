@@ -88,19 +88,26 @@ static void count(void *data, const struct env_peer *from, struct bytes datagram
     (*(int *)data)++;
 }
 
+static void on_refused(void *data, const struct env_peer *from, struct bytes datagram)
+{
+    assert_int_equal(datagram.size, 0);
+    count(data, from, datagram);
+}
+
 /* The first datagram is refused. The socket must still reach a server that starts later. */
-TEST_WITH(a_refused_datagram_does_not_end_the_socket, setup, teardown)
+TEST_WITH(a_refused_datagram_is_reported_and_does_not_end_the_socket, setup, teardown)
 {
     struct env_udp *client;
     char address[ENV_ADDRESS_MAX];
-    int heard = 0;
+    int heard = 0, refused = 0;
 
     assert_int_equal(env_udp_bind(world.env, "127.0.0.1:0", count, &heard, &server, NULL), ERR_OK);
     snprintf(address, sizeof address, "%s", env_udp_address(server));
-    assert_int_equal(env_udp_connect(world.env, address, count, &heard, &client, NULL), ERR_OK);
+    assert_int_equal(
+        env_udp_connect(world.env, address, on_refused, &refused, &client, NULL), ERR_OK);
     env_udp_destroy(&server);
     env_udp_send(client, NULL, bytes_of_string("lost"));
-    posix_world_run_for(&world, 20);
+    posix_world_run_until(&world, &refused, 1);
     assert_int_equal(heard, 0);
     assert_int_equal(env_udp_bind(world.env, address, count, &heard, &server, NULL), ERR_OK);
     env_udp_send(client, NULL, bytes_of_string("heard"));

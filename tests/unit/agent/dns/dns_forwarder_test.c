@@ -140,6 +140,39 @@ TEST(a_silent_upstream_fails_over_to_the_next_which_is_then_preferred)
     deinit(&rig);
 }
 
+/* The simulation has no ICMP. This is how env_posix reports a closed port. */
+static void refuse(void *data, const struct env_peer *from, struct bytes query)
+{
+    env_udp_send(*(struct env_udp **)data, from, bytes_of(query.base, 0));
+}
+
+TEST(an_upstream_with_a_closed_port_causes_no_wait)
+{
+    static const char *const names[] = {"closed:53", "upstream0:53", "closed:53"};
+    struct env_udp *closed;
+    struct rig rig;
+
+    init(&rig, 0);
+    assert_int_equal(env_udp_bind(env_sim_host_env(env_sim_host_create(rig.sim, "closed")),
+                         names[0], refuse, &closed, &closed, NULL),
+        ERR_OK);
+    for (int i = 0; i < 2; i++) {
+        dns_forwarder_set_resolvers(rig.forwarder, names, (size_t)i + 1);
+        (void)ask(&rig, i, "7.example.com");
+        run(&rig, 20);
+        assert_int_equal(rig.waits[i].answered, 1);
+        assert_int_equal(rig.waits[i].count, i);
+    }
+    /* It does not end the attempts at a resolver that has lost a query. */
+    dns_forwarder_set_resolvers(rig.forwarder, names + 1, 2);
+    rig.upstreams[0].mood = UPSTREAM_SILENT;
+    (void)ask(&rig, 2, "7.example.com");
+    run(&rig, (uint64_t)DNS_TRIES_MAX * DNS_TRY_MS - 10);
+    assert_int_equal(rig.waits[2].answered, 0);
+    env_udp_destroy(&closed);
+    deinit(&rig);
+}
+
 TEST(a_query_fails_only_when_all_upstreams_have_failed)
 {
     struct rig rig;
