@@ -309,11 +309,13 @@ static void end_round(struct replica *replica)
 static bool ask_other_source(struct replica *replica)
 {
     struct history_fetch *fetch = &replica->history;
+    uint64_t first = wanted_first(fetch), retained = store_repair_state(replica->store)->first;
 
-    if (replica->callbacks.request_history == NULL ||
+    /* No redaction has reached the backup's copies of entries that retention had dropped. */
+    first = !fetch->is_repairing && first < retained ? retained : first;
+    if (replica->callbacks.request_history == NULL || first > wanted_last(fetch) ||
         !(fetch->is_repairing || replica_repair_needs_history(replica)) ||
-        !replica->callbacks.request_history(
-            replica->data, wanted_first(fetch), wanted_last(fetch))) {
+        !replica->callbacks.request_history(replica->data, first, wanted_last(fetch))) {
         return false;
     }
     fetch->phase = HISTORY_SUPPLYING;

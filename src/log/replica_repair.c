@@ -17,8 +17,7 @@ enum {
     REMOVE_PAUSE_MS = 60000,
     SEARCH_PAUSE_MS = 60000,
     STALL_ROUNDS = 3,
-    LEADERLESS_REPORT_MS = 30000,
-    FIRST_STEP = 4096 /* The noted oldest entry is updated after retention has dropped so many. */
+    LEADERLESS_REPORT_MS = 30000
 };
 
 __attribute__((format(printf, 3, 4))) static void report(
@@ -476,7 +475,6 @@ static void update_state(struct replica *replica, uint64_t now_ms)
 {
     const struct repair_state *stored = store_repair_state(replica->store);
     const struct members *members = consensus_members(replica->consensus);
-    uint64_t floor = replica->repair.pass.floor;
     struct repair_state state = *stored;
 
     if (log_loss_exists(&state.loss)) {
@@ -487,9 +485,10 @@ static void update_state(struct replica *replica, uint64_t now_ms)
         state.has_peers = !members_is_sole_voter(members, replica->options.id);
     }
     state.lacks_history = replica->history.is_expected && state.has_peers;
-    if (state.quarantines == 0 && floor != 0 &&
-        (state.first == 0 || floor < state.first || floor >= state.first + FIRST_STEP)) {
-        state.first = floor;
+    if (state.quarantines == 0 && replica->repair.phase == REPAIR_RESTING &&
+        replica->repair.pass.floor != 0) {
+        state.first = replica->repair.pass.floor;
+        replica->repair.pass.floor = 0; /* Retention notes its later cuts itself. */
     }
     if (log_loss_exists(&state.loss) != log_loss_exists(&stored->loss) ||
         state.has_peers != stored->has_peers || state.lacks_history != stored->lacks_history ||

@@ -445,9 +445,11 @@ static void retain_run(struct env_job *job)
     struct archive_stat stat;
 
     retention->is_more = false;
+    retention->first = 0;
     retention->result =
         store_archiver_trim(store->ops, store->archive, &retention->bounds, &retention->is_more);
     if (has_dropped && !retention->is_more && store->ops->stat(store->archive, &stat) == ERR_OK) {
+        retention->first = stat.index_first;
         trace(TRACE_INFO, "store", "retention has removed the entries before %llu",
             (unsigned long long)stat.index_first);
     }
@@ -459,6 +461,12 @@ static void retain_done(struct env_job *job)
     struct store_retention *retention = &store->retention;
 
     retention->is_under_way = false;
+    if (retention->first > store_repair_state(store)->first && !store->is_closing) {
+        struct repair_state state = *store_repair_state(store);
+
+        state.first = retention->first; /* A rebuild must not fetch older entries from a backup. */
+        store_set_repair_state(store, &state);
+    }
     if (retention->result == ERR_IO) {
         store_fail(store, "dropping old entries", retention->result);
     } else if (retention->result != ERR_OK) {

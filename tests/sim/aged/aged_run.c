@@ -357,10 +357,15 @@ enum { KINDS = sizeof steps / sizeof steps[0] };
 
 static void history_survives_maintenance(void **cmocka_state)
 {
+    unsigned oldest = 0;
+
     (void)cmocka_state;
     aged_open(&aged, seed, is_verbose);
     aged_run(&aged, 5);
+    aged_write(&aged, 1024); /* Retention drops only whole bundles. */
     expire(0);
+    assert_int_equal(aged_with_log(&aged, 0, raise_to_floor, &oldest), ERR_OK);
+    assert_true(oldest > 0);
     for (unsigned i = 0; i < steps_count; i++) {
         const unsigned at = i % KINDS, chosen = at + aged_random(&aged, KINDS - at);
         const int place = (int)aged_random(&aged, AGED_SERVERS);
