@@ -2,6 +2,7 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/admission/exchange_admission.h"
+#include "api/admission/existing_pods.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
@@ -239,6 +240,9 @@ void exchange_advise(struct exchange *exchange, const struct doc *old)
     }
     if (is_changed && exchange->route.kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         crd_validate_warn(&tree, &exchange->doc, &texts);
+    }
+    if (old != NULL && exchange->route.kind->builtin == KIND_NAMESPACE && exchange->view != NULL) {
+        existing_pods_warn(&tree, exchange->view, old, &exchange->doc, &texts);
     }
     for (uint32_t i = 0; i < texts.count; i++) {
         exchange_warn(exchange, doc_bytes(&texts.elements[i]));

@@ -321,3 +321,13 @@ enum err genesis_command(struct env *env, const struct view *view,
     err = fill(&genesis, options);
     return err == ERR_OK ? writing_encode(&genesis.writing, out_body) : err;
 }
+
+bool genesis_is_needed(const struct object_key *key, unsigned disabled_components)
+{
+    if (text_is(key->resource, "clusterroles")) {
+        return text_is(key->name, "system:aggregated-metrics-reader");
+    }
+    return key->group.size == 0 && text_is(key->resource, "services") &&
+           text_is(key->namespace, "kube-system") && text_is(key->name, "kube-dns") &&
+           (disabled_components & CLUSTER_COMPONENT_DNS) == 0;
+}

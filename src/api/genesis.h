@@ -28,4 +28,7 @@ struct genesis_options {
 MUST_USE enum err genesis_command(struct env *env, const struct view *view,
     const struct genesis_options *options, struct buffer *out_body);
 
+/* Whether a built-in component needs this object, which uninstalling an add-on can delete. */
+bool genesis_is_needed(const struct object_key *key, unsigned disabled_components);
+
 #endif

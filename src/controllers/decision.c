@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/controller_manager.h"
 #include "schema/builtin.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
@@ -111,7 +112,9 @@ static enum err update(
     }
     if (err == ERR_OK) {
         change.before = object;
+        writing->field_manager = controller_manager_of(writing, decision->schema, &old, &wanted);
         err = writing_change(writing, &change, &wanted);
+        writing->field_manager = (struct field_manager){0};
         tell_refusal(writing, decision, err, out_refusal);
     }
     return err;

@@ -3,10 +3,12 @@
  * The namespace reactor: a namespace that is deleted takes all that is in it along. It goes itself
  * when nothing is left, and says meanwhile what it waits for (Kubernetes, "Namespaces").
  */
+#include "base/pack.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
+#include "controllers/status/finalizer_counts.h"
 #include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
 #include "state/fork.h"
@@ -17,7 +19,7 @@
 
 #define FINALIZER "kubernetes"
 
-enum { DELETED_MAX = 200, KINDS_NAMED_MAX = 16 };
+enum { DELETED_MAX = 200, KINDS_NAMED_MAX = 16, OBJECTS_READ_MAX = 100 };
 
 /* One look at a namespace. */
 struct emptying {
@@ -31,6 +33,7 @@ struct emptying {
     uint32_t held;      /* Of these by finalizers. */
     struct bytes kinds; /* "pods. has 3 resource instances", of the first kinds. */
     uint32_t kinds_left;
+    struct finalizer_counts finalizers; /* Complete up to OBJECTS_READ_MAX objects. */
 };
 
 /* Before a cluster has its first namespaces none can be missing. */
@@ -49,6 +52,32 @@ static bool list_all(const struct view *view, enum builtin builtin, struct view_
     return object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
                bytes_of(NULL, 0), &range) == ERR_OK &&
            view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK;
+}
+
+static void count_finalizers(struct emptying *emptying, const struct object_key_range *range)
+{
+    const struct object *object;
+    struct view_list list;
+
+    if (emptying->held == 0 || emptying->left > OBJECTS_READ_MAX ||
+        view_list_init(&list, emptying->input->view, range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        struct pack_reader reader;
+
+        pack_reader_init(&reader, object_peek_value(object, "metadata", "finalizers"));
+        for (uint32_t left = pack_read_array(&reader, UINT32_MAX); left > 0; left--) {
+            finalizer_counts_add(&emptying->finalizers, pack_read_str(&reader, reader.size));
+        }
+    }
+}
+
+static struct bytes describe_finalizers(struct emptying *emptying)
+{
+    return emptying->left <= OBJECTS_READ_MAX
+               ? finalizer_counts_describe(&emptying->finalizers, &emptying->tree)
+               : text_format(emptying->input->arena, "%u resource instances", emptying->held);
 }
 
 static void touch_terminating(const struct view *view, struct reactor_touch *touch)
@@ -147,6 +176,7 @@ static enum err delete_kind(struct emptying *emptying, const struct schema_kind 
     count = (uint32_t)list.left;
     emptying->left += count;
     emptying->held += (uint32_t)view_deletion_count(view, &key, VIEW_DELETION_FINALIZERS);
+    count_finalizers(emptying, &range);
     has_undeleted = view_deletion_count(view, &key, VIEW_DELETION_TIMESTAMP) < count;
     while (err == ERR_OK && has_undeleted && may_delete_more(emptying) &&
            (object = view_list_next(&list)) != NULL) {
@@ -270,9 +300,8 @@ static void set_conditions(struct emptying *emptying)
     set_condition(emptying, &conditions, "NamespaceFinalizersRemaining", emptying->held > 0,
         emptying->held > 0 ? "SomeFinalizersRemain" : "ContentHasNoFinalizers",
         emptying->held > 0
-            ? text_format(arena,
-                  "Some content in the namespace has finalizers remaining: %u resource instances",
-                  emptying->held)
+            ? text_format(arena, "Some content in the namespace has finalizers remaining: %.*s",
+                  TEXT_OF(describe_finalizers(emptying)))
             : bytes_of_string("All content-preserving finalizers finished"));
     if (status != NULL) {
         tree_set(&emptying->tree, status, "phase", doc_text("Terminating"));
@@ -356,7 +385,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor namespace_content_reactor = {.name = "namespace-controller",
-    .version = 4,
+    .version = 5,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

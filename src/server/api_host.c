@@ -7,7 +7,6 @@
 #include "api/admission/event_limiter.h"
 #include "api/exchange.h"
 #include "api/front.h"
-#include "api/genesis.h"
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/env_posix_thread.h"
@@ -19,6 +18,7 @@
 #include "log/entry.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "server/config/default_objects.h"
 #include "server/config/manifest_dir.h"
 #include "server/data_dir.h"
 #include "server/extension/extension_collector.h"
@@ -74,9 +74,7 @@ struct api_host {
     unsigned fronts_running;
     void (*on_stopped)(void *data);
     void *data;
-    struct replica_read leading;
-    struct proposal genesis;
-    bool is_beginning;                 /* Either of them is under way. */
+    struct default_objects defaults;
     char address[ENV_HOST_MAX + 16];   /* As clients reach it. */
     const char *addresses[1];          /* The same as a list. */
     char advertise[ENV_HOST_MAX + 16]; /* Its host stands in for a wildcard. */
@@ -86,67 +84,6 @@ struct api_host {
     struct state_machine_listener listener;
 };
 
-/* -- The beginning of a cluster ---------------------------------------------------------------- */
-
-static void on_begun(struct proposal *proposal, enum err result, bool is_committed, uint64_t index,
-    uint64_t revision)
-{
-    struct api_host *host = LIST_ITEM(proposal, struct api_host, genesis);
-
-    (void)index;
-    (void)revision;
-    host->is_beginning = false;
-    if (!is_committed || (result != ERR_OK && result != ERR_EXISTS)) {
-        trace(TRACE_WARNING, "api", "cannot create the initial namespaces: %s", err_text(result));
-    }
-}
-
-static enum err propose_genesis(struct api_host *host)
-{
-    AUTO(buffer_deinit) struct buffer actor = {0};
-    AUTO(buffer_deinit) struct buffer body = {0};
-    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
-    struct genesis_options options = {.range = host->options.service_cidr,
-        .omits_dns = host->options.access.test_keys != NULL,
-        .root = view_level(view) >= LEVEL_SEALED ? seal_keeper_roots(host->seals)->keys[0] : NULL};
-    const struct actor server = {
-        .user = bytes_of_string("system:reckon"), .method = bytes_of_string("server")};
-    enum err err;
-
-    buffer_init(&actor, ENTRY_HEADER_MAX);
-    buffer_init(&body, ENTRY_BODY_MAX);
-    err = genesis_command(host->options.env, view, &options, &body);
-    if (err != ERR_OK || body.size == 0) {
-        return err;
-    }
-    err = actor_encode(&server, &actor);
-    if (err == ERR_OK) {
-        host->genesis = (struct proposal){.kind = COMMAND_OBJECTS,
-            .actor = buffer_bytes(&actor),
-            .causes = buffer_bytes(&host->core.causes),
-            .body = buffer_bytes(&body),
-            .on_done = on_begun};
-        client_make_id(host->options.env, &host->genesis.id);
-        err = replica_propose(host->options.replica, &host->genesis);
-        host->is_beginning = err == ERR_OK;
-    }
-    return err;
-}
-
-/* The state is the newest: what is missing now was never made, or was deleted. */
-static void on_state_known(struct replica_read *read, enum err result)
-{
-    struct api_host *host = LIST_ITEM(read, struct api_host, leading);
-
-    host->is_beginning = false;
-    if (result == ERR_OK) {
-        result = propose_genesis(host);
-    }
-    if (result != ERR_OK) {
-        trace(TRACE_WARNING, "api", "cannot create the initial namespaces: %s", err_text(result));
-    }
-}
-
 void api_host_forget(struct api_host *host)
 {
     core_erased(host->core.core);
@@ -154,11 +91,7 @@ void api_host_forget(struct api_host *host)
 
 void api_host_lead(struct api_host *host)
 {
-    if (host->is_beginning || host->options.mirror != NULL) {
-        return;
-    }
-    host->leading = (struct replica_read){.on_done = on_state_known};
-    host->is_beginning = replica_read(host->options.replica, &host->leading) == ERR_OK;
+    default_objects_restore(&host->defaults);
 }
 
 /* Make the context, or have its new sessions follow the options. */
@@ -402,7 +335,7 @@ static void on_state_changed(void *data, const struct change_list *changes)
 {
     struct api_host *host = data;
 
-    (void)changes;
+    default_objects_observe(&host->defaults, changes);
     if (read_incarnation(host) != host->incarnation) {
         api_host_renew(host);
     }
@@ -669,6 +602,9 @@ static enum err begin(struct api_host *host, struct error *error)
     front_set_relay_tls(host->fronts[0].front, host->node_tls, host->pod_tls);
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
     err = follow_source(host);
+    err = err == ERR_OK ? default_objects_init(
+                              &host->defaults, &host->options, host->seals, &host->core.causes)
+                        : err;
     err = err == ERR_OK ? prepare_fronts(host) : err;
     err = err == ERR_OK ? make_metric_reader(host) : err;
     err = err == ERR_OK ? make_kubelet_host(host) : err;
@@ -746,6 +682,7 @@ void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *
     host->on_stopped = on_stopped;
     host->data = data;
     state_machine_unlisten(&host->listener);
+    default_objects_close(&host->defaults);
     manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
     kubelet_host_destroy(&host->kubelets);
@@ -769,6 +706,7 @@ void api_host_destroy(struct api_host **pointer)
         return;
     }
     state_machine_unlisten(&host->listener);
+    default_objects_close(&host->defaults);
     manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
     kubelet_host_destroy(&host->kubelets);

@@ -3,6 +3,7 @@
 
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/groups/apps/template_generation.h"
 #include "schema/schema_decode.h"
 
 static void set_managers(struct tree *tree, struct doc *object, struct doc managers)
@@ -59,6 +60,21 @@ static struct doc without_status(struct tree *tree, const struct schema_kind *ki
     return after;
 }
 
+/* Admission sets this annotation later. In Kubernetes, a client that omits it owns it. */
+static struct doc with_template_generation(struct tree *tree, const struct doc *object)
+{
+    struct doc after = tree_shallow(tree, object);
+    struct doc metadata = tree_shallow(tree, GET(object, Object.metadata));
+    struct doc annotations = tree_shallow(tree, GET(&metadata, ObjectMeta.annotations));
+
+    if (tree_text(&annotations, TEMPLATE_GENERATION).size == 0) {
+        tree_set(tree, &annotations, TEMPLATE_GENERATION, doc_text("0"));
+    }
+    SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
+    SET_FIELD(tree, &after, Object.metadata, metadata);
+    return after;
+}
+
 enum err field_manager_update(struct tree *tree, const struct schema_kind *kind,
     const struct field_manager *field_manager, const struct doc *old, struct doc *object)
 {
@@ -83,6 +99,11 @@ enum err field_manager_update(struct tree *tree, const struct schema_kind *kind,
     after = field_manager->asked.type != DOC_NULL
                 ? field_manager->asked
                 : without_status(tree, kind, field_manager, old == NULL ? &empty : old, object);
+    if (kind->builtin == KIND_DAEMON_SET &&
+        (old == NULL ||
+            tree_text(GET(old, Object.metadata.annotations), TEMPLATE_GENERATION).size > 0)) {
+        after = with_template_generation(tree, &after);
+    }
     if (kind->builtin == KIND_JOB && !HAS(&after, Object.metadata.labels)) {
         struct doc metadata = tree_shallow(tree, GET(&after, Object.metadata));
 

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
+#include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/generation.h"
@@ -375,6 +376,7 @@ static void keep_metadata(struct writing *writing, const struct writing_change *
 {
     const struct doc *from = doc_get(change->old, bytes_of_string("metadata"));
     const struct doc *end = change->is_whole ? doc_get(object, bytes_of_string("metadata")) : from;
+    bool has_grace = HAS(end, ObjectMeta.deletionGracePeriodSeconds);
     struct metadata kept = {.name = GET_TEXT(from, ObjectMeta.name),
         .namespace = GET_TEXT(from, ObjectMeta.namespace),
         .uid = object_uid(change->before),
@@ -386,6 +388,9 @@ static void keep_metadata(struct writing *writing, const struct writing_change *
         .grace_s = GET_INT(end, ObjectMeta.deletionGracePeriodSeconds)};
 
     metadata_set(&writing->tree, object, &kept);
+    if (kept.deleted.size > 0 && !has_grace && view_level(writing->source.view) >= LEVEL_MANAGERS) {
+        doc_path_set(&writing->tree, object, "metadata deletionGracePeriodSeconds", NULL);
+    }
 }
 
 /* Return `old` with the new nodeName if it had none, so that a controller can bind a pod although
@@ -563,6 +568,13 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
         crd_status_begin_deletion(writing, object);
     }
     *out_outcome = removal_begin(&writing->tree, kind, options, object);
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION && *out_outcome == REMOVAL_MARKED &&
+        view_level(writing->source.view) >= LEVEL_MANAGERS) {
+        /* Kubernetes marks a CRD with the timestamp alone. */
+        doc_path_set(&writing->tree, object, "metadata deletionGracePeriodSeconds", NULL);
+        SET_FIELD(&writing->tree, tree_member(object, "metadata"), ObjectMeta.generation,
+            doc_int(object_peek_int(before, "metadata", "generation")));
+    }
     if (writing->tree.err != ERR_OK || *out_outcome == REMOVAL_PENDING) {
         return writing->tree.err;
     }

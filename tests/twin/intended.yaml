@@ -58,12 +58,10 @@
   reckon: Rejects it
   reason: It is the [limit](reference/limits.md) for all names
   match: ['^refuses \S+ create metadata.name="a{300}"']
-- case: A DaemonSet's annotation `deprecated.daemonset.template.generation`
-  reckon: Does not set or read it
-  reason: It serves API versions that no longer exist
-  match:
-  - '^\w+ DaemonSet/.*deprecated.daemonset.template.generation'
-  - '^\w+ DaemonSet/\S+ update metadata(.annotations)?='
+- case: A DaemonSet's annotation `deprecated.daemonset.template.generation` that is not a number
+  reckon: Replaces it; Kubernetes cannot decode the request
+  reason: Only the server maintains the value
+  match: ['^(accepts|causes) DaemonSet/.*deprecated.daemonset.template.generation']
 - case: A CRD's `status.acceptedNames` and its conditions `NamesAccepted` and `Established`
   reckon: Computes them in every write
   reason: A CRD is served as soon as it is created

@@ -49,7 +49,7 @@ def batches(options, resources):
                                    options.steps, options.moves * (number % 3 != 2), dice(number))
                  for number in range(options.sequences)]
     fixed = generate.broken_bindings() + generate.volume_zones() + generate.unusual_budgets()
-    return [sequences, tours + fixed]
+    return [sequences, tours + fixed + generate.applies_beside_controllers()]
 
 
 def main():

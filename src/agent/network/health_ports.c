@@ -34,6 +34,8 @@ struct health_ports {
     struct map map; /* struct port by Service key. */
     struct list connections;
     uint32_t connections_count;
+    struct health_ports_node node;
+    struct env_listener *node_listener;
 };
 
 /* -- Connections ------------------------------------------------------------------------------- */
@@ -54,14 +56,36 @@ static void on_written(void *data, enum err result)
     }
 }
 
-/* The request is not parsed, because the response is always the same. */
+static void set_response(struct connection *connection, bool is_ok, const char *body)
+{
+    connection->size = (size_t)snprintf(connection->response, sizeof connection->response,
+        "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
+        "Connection: close\r\n\r\n%s",
+        is_ok ? "200 OK" : "503 Service Unavailable", strlen(body), body);
+}
+
+static void write_node_response(struct connection *connection, struct bytes request)
+{
+    const struct health_ports_node *node = &connection->ports->node;
+    bool is_healthy = node->is_healthy(node->data);
+    char body[64];
+
+    (void)snprintf(body, sizeof body, "{\"healthy\":%s,\"nodeEligible\":%s}",
+        is_healthy ? "true" : "false", node->is_leaving ? "false" : "true");
+    set_response(
+        connection, is_healthy && (!node->is_leaving || text_begins(request, "GET /livez")), body);
+}
+
 static void on_read(void *data, enum err result, struct bytes chunk)
 {
     struct connection *connection = data;
-    struct bytes part = bytes_of(connection->response, connection->size);
 
-    (void)chunk;
+    if (result == ERR_OK && connection->size == 0) {
+        write_node_response(connection, chunk);
+    }
     if (result == ERR_OK) {
+        struct bytes part = bytes_of(connection->response, connection->size);
+
         env_stream_read_stop(connection->stream);
         result = env_stream_write(connection->stream, &part, 1, on_written, connection);
     }
@@ -75,24 +99,19 @@ static void write_response(const struct port *port, struct connection *connectio
     struct bytes rest = bytes_of(port->key, port->key_size);
     struct bytes namespace = bytes_of(NULL, 0);
     char body[RESPONSE_MAX / 2];
-    int size;
 
     (void)text_next(&rest, '/', &namespace);
-    size = snprintf(body, sizeof body,
+    (void)snprintf(body, sizeof body,
         "{\"service\":{\"namespace\":\"%.*s\",\"name\":\"%.*s\"},\"localEndpoints\":%u,"
         "\"serviceProxyHealthy\":true}",
         TEXT_OF(namespace), TEXT_OF(rest), port->count);
-    size = snprintf(connection->response, sizeof connection->response,
-        "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"
-        "Connection: close\r\n\r\n%s",
-        port->count > 0 ? "200 OK" : "503 Service Unavailable", size, body);
-    connection->size = (size_t)size;
+    set_response(connection, port->count > 0, body);
 }
 
-static void on_accepted(void *data, struct env_stream *stream)
+/* `port` is NULL for the node's own. */
+static void add_connection(
+    struct health_ports *ports, const struct port *port, struct env_stream *stream)
 {
-    struct port *port = data;
-    struct health_ports *ports = port->ports;
     struct connection *connection = calloc(1, sizeof *connection);
 
     if (connection == NULL) {
@@ -104,10 +123,22 @@ static void on_accepted(void *data, struct env_stream *stream)
     }
     connection->ports = ports;
     connection->stream = stream;
-    write_response(port, connection);
+    if (port != NULL) {
+        write_response(port, connection);
+    }
     list_push_back(&ports->connections, &connection->link);
     ports->connections_count++;
     env_stream_read_start(stream, on_read, connection);
+}
+
+static void on_accepted(void *data, struct env_stream *stream)
+{
+    add_connection(((struct port *)data)->ports, data, stream);
+}
+
+static void on_node_accepted(void *data, struct env_stream *stream)
+{
+    add_connection(data, NULL, stream);
 }
 
 /* -- Ports ------------------------------------------------------------------------------------- */
@@ -164,6 +195,25 @@ void health_ports_set(
     }
 }
 
+void health_ports_set_node(struct health_ports *ports, const struct health_ports_node *node)
+{
+    bool is_first = ports->node.port == 0;
+    char address[32];
+    struct error error;
+
+    ports->node = *node;
+    (void)snprintf(address, sizeof address, "0.0.0.0:%u", node->port);
+    if (ports->node_listener == NULL &&
+        env_listen(ports->env, address, on_node_accepted, ports, &ports->node_listener, &error) !=
+            ERR_OK &&
+        is_first) {
+        trace(TRACE_WARNING, "balancer",
+            "cannot serve the proxy's health port; if kube-proxy runs here, use "
+            "--disable-kube-proxy: %s",
+            error.text);
+    }
+}
+
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
 enum err health_ports_create(struct env *env, struct health_ports **out_ports)
@@ -199,6 +249,7 @@ void health_ports_destroy(struct health_ports **pointer)
     while (!list_is_empty(&ports->connections)) {
         close_connection(LIST_ITEM(ports->connections.next, struct connection, link));
     }
+    env_listener_destroy(&ports->node_listener);
     map_deinit(&ports->map);
     free(ports);
 }

@@ -30,4 +30,15 @@ void health_ports_destroy(struct health_ports **ports);
 void health_ports_set(
     struct health_ports *ports, struct bytes service, uint16_t port, uint32_t count);
 
+struct health_ports_node {
+    uint16_t port;
+    bool is_leaving; /* /healthz fails, so that load balancers drain the node; /livez does not. */
+    bool (*is_healthy)(void *data);
+    void *data;
+};
+
+/* Serve the health of the whole proxy. A failure to listen is logged once; the next call retries.
+ */
+void health_ports_set_node(struct health_ports *ports, const struct health_ports_node *node);
+
 #endif

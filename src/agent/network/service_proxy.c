@@ -18,7 +18,7 @@
 #define SERVICE_LABEL "kubernetes.io/service-name"
 #define PLAN_SIZE_MAX (256u << 20)
 
-enum { KEY_MAX = 512, ZONE_MAX = 64, PROBLEM_SIZE = 256 };
+enum { KEY_MAX = 512, ZONE_MAX = 64, PROBLEM_SIZE = 256, HEALTH_PORT = 10256 };
 
 /* A Service that exists or that an EndpointSlice refers to. */
 struct member {
@@ -112,6 +112,41 @@ static struct bytes rank_of(const struct doc *service)
     return GET_TEXT(service, Service.metadata.creationTimestamp);
 }
 
+static bool has_ready_pod(const struct member *member)
+{
+    for (uint32_t i = 0; HAS(member->service, Service.spec.selector) && i < member->slices_count;
+         i++) {
+        FOR_EACH (endpoint, GET_LIST(member->slices[i], EndpointSlice.endpoints)) {
+            if (!HAS(endpoint, Endpoint.conditions.ready) ||
+                GET_BOOL(endpoint, Endpoint.conditions.ready)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_healthy(void *data)
+{
+    const struct service_proxy *proxy = data;
+
+    return !table_sync_is_failing(proxy->keepers[0]) &&
+           (proxy->keepers[1] == NULL || !table_sync_is_failing(proxy->keepers[1]));
+}
+
+void service_proxy_serve_health(struct service_proxy *proxy, const struct doc *node)
+{
+    struct health_ports_node status = {.port = HEALTH_PORT,
+        .is_healthy = is_healthy,
+        .data = proxy,
+        .is_leaving = HAS(node, Object.metadata.deletionTimestamp)};
+
+    FOR_EACH (taint, GET_LIST(node, Node.spec.taints)) {
+        status.is_leaving |= TEXT_IS(taint, Taint.key, "ToBeDeletedByClusterAutoscaler");
+    }
+    health_ports_set_node(proxy->health, &status);
+}
+
 /* Update the health check port for external load balancers. Only Services with
  * externalTrafficPolicy Local have one. */
 static void update_health_port(
@@ -150,8 +185,9 @@ static uint32_t plan_family(
     struct service_proxy *proxy, struct member *member, int family, char problem[PROBLEM_SIZE])
 {
     struct table_sync *keeper = proxy->keepers[family];
-    bool is_dns =
-        !proxy->includes_dns && text_is(bytes_of(member->key, member->key_size), DNS_SERVICE);
+    bool is_dns = !proxy->includes_dns &&
+                  text_is(bytes_of(member->key, member->key_size), DNS_SERVICE) &&
+                  !has_ready_pod(member);
     struct service_plan_omissions omissions = {0};
     struct service_plan_input input = {.family = &service_rules_families[family],
         .node = proxy->node,

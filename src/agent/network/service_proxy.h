@@ -4,7 +4,8 @@
  * (service_plan.h), and passes them to the table of each IP family (table_sync.h), which sends
  * only the differences to the kernel. Packets never pass through this process.
  *
- * The Service kube-system/kube-dns is skipped, because its address is assigned to the node.
+ * The Service kube-system/kube-dns is skipped, because its address is assigned to the node, unless
+ * it selects a ready pod such as CoreDNS.
  *
  * Owner    create/destroy; documents stay the caller's.
  * Thread   loop thread.
@@ -55,6 +56,9 @@ void service_proxy_set_slice(
 
 /* Set the node's zone for topology hints. The string is copied. */
 void service_proxy_set_zone(struct service_proxy *balancer, struct bytes zone);
+
+/* Serve kube-proxy's health port. Call again when the Node changes. */
+void service_proxy_serve_health(struct service_proxy *balancer, const struct doc *node);
 
 /* Whether a slice names a ready endpoint of this node at that address. */
 bool service_proxy_serves(const struct service_proxy *balancer, struct bytes address);

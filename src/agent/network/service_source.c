@@ -282,4 +282,7 @@ void service_source_look(struct service_source *source, const struct doc *node)
 {
     service_proxy_set_zone(
         source->balancer, tree_text(GET(node, Node.metadata.labels), ZONE_LABEL));
+    if (!source->options.leaves_services) {
+        service_proxy_serve_health(source->balancer, node);
+    }
 }

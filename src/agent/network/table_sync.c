@@ -315,3 +315,8 @@ bool table_sync_is_settled(const struct table_sync *keeper)
            !(keeper->is_foreign && is_needed) && !keeper->is_incomplete &&
            keeper->table.due_count == 0;
 }
+
+bool table_sync_is_failing(const struct table_sync *keeper)
+{
+    return keeper->pause_ms == PAUSE_MAX_MS;
+}

@@ -60,4 +60,7 @@ void table_sync_repair(struct table_sync *keeper, bool is_certain);
 /* Whether the kernel has all desired rules. */
 bool table_sync_is_settled(const struct table_sync *keeper);
 
+/* Whether several attempts in a row have failed to write the rules. */
+bool table_sync_is_failing(const struct table_sync *keeper);
+
 #endif

@@ -349,6 +349,21 @@ static void find_openapi(struct exchange *exchange)
     exchange->route.place = ROUTE_REGISTERED;
 }
 
+/* The built-in resource metrics yield to an available metrics-server. */
+static bool is_replaced(struct exchange *exchange)
+{
+    const struct url *url = &exchange->url;
+    struct doc doc;
+
+    if (url->segments_count < 4 || !text_is(url->segments[0], "apis") ||
+        !text_is(url->segments[1], "metrics.k8s.io") ||
+        view_is_copy(exchange->shared->window.view)) {
+        return false;
+    }
+    doc = read_registration(exchange, url->segments[1], url->segments[2]);
+    return HAS(&doc, APIService.spec.service) && condition_is_true(&doc, "Available");
+}
+
 void exchange_registered_find(struct exchange *exchange)
 {
     const struct url *url = &exchange->url;
@@ -358,6 +373,9 @@ void exchange_registered_find(struct exchange *exchange)
     if (exchange->route.place == ROUTE_OPENAPI_DOCUMENT && url->segments_count == 5 &&
         text_is(url->segments[2], "apis") && text_is(exchange->head.method, "GET")) {
         find_openapi(exchange);
+    }
+    if (is_replaced(exchange)) {
+        exchange->route = (struct route){.place = ROUTE_NOWHERE};
     }
     if (exchange->route.place != ROUTE_NOWHERE || url->segments_count < 2 ||
         !text_is(url->segments[0], "apis") || !has_any(exchange)) {

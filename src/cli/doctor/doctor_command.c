@@ -13,6 +13,7 @@
 #include "cli/console_query.h"
 #include "cli/doctor/doctor_machine_linux.h"
 #include "cli/doctor/pod_checks_linux.h"
+#include "cli/doctor/write_conflicts.h"
 #include "cli/history/console_fork.h"
 #include "cli/output/shown_print.h"
 #include "cli/recovery/backup_status.h"
@@ -411,7 +412,11 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_backup(console, &record, report);
     check_certificates(console, report);
     err = check_level(console, report, error);
-    return err == ERR_OK ? check_nodes(console, report, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    write_conflicts_check(console, print_finding, report);
+    return check_nodes(console, report, error);
 }
 
 /* Run the pod network checks if there is an agent directory at, in or next to `data`. */

@@ -9,12 +9,12 @@
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/groups/apps/template_generation.h"
 #include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/view_resource.h"
 
-#define TEMPLATE_GENERATION "deprecated.daemonset.template.generation"
 #define TOKEN_TRACKING "kube-apiserver-legacy-service-account-token-tracking"
 
 enum { ARENA_MAX = 256 << 20, RENEW_DEADLINE_MIN_S = 120, DATE_SIZE = 10 };

@@ -22,6 +22,8 @@
 #include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/groups/apps/template_generation.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -321,10 +323,17 @@ static struct doc make_pod(struct round *round, struct bytes node, int64_t failu
     struct doc spec = tree_shallow(tree, GET(&pod, Pod.spec));
     const struct doc *given = GET(&metadata, ObjectMeta.labels);
     struct doc labels = tree_shallow(tree, given);
+    uint64_t generation;
 
+    if (view_level(round->input->view) < LEVEL_MANAGERS ||
+        !text_read_uint(
+            tree_text(GET(&round->doc, Object.metadata.annotations), TEMPLATE_GENERATION),
+            &generation)) {
+        generation = (uint64_t)round->history.present.number;
+    }
     tree_set(tree, &labels, TEMPLATE_HISTORY_LABEL, doc_string(round->history.present.hash));
     tree_set(tree, &labels, "pod-template-generation",
-        tree_format(tree, "%lld", (long long)round->history.present.number));
+        tree_format(tree, "%llu", (unsigned long long)generation));
     SET_FIELD(tree, &metadata, ObjectMeta.labels, labels);
     if (failures > 0) {
         object_edit_set_entry(tree, &metadata, FIELD(ObjectMeta.annotations), FAILURES,

@@ -18,6 +18,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
+#include "controllers/service/lb_handover.h"
 #include "controllers/service/slice_labels.h"
 #include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
@@ -29,7 +30,7 @@
 #include "state/view_config.h"
 
 #define KEY "node balancers"
-#define MARK "reckon.dev/NodeLoadBalancer"
+#define MARK LB_HANDOVER_CONDITION
 #define OLD_MARK "reckon.dev/balanced-by" /* The annotation of releases up to 0.3.0. */
 #define EXCLUDE_LABEL "node.kubernetes.io/exclude-from-external-load-balancers"
 #define SLICE_MAX (64u << 20) /* The memory limit for decoding one slice. */
@@ -54,6 +55,7 @@ struct slice {
 struct pass {
     const struct reactor_input *input;
     bool is_disabled; /* If set, the controller only withdraws its addresses. */
+    bool has_addon;
     struct tree tree;
     struct node *nodes; /* The ready nodes, sorted by name. */
     uint32_t nodes_count;
@@ -116,6 +118,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct view *view, struct reactor_touch *touch)
 {
     if (kind->builtin == KIND_CLUSTER_CONFIG ||
+        (kind->builtin == KIND_CLUSTER_ROLE && lb_handover_is_addon_role(change->before)) ||
         (kind->builtin == KIND_SERVICE &&
             (is_balanced(change->before) || is_balanced(change->after) ||
                 may_be_marked(change->after))) ||
@@ -365,10 +368,7 @@ static bool take_ports(struct pass *pass, const struct doc *ports)
 /* Set the Service's load balancer addresses, or withdraw them if `ingress` is NULL. */
 static enum err set_ingress(struct pass *pass, struct doc *service, const struct doc *ingress)
 {
-    const struct status_condition mark = {.type = MARK,
-        .is_true = true,
-        .reason = "PortsAssigned",
-        .message = doc_text("the nodes serve this Service's ports")};
+    const struct status_condition mark = lb_handover_assigned(&pass->tree, ingress);
     struct tree *tree = &pass->tree;
     struct doc balancer = doc_object();
     struct doc *status;
@@ -447,18 +447,46 @@ static bool lists_only_nodes(const struct pass *pass, const struct doc *service)
     return found > 0 && found == tree_count(list);
 }
 
+static bool has_current_mark(
+    struct pass *pass, const struct doc *service, const struct doc *ingress)
+{
+    const struct doc message = lb_handover_assigned(&pass->tree, ingress).message;
+
+    return doc_is_equal(GET(condition_find(service, MARK), Condition.message), &message);
+}
+
+/* Leave the addresses alone. The condition stays only while we could serve the Service again. */
+static enum err yield(struct pass *pass, const struct object *object, struct doc service,
+    const struct status_condition *condition, struct reaction *reaction)
+{
+    if (!is_served(pass, object)) {
+        status_condition_remove(&pass->tree, &service, MARK);
+    } else if (condition->type != NULL) {
+        status_condition_set(pass->input, &pass->tree, &service, condition);
+    } else {
+        return ERR_OK;
+    }
+    return pass->tree.err != ERR_OK
+               ? pass->tree.err
+               : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE), service);
+}
+
 /* Reconcile one Service. `out_is_refused` is set if one of its ports is taken. */
 static enum err sync_service(
     struct pass *pass, const struct object *object, struct reaction *reaction, bool *out_is_refused)
 {
     const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
     struct doc service, ingress;
+    struct status_condition yielded;
     unsigned set;
     bool is_marked, has_old_mark, was_ours, is_ours;
     enum err err = object_doc_of(object, kind, 0, pass->input->arena, &service);
 
     if (err != ERR_OK) {
         return err;
+    }
+    if (lb_handover_yields(&pass->tree, &service, pass->has_addon, &yielded)) {
+        return yield(pass, object, service, &yielded, reaction);
     }
     set = read_set(&service);
     ingress = pass->everywhere[set];
@@ -479,7 +507,8 @@ static enum err sync_service(
         err = find_endpoint_nodes(pass, object);
         ingress = list_addresses(pass, set, true);
     }
-    if (is_ours && is_marked && !has_old_mark && has_ingress(&service, &ingress)) {
+    if (is_ours && is_marked && !has_old_mark && has_ingress(&service, &ingress) &&
+        has_current_mark(pass, &service, &ingress)) {
         return err;
     }
     if (err != ERR_OK) {
@@ -532,6 +561,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (err != ERR_OK || found.count == 0) {
         return err;
     }
+    pass.has_addon = lb_handover_has_addon(input->view);
     err = find_nodes(&pass);
     if (err != ERR_OK) {
         return err;
@@ -557,4 +587,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 7, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 8, .on_change = on_change, .react = react};

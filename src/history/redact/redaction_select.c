@@ -77,7 +77,8 @@ static bool is_user_data(struct bytes path)
     if (is_below(path, "metadata")) {
         return is_below(path, "metadata.labels") ||
                (is_below(path, "metadata.annotations") &&
-                   !text_begins(path, "metadata.annotations[deployment.kubernetes.io/"));
+                   !text_begins(path, "metadata.annotations[deployment.kubernetes.io/") &&
+                   !text_begins(path, "metadata.annotations[deprecated.daemonset."));
     }
     return !(is_below(path, "status") || text_is(path, "kind") || text_is(path, "apiVersion") ||
              drop_suffix(&path, bytes_of_string("].name")));

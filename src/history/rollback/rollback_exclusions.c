@@ -115,6 +115,7 @@ void rollback_copy_controller_annotations(
     struct tree *tree, const struct doc *from, struct doc *object)
 {
     static const char *const paths[] = {"metadata annotations deployment.kubernetes.io/revision",
+        "metadata annotations deprecated.daemonset.template.generation",
         /* Releases up to 0.3.0 wrote these. */
         "metadata annotations reckon.dev/autoscaler",
         "metadata annotations reckon.dev/balanced-by"};

@@ -8,6 +8,7 @@ static const char *name_of(enum doc_type type)
 {
     return type == DOC_OBJECT  ? "a map"
            : type == DOC_ARRAY ? "a list"
+           : type == DOC_INT   ? "a whole number without quotes"
            : type == DOC_BOOL  ? "true or false"
                                : "a string";
 }

@@ -8,99 +8,6 @@
 #include "schema/field/field.h"
 #include "schema/schema.h"
 
-/* -- Labels ------------------------------------------------------------------------------------ */
-
-static const char *const levels[] = {"privileged", "baseline", "restricted"};
-static const char *const modes[] = {"enforce", "audit", "warn"};
-
-static bool read_level(struct bytes text, enum pod_security_level *out_level)
-{
-    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
-        if (text_is(text, levels[i])) {
-            *out_level = (enum pod_security_level)i;
-            return true;
-        }
-    }
-    *out_level = POD_SECURITY_RESTRICTED;
-    return false;
-}
-
-/* Parse a version such as "latest" or "v1.24". */
-static bool read_version(struct bytes text, uint32_t *out_minor)
-{
-    uint64_t minor;
-    struct bytes digits = text;
-
-    *out_minor = POD_SECURITY_LATEST;
-    if (text_is(text, "latest")) {
-        return true;
-    }
-    if (!text_begins(text, "v1.")) {
-        return false;
-    }
-    digits.base += 3;
-    digits.size -= 3;
-    if (!text_read_uint(digits, &minor) || minor >= POD_SECURITY_LATEST ||
-        (digits.base[0] == '0' && digits.size > 1)) {
-        return false;
-    }
-    *out_minor = (uint32_t)minor;
-    return true;
-}
-
-struct pod_security pod_security_of(
-    const struct doc *namespace, struct bytes defaults, enum pod_security_mode mode)
-{
-    const struct doc *labels = GET(namespace, Namespace.metadata.labels);
-    struct pod_security security = {.minor = POD_SECURITY_LATEST};
-    char key[64];
-    const struct doc *value;
-    struct bytes item, name;
-
-    while (text_next(&defaults, ',', &item) && text_next(&item, '=', &name)) {
-        if (text_is(name, modes[mode])) {
-            (void)read_level(item, &security.level);
-        } else if (text_begins(name, modes[mode])) {
-            (void)read_version(item, &security.minor);
-        }
-    }
-    if (labels == NULL) {
-        return security;
-    }
-    (void)snprintf(key, sizeof key, POD_SECURITY_PREFIX "%s", modes[mode]);
-    value = doc_get(labels, bytes_of_string(key));
-    if (value != NULL && value->type == DOC_STRING) {
-        (void)read_level(doc_bytes(value), &security.level);
-    }
-    (void)snprintf(key, sizeof key, POD_SECURITY_PREFIX "%s-version", modes[mode]);
-    value = doc_get(labels, bytes_of_string(key));
-    if (value != NULL && value->type == DOC_STRING) {
-        (void)read_version(doc_bytes(value), &security.minor);
-    }
-    return security;
-}
-
-const char *pod_security_label_error(struct bytes key, struct bytes value)
-{
-    enum pod_security_level level;
-    uint32_t minor;
-
-    for (size_t i = 0; i < POD_SECURITY_MODES; i++) {
-        char name[64];
-
-        (void)snprintf(name, sizeof name, POD_SECURITY_PREFIX "%s", modes[i]);
-        if (text_is(key, name)) {
-            return read_level(value, &level) ? NULL
-                                             : "must be one of privileged, baseline, restricted";
-        }
-        (void)snprintf(name, sizeof name, POD_SECURITY_PREFIX "%s-version", modes[i]);
-        if (text_is(key, name)) {
-            return read_version(value, &minor) ? NULL : "must be \"latest\" or \"v1.x\"";
-        }
-    }
-    return NULL;
-}
-
 /* -- String lists ------------------------------------------------------------------------------ */
 
 struct strings {
@@ -193,6 +100,7 @@ struct review {
     const struct doc *pod;
     const struct doc *spec;
     uint32_t minor;
+    bool has_details;
     struct strings found; /* The violations, each as "reason (detail)". */
 };
 
@@ -201,8 +109,9 @@ typedef bool (*is_bad_fn)(const struct doc *container, struct strings *values);
 
 static void report(struct review *review, const char *reason, struct bytes detail)
 {
-    add_string(
-        &review->found, text_format(review->tree->arena, "%s (%.*s)", reason, TEXT_OF(detail)));
+    add_string(&review->found,
+        review->has_details ? text_format(review->tree->arena, "%s (%.*s)", reason, TEXT_OF(detail))
+                            : bytes_of_string(reason));
 }
 
 /* Return the names of the containers that violate the rule, in start order. */
@@ -765,16 +674,16 @@ static void check_restricted(struct review *review)
     }
 }
 
-struct bytes pod_security_evaluate(
-    struct tree *tree, const struct pod_security *security, const struct doc *pod)
+static struct bytes evaluate(
+    struct tree *tree, const struct pod_security *security, const struct doc *pod, bool has_details)
 {
     struct review review = {.tree = tree,
         .pod = pod,
         .spec = GET(pod, Pod.spec),
         .minor = security->minor,
+        .has_details = has_details,
         .found = {.tree = tree}};
     bool is_restricted = security->level == POD_SECURITY_RESTRICTED;
-    char version[16] = "latest";
 
     if (security->level == POD_SECURITY_PRIVILEGED) {
         return bytes_of(NULL, 0);
@@ -783,12 +692,21 @@ struct bytes pod_security_evaluate(
     if (is_restricted) {
         check_restricted(&review);
     }
-    if (review.found.count == 0) {
-        return bytes_of(NULL, 0);
-    }
-    if (security->minor != POD_SECURITY_LATEST) {
-        (void)snprintf(version, sizeof version, "v1.%u", security->minor);
-    }
-    return text_format(tree->arena, "PodSecurity \"%s:%s\": %.*s", levels[security->level], version,
-        TEXT_OF(join(&review.found, "", ", ")));
+    return review.found.count == 0 ? bytes_of(NULL, 0) : join(&review.found, "", ", ");
+}
+
+struct bytes pod_security_evaluate(
+    struct tree *tree, const struct pod_security *security, const struct doc *pod)
+{
+    struct bytes text = evaluate(tree, security, pod, true);
+
+    return text.size == 0 ? text
+                          : text_format(tree->arena, "PodSecurity \"%.*s\": %.*s",
+                                TEXT_OF(pod_security_name(tree->arena, security)), TEXT_OF(text));
+}
+
+struct bytes pod_security_reasons(
+    struct tree *tree, const struct pod_security *security, const struct doc *pod)
+{
+    return evaluate(tree, security, pod, false);
 }

@@ -43,4 +43,11 @@ const char *pod_security_label_error(struct bytes key, struct bytes value);
 struct bytes pod_security_evaluate(
     struct tree *tree, const struct pod_security *security, const struct doc *pod);
 
+/* The same without the level and the details: "host namespaces, privileged". */
+struct bytes pod_security_reasons(
+    struct tree *tree, const struct pod_security *security, const struct doc *pod);
+
+/* For example "restricted:latest" or "baseline:v1.30". */
+struct bytes pod_security_name(struct arena *arena, const struct pod_security *security);
+
 #endif

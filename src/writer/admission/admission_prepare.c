@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/admission/admission_prepare.h"
 
+#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/groups/apps/template_generation.h"
 #include "schema/storage/claim_source.h"
+#include "state/level.h"
 #include "writer/admission/admission_plugins.h"
 #include "writer/admission/admission_pod.h"
 
@@ -115,6 +118,26 @@ static void prepare_node(struct tree *tree, struct doc *node)
     }
 }
 
+/* A DaemonSet of an earlier release gets the annotation with its next template. */
+static void prepare_daemon_set(struct tree *tree, const struct doc *old, struct doc *object)
+{
+    struct doc annotations = tree_shallow(tree, GET(object, Object.metadata.annotations));
+    const struct doc *source = old != NULL ? GET(old, Object.metadata.annotations) : &annotations;
+    uint64_t generation;
+
+    if (!text_read_uint(tree_text(source, TEMPLATE_GENERATION), &generation)) {
+        generation = 0;
+    }
+    generation += old == NULL ? generation == 0
+                              : !doc_is_equal(GET(old, DaemonSet.spec.template),
+                                    GET(object, DaemonSet.spec.template));
+    if (generation > 0) {
+        tree_set(tree, &annotations, TEMPLATE_GENERATION,
+            tree_format(tree, "%llu", (unsigned long long)generation));
+        SET_FIELD(tree, tree_member(object, "metadata"), ObjectMeta.annotations, annotations);
+    }
+}
+
 bool admission_prepare(struct tree *tree, const struct view *view, const struct schema_kind *kind,
     const char *part, const struct doc *old, struct doc *object)
 {
@@ -131,6 +154,9 @@ bool admission_prepare(struct tree *tree, const struct view *view, const struct 
                !HAS(object, Object.metadata.labels)) {
         tree_fill(tree, tree_member(object, "metadata"), "labels",
             GET(object, Job.spec.template.metadata.labels));
+    } else if (kind->builtin == KIND_DAEMON_SET && part == NULL &&
+               view_level(view) >= LEVEL_MANAGERS) {
+        prepare_daemon_set(tree, old, object);
     } else if (kind->builtin == KIND_SERVICE_ACCOUNT) {
         prepare_service_account(tree, object);
     } else if (kind->builtin == KIND_LIMIT_RANGE && !HAS(object, Object.metadata.name)) {

@@ -171,6 +171,27 @@ def settings_change_under_running_pods(here):
     here.k("get", "clusterconfigs", expect="10.50.0.0/16.*%s.*dns,servicelb" % DOMAIN)
 
 
+def await_built_in_dns(here):
+    here.until(lambda: not resolves(here, "coredns.example", "192.0.2.99") and
+               resolves(here, "kubernetes.default.svc." + DOMAIN, "10.96.0.1"),
+               "the built-in DNS is back")
+
+
+def built_in_parts_yield_and_return(here):
+    """Change and delete what the manifests of CoreDNS and metrics-server share with reckon."""
+    role = "system:aggregated-metrics-reader"
+    here.k("-n", "kube-system", "set", "selector", "service/kube-dns", "k8s-app=kube-dns")
+    here.until(lambda: resolves(here, "coredns.example", "192.0.2.99"), "CoreDNS answers again")
+    for words in ("service", "kube-dns", "-n", "kube-system"), ("clusterrole", role):
+        here.k("delete", *words)
+        here.until(lambda words=words: here.k("get", *words, "--ignore-not-found", tells=False),
+                   words[1] + " is created again")
+    await_built_in_dns(here)
+    address = here.get("nodes")[0]["status"]["addresses"][0]["address"]
+    here.k("exec", "client", "--", "/bin/busybox", "wget", "-qO-",
+           "http://%s:10256/healthz" % address, expect='"healthy":true')
+
+
 def coredns_takes_over(here, pods, program):
     """CoreDNS runs in the network namespace of a pod, which becomes the endpoint of kube-dns."""
     here.write(here.folder + "/Corefile", COREFILE % (DOMAIN, here.config))
@@ -186,11 +207,11 @@ def coredns_takes_over(here, pods, program):
             here.until(lambda: resolves(here, "coredns.example", "192.0.2.99") and
                        resolves(here, "kubernetes.default.svc." + DOMAIN, "10.96.0.1"),
                        "CoreDNS answers")
+            here.start_server("--disable", "none")
+            await_built_in_dns(here)
+            built_in_parts_yield_and_return(here)
         finally:
             coredns.kill()
-    here.start_server("--disable", "none")
-    here.until(lambda: resolves(here, "kubernetes.default.svc." + DOMAIN, "10.96.0.1"),
-               "the built-in DNS is back")
 
 
 def main():

@@ -69,6 +69,19 @@ def unusual_budgets():
              ["own", workload, owner, True, True], ["create", budget, {"maxUnavailable": 1}]]]
 
 
+def applies_beside_controllers():
+    """An apply keeps a controller's annotation, and conflicts with an autoscaler."""
+    workload = target_of("Deployment")
+    scaled = {"minReplicas": 3, "metrics": None, "behavior": None,
+              "scaleTargetRef": {"name": "deployment"}}
+    scaler = target_of("HorizontalPodAutoscaler")
+    return [[["apply", workload, {}, {"team": "a"}], ["apply", workload, {}, {}],
+             ["enforce", "baseline"], ["create", scaler], ["update", scaler, {"spec": scaled}],
+             ["delete", scaler, "Background"], ["apply", workload, {}, {}]],
+            [["create", "Pod/a"], ["create", "Pod/b"], ["create", "Pod/c", {"hostPID": True}],
+             ["enforce", "baseline"], ["enforce", "restricted"]]]
+
+
 def next_step(kinds, resources, dice):
     """A step for one of `kinds`, of which the first is a workload."""
     kind = dice.choice([kinds[0], dice.choice(kinds)])

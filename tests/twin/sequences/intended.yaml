@@ -14,9 +14,7 @@
   reason: The history survives a change of the leader, and there is no metrics-server
   match:
   - '^HorizontalPodAutoscaler.*(\[reckon\.dev/|\.message=)'
-- case: A DaemonSet's annotation `deprecated.daemonset.template.generation`, and its pods' label `pod-template-generation`
-  reckon: Does not update the annotation, and sets the label to the revision number
-  reason: They serve API versions that no longer exist. A handback corrects the annotation
+- setup: A handback raises a DaemonSet's template generation; twin/requests compares the annotation
   match:
   - 'deprecated\.daemonset\.template\.generation=|pod-template-generation='
 - setup: The administrators have different certificates, and the peer has no priority and fairness or pod CIDRs
@@ -41,15 +39,10 @@
   reckon: Has already deleted its workloads; Kubernetes deletes them after the pods
   reason: Their controllers would keep trying to replace the pods
 - case: The conditions of a terminating namespace
-  reckon: Counts the objects with finalizers without naming the finalizers, and lists resources in another order
-  reason: The counts come from an index, so a large namespace is not read again after each deletion
+  reckon: Names the finalizers only if at most 100 objects remain, and lists resources in another order
+  reason: A large namespace is deleted faster if it is not read again after each deletion
   match:
-  - '^Namespace/\S+ \.status\.conditions\[Namespace(Finalizers|Content)Remaining\]\.message='
-- case: Deleting a namespace or a CRD
-  reckon: Sets `deletionGracePeriodSeconds` to 0, and advances a CRD's `generation`
-  reason: Both do this for every other kind
-  match:
-  - '^(Namespace|CustomResourceDefinition)/\S+ \.metadata\.(deletionGracePeriodSeconds|generation)=.* \(terminating\)$'
+  - '^Namespace/\S+ \.status\.conditions\[NamespaceContentRemaining\]\.message='
 - case: Deleting a CRD in the foreground or with orphaning
   reckon: Obeys the policy; Kubernetes ignores it
   reason: Ignoring it would delete dependents that the client asked to keep

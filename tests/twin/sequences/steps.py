@@ -63,6 +63,23 @@ class Actor:
         name = objects.name_of(kind, name, self.namespace, self.plane.resources[kind]["namespaced"])
         self.add(self.build(kind, name, options or {}))
 
+    def apply(self, target, options, annotations):
+        kind, name = target.split("/")
+        one = self.build(kind, name, options)
+        if annotations:
+            one["metadata"]["annotations"] = annotations
+        answer = self.plane.client.send(
+            "PATCH", self.plane.path(kind, self.namespace, name) + "?fieldManager=test", one,
+            "application/apply-patch+yaml")[1]
+        self.codes.append(answer.get("message")
+                          or sorted(answer["metadata"].get("annotations", {})))
+
+    def enforce(self, level):
+        """Try a Pod Security level."""
+        self.plane.ask("PATCH", "/api/v1/namespaces/%s?dryRun=All" % self.namespace,
+                       {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": level}}})
+        self.codes.append(self.plane.client.warnings())
+
     def update(self, target, patch):
         """Changes all matches, because controllers choose at random among similar pods."""
         for one in self.find(target):

@@ -185,7 +185,8 @@ static uint64_t waiting_work(unsigned count)
     crew_rig_put(&rig, GOING);
     crew_rig_settle(&rig);
     (void)snprintf(yaml, sizeof yaml,
-        "Some content in the namespace has finalizers remaining: %u resource instances", count);
+        "Some content in the namespace has finalizers remaining: %s%u resource instances",
+        count <= 100 ? "example.com/x in " : "", count);
     assert_string_equal(condition("NamespaceFinalizersRemaining", "message"), yaml);
     return work_done() - before;
 }

@@ -96,3 +96,30 @@ TEST(a_node_reports_whether_it_has_endpoints)
     buffer_deinit(&rig.answer);
     posix_world_deinit(&rig.world);
 }
+
+static bool is_healthy(void *data)
+{
+    return *(bool *)data;
+}
+
+TEST(the_proxy_reports_failures_and_a_node_that_leaves)
+{
+    struct rig rig = {.port = find_port()};
+    bool has_rules = true;
+    struct health_ports_node node = {
+        .port = rig.port, .is_healthy = is_healthy, .data = &has_rules};
+
+    posix_world_init(&rig.world);
+    buffer_init(&rig.answer, 1 << 12);
+    assert_int_equal(health_ports_create(rig.world.env, &rig.ports), ERR_OK);
+    health_ports_set_node(rig.ports, &node);
+    assert_non_null(strstr(ask(&rig), "200 OK"));
+    has_rules = false;
+    assert_non_null(strstr(ask(&rig), "503 Service"));
+    has_rules = node.is_leaving = true;
+    health_ports_set_node(rig.ports, &node);
+    assert_non_null(strstr(ask(&rig), "503 Service"));
+    health_ports_destroy(&rig.ports);
+    buffer_deinit(&rig.answer);
+    posix_world_deinit(&rig.world);
+}

@@ -176,3 +176,20 @@ TEST_WITH(a_fork_does_not_call_extension_servers, setup, teardown)
     api_answer_deinit(&answer);
     assert_int_equal(adapter.connections, 0);
 }
+
+TEST_WITH(resource_metrics_come_from_metrics_server_only_while_it_is_available, setup, teardown)
+{
+    make(SERVICES, "{\"metadata\":{\"name\":\"v1beta1.metrics.k8s.io\"},\"spec\":{\"group\":"
+                   "\"metrics.k8s.io\",\"version\":\"v1beta1\",\"groupPriorityMinimum\":100,"
+                   "\"versionPriority\":10,\"service\":{\"namespace\":\"one\",\"name\":\"a\"}}}");
+    for (int is_available = 0; is_available < 2; is_available++) {
+        request("GET", "/apis/metrics.k8s.io/v1beta1/nodes", "", "");
+        assert_int_equal(answer.code, 200);
+        api_answer_deinit(&answer);
+        assert_int_equal(adapter.connections, is_available);
+        request("PATCH", SERVICES "/v1beta1.metrics.k8s.io/status",
+            "Content-Type: application/merge-patch+json\r\n",
+            "{\"status\":{\"conditions\":[{\"type\":\"Available\",\"status\":\"True\"}]}}");
+        api_answer_deinit(&answer);
+    }
+}

@@ -7,7 +7,8 @@
 
 static const char *check(const char *yaml)
 {
-    static const struct config_key keys[] = {{"list", DOC_ARRAY}, {"secret", DOC_STRING}, {0}};
+    static const struct config_key keys[] = {
+        {"list", DOC_ARRAY}, {"secret", DOC_STRING}, {"qps", DOC_INT}, {0}};
     static struct error error;
     AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
     struct doc doc;
@@ -23,6 +24,7 @@ TEST(errors_name_the_key_but_not_the_value)
     assert_string_equal(check("{list: [1, 2], secret: null}"), "");
     assert_string_equal(check("[]"), "expected a map");
     assert_string_equal(check("secret: 1234"), "secret: expected a string");
+    assert_string_equal(check("qps: '50'"), "qps: expected a whole number without quotes");
     assert_string_equal(check("list: [1, 2, 3]"), "list: more than 2 entries");
     assert_string_equal(check("other: 1"), "the key \"other\" is not supported");
 }
