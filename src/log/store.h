@@ -27,7 +27,7 @@
 /* A slot is kept whole for what stays in it. */
 #define STORE_STAY_BYTES (2u << 20)
 
-struct clock_record;
+struct running_time;
 struct store;
 
 struct store_options {
@@ -36,7 +36,7 @@ struct store_options {
     uint64_t journal_size;                 /* Bytes; fixed when the journal is made. */
     uint64_t retention_ms;                 /* Entries older than this may be dropped. */
     uint64_t retention_bytes;              /* As may those beyond this size; 0: no bound. */
-    const struct clock_record *clock;      /* Measures their age; NULL: trust the wall clock. */
+    const struct running_time *clock;      /* Measures their age; NULL: trust the wall clock. */
     bool is_replayable;        /* Somebody fills the archive's shelf: entries are dropped
                                   only where the rest can be played from there. */
     uint64_t archive_delay_ms; /* Wait this long for more before archiving; 0:

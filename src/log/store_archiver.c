@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store_archiver.h"
 #include "log/repair/scrubber.h"
-#include "log/retention/clock_record.h"
 #include "log/retention/entry_age.h"
+#include "log/retention/running_time.h"
 #include "log/store_impl.h"
 
 #include "base/check.h"
@@ -490,7 +490,7 @@ void store_retain(struct store *store)
     /* On a full disk nothing can be put on the shelf: then space comes first. */
     retention->bounds = (struct store_archiver_bounds){.image_index = store->image_index,
         .now_ms = wall_ms,
-        .age_ms = wall_ms - clock_record_cutoff(store->options.clock, env_now_ms(store->env),
+        .age_ms = wall_ms - running_time_cutoff(store->options.clock, env_now_ms(store->env),
                                 wall_ms, store->options.retention_ms),
         .bytes_max = store->options.retention_bytes,
         .hold = store->is_full ? 0 : retention->hold,

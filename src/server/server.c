@@ -444,7 +444,7 @@ static enum err make_service(struct server *server, struct error *error)
         err = server_events_create(server->env, server->replica, server->machine, &server->events);
     }
     if (err == ERR_OK) {
-        err = clock_guard_start(&server->clock, server->store, server->replica, server->events);
+        err = time_guard_start(&server->clock, server->store, server->replica, server->events);
     }
     if (err == ERR_OK) {
         crash_guard_add_events(&server->crashes, server->events);
@@ -701,7 +701,7 @@ void server_destroy(struct server **pointer)
     if (server == NULL) {
         return;
     }
-    clock_guard_close(&server->clock);
+    time_guard_close(&server->clock);
     joining_destroy(&server->joining);
     metrics_http_destroy(&server->http);
     porter_destroy(&server->porter);

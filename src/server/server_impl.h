@@ -27,9 +27,9 @@
 #include "server/config/config_keeper.h"
 #include "server/doorkeeper.h"
 #include "server/entering.h"
-#include "server/health/clock_guard.h"
 #include "server/health/crash_guard.h"
 #include "server/health/server_events.h"
+#include "server/health/time_guard.h"
 #include "server/history/history_hosts.h"
 #include "server/joining.h"
 #include "server/level_keeper.h"
@@ -68,7 +68,7 @@ struct server {
     struct backup_fetcher *backup_fetcher;
     struct server_events *events;
     struct crash_guard crashes;
-    struct clock_guard clock;
+    struct time_guard clock;
     struct desk *desk;
     struct entering *entering;
     struct metrics_http *http;

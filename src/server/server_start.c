@@ -236,7 +236,7 @@ static enum err open_store(struct server *server, struct error *error)
     enum err err = data_dir_make(server->env, server->options.dir, error);
 
     if (err == ERR_OK) {
-        clock_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
+        time_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
         err = store_open(server->env, &options, &server->store, &server->start, error);
     }
     if (err != ERR_OK) {

@@ -33,7 +33,7 @@ struct backup_shipper_options {
     struct replica *replica;
     const struct state_machine *machine;
     const struct authority *authority;
-    const struct clock_record *clock; /* As in store_options. */
+    const struct running_time *clock; /* As in store_options. */
     struct backup_settings settings;
 };
 

@@ -12,7 +12,7 @@
 #include "base/auto.h"
 #include "base/crash/activity.h"
 #include "base/trace.h"
-#include "log/retention/clock_record.h"
+#include "log/retention/running_time.h"
 #include "security/pki.h"
 
 enum {
@@ -286,7 +286,7 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
     } else if (shipper->snapshot_wanted <= shipper->snapshot_index) {
         if (env_now_ms(env) >= snapshots->cleanup_ms) {
             snapshots->expected = shipper->shipped;
-            snapshots->cutoff_ms = clock_record_cutoff(
+            snapshots->cutoff_ms = running_time_cutoff(
                 shipper->options.clock, env_now_ms(env), wall_ms, settings->retention_ms);
             backup_task_submit(&snapshots->task, clean_up, on_cleaned_up);
         }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/health/clock_guard.h"
+#include "server/health/time_guard.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,14 +26,14 @@ static const char *write_distance(int64_t ms, char out_text[MOMENT_TEXT_MAX + 1]
     return out_text;
 }
 
-static void report(struct clock_guard *guard, const char *reason, const char *text)
+static void report(struct time_guard *guard, const char *reason, const char *text)
 {
     trace(TRACE_WARNING, "clock", "%s", text);
     server_events_add(guard->events, 0,
         &(struct server_event){.reason = reason, .message = text, .is_warning = true});
 }
 
-static void report_jump(struct clock_guard *guard, int64_t jump_ms, const char *when)
+static void report_jump(struct time_guard *guard, int64_t jump_ms, const char *when)
 {
     char text[ERROR_TEXT_MAX], distance[MOMENT_TEXT_MAX + 1];
 
@@ -43,7 +43,7 @@ static void report_jump(struct clock_guard *guard, int64_t jump_ms, const char *
     report(guard, "ClockJumped", text);
 }
 
-static void report_skew(struct clock_guard *guard)
+static void report_skew(struct time_guard *guard)
 {
     char text[ERROR_TEXT_MAX], distance[MOMENT_TEXT_MAX + 1];
     struct replica_status status;
@@ -65,25 +65,25 @@ static void report_skew(struct clock_guard *guard)
 }
 
 /* Returns the jump, if any. */
-static int64_t observe(struct clock_guard *guard)
+static int64_t observe(struct time_guard *guard)
 {
     uint64_t now_ms = env_now_ms(guard->env);
     uint64_t wall_ms = env_wall_ms(guard->env);
     int64_t jump_ms = env_now_ms(guard->env) - now_ms <= READING_MAX_MS
-                          ? clock_record_observe(&guard->record, now_ms, wall_ms)
+                          ? running_time_observe(&guard->record, now_ms, wall_ms)
                           : 0;
 
     for (unsigned i = 0; guard->audit != NULL && i < guard->audit->sinks_count; i++) {
         struct audit_sink *sink = guard->audit->sinks[i];
 
-        sink->cutoff_ms = clock_record_cutoff(&guard->record, now_ms, wall_ms, sink->age_max_ms);
+        sink->cutoff_ms = running_time_cutoff(&guard->record, now_ms, wall_ms, sink->age_max_ms);
     }
     return jump_ms;
 }
 
 static enum err save(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    struct clock_guard *guard = LIST_ITEM(job, struct clock_guard, job);
+    struct time_guard *guard = LIST_ITEM(job, struct time_guard, job);
     struct error error = {0};
 
     (void)ops, (void)archive;
@@ -97,12 +97,12 @@ static enum err save(struct store_job *job, const struct archive_ops *ops, struc
 static void on_saved(struct store_job *job, enum err result)
 {
     (void)result;
-    LIST_ITEM(job, struct clock_guard, job)->encoded_size = 0;
+    LIST_ITEM(job, struct time_guard, job)->encoded_size = 0;
 }
 
 static void on_timer_expired(void *data)
 {
-    struct clock_guard *guard = data;
+    struct time_guard *guard = data;
     int64_t jump_ms = observe(guard);
     uint64_t now_ms = env_now_ms(guard->env);
 
@@ -114,24 +114,24 @@ static void on_timer_expired(void *data)
     }
     if ((jump_ms != 0 || now_ms >= guard->save_ms) && guard->encoded_size == 0) {
         guard->save_ms = now_ms + SAVE_MS;
-        guard->encoded_size = clock_record_encode(&guard->record, now_ms, guard->encoded);
+        guard->encoded_size = running_time_encode(&guard->record, now_ms, guard->encoded);
         guard->job = (struct store_job){.run = save, .on_done = on_saved};
         store_submit(guard->store, &guard->job, true);
     }
 }
 
-void clock_guard_init(
-    struct clock_guard *guard, struct env *env, const char *dir, const struct audit_settings *audit)
+void time_guard_init(
+    struct time_guard *guard, struct env *env, const char *dir, const struct audit_settings *audit)
 {
     AUTO(buffer_deinit) struct buffer saved = {.size_max = DATA_FILE_SIZE_MAX};
     enum err err = data_dir_read(env, dir, DATA_FILE_CLOCK, &saved, NULL);
     uint64_t now_ms = env_now_ms(env);
 
     *guard =
-        (struct clock_guard){.env = env, .dir = dir, .audit = audit, .save_ms = now_ms + SAVE_MS};
-    clock_record_init(&guard->record, now_ms);
+        (struct time_guard){.env = env, .dir = dir, .audit = audit, .save_ms = now_ms + SAVE_MS};
+    running_time_init(&guard->record, now_ms);
     if (err == ERR_OK) {
-        err = clock_record_decode(buffer_bytes(&saved), now_ms, &guard->record);
+        err = running_time_decode(buffer_bytes(&saved), now_ms, &guard->record);
     }
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         trace(TRACE_WARNING, "clock", "%s/clock is damaged, so nothing expires for a day: %s", dir,
@@ -140,7 +140,7 @@ void clock_guard_init(
     guard->unreported_ms = observe(guard);
 }
 
-enum err clock_guard_start(struct clock_guard *guard, struct store *store, struct replica *replica,
+enum err time_guard_start(struct time_guard *guard, struct store *store, struct replica *replica,
     struct server_events *events)
 {
     enum err err = env_timer_create(guard->env, on_timer_expired, guard, &guard->timer);
@@ -158,7 +158,7 @@ enum err clock_guard_start(struct clock_guard *guard, struct store *store, struc
     return ERR_OK;
 }
 
-void clock_guard_close(struct clock_guard *guard)
+void time_guard_close(struct time_guard *guard)
 {
     env_timer_destroy(&guard->timer);
 }

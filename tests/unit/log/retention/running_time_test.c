@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "log/retention/clock_record.h"
+#include "log/retention/running_time.h"
 
 #include "unit/unit.h"
 
@@ -7,7 +7,7 @@
 #define DAY (1440 * MINUTE)
 #define AGE (30 * DAY)
 
-static struct clock_record record;
+static struct running_time record;
 static uint64_t now_ms, true_ms;
 
 static int setup(void **cmocka_state)
@@ -15,7 +15,7 @@ static int setup(void **cmocka_state)
     (void)cmocka_state;
     now_ms = 777;
     true_ms = 1798700000000;
-    clock_record_init(&record, now_ms);
+    running_time_init(&record, now_ms);
     return 0;
 }
 
@@ -28,21 +28,21 @@ static int64_t run(int64_t duration_ms, int64_t error_ms)
         uint64_t wall_ms = true_ms + (uint64_t)error_ms;
 
         /* Retention may run before the jump is seen. */
-        delay_ms = (int64_t)(true_ms - AGE - clock_record_cutoff(&record, now_ms, wall_ms, AGE));
+        delay_ms = (int64_t)(true_ms - AGE - running_time_cutoff(&record, now_ms, wall_ms, AGE));
         assert_true(delay_ms >= 0);
-        (void)clock_record_observe(&record, now_ms, wall_ms);
+        (void)running_time_observe(&record, now_ms, wall_ms);
     }
     return delay_ms;
 }
 
 static void restart(uint64_t downtime_ms)
 {
-    uint8_t file[CLOCK_RECORD_SIZE_MAX];
-    size_t size = clock_record_encode(&record, now_ms, file);
+    uint8_t file[RUNNING_TIME_SIZE_MAX];
+    size_t size = running_time_encode(&record, now_ms, file);
 
     now_ms = 5;
     true_ms += downtime_ms;
-    assert_int_equal(clock_record_decode(bytes_of(file, size), now_ms, &record), ERR_OK);
+    assert_int_equal(running_time_decode(bytes_of(file, size), now_ms, &record), ERR_OK);
 }
 
 TEST_WITH(a_jump_ahead_expires_nothing_even_after_a_restart, setup, NULL)
@@ -83,23 +83,23 @@ TEST_WITH(many_jumps_do_not_push_the_true_time_out, setup, NULL)
 
 TEST_WITH(a_jump_is_returned_once, setup, NULL)
 {
-    assert_int_equal(clock_record_observe(&record, now_ms, true_ms), 0);
-    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms + 9500), 0);
-    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms), -9000);
-    assert_int_equal(clock_record_observe(&record, now_ms + 9000, true_ms), 0);
+    assert_int_equal(running_time_observe(&record, now_ms, true_ms), 0);
+    assert_int_equal(running_time_observe(&record, now_ms + 9000, true_ms + 9500), 0);
+    assert_int_equal(running_time_observe(&record, now_ms + 9000, true_ms), -9000);
+    assert_int_equal(running_time_observe(&record, now_ms + 9000, true_ms), 0);
 }
 
 TEST_WITH(a_damaged_file_is_refused, setup, NULL)
 {
-    uint8_t file[CLOCK_RECORD_SIZE_MAX];
+    uint8_t file[RUNNING_TIME_SIZE_MAX];
     size_t size;
 
     (void)run(MINUTE, 0);
-    size = clock_record_encode(&record, now_ms, file);
+    size = running_time_encode(&record, now_ms, file);
     for (size_t i = 0; i < size; i++) {
-        assert_int_equal(clock_record_decode(bytes_of(file, i), 0, &record), ERR_CORRUPT);
+        assert_int_equal(running_time_decode(bytes_of(file, i), 0, &record), ERR_CORRUPT);
         file[i] ^= 1;
-        assert_int_equal(clock_record_decode(bytes_of(file, size), 0, &record), ERR_CORRUPT);
+        assert_int_equal(running_time_decode(bytes_of(file, size), 0, &record), ERR_CORRUPT);
         file[i] ^= 1;
     }
 }

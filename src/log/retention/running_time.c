@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "log/retention/clock_record.h"
+#include "log/retention/running_time.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -17,9 +17,9 @@ enum {
 
 #define TIME_MAX_MS (INT64_C(1) << 60) /* Sums of a few times do not overflow. */
 
-void clock_record_init(struct clock_record *record, uint64_t now_ms)
+void running_time_init(struct running_time *record, uint64_t now_ms)
 {
-    *record = (struct clock_record){.origin_ms = (int64_t)now_ms};
+    *record = (struct running_time){.origin_ms = (int64_t)now_ms};
 }
 
 static int64_t jump_into(const struct clock_period *period)
@@ -27,7 +27,7 @@ static int64_t jump_into(const struct clock_period *period)
     return llabs(period[0].offset_ms - period[-1].offset_ms);
 }
 
-static void merge_closest(struct clock_record *record)
+static void merge_closest(struct running_time *record)
 {
     struct clock_period *periods = record->periods;
     size_t best = 1;
@@ -40,7 +40,7 @@ static void merge_closest(struct clock_record *record)
     memmove(periods + best, periods + best + 1, (record->count - best) * sizeof *periods);
 }
 
-int64_t clock_record_observe(struct clock_record *record, uint64_t now_ms, uint64_t wall_ms)
+int64_t running_time_observe(struct running_time *record, uint64_t now_ms, uint64_t wall_ms)
 {
     int64_t running_ms = (int64_t)now_ms - record->origin_ms;
     struct clock_period next = {.start_ms = running_ms, .offset_ms = (int64_t)wall_ms - running_ms};
@@ -62,8 +62,8 @@ int64_t clock_record_observe(struct clock_record *record, uint64_t now_ms, uint6
 /* Each period since `age_ms` ago gives its own answer to what the time was then, and the earliest
  * counts. After the first day, brief periods are skipped: otherwise a machine that boots with the
  * year 1970 would never delete anything. */
-uint64_t clock_record_cutoff(
-    const struct clock_record *record, uint64_t now_ms, uint64_t wall_ms, uint64_t age_ms)
+uint64_t running_time_cutoff(
+    const struct running_time *record, uint64_t now_ms, uint64_t wall_ms, uint64_t age_ms)
 {
     int64_t running_ms, then_ms, confirmed_ms, cutoff_ms;
 
@@ -92,8 +92,8 @@ uint64_t clock_record_cutoff(
     return (uint64_t)MAX(cutoff_ms, 0);
 }
 
-size_t clock_record_encode(
-    const struct clock_record *record, uint64_t now_ms, uint8_t out[CLOCK_RECORD_SIZE_MAX])
+size_t running_time_encode(
+    const struct running_time *record, uint64_t now_ms, uint8_t out[RUNNING_TIME_SIZE_MAX])
 {
     size_t size = HEAD_SIZE;
 
@@ -107,13 +107,13 @@ size_t clock_record_encode(
     return size + CHECKSUM_SIZE;
 }
 
-enum err clock_record_decode(struct bytes bytes, uint64_t now_ms, struct clock_record *out_record)
+enum err running_time_decode(struct bytes bytes, uint64_t now_ms, struct running_time *out_record)
 {
-    struct clock_record record = {0};
+    struct running_time record = {0};
     size_t end = bytes.size - CHECKSUM_SIZE;
     int64_t running_ms, start_ms = 0;
 
-    if (bytes.size < HEAD_SIZE + CHECKSUM_SIZE || bytes.size > CLOCK_RECORD_SIZE_MAX ||
+    if (bytes.size < HEAD_SIZE + CHECKSUM_SIZE || bytes.size > RUNNING_TIME_SIZE_MAX ||
         (end - HEAD_SIZE) % PERIOD_SIZE != 0 || bytes_get_u64(bytes.base) != FORMAT ||
         bytes_get_u64(bytes.base + end) != XXH3_64bits(bytes.base, end) ||
         bytes_get_u64(bytes.base + 8) > TIME_MAX_MS) {

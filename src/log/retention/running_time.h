@@ -7,14 +7,14 @@
  * Thread   any: pure functions.
  * Limit    CLOCK_PERIODS_MAX periods. Beyond that, similar ones merge, which only delays expiry.
  */
-#ifndef LOG_RETENTION_CLOCK_RECORD_H
-#define LOG_RETENTION_CLOCK_RECORD_H
+#ifndef LOG_RETENTION_RUNNING_TIME_H
+#define LOG_RETENTION_RUNNING_TIME_H
 
 #include "base/bytes.h"
 #include "base/error.h"
 
 #define CLOCK_PERIODS_MAX 64
-#define CLOCK_RECORD_SIZE_MAX (24 + 16 * CLOCK_PERIODS_MAX)
+#define RUNNING_TIME_SIZE_MAX (24 + 16 * CLOCK_PERIODS_MAX)
 
 /* A time without a jump. A restart begins a new one, because downtime cannot be measured. */
 struct clock_period {
@@ -22,29 +22,29 @@ struct clock_period {
     int64_t offset_ms; /* The wall clock minus the running time. */
 };
 
-struct clock_record {
+struct running_time {
     int64_t origin_ms; /* The monotonic clock minus the running time. */
     struct clock_period periods[CLOCK_PERIODS_MAX];
     size_t count;
 };
 
 /* In all functions, `now_ms` is the monotonic clock. */
-void clock_record_init(struct clock_record *record, uint64_t now_ms);
+void running_time_init(struct running_time *record, uint64_t now_ms);
 
 /* Add a reading. Returns how far the wall clock has jumped ahead; 0 for up to 2 s either way. */
-int64_t clock_record_observe(struct clock_record *record, uint64_t now_ms, uint64_t wall_ms);
+int64_t running_time_observe(struct running_time *record, uint64_t now_ms, uint64_t wall_ms);
 
 /* The wall-clock time before which data is certainly older than `age_ms`; 0 if there is none. With
  * NULL for `record`, the wall clock is trusted. */
-uint64_t clock_record_cutoff(
-    const struct clock_record *record, uint64_t now_ms, uint64_t wall_ms, uint64_t age_ms);
+uint64_t running_time_cutoff(
+    const struct running_time *record, uint64_t now_ms, uint64_t wall_ms, uint64_t age_ms);
 
 /* Returns the size (docs/internals/formats/clock.md). */
-size_t clock_record_encode(
-    const struct clock_record *record, uint64_t now_ms, uint8_t out[CLOCK_RECORD_SIZE_MAX]);
+size_t running_time_encode(
+    const struct running_time *record, uint64_t now_ms, uint8_t out[RUNNING_TIME_SIZE_MAX]);
 
 /* The running time continues where it was encoded. ERR_CORRUPT. */
-MUST_USE enum err clock_record_decode(
-    struct bytes bytes, uint64_t now_ms, struct clock_record *out_record);
+MUST_USE enum err running_time_decode(
+    struct bytes bytes, uint64_t now_ms, struct running_time *out_record);
 
 #endif
