@@ -99,7 +99,7 @@ static void on_name_pruned(void *data, const char *name)
 static void prune(struct audit_file *file)
 {
     uint64_t now_ms = env_wall_ms(file->env), age_ms = file->options.age_max_ms;
-    uint64_t cutoff_ms = file->sink.cutoff_ms;
+    uint64_t cutoff_ms = beacon_see(&file->sink.cutoff_ms);
     struct pruning pruning = {.file = file};
     enum err err = env_dir_list(file->env, file->dir, on_name_counted, &pruning);
 
@@ -249,7 +249,7 @@ enum err audit_file_create(struct env *env, const struct audit_file_options *opt
     }
     file->sink.ops = &ops;
     file->sink.age_max_ms = options->age_max_ms;
-    file->sink.cutoff_ms = UINT64_MAX;
+    beacon_show(&file->sink.cutoff_ms, UINT64_MAX);
     file->rotated_ms = env_wall_ms(env) - 1; /* A clock that jumps back backdates no file. */
     file->env = env;
     file->options = *options;

@@ -29,8 +29,8 @@ struct audit_sink_ops {
 
 struct audit_sink {
     const struct audit_sink_ops *ops;
-    uint64_t age_max_ms;        /* How long the sink keeps events; 0: it deletes none by age. */
-    _Atomic uint64_t cutoff_ms; /* It keeps later events whatever the wall clock says. */
+    uint64_t age_max_ms;     /* How long the sink keeps events; 0: it deletes none by age. */
+    struct beacon cutoff_ms; /* It keeps later events whatever the wall clock says. */
 };
 
 /* Frees `*sink` and sets it to NULL. It may already be NULL. */

@@ -76,7 +76,8 @@ static int64_t observe(struct time_guard *guard)
     for (unsigned i = 0; guard->audit != NULL && i < guard->audit->sinks_count; i++) {
         struct audit_sink *sink = guard->audit->sinks[i];
 
-        sink->cutoff_ms = running_time_cutoff(&guard->record, now_ms, wall_ms, sink->age_max_ms);
+        beacon_show(&sink->cutoff_ms,
+            running_time_cutoff(&guard->record, now_ms, wall_ms, sink->age_max_ms));
     }
     return jump_ms;
 }
