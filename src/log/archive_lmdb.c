@@ -102,9 +102,14 @@ static enum err make_tables(struct archive *archive, MDB_txn *txn, void *data)
         {"catalogs", &archive->catalogs, &archive->has_catalogs}};
 
     for (size_t i = 0; i < TABLES; i++) {
-        int code = mdb_dbi_open(txn, tables[i].name, flags, tables[i].table);
+        MDB_dbi table = 0;
+        int code = mdb_dbi_open(txn, tables[i].name, flags, &table);
 
-        if (tables[i].has != NULL) {
+        /* Reopening yields the same values, which other threads may be reading. */
+        if (code == 0 && *tables[i].table != table) {
+            *tables[i].table = table;
+        }
+        if (tables[i].has != NULL && !*tables[i].has) {
             *tables[i].has = code == 0;
             code = code == MDB_NOTFOUND ? 0 : code;
         }
@@ -219,6 +224,48 @@ static enum err open_environment(struct archive *archive, unsigned flags, uint64
         code = mdb_reader_check(archive->mdb, &dead);
     }
     return archive_lmdb_err(code);
+}
+
+static enum err open_again(struct archive *archive, uint64_t map_size)
+{
+    bool is_read_only = true; /* The tables exist, and the disk may be full. */
+    MDB_txn *txn = NULL;
+    enum err err = archive_lmdb_err(mdb_env_create(&archive->mdb));
+
+    if (err == ERR_OK) {
+        err = open_environment(archive, 0, map_size);
+    }
+    if (err == ERR_OK) {
+        err = archive_lmdb_err(archive_lmdb_begin(archive, MDB_RDONLY, &txn));
+    }
+    if (err == ERR_OK) {
+        err = make_tables(archive, txn, &is_read_only);
+        (void)mdb_txn_commit(txn);
+    }
+    return err;
+}
+
+enum err archive_lmdb_reopen(struct archive *archive)
+{
+    MDB_envinfo info = {.me_mapsize = ARCHIVE_LMDB_MAP_SIZE};
+    enum err err = lmdb_check_file(archive->env, archive->path, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    gate_close(archive->gate);
+    if (archive->mdb != NULL) {
+        (void)mdb_env_info(archive->mdb, &info);
+        mdb_env_close(archive->mdb);
+        archive->mdb = NULL;
+    }
+    err = open_again(archive, info.me_mapsize);
+    if (err != ERR_OK && archive->mdb != NULL) {
+        mdb_env_close(archive->mdb);
+        archive->mdb = NULL;
+    }
+    gate_open(archive->gate);
+    return err;
 }
 
 /* The newest entries may be in a journal file or a segment. */
@@ -486,7 +533,7 @@ static enum err archive_lmdb_backup(struct archive *archive, const char *path, s
 
     gate_enter(archive->backups); /* Before the copy: whatever it refers to stays. */
     gate_enter(archive->gate);
-    code = mdb_env_copy2(archive->mdb, path, MDB_CP_COMPACT);
+    code = archive->mdb != NULL ? mdb_env_copy2(archive->mdb, path, MDB_CP_COMPACT) : EBUSY;
     gate_leave(archive->gate);
     err = code == 0 ? make_whole(archive, path) : archive_lmdb_err(code);
     gate_leave(archive->backups);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_env.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
@@ -84,6 +85,11 @@ static enum err grow(struct archive *archive, bool is_ours)
     return archive_lmdb_err(code);
 }
 
+int archive_lmdb_begin(struct archive *archive, unsigned flags, MDB_txn **out_txn)
+{
+    return archive->mdb != NULL ? mdb_txn_begin(archive->mdb, NULL, flags, out_txn) : EBUSY;
+}
+
 /* One attempt; `out_code` is LMDB's where the transaction could not begin. */
 static enum err attempt(
     struct archive *archive, unsigned flags, archive_txn_fn fn, void *data, int *out_code)
@@ -92,7 +98,7 @@ static enum err attempt(
     enum err err;
 
     gate_enter(archive->gate);
-    *out_code = mdb_txn_begin(archive->mdb, NULL, flags, &txn);
+    *out_code = archive_lmdb_begin(archive, flags, &txn);
     if (*out_code != 0) {
         gate_leave(archive->gate);
         return archive_lmdb_err(*out_code);
@@ -133,8 +139,11 @@ static bool is_disk_full(struct archive *archive)
 
 enum err archive_lmdb_write(struct archive *archive, archive_txn_fn fn, void *data)
 {
-    enum err err = ERR_OK;
+    enum err err = archive->mdb != NULL ? ERR_OK : archive_lmdb_reopen(archive);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     for (int i = 0; i < RETRIES_MAX; i++) {
         int code = 0;
 

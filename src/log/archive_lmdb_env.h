@@ -89,6 +89,13 @@ MUST_USE bool archive_lmdb_exclude_backups(struct archive *archive);
 MUST_USE enum err archive_lmdb_create_copy(
     struct env *env, const char *path, struct archive **out_archive);
 
+/* Archive worker, with backups excluded. Wait for all readers, then close and open the environment
+ * (archive_lmdb.c). After a failure `mdb` may be NULL, and the next write tries again. */
+MUST_USE enum err archive_lmdb_reopen(struct archive *archive);
+
+/* Like mdb_txn_begin(), for a caller inside the gate. */
+MUST_USE int archive_lmdb_begin(struct archive *archive, unsigned flags, MDB_txn **out_txn);
+
 /* Translate a code of LMDB. */
 enum err archive_lmdb_err(int code);
 

@@ -46,16 +46,27 @@ static enum err erase_images(struct archive *archive, uint64_t *next)
     return err;
 }
 
-/* Wait until nobody reads an older transaction, whose pages may be free in the newest. */
-static bool drain_readers(struct archive *archive)
+/*
+ * Wait until nobody reads an older transaction, whose pages may be free in the newest.
+ *
+ * LMDB reuses its page buffers without clearing them, so a later commit would write erased data
+ * back into the unused part of a page. Only closing the environment frees those buffers.
+ */
+static enum err drain_readers(struct archive *archive, bool frees_buffers)
 {
+    enum err err = ERR_OK;
+
     if (!archive_lmdb_exclude_backups(archive)) {
-        return false;
+        return ERR_BUSY;
     }
-    gate_close(archive->gate);
-    gate_open(archive->gate);
+    if (frees_buffers) {
+        err = archive_lmdb_reopen(archive);
+    } else {
+        gate_close(archive->gate);
+        gate_open(archive->gate);
+    }
     gate_open(archive->backups);
-    return true;
+    return err;
 }
 
 static enum err erase_pages(struct archive *archive, uint64_t *next)
@@ -65,8 +76,9 @@ static enum err erase_pages(struct archive *archive, uint64_t *next)
     if (archive->has_dropped) {
         archive_lmdb_tome_sweep(archive);
     }
-    if (archive->has_dropped || !drain_readers(archive)) {
-        return ERR_BUSY;
+    err = archive->has_dropped ? ERR_BUSY : drain_readers(archive, *next == 0);
+    if (err != ERR_OK) {
+        return err;
     }
     err = *next == 0 ? env_dir_sync(archive->env, archive->dir) : ERR_OK;
     return err == ERR_OK ? lmdb_check_erase(archive->env, archive->path, next) : err;

@@ -34,7 +34,7 @@ enum err archive_export_begin(struct archive *archive, struct archive_export **o
     if (beacon_see(&archive->exports) <= ARCHIVE_EXPORTS_MAX) {
         gate_enter(archive->gate);
         export->remaps = archive->remaps;
-        err = archive_lmdb_err(mdb_txn_begin(archive->mdb, NULL, MDB_RDONLY, &export->txn));
+        err = archive_lmdb_err(archive_lmdb_begin(archive, MDB_RDONLY, &export->txn));
         gate_leave(archive->gate);
     }
     if (err != ERR_OK) {

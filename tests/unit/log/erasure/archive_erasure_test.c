@@ -84,6 +84,20 @@ TEST_WITH(writes_and_restarts_may_come_between_the_steps, tome_rig_setup, tome_r
     assert_false(has_secret(rig));
 }
 
+TEST_WITH(later_writes_do_not_bring_erased_data_back, tome_rig_setup, tome_rig_teardown)
+{
+    struct archive_rig *rig = *cmocka_state;
+
+    assert_int_equal(archive_erasure_run(rig->archive), ERR_OK);
+    leak(rig);
+    assert_int_equal(archive_erasure_run(rig->archive), ERR_OK);
+    for (uint64_t i = 1; i <= 8; i++) {
+        assert_int_equal(ops->catalog_put(rig->archive, i, bytes_of("y", 1)), ERR_OK);
+        assert_int_equal(archive_rig_append(rig, 1, 10), ERR_OK);
+        assert_false(has_secret(rig));
+    }
+}
+
 TEST_WITH(a_backup_delays_the_erasure, tome_rig_setup, tome_rig_teardown)
 {
     struct archive_rig *rig = *cmocka_state;
