@@ -47,6 +47,7 @@ struct receiving {
     const char *path;
     struct progress progress;
     struct archive_import import;
+    struct error unverified; /* Why the complete file cannot be opened here. */
 };
 
 static enum err on_chunk(void *data, struct bytes payload, struct error *error)
@@ -124,8 +125,8 @@ static enum err receive_file(
     }
     err = backup_verify_foreign(receiving->env, receiving->path, error);
     if (err == ERR_UNSUPPORTED) {
-        fprintf(stderr, "Warning: the snapshot cannot be opened here, so it is NOT verified: %s\n",
-            error->text);
+        receiving->unverified = *error;
+        *error = (struct error){0};
         return ERR_OK;
     }
     return err;
@@ -167,6 +168,11 @@ static enum err receive_backup(struct console *console, const char *path,
     if (err != ERR_OK) {
         enum err ignored = env_path_remove(console->env, path);
         (void)ignored;
+    } else if (receiving.unverified.code != ERR_OK) { /* It may be the only backup, so it stays. */
+        err = error_set(error, ERR_UNSUPPORTED,
+            "%s was saved but NOT verified; save to a local disk, with the server's version of "
+            "reckon: %s",
+            path, receiving.unverified.text);
     }
     return err;
 }

@@ -11,6 +11,7 @@
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
 #include "cli/recovery/stopped_server.h"
+#include "history/replay/marker.h"
 #include "history/replay/replay.h"
 #include "history/replay/snapshot_writer.h"
 #include "log/archive_lmdb.h"
@@ -42,6 +43,7 @@ struct restoring {
     struct buffer erased; /* Indices of the entries that later entries purge. */
     uint64_t last_purged; /* The last entry that was purged before it was backed up. */
     uint64_t first_ms, last_ms;
+    uint64_t redacted_ms;        /* The time of the last restored redaction; 0: none. */
     bool is_reached;             /* An entry after the target was seen. */
     struct backup_name timeline; /* The new timeline. */
 };
@@ -277,6 +279,13 @@ static enum err record_purge(
     return buffer_append(&restoring->erased, purge.indices, purge.count * sizeof *purge.indices);
 }
 
+static bool is_tombstone(const struct archive_entry *entry)
+{
+    struct origin marker;
+
+    return marker_of_entry(entry, &marker) && marker.tombstone.key.size > 0;
+}
+
 static enum err on_entry_read(void *data, const struct archive_entry *entry)
 {
     struct restoring *restoring = data;
@@ -297,6 +306,9 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
         err = members_decode(entry->entry.body, &restoring->members);
     } else if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
         err = record_purge(restoring, entry, header.kind == COMMAND_REDACTION);
+    }
+    if (header.kind == COMMAND_REDACTION || is_tombstone(entry)) {
+        restoring->redacted_ms = header.time_ms;
     }
     if (entry->is_purged && entry->operations > 0) {
         restoring->last_purged = entry->index;
@@ -507,6 +519,28 @@ static void report(const struct restoring *restoring, const struct new_cluster *
     }
 }
 
+/* A redaction records nothing of its values, so the restore cannot search for them. */
+static void warn_of_limits(const struct restoring *restoring)
+{
+    char time[TIMESTAMP_SIZE + 1];
+
+    if (restoring->redacted_ms != 0) {
+        timestamp_write(restoring->redacted_ms, time);
+        fprintf(stderr,
+            "Warning: redacted values are readable again in any entries that the servers' "
+            "retention had removed before the redaction. Repeat reckon redact for each value; "
+            "the last redaction was at %s.\n",
+            time);
+    }
+    if (restoring->range.base.index != 0) {
+        fprintf(stderr,
+            "Warning: this cluster cannot issue checkpoints or proofs, because its log lacks the "
+            "first %" PRIu64 " entries. To keep proofs, restore a snapshot file, or a backup that "
+            "starts at the cluster's creation, without --since.\n",
+            restoring->range.base.index);
+    }
+}
+
 static enum err restore(struct restoring *restoring, const struct arguments *arguments,
     const struct new_cluster_options *options, struct new_cluster *out_cluster, struct error *error)
 {
@@ -549,6 +583,7 @@ enum err point_restore_run(
     err = restore(&restoring, arguments, &options, &cluster, error);
     if (err == ERR_OK) {
         report(&restoring, &cluster);
+        warn_of_limits(&restoring);
     } else if (restoring.source.timeline != 0 &&
                (err == ERR_CORRUPT || (err == ERR_NOT_FOUND && restoring.range.has_gap))) {
         backup_source_advise(&restoring.source, restoring.target, error);

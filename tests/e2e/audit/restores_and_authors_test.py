@@ -3,10 +3,15 @@
 """What clients and auditors see of a restore, an impersonation, an edit of endpoints and a key
 rotation, and that a damaged server gives no snapshot."""
 
+import ctypes
+import errno
+import hashlib
 import json
+import mmap
 import os
 import pathlib
 import re
+import struct
 import subprocess
 import sys
 import tempfile
@@ -101,6 +106,93 @@ def damage(group):
                 os.pwrite(file.fileno(), b"T", found.start())
     done = group.run(1, "snapshot", "save", group.folder + "/damaged", check=False)
     expect(done.returncode == 4 and not os.path.exists(group.folder + "/damaged"), done)
+    group.run(1, "log", "verify", check=False)
+    wait_for("doctor names the damage",
+             lambda: "storage is damaged" in group.run(1, "doctor", check=False).stdout)
+
+
+def redact_value(group, value):
+    """Write, delete and redact a value. This also makes the server write a Raft snapshot."""
+    group.ask(1, "POST", CORE + "configmaps", {"metadata": {"name": "leak"}, "data": {"a": value}})
+    group.ask(1, "DELETE", CORE + "configmaps/leak")
+    group.run(1, "redact", "configmap/leak", "-n", "default", "--field", "a", "--yes")
+
+
+def damage_snapshot(path, text):
+    """Damage records under a valid file checksum, as versions before 0.7.0 could."""
+    whole = path.read_bytes()
+    size, digest = len(whole) - len(whole) % 4096, bytes(32)
+    data = whole[:size].replace(text, text.upper())
+    for at in range(0, size, 1 << 20):
+        digest = hashlib.sha256(digest + data[at:at + (1 << 20)]).digest()
+    path.write_bytes(data + whole[size:size + 24] + digest + bytes(8))
+
+
+def damaged_history(group):
+    group.begin(1)
+    mark(group, "only-in-history")
+    group.ask(1, "DELETE", CORE + "configmaps/only-in-history")
+    mark(group, "still-live")
+    redact_value(group, "a-leaked-password")
+    snapshot = pathlib.Path(group.folder, "snapshot")
+    group.run(1, "snapshot", "save", snapshot)
+    group.kill(1)
+    words = "snapshot", "restore", snapshot, "--advertise", group.address(2)
+    damage_snapshot(snapshot, b"only-in-history")
+    for number in 2, 3:
+        os.makedirs(group.data(number))
+    done = group.run(2, *words, check=False)
+    expect(done.returncode == 4 and "--skip-damaged" in done.stderr, done)
+    done = group.run(2, *words, "--skip-damaged", check=False)
+    expect(done.returncode == 0 and "is damaged" in done.stderr, done)
+    group.start(2)
+    group.tls = https.admin_context(group.data(2))
+    wait_for("it serves", lambda: group.ask(2, "GET", CORE + "configmaps/still-live")[0] == 200)
+    mark(group, "new", 2)
+    damage_snapshot(snapshot, b"still-live")
+    done = group.run(3, *words, "--skip-damaged", check=False)
+    expect(done.returncode == 4 and not os.listdir(group.data(3)), done)
+
+
+def refuse_shared_maps():
+    """Make mmap(MAP_SHARED) fail in this process with seccomp, as some FUSE file systems do."""
+    load, equals, returns, fail, allow = 0x20, 0x15, 0x06, 0x50000, 0x7fff0000
+    number_at, flags_at, set_seccomp, filter_mode = 0, 40, 22, 2
+    steps = [(load, 0, 0, number_at), (equals, 0, 3, 9 if os.uname().machine == "x86_64" else 222),
+             (load, 0, 0, flags_at), (equals, 0, 1, mmap.MAP_SHARED),
+             (returns, 0, 0, fail | errno.ENODEV), (returns, 0, 0, allow)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+    program = struct.pack("HP", len(steps), ctypes.addressof(code))
+    expect(ctypes.CDLL(None).prctl(set_seccomp, filter_mode, program) == 0, "seccomp works")
+
+
+def unverified(group):
+    group.begin(1)
+    snapshot = group.folder + "/snapshot"
+    done = subprocess.run([group.reckon, "snapshot", "save", snapshot, "--data", group.data(1)],
+                          preexec_fn=refuse_shared_maps, capture_output=True, text=True,
+                          check=False)
+    expect(done.returncode == 1 and "NOT verified" in done.stderr, done)
+    os.makedirs(group.data(2))
+    group.run(2, "snapshot", "restore", snapshot)
+
+
+def continuous(group):
+    def warnings(*words):
+        return subprocess.run([group.reckon, "restore", backup, "--backup-key", key, "--data",
+                               tempfile.mkdtemp(dir=group.folder), *words],
+                              capture_output=True, text=True, check=True).stderr.splitlines()
+
+    backup = group.folder + "/backup"
+    group.flags = "--backup-to", backup, "--backup-snapshot-interval", "1s"
+    group.begin(1)
+    key, before = save(group, 1, "key", "backup", "key"), mark(group, "before")
+    wait_for("a complete restore gives no warning", lambda: not warnings("--to", before))
+    redact_value(group, "a-leaked-password")
+    after = mark(group, "after")
+    lines = wait_for("the redaction is restored", lambda: warnings("--to", after))
+    expect(len(lines) == 1 and "Repeat reckon redact" in lines[0], lines)
+    wait_for("a partial restore warns", lambda: "or proofs" in str(warnings("--since", "1s")))
 
 
 def impersonation(group):
@@ -151,7 +243,8 @@ def key_rotation(group):
     expect("edited" in text and not re.search("same|first|Zmlyc3Q", text), text)
 
 
-CASES = [restore, damage, impersonation, endpoints, key_rotation]
+CASES = [restore, damage, damaged_history, unverified, continuous,
+         impersonation, endpoints, key_rotation]
 
 
 def main():
