@@ -142,8 +142,8 @@ struct volumes_ops {
     /* After the pod's containers are gone: unmount and remove all of it. */
     void (*remove)(struct volumes *, const char *pod_uid, volumes_done_fn, void *);
     void (*list)(struct volumes *, volumes_listed_fn, void *);
-    /* What waits is answered first, with ERR_CANCELED where a fetch is open; its answer may still
-     * come and is ignored. */
+    /* What waits is answered first, with ERR_CANCELED where a fetch is open; the source must not
+     * answer that fetch afterwards. */
     void (*destroy)(struct volumes *);
 };
 

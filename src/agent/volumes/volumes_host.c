@@ -308,7 +308,7 @@ static void free_host(struct volumes_host *host)
     free(host);
 }
 
-/* A call whose fetches are open is answered now; its memory goes with the last of them. */
+/* A call whose fetches are open is answered and freed now: the agent drops those fetches. */
 static void destroy(struct volumes *volumes)
 {
     struct volumes_host *host = host_of(volumes);
@@ -321,17 +321,11 @@ static void destroy(struct volumes *volumes)
             struct error canceled;
 
             error_set(&canceled, ERR_CANCELED, "the volume manager is shutting down");
-            list_remove(&call->link);
-            call->host = NULL;
             call->on_ready(call->data, &canceled, 0);
+            destroy_call(call);
         }
     }
     free_host(host);
-}
-
-void volumes_host_drop(struct volumes_call *call)
-{
-    destroy_call(call);
 }
 
 static const struct volumes_ops host_ops = {

@@ -125,11 +125,7 @@ static void close_fetch(struct volumes_call *call)
     CHECK(call->fetches_open > 0);
     start_fetches(call);
     if (--call->fetches_open == 0) {
-        if (call->host == NULL) {
-            volumes_host_drop(call);
-        } else {
-            volumes_host_submit(call);
-        }
+        volumes_host_submit(call);
     }
 }
 
@@ -173,7 +169,7 @@ static bool lead_on(struct volumes_fetch *fetch, struct error *cause)
 
     cause->code =
         volume_plan_follow(&call->pod, fetch->part, &fetch->answer, &call->arena, &leads_on, cause);
-    if (cause->code != ERR_OK || !leads_on || call->host == NULL || call->is_late) {
+    if (cause->code != ERR_OK || !leads_on || call->is_late) {
         return false;
     }
     fetch->part->claim = keep_answer(fetch);
@@ -193,7 +189,7 @@ static bool ask_for_driver(struct volumes_fetch *fetch, struct error *cause)
     const struct volumes_source *source;
 
     /* Nobody would take back what is said of a volume behind the pod's end. */
-    if (cause->code != ERR_OK || call->host == NULL || call->is_late ||
+    if (cause->code != ERR_OK || call->is_late ||
         !csi_plan_ask(fetch->part->csi, &call->pod, &call->arena, &fetch->part->ask)) {
         return false;
     }
@@ -209,8 +205,8 @@ static bool begin_driver(struct volumes_fetch *fetch, struct error *cause)
     const struct doc *volume = fetch->part->answer;
     const struct volumes_driven *driven;
 
-    if (fetch->part->kind != VOLUME_PART_PERSISTENT || call->host == NULL ||
-        call->pod_uid == NULL || doc_lookup(volume, "spec.csi") == NULL) {
+    if (fetch->part->kind != VOLUME_PART_PERSISTENT || call->pod_uid == NULL ||
+        doc_lookup(volume, "spec.csi") == NULL) {
         return false;
     }
     driven = volumes_host_find_driven(call->host, call->pod_uid, fetch->plan->name);
@@ -234,7 +230,7 @@ static bool go_on_for_driver(
     if (doc != NULL) {
         cause->code = answer == NULL ? ERR_NO_MEMORY : doc_copy(doc, &call->arena, answer);
     }
-    if (cause->code == ERR_OK && call->host != NULL) {
+    if (cause->code == ERR_OK) {
         plan->is_registered = volumes_host_finds(call->host, plan->volume);
         cause->code = csi_plan_take(plan, answer, &call->arena, cause);
     }
@@ -301,8 +297,7 @@ static void start_fetches(struct volumes_call *call)
         return;
     }
     call->is_starting_fetches = true;
-    while (call->host != NULL && call->fetches_started < call->fetches_count &&
-           call->fetches_open <= OPEN_FETCHES_MAX) {
+    while (call->fetches_started < call->fetches_count && call->fetches_open <= OPEN_FETCHES_MAX) {
         const struct volumes_source *source = &call->host->volumes.source;
         struct volumes_fetch *fetch = &call->fetches[call->fetches_started++];
 

@@ -91,7 +91,7 @@ struct volumes_mount {
 struct volumes_call {
     struct list link;
     struct env_job job;
-    struct volumes_host *host; /* NULL: it was answered, and waits for fetches alone. */
+    struct volumes_host *host;
     enum volumes_call_kind kind;
     bool is_submitted;
     bool is_late;    /* The pod is to be removed: what is not begun is left. */
@@ -192,8 +192,5 @@ void volumes_host_end_lanes(struct volumes_host *host);
 /* -- volumes_host.c ---------------------------------------------------------------------------- */
 
 void volumes_host_submit(struct volumes_call *call);
-
-/* Free a call that was answered. */
-void volumes_host_drop(struct volumes_call *call);
 
 #endif

@@ -501,7 +501,8 @@ static void a_removed_pod_leaves_no_token(void **cmocka_state)
     assert_int_equal(rig->fetches, 2);
 }
 
-static void an_answer_after_the_end_is_ignored(void **cmocka_state)
+/* A stopping agent never answers the fetch. LeakSanitizer checks that the call is freed. */
+static void stopping_frees_a_call_that_waits(void **cmocka_state)
 {
     struct rig *rig = *cmocka_state;
     struct doc pod = pod_with(rig, "{\"name\":\"m\",\"configMap\":{\"name\":\"m\"}}");
@@ -512,8 +513,6 @@ static void an_answer_after_the_end_is_ignored(void **cmocka_state)
     rig->volumes = NULL;
     assert_int_equal(rig->answers, 1);
     assert_int_equal(rig->error.code, ERR_CANCELED);
-    answer(&rig->map, rig->on_held, rig->held);
-    assert_int_equal(rig->answers, 1);
 }
 
 static int growths; /* Of claims, that were told. */
@@ -653,7 +652,7 @@ int main(void)
             a_drivers_volume_grows_when_it_is_mounted_and_while_it_is, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_driver_that_hangs_holds_up_only_pods_that_need_it, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_answer_after_the_end_is_ignored, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(stopping_frees_a_call_that_waits, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
