@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "history/diff/diff_shape.h"
 #include "schema/builtin.h"
+#include "schema/groups/apps/template_generation.h"
 #include "schema/places.h"
 #include "security/seal.h"
 
@@ -108,9 +109,9 @@ static bool is_below(const struct step *step, uint32_t depth, const char *name)
     return step != NULL && step->depth == depth && text_is(step->name, name);
 }
 
-static bool is_last_applied(const struct step *step)
+static bool is_annotation(const struct step *step, const char *name)
 {
-    return is_below(step, 2, LAST_APPLIED) && is_below(step->above, 1, "annotations") &&
+    return is_below(step, 2, name) && is_below(step->above, 1, "annotations") &&
            is_below(step->above->above, 0, "metadata");
 }
 
@@ -123,14 +124,16 @@ static bool is_bookkeeping(const struct step *step)
     if (step == NULL || step->depth == 0) {
         return step != NULL && (text_is(step->name, "kind") || text_is(step->name, "apiVersion"));
     }
-    return is_last_applied(step) || (step->depth == 1 && is_below(step->above, 0, "metadata") &&
-                                        schema_list_has(notes, step->name));
+    return is_annotation(step, LAST_APPLIED) || is_annotation(step, TEMPLATE_GENERATION) ||
+           (step->depth == 1 && is_below(step->above, 0, "metadata") &&
+               schema_list_has(notes, step->name));
 }
 
 static bool is_secret(const struct walk *walk, const struct step *step)
 {
     return walk->kind != NULL && walk->kind->builtin == KIND_SECRET && step != NULL &&
-           (is_below(step, 0, "data") || is_below(step->above, 0, "data") || is_last_applied(step));
+           (is_below(step, 0, "data") || is_below(step->above, 0, "data") ||
+               is_annotation(step, LAST_APPLIED));
 }
 
 /* Return the plaintext size of a secret value, which may be encrypted, base64-encoded or plain. */

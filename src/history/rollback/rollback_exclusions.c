@@ -50,6 +50,8 @@ static const char *exclusion_by_kind(const struct rollback_subject *subject)
     case KIND_LEASE:
     case KIND_RESOURCE_SLICE:
         return "this kind is never rolled back: use kubectl";
+    case KIND_CSI_NODE:
+        return "its node reports the drivers that run there";
     case KIND_NODE:
         return is_changed             ? "a Node is rolled back only if you name it"
                : subject->now == NULL ? "a Node returns when its machine joins again"

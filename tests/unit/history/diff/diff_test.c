@@ -159,6 +159,13 @@ TEST_WITH(bookkeeping_fields_are_omitted_by_default, set_up, tear_down)
         "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]: a → b");
 }
 
+TEST_WITH(the_template_generation_is_bookkeeping, set_up, tear_down)
+{
+    assert_shown(*cmocka_state, KIND_DAEMON_SET, 0, "{\"metadata\":{\"name\":\"a\"}}",
+        "{\"metadata\":{\"annotations\":{\"deprecated.daemonset.template.generation\":\"1\"}}}",
+        "");
+}
+
 TEST_WITH(a_kind_without_a_schema_is_compared_by_its_members, set_up, tear_down)
 {
     struct diff_rig *rig = *cmocka_state;

@@ -196,6 +196,15 @@ TEST_WITH(objects_written_by_controllers_and_servers_are_skipped, setup, teardow
     assert_string_equal(plot(), "");
 }
 
+TEST_WITH(the_drivers_of_a_node_are_not_restored, setup, teardown)
+{
+    put("{apiVersion: storage.k8s.io/v1, kind: CSINode, metadata: {name: a}, spec: {drivers: "
+        "[{name: example.com, nodeID: a}]}}");
+    look_back();
+    put("{apiVersion: storage.k8s.io/v1, kind: CSINode, metadata: {name: a}, spec: {drivers: []}}");
+    assert_string_equal(plot(), "");
+}
+
 /* -- Deleted and new objects ------------------------------------------------------------------- */
 
 TEST_WITH(new_objects_are_deleted_unless_they_are_to_be_kept, setup, teardown)
