@@ -10,7 +10,9 @@
 #include "controllers/roster.h"
 #include "controllers/status/finalizer_counts.h"
 #include "controllers/status/status_condition.h"
+#include "schema/apply/client_side_apply.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "state/fork.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -19,7 +21,7 @@
 
 #define FINALIZER "kubernetes"
 
-enum { DELETED_MAX = 200, KINDS_NAMED_MAX = 16, OBJECTS_READ_MAX = 100 };
+enum { DELETED_MAX = 200, KINDS_NAMED_MAX = 16, OBJECTS_READ_MAX = 100, DELAY_MS = 5000 };
 
 /* One look at a namespace. */
 struct emptying {
@@ -350,6 +352,31 @@ static void release(struct emptying *emptying)
     }
 }
 
+static bool is_applied(const struct doc *namespace)
+{
+    FOR_EACH (entry, GET_LIST(namespace, Object.metadata.managedFields)) {
+        if (TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply")) {
+            return true;
+        }
+    }
+    return tree_text(GET(namespace, Object.metadata.annotations), CLIENT_SIDE_APPLY_ANNOTATION)
+               .size > 0;
+}
+
+/* When to start emptying the namespace; 0 means now. `kubectl delete -f` deletes a manifest's
+ * namespace first, and fails if the other objects are then gone. Kubernetes always waits. */
+static uint64_t delayed_until(const struct doc *namespace, uint64_t now_ms)
+{
+    const uint64_t start_ms =
+        (uint64_t)lookup_seconds(GET_TEXT(namespace, Object.metadata.deletionTimestamp)) * 1000 +
+        DELAY_MS;
+
+    /* A timestamp from a clock that is far ahead must not hold up the deletion. */
+    return start_ms > now_ms && start_ms - now_ms <= 2 * (uint64_t)DELAY_MS && is_applied(namespace)
+               ? start_ms
+               : 0;
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct emptying emptying = {.input = input, .reaction = out_reaction};
@@ -366,6 +393,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return err;
     }
     if (object == NULL && !has_namespaces(input->view)) {
+        return ERR_OK;
+    }
+    out_reaction->again_ms = object != NULL ? delayed_until(&emptying.namespace, input->now_ms) : 0;
+    if (out_reaction->again_ms != 0) {
         return ERR_OK;
     }
     emptying.name = key.name;
@@ -385,7 +416,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor namespace_content_reactor = {.name = "namespace-controller",
-    .version = 5,
+    .version = 6,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

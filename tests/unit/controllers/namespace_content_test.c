@@ -199,12 +199,45 @@ static void waiting_objects_are_counted_without_reading_them(void **cmocka_state
     assert_in_range(waiting_work(1000), 1, 3 * few / 2);
 }
 
+/* Returns how many seconds a ConfigMap outlives the deletion of its namespace. */
+static unsigned seconds_until_emptied(const char *deleted, const char *metadata)
+{
+    char yaml[512];
+    unsigned seconds = 0;
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: Namespace, metadata: {name: going, deletionTimestamp: "
+        "'2023-11-14T%sZ', %s}, spec: {finalizers: [kubernetes]}, status: {phase: Terminating}}",
+        deleted, metadata);
+    crew_rig_put(&rig, yaml);
+    crew_rig_put(&rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: m, namespace: going}}");
+    crew_rig_settle(&rig);
+    for (; seconds < 60 && crew_rig_count(&rig, "configmaps") > 0; seconds++) {
+        crew_rig_wait(&rig, 1000);
+    }
+    return seconds;
+}
+
+/* The rig's clock starts at 22:13:20. */
+static void an_applied_namespace_leaves_kubectl_time_to_delete_the_rest(void **cmocka_state)
+{
+    const char *client_side = "annotations: {kubectl.kubernetes.io/last-applied-configuration: x}";
+    const char *server_side = "managedFields: [{manager: m, operation: Apply}]";
+
+    (void)cmocka_state;
+    assert_int_equal(seconds_until_emptied("22:13:20", "labels: {a: b}"), 0);
+    assert_int_equal(seconds_until_emptied("22:13:20", client_side), 5);
+    assert_int_equal(seconds_until_emptied("22:13:25", server_side), 5);
+    assert_int_equal(seconds_until_emptied("23:00:00", client_side), 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_namespace_goes_with_what_is_in_it_and_leaves_the_others),
         TEST(what_is_held_holds_the_namespace_which_says_so),
+        TEST(an_applied_namespace_leaves_kubectl_time_to_delete_the_rest),
         TEST(pods_end_before_what_they_use_goes),
         TEST(what_comes_too_late_goes_as_well),
         TEST(waiting_objects_are_counted_without_reading_them),
