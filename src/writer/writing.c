@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
-#include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/generation.h"
@@ -369,6 +368,14 @@ static struct doc untyped(struct tree *tree, const struct doc *object)
     return copy;
 }
 
+static void drop_grace_period(struct tree *tree, struct doc *object)
+{
+    struct doc metadata = tree_shallow(tree, GET(object, Object.metadata));
+
+    (void)doc_object_remove(&metadata, bytes_of_string("deletionGracePeriodSeconds"));
+    SET_FIELD(tree, object, Object.metadata, metadata);
+}
+
 /* Restore the server-set metadata and compute the generation. Only a controller may set the
  * deletion fields in an update (schema/removal.h). */
 static void keep_metadata(struct writing *writing, const struct writing_change *change,
@@ -389,7 +396,7 @@ static void keep_metadata(struct writing *writing, const struct writing_change *
 
     metadata_set(&writing->tree, object, &kept);
     if (kept.deleted.size > 0 && !has_grace && view_level(writing->source.view) >= LEVEL_MANAGERS) {
-        doc_path_set(&writing->tree, object, "metadata deletionGracePeriodSeconds", NULL);
+        drop_grace_period(&writing->tree, object);
     }
 }
 
@@ -571,7 +578,7 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION && *out_outcome == REMOVAL_MARKED &&
         view_level(writing->source.view) >= LEVEL_MANAGERS) {
         /* Kubernetes marks a CRD with the timestamp alone. */
-        doc_path_set(&writing->tree, object, "metadata deletionGracePeriodSeconds", NULL);
+        drop_grace_period(&writing->tree, object);
         SET_FIELD(&writing->tree, tree_member(object, "metadata"), ObjectMeta.generation,
             doc_int(object_peek_int(before, "metadata", "generation")));
     }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads and names the levels and versions of pod_security.h. */
-#include "schema/pod/pod_security.h"
-
 #include <stdio.h>
 
 #include "base/text.h"
 #include "schema/field/field.h"
+#include "schema/pod/pod_security.h"
 
 static const char *const levels[] = {"privileged", "baseline", "restricted"};
 static const char *const modes[] = {"enforce", "audit", "warn"};
