@@ -241,7 +241,7 @@ static enum err replay(
     return err == ERR_OK ? past_changes(log, &walk) : err;
 }
 
-enum err rollback_history_read(
+static enum err read_pending(
     struct rollback_history *history, const struct past_log *log, uint64_t after, uint64_t to)
 {
     struct past_walk walk = {.after = after,
@@ -259,6 +259,24 @@ enum err rollback_history_read(
     walk.to = history->until;
     walk.on_change = on_session_change;
     return err == ERR_OK ? replay(log, &history->interleaved.pending, walk) : err;
+}
+
+enum err rollback_history_read(
+    struct rollback_history *history, const struct past_log *log, uint64_t after, uint64_t to)
+{
+    struct change_list *others = &history->by_others;
+    const uint32_t known = others->count;
+    enum err err = read_pending(history, log, after, to);
+
+    if (err != ERR_GONE) {
+        return err;
+    }
+    /* An erasure may have deleted the snapshot during the read. */
+    for (; others->count > known; others->count--) {
+        object_unref(others->items[others->count - 1].before);
+        object_unref(others->items[others->count - 1].after);
+    }
+    return read_pending(history, log, after, to);
 }
 
 static void finish(struct rollback_lookups *lookups)
