@@ -20,6 +20,8 @@ struct history_give {
     uint64_t first;     /* Of those being read. */
     uint64_t lacked;    /* It has told us that it has nothing before this entry. */
     uint64_t search_ms; /* Before this time, a snapshot for it waits for no further repair. */
+    bool is_empty;      /* It has no entries that a snapshot could replace. */
+    uint64_t verify_term, verify_ms; /* When we began to verify our log for its snapshot. */
     struct run *run;
     struct message_history_wanted wanted;
     struct message_history answer;

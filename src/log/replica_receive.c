@@ -191,6 +191,8 @@ static void note_append_result(struct remote *remote, struct bytes payload)
         return;
     }
     remote->is_disk_full = (result.features & MESSAGE_DISK_FULL) != 0;
+    replica_repair_note_progress(
+        remote->replica, remote->id, result.last_index, result.rejected == 0);
     if (result.rejected != 0) {
         sent_range_reject(
             &remote->sent, env_now_ms(remote->replica->env), health_peer_rtt_ms(&remote->health));

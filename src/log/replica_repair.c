@@ -16,6 +16,8 @@ enum {
     PROBE_PAUSE_MS = 1000,
     REMOVE_PAUSE_MS = 60000,
     SEARCH_PAUSE_MS = 60000,
+    VERIFY_WAIT_MS = 300000,      /* A snapshot waits this long for the verification of the log, */
+    VERIFY_URGENT_WAIT_MS = 5000, /* or this long if writes need its receiver. */
     STALL_ROUNDS = 3,
     LEADERLESS_REPORT_MS = 30000
 };
@@ -173,6 +175,8 @@ static enum err run_step(
     return scrubber_step(LIST_ITEM(job, struct repair, job)->current, ops, archive);
 }
 
+static void submit_step(struct replica *replica);
+
 static void on_step_done(struct store_job *job, enum err result)
 {
     struct replica *replica = LIST_ITEM(job, struct replica, repair.job);
@@ -190,6 +194,10 @@ static void on_step_done(struct store_job *job, enum err result)
     }
     if (result == ERR_OK) {
         take_finding(replica, repair->current);
+        if (repair->is_verifying && repair->phase == REPAIR_RESTING &&
+            repair->probe.phase == SCRUB_ENTRIES && replica->role == REPLICA_LEADER) {
+            submit_step(replica);
+        }
         return;
     }
     if (result == ERR_CORRUPT && !repair->needs_rebuild) {
@@ -222,8 +230,12 @@ static void scrub(struct replica *replica, uint64_t now_ms)
 
     if (repair->probe.phase != SCRUB_ENTRIES) {
         repair->is_searching = repair->wants_search && repair->unrepaired_last != 0;
-        repair->wants_search = false;
-        if (repair->is_searching) {
+        repair->is_verifying = repair->wants_verify;
+        repair->wants_search = repair->wants_verify = false;
+        if (repair->is_verifying) {
+            repair->probe = (struct scrubber){
+                .phase = SCRUB_ENTRIES, .next = 1, .last = store_archived(replica->store)};
+        } else if (repair->is_searching) {
             repair->probe = (struct scrubber){.phase = SCRUB_ENTRIES,
                 .next = repair->unrepaired_first,
                 .last = repair->unrepaired_last};
@@ -247,6 +259,64 @@ static void scrub(struct replica *replica, uint64_t now_ms)
     submit_step(replica);
 }
 
+void replica_repair_note_progress(
+    struct replica *replica, uint64_t id, uint64_t last, bool is_matching)
+{
+    struct history_give *peer = &replica_remote(replica, id)->history;
+
+    peer->is_empty = last == 0;
+    if (is_matching && last >= replica->image_index) {
+        peer->verify_term = 0;
+    }
+}
+
+/* Whether the other voters can commit writes. */
+static bool has_majority_without(struct replica *replica, uint64_t id)
+{
+    const struct members *members = consensus_members(replica->consensus);
+    uint32_t voters = 0, current = 0;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        uint64_t other = members->items[i].id;
+        const struct remote *remote = other != id ? replica_remote(replica, other) : NULL;
+
+        if (members->items[i].is_voter) {
+            voters++;
+            current +=
+                other == replica->options.id ||
+                (remote != NULL &&
+                    peers_silence_ms(replica->peers, other) < VERIFY_URGENT_WAIT_MS &&
+                    !remote->is_disk_full &&
+                    consensus_match_index(replica->consensus, other) >= replica->image_index);
+        }
+    }
+    return current > voters / 2;
+}
+
+/* The scrub may not have reached the damage yet, so the entries are read once for each snapshot. */
+static bool awaits_verification(struct replica *replica, uint64_t id, uint64_t now_ms)
+{
+    struct history_give *peer = &replica_remote(replica, id)->history;
+    struct repair *repair = &replica->repair;
+
+    if (peer->is_empty) {
+        return false;
+    }
+    if (peer->verify_term != replica->term) {
+        if (!peers_is_up(replica->peers, id)) {
+            return true;
+        }
+        peer->verify_term = replica->term;
+        peer->verify_ms = now_ms;
+        repair->wants_verify |= !repair->is_verifying;
+        trace(TRACE_INFO, "repair", "verifying the log before server %" PRIu64 " gets a snapshot",
+            id);
+    }
+    return (repair->wants_verify || repair->is_verifying) &&
+           now_ms - peer->verify_ms <
+               (has_majority_without(replica, id) ? VERIFY_WAIT_MS : VERIFY_URGENT_WAIT_MS);
+}
+
 bool replica_repair_delays_image(struct replica *replica, uint64_t id)
 {
     struct history_give *peer = &replica_remote(replica, id)->history;
@@ -257,6 +327,9 @@ bool replica_repair_delays_image(struct replica *replica, uint64_t id)
 
     if (is_damaged && !peers_is_up(replica->peers, id)) {
         peer->search_ms = 0;
+        return true;
+    }
+    if (awaits_verification(replica, id, now_ms)) {
         return true;
     }
     repair->wants_search |= is_damaged && now_ms >= peer->search_ms;

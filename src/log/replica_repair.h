@@ -34,6 +34,7 @@ struct repair {
     bool needs_rebuild;   /* The archive cannot be repaired in place. */
 
     bool wants_search, is_searching;        /* The probe retries that damage, and snapshots wait. */
+    bool wants_verify, is_verifying;        /* The probe reads all entries, and snapshots wait. */
     bool is_base_damaged, was_base_damaged; /* The oldest snapshot, in this pass and the last. */
 
     /* The repair of entries that the start has to replay. */
@@ -62,6 +63,10 @@ MUST_USE enum err replica_connect_archived(struct replica *replica);
 /* Whether the snapshot for server `id` has to wait. It replaces that server's log, which may have
  * the last intact copy of entries that are damaged here. */
 bool replica_repair_delays_image(struct replica *replica, uint64_t id);
+
+/* Server `id` has reported where its log ends, and whether it matches ours. */
+void replica_repair_note_progress(
+    struct replica *replica, uint64_t id, uint64_t last, bool is_matching);
 
 /* The outcome of replica_history_repair(). */
 void replica_repair_note_fetched(struct replica *replica, enum err result);

@@ -144,3 +144,29 @@ TEST_WITH(a_deleted_archive_is_fetched_without_a_new_leader, setup, teardown)
     assert_int_equal(rig_length(damaged), 20);
     assert_int_equal(rig_status(damaged).term, term);
 }
+
+TEST(a_returning_server_repairs_unnoticed_damage_before_it_gets_a_snapshot)
+{
+    replica_rig_init(&rig, 3, 0);
+    for (size_t i = 0; i < 3; i++) {
+        rig.servers[i].options.image_entries = rig.servers[i].options.trail_entries = 16;
+        rig.servers[i].options.image_pace_ms = 1;
+        rig.servers[i].options.scrub_pause_ms = 3600000;
+    }
+    rig_start_all(&rig, 3);
+    leader = rig_leader(&rig);
+    damaged = &rig.servers[leader->id % 3];
+    third = &rig.servers[damaged->id % 3];
+    rig_commit_many(leader, 1, 20, 0);
+    for (uint64_t round = 1; round <= 2; round++) {
+        rig_run_ms(&rig, 3000);
+        rig_stop(third);
+        rig_commit_many(leader, 1000 * round, 200, 0);
+        rig_run_ms(&rig, 2000);
+        leader->faults.corrupt_index = damaged->faults.corrupt_index = 5;
+        rig_start(third, 3);
+        rig_wait_applied(third, rig_status(leader).applied_index);
+        assert_int_equal(leader->faults.corrupt_index, 0);
+    }
+    replica_rig_deinit(&rig);
+}

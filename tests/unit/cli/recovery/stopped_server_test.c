@@ -53,3 +53,18 @@ TEST_WITH(members_and_state_include_the_journal, setup, teardown)
     (void)reckon_rig_stop(&rig, 2, SIGKILL);
     assert_null(stopped_server_find_running(&server, &has_leader));
 }
+
+TEST_WITH(recover_names_the_files_that_a_repair_has_set_aside, setup, teardown)
+{
+    char path[128];
+
+    reckon_rig_start_cluster(&rig, 2);
+    (void)reckon_rig_stop(&rig, 2, SIGTERM);
+    (void)reckon_rig_stop(&rig, 1, SIGTERM);
+    snprintf(path, sizeof path, "%s/archive", rig.servers[1].data);
+    assert_int_equal(truncate(path, 100), 0);
+    assert_int_equal(reckon_rig_start(&rig, 1, NULL, NULL), RECKON_RIG_SERVING);
+    (void)reckon_rig_stop(&rig, 1, SIGTERM);
+    assert_int_not_equal(reckon_rig_run(&rig, "recover", DATA(1), NULL), 0);
+    assert_non_null(strstr(rig.err, "moved to damaged-*"));
+}
