@@ -475,7 +475,7 @@ enum exit_code run_log_stat(const struct arguments *arguments)
 
 /* An entry that is to be purged. */
 struct purging {
-    bool is_there;
+    bool is_there, has_operations;
     struct buffer taken; /* Its operations without what they carry; empty: they are not known. */
 };
 
@@ -511,6 +511,7 @@ static enum err check_purgeable(
 
     (void)is_committed;
     purging->is_there = true;
+    purging->has_operations = entry->operations > 0;
     if (entry->entry.type != ENTRY_COMMAND) {
         return error_set(error, ERR_INVALID,
             "entry %" PRIu64 " is not a command: there is nothing to purge", entry->index);
@@ -540,6 +541,9 @@ static enum err find_purgeable(
     struct walk walk = {.from = index, .to = index, .on_entry = check_purgeable, .data = purging};
     enum err err = ask_entries(&walk, console, error);
 
+    if (err == ERR_OK && purging->has_operations) {
+        err = erasure_survey_check_retained(console, index, error);
+    }
     return err == ERR_OK && !purging->is_there
                ? error_set(error, ERR_NOT_FOUND, "entry %" PRIu64 " does not exist", index)
                : err;

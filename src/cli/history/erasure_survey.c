@@ -87,6 +87,28 @@ enum err erasure_survey_choose(
     return ERR_OK;
 }
 
+enum err erasure_survey_check_retained(struct console *console, uint64_t index, struct error *error)
+{
+    struct status_record asked, record;
+    enum err err = console_query_status(console, &asked, error);
+
+    for (uint32_t i = 0; err == ERR_OK && i < asked.replica.members_count; i++) {
+        AUTO(connection_deinit) struct connection other = {0};
+        const struct replica_member *member = &asked.replica.members[i];
+
+        if (member->id != asked.replica.id && member->is_connected &&
+            connection_open(&other, console, member) &&
+            read_status(&other.console, member->id, &record) && record.index_first > index &&
+            !record.replica.repair.lacks_history) {
+            err = error_set(error, ERR_GONE,
+                "nothing was erased: server %" PRIu64 " has already dropped entry %" PRIu64
+                ", so its oldest snapshot would keep the data; use reckon redact",
+                member->id, index);
+        }
+    }
+    return err;
+}
+
 /* -- After the commit -------------------------------------------------------------------------- */
 
 static enum err on_erasure_read(void *data, struct bytes payload, struct error *error)

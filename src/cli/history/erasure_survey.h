@@ -18,6 +18,11 @@ bool erasure_survey_prefers(const struct status_record *one, const struct status
 MUST_USE enum err erasure_survey_choose(
     struct console *console, char out_address[ENV_ADDRESS_MAX], struct error *error);
 
+/* ERR_GONE: a member's retention has dropped entry `index`. A purge would leave its data in that
+ * member's oldest snapshot, and remove the copy by which a redaction finds it. */
+MUST_USE enum err erasure_survey_check_retained(
+    struct console *console, uint64_t index, struct error *error);
+
 struct erasure_goal {
     uint64_t searched_from; /* No member may have older entries; 0: any. */
     uint64_t last_purged;   /* An entry whose body must be gone; 0: none. */

@@ -79,7 +79,24 @@ def fetching_server(group):
     expect(not has_value(group, 1) and not has_value(group, 2), "no server has the value")
 
 
-CASES = [unwritable_queue, fetching_server]
+def trimmed_server(group):
+    """Server 2 has the value only in its oldest snapshot, which a purge does not reach."""
+    def is_trimmed():
+        for _ in range(10):
+            group.create(1, "filler", 900000)
+            group.ask(1, "DELETE", MAPS + "/filler")
+        return group.status(2)["firstIndex"] > int(entry)
+
+    group.begin(1)
+    group.start(2, "--join", group.run(1, "member", "add").stdout.strip(), "--retention-size", "1")
+    group.ask(1, "POST", MAPS, {"metadata": {"name": "app"}, "data": {"password": VALUE}})
+    entry = find_entry(group, "app")
+    wait_for("server 2 drops the entry", is_trimmed)
+    done = group.run(1, "log", "purge", entry, "--yes", check=False)
+    expect(done.returncode == 1 and "nothing was erased: server 2" in done.stderr, done)
+
+
+CASES = [trimmed_server, unwritable_queue, fetching_server]
 
 
 def main():
