@@ -15,7 +15,7 @@ aged_test(stores stores_test.py)
 aged_test(sequence sequences_test.py)
 if(RECKON_LONG)
     # One seed per kind of step covers all pairs.
-    foreach(seed RANGE 12)
+    foreach(seed RANGE 13)
         aged_test(seed-${seed} sequences_test.py --seed ${seed})
     endforeach()
 endif()
