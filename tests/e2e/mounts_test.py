@@ -142,7 +142,8 @@ def figures_of_claims(here):
 
 def mounts_inside_read_only_volumes(here):
     """Directories and files can be mounted in every volume of API data, and survive its updates."""
-    put(here, "ConfigMap", "outer", data={"key": "old", "tls": "hidden", "gone": "soon"})
+    put(here, "ConfigMap", "outer",
+        data={"key": "old", "tls": "hidden", "over": "hidden", "gone": "soon"})
     put(here, "Secret", "inner", stringData={"key": "one"})
     volumes = [
         {"name": "map", "configMap": {"name": "outer"}},
@@ -154,15 +155,16 @@ def mounts_inside_read_only_volumes(here):
     mounts = [{"name": name, "mountPath": path} for name, path in [
         ("secret", "/app/tls"), ("map", "/app/"), ("projected", "/app/tls/a/b"),
         ("downward", "/app/tls/a/b/./c"), ("empty", "/app//tls/a/b/c/d"), ("empty", "/apple")]]
-    pod(here, "nested", volumes, securityContext={"runAsUser": 1000},
-        volumeMounts=[*mounts, {"name": "secret", "mountPath": "/app/file", "subPath": "key"}])
+    mounts += [{"name": "secret", "mountPath": path, "subPath": "key"}
+               for path in ("/app/file", "/app/over")]
+    pod(here, "nested", volumes, securityContext={"runAsUser": 1000}, volumeMounts=mounts)
     here.k("wait", "--for=condition=Ready", "pod/nested", WAIT, expect="met")
     read = ["exec", "nested", "--", "sh", "-c", "cd /app; touch tls/a/b/c/d/new && "
-            "echo $(ls) $(cat key file tls/key tls/a/b/key tls/a/b/c/key)"]
-    here.k(*read, expect="file gone key tls oldoneoneoldnested")
+            "echo $(ls) $(cat key file tls/key tls/a/b/key tls/a/b/c/key over)"]
+    here.k(*read, expect="file gone key over tls oldoneoneoldnestedone")
     here.k("patch", "configmap/outer", "-p", '{"data": {"key": "new", "gone": null}}')
     here.k("patch", "secret/inner", "-p", '{"stringData": {"key": "two"}}')
-    here.await_output(*read, expect="file key tls newonetwonewnested")
+    here.await_output(*read, expect="file key over tls newonetwonewnestedone")
     here.k("delete", "pod/nested", "configmap/outer", "secret/inner", expect="deleted")
 
 

@@ -16,6 +16,7 @@
 
 #define DATA_LINK "..data"
 #define DATA_LINK_NEW "..data_tmp"
+#define KEY_NEW "..key_tmp"
 #define DATA_NAME_SIZE 36 /* ".." and 32 digits. */
 
 static void close_file(int *file)
@@ -251,6 +252,18 @@ static enum err remove_link(int folder, const char *below, struct error *error)
     return is_link(folder, name) && unlinkat(folder, name, 0) != 0 ? fail(error, name) : ERR_OK;
 }
 
+/* Replace a key's link with its current file, which other containers can still read. Behind the
+ * link, the next update would remove a mount on that file. */
+static enum err pin_key(int folder, const char *name, struct error *error)
+{
+    (void)unlinkat(folder, KEY_NEW, 0);
+    if (linkat(folder, name, folder, KEY_NEW, AT_SYMLINK_FOLLOW) != 0 ||
+        renameat(folder, KEY_NEW, folder, name) != 0) {
+        return fail(error, name);
+    }
+    return ERR_OK;
+}
+
 enum err volume_disk_mount_point(
     const char *path, const char *below, const char *source, struct error *error)
 {
@@ -269,7 +282,7 @@ enum err volume_disk_mount_point(
         return error_set(error, ERR_INVALID, "\"%.200s\" is not a valid path in a volume", below);
     }
     if (is_file && faccessat(folder, below, F_OK, 0) == 0) {
-        return ERR_OK; /* It may be a key that other containers read. */
+        return is_link(folder, below) ? pin_key(folder, below, error) : ERR_OK;
     }
     err = remove_link(folder, below, error);
     if (err == ERR_OK) {
