@@ -107,7 +107,7 @@ static void on_token_verified(struct exchange *exchange)
     struct doc status = doc_object();
     struct doc good = doc_array();
     const struct doc *audiences;
-    struct exchange_user user;
+    struct exchange_user user = {0};
     struct doc defaults = doc_array();
     struct bytes text = answer_text_at(&exchange->doc, "spec", "token");
     const char *rejection = exchange_token_rejection(exchange, text);
@@ -242,8 +242,12 @@ static void answer_access_review(struct exchange *exchange)
     if (verdict == EXCHANGE_DENIED) {
         tree_set(&tree, &status, "denied", doc_bool(true));
     }
-    tree_set_some(
-        &tree, &status, verdict == EXCHANGE_WEBHOOK_FAILED ? "evaluationError" : "reason", reason);
+    if (verdict != EXCHANGE_WEBHOOK_FAILED) {
+        tree_set_some(&tree, &status, "reason", reason);
+    }
+    tree_set_some(&tree, &status, "evaluationError",
+        access_review_evaluation_error(tree_at(&exchange->doc, "spec"),
+            verdict == EXCHANGE_WEBHOOK_FAILED ? reason : bytes_of_string(""), tree.arena));
     answer_review(exchange, &tree, status);
 }
 

@@ -31,10 +31,10 @@ struct emptying {
     struct tree tree;
     struct doc namespace;
     struct bytes name;
-    uint32_t left;      /* Objects in it, those that are deleted now included. */
-    uint32_t held;      /* Of these by finalizers. */
-    struct bytes kinds; /* "pods. has 3 resource instances", of the first kinds. */
-    uint32_t kinds_left;
+    uint32_t left;                       /* Objects in it, those that are deleted now included. */
+    uint32_t held;                       /* Of these by finalizers. */
+    struct bytes kinds[KINDS_NAMED_MAX]; /* Such as "pods. has 3 resource instances"; sorted. */
+    uint32_t kinds_count;
     struct finalizer_counts finalizers; /* Complete up to OBJECTS_READ_MAX objects. */
 };
 
@@ -156,6 +156,16 @@ static enum err delete_object(
                : err;
 }
 
+static void insert_kind(struct emptying *emptying, struct bytes text)
+{
+    uint32_t at = emptying->kinds_count++;
+
+    for (; at > 0 && bytes_compare(emptying->kinds[at - 1], text) > 0; at--) {
+        emptying->kinds[at] = emptying->kinds[at - 1];
+    }
+    emptying->kinds[at] = text;
+}
+
 static enum err delete_kind(struct emptying *emptying, const struct schema_kind *kind)
 {
     const struct view *view = emptying->input->view;
@@ -184,10 +194,9 @@ static enum err delete_kind(struct emptying *emptying, const struct schema_kind 
            (object = view_list_next(&list)) != NULL) {
         err = delete_object(emptying, kind, object);
     }
-    if (emptying->kinds_left++ < KINDS_NAMED_MAX) {
-        emptying->kinds = text_format(emptying->input->arena,
-            "%.*s%s%s.%s has %u resource instances", TEXT_OF(emptying->kinds),
-            emptying->kinds.size > 0 ? ", " : "", kind->plural, kind->group, count);
+    if (emptying->kinds_count < KINDS_NAMED_MAX) {
+        insert_kind(emptying, text_format(emptying->input->arena, "%s.%s has %u resource instances",
+                                  kind->plural, kind->group, count));
     }
     return err;
 }
@@ -277,6 +286,17 @@ static void set_condition(struct emptying *emptying, struct doc *conditions, con
     }
 }
 
+static struct bytes describe_kinds(const struct emptying *emptying)
+{
+    struct bytes text = bytes_of_string("Some resources are remaining:");
+
+    for (uint32_t i = 0; i < emptying->kinds_count; i++) {
+        text = text_format(emptying->input->arena, "%.*s%s %.*s", TEXT_OF(text), i > 0 ? "," : "",
+            TEXT_OF(emptying->kinds[i]));
+    }
+    return text;
+}
+
 static void set_conditions(struct emptying *emptying)
 {
     struct doc *status = tree_object_in(&emptying->tree, &emptying->namespace, "status");
@@ -296,9 +316,8 @@ static void set_conditions(struct emptying *emptying)
             : bytes_of_string("All content successfully deleted, may be waiting on finalization"));
     set_condition(emptying, &conditions, "NamespaceContentRemaining", emptying->left > 0,
         emptying->left > 0 ? "SomeResourcesRemain" : "ContentRemoved",
-        emptying->left > 0
-            ? text_format(arena, "Some resources are remaining: %.*s", TEXT_OF(emptying->kinds))
-            : bytes_of_string("All content successfully removed"));
+        emptying->left > 0 ? describe_kinds(emptying)
+                           : bytes_of_string("All content successfully removed"));
     set_condition(emptying, &conditions, "NamespaceFinalizersRemaining", emptying->held > 0,
         emptying->held > 0 ? "SomeFinalizersRemain" : "ContentHasNoFinalizers",
         emptying->held > 0
@@ -416,7 +435,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor namespace_content_reactor = {.name = "namespace-controller",
-    .version = 6,
+    .version = 7,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -83,6 +83,9 @@ static enum err resolve(struct parser *parser, struct bytes label, struct field_
     const struct schema_kind *kind = parser->kind;
 
     term->path = term->otherwise = NULL;
+    if (kind == NULL) {
+        return ERR_OK; /* The caller only checks the syntax. */
+    }
     for (size_t i = 0; always[i] != NULL; i++) {
         /* Cluster-wide kinds have no namespace, yet may be asked for it. */
         if (tree_is_word(label, always[i])) {

@@ -119,10 +119,6 @@
   reckon: Rounds it up
   reason: All resource amounts are whole thousandths, as in the pods that get this overhead
   match: ['^\w+ RuntimeClass/\S+ \S+ overhead\S+="0.0001" ']
-- case: A selector in a SubjectAccessReview that cannot be parsed
-  reckon: Reports no `evaluationError`
-  reason: RBAC ignores selectors
-  match: ['^stores \S*SubjectAccessReview/.* => .status.evaluationError']
 - case: An integer in a custom resource whose schema has a fractional `multipleOf`
   reckon: Accepts it
   reason: It is a multiple; Kubernetes truncates the factor to 0 and fails

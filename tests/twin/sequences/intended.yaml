@@ -39,10 +39,8 @@
   reckon: Has already deleted its workloads; Kubernetes deletes them after the pods
   reason: Their controllers would keep trying to replace the pods
 - case: The conditions of a terminating namespace
-  reckon: Names the finalizers only if at most 100 objects remain, and lists resources in another order
+  reckon: Names at most 16 resource types, and names the finalizers only if at most 100 objects remain
   reason: A large namespace is deleted faster if it is not read again after each deletion
-  match:
-  - '^Namespace/\S+ \.status\.conditions\[NamespaceContentRemaining\]\.message='
 - case: Deleting a CRD in the foreground or with orphaning
   reckon: Obeys the policy; Kubernetes ignores it
   reason: Ignoring it would delete dependents that the client asked to keep

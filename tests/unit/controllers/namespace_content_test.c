@@ -97,6 +97,20 @@ static void what_is_held_holds_the_namespace_which_says_so(void **cmocka_state)
         "Some resources are remaining: secrets. has 1 resource instances");
 }
 
+static void remaining_resources_are_sorted_by_name(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: going, "
+                       "finalizers: [example.com/x]}}");
+    crew_rig_put(&rig, "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: "
+                       "{name: r, namespace: going, finalizers: [example.com/x]}}");
+    crew_rig_put(&rig, GOING);
+    crew_rig_settle(&rig);
+    assert_string_equal(condition("NamespaceContentRemaining", "message"),
+        "Some resources are remaining: roles.rbac.authorization.k8s.io has 1 resource instances, "
+        "secrets. has 1 resource instances");
+}
+
 /* A pod that ends still reads its files and asks its Services, and policies hold for it. */
 static void pods_end_before_what_they_use_goes(void **cmocka_state)
 {
@@ -238,6 +252,7 @@ int main(void)
         TEST(a_namespace_goes_with_what_is_in_it_and_leaves_the_others),
         TEST(what_is_held_holds_the_namespace_which_says_so),
         TEST(an_applied_namespace_leaves_kubectl_time_to_delete_the_rest),
+        TEST(remaining_resources_are_sorted_by_name),
         TEST(pods_end_before_what_they_use_goes),
         TEST(what_comes_too_late_goes_as_well),
         TEST(waiting_objects_are_counted_without_reading_them),

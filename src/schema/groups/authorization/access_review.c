@@ -2,6 +2,8 @@
 #include "schema/groups/authorization/access_review.h"
 
 #include "base/text.h"
+#include "schema/field_selector.h"
+#include "schema/label_selector.h"
 #include "schema/validation/validate.h"
 
 /* An unknown operator is allowed, because a later Kubernetes version may define it. */
@@ -99,4 +101,56 @@ void access_review_check(
         validate_fail(&checking, spec, at, FIELD(SubjectAccessReviewSpec.nonResourceAttributes),
             "disallowed on this kind of request");
     }
+}
+
+static bool is_supported(const struct doc *requirement, bool is_of_labels)
+{
+    struct bytes operation = GET_TEXT(requirement, LabelSelectorRequirement.operator);
+
+    if (text_is(operation, "In") || text_is(operation, "NotIn")) {
+        return is_of_labels || tree_count(GET(requirement, LabelSelectorRequirement.values)) == 1;
+    }
+    return is_of_labels && (text_is(operation, "Exists") || text_is(operation, "DoesNotExist"));
+}
+
+/* "ignored", "partially ignored", or NULL for a selector that is usable or missing. */
+static const char *selector_problem(
+    const struct doc *selector, bool is_of_labels, struct arena *arena)
+{
+    const struct doc *requirements = GET(selector, LabelSelectorAttributes.requirements);
+    struct bytes raw = GET_TEXT(selector, LabelSelectorAttributes.rawSelector);
+    uint32_t supported = 0;
+
+    if (raw.size > 0) {
+        struct label_selector labels;
+        struct field_selector fields;
+        enum err err = is_of_labels ? label_selector_parse(raw, arena, &labels, NULL)
+                                    : field_selector_parse(raw, NULL, arena, &fields, NULL);
+
+        return err == ERR_OK ? NULL : "ignored";
+    }
+    FOR_EACH (requirement, requirements) {
+        supported += is_supported(requirement, is_of_labels);
+    }
+    if (supported == tree_count(requirements)) {
+        return NULL;
+    }
+    return supported > 0 ? "partially ignored" : "ignored";
+}
+
+struct bytes access_review_evaluation_error(
+    const struct doc *spec, struct bytes failure, struct arena *arena)
+{
+    static const char *const paths[] = {
+        "resourceAttributes.fieldSelector", "resourceAttributes.labelSelector"};
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        const char *problem = selector_problem(tree_at(spec, paths[i]), i == 1, arena);
+
+        if (problem != NULL) {
+            failure = text_format(arena, "%.*s%sspec.%s %s due to parse error", TEXT_OF(failure),
+                failure.size > 0 ? "; " : "", paths[i], problem);
+        }
+    }
+    return failure;
 }

@@ -14,4 +14,9 @@
 void access_review_check(
     const struct doc *review, bool is_self, struct bytes namespace, struct issues *issues);
 
+/* The status.evaluationError of a valid review: the authorizer's `failure`, which may be empty,
+ * followed by the selectors that cannot be parsed. */
+struct bytes access_review_evaluation_error(
+    const struct doc *spec, struct bytes failure, struct arena *arena);
+
 #endif
