@@ -94,15 +94,11 @@ static void on_taken(struct store_image *image, enum err result)
 static enum err prepare_take(struct replica *replica)
 {
     struct image_take *take = &replica->take;
-    uint32_t position;
-    struct entry entry;
     enum err err;
-    AUTO(run_unref) struct run *run = store_find(replica->store, replica->applied, &position);
 
-    if (run == NULL) {
+    if (!replica->is_started || replica->applied == 0) {
         return ERR_NOT_FOUND;
     }
-    run_entry(run, position, &entry);
     buffer_init(&take->configuration, ARCHIVE_CONFIGURATION_MAX);
     err = buffer_append(
         &take->configuration, replica->configuration.base, replica->configuration.size);
@@ -112,7 +108,7 @@ static enum err prepare_take(struct replica *replica)
     take->is_begun = false;
     take->applied_bytes = replica->applied_bytes;
     take->image = (struct store_image){.meta = {.index = replica->applied,
-                                           .term = entry.term,
+                                           .term = replica->applied_term,
                                            .configuration_index = replica->configuration_index,
                                            .chain = replica->chain,
                                            .revision_next = replica->revision_next},

@@ -336,7 +336,6 @@ def full_disk(run, lacking):
     shutil.rmtree(disk / "filler")
     subprocess.run(["mount", "-o", "remount," + DISK, disk], check=True)
     cluster.start(number)
-    run.edit()  # A restarted follower resumes its erasure only with the next entry.
     eventually(redact, cluster, other, value)
 
 
