@@ -24,10 +24,11 @@ CHUNK = 1 << 20
 
 
 def write_round(api, dice, count):
-    """Write incompressible data `count` times."""
+    """Write incompressible data `count` times. Letters and digits would look like base64, which a
+    redaction decodes and searches several times."""
     for _ in range(count):
-        api.ask("PATCH", PATH + "/filler", {"data": {"x": dice.randbytes(CHUNK // 2).hex()}},
-                form=world.PATCHES["merge"])
+        text = dice.randbytes(CHUNK).translate(16 * b"!#$()*,.:;?@[]^~").decode()
+        api.ask("PATCH", PATH + "/filler", {"data": {"x": text}}, form=world.PATCHES["merge"])
 
 
 def stat(cluster, number):

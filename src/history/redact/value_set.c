@@ -25,10 +25,12 @@ void value_set_deinit(struct value_set *set)
     *set = (struct value_set){0};
 }
 
-static uint32_t filter_bit(const uint8_t *prefix)
+static inline uint32_t filter_bit(const uint8_t *prefix)
 {
-    return (
-        uint32_t)(bytes_get_u64(prefix) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - FILTER_BITS_LOG2));
+    uint64_t word;
+
+    memcpy(&word, prefix, sizeof word);
+    return (uint32_t)(word * UINT64_C(0x9e3779b97f4a7c15) >> (64 - FILTER_BITS_LOG2));
 }
 
 static enum err add_long(struct value_set *set, struct bytes value)
