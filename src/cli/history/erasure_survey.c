@@ -49,14 +49,31 @@ static bool is_complete(const struct status_record *record)
     return !record->replica.repair.lacks_history && !record->replica.repair.is_damaged;
 }
 
+/* The entry at which a trimmed log's oldest state is; 0 if the log is whole, or if unknown. */
+static uint64_t oldest_state(const struct status_record *record)
+{
+    return record->index_first > 1 ? record->snapshot_first : 0;
+}
+
+static bool has_state_before(const struct status_record *record, uint64_t index)
+{
+    return oldest_state(record) != 0 && oldest_state(record) < index;
+}
+
 bool erasure_survey_prefers(const struct status_record *one, const struct status_record *other)
 {
+    if (has_state_before(other, oldest_state(one))) {
+        return false;
+    }
+    if (has_state_before(one, oldest_state(other))) {
+        return one->index_first <= other->index_first;
+    }
     return one->index_first != other->index_first ? one->index_first < other->index_first
                                                   : is_complete(one) && !is_complete(other);
 }
 
-enum err erasure_survey_choose(
-    struct console *console, char out_address[ENV_ADDRESS_MAX], struct error *error)
+enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADDRESS_MAX],
+    uint64_t *out_state, struct error *error)
 {
     struct status_record asked, best, record;
     enum err err = console_query_status(console, &asked, error);
@@ -78,6 +95,7 @@ enum err erasure_survey_choose(
             memcpy(out_address, member->address, ENV_ADDRESS_MAX);
         }
     }
+    *out_state = oldest_state(&best);
     if (best.index_first > 1 && best.replica.repair.lacks_history) {
         return error_set(error, ERR_UNAVAILABLE,
             "nothing was erased: server %" PRIu64 " is still fetching the entries before %" PRIu64
@@ -190,7 +208,10 @@ static struct finding examine(const struct survey *survey, struct console *conso
         return (struct finding){"it is still erasing", true, erasure.progress};
     }
     if (survey->goal.searched_from > 1 && record.index_first < survey->goal.searched_from) {
-        return (struct finding){.problem = "its oldest entries were not searched"};
+        return (struct finding){.problem = "its oldest entries were not searched; use --server"};
+    }
+    if (has_state_before(&record, survey->goal.searched_state)) {
+        return (struct finding){.problem = "its oldest snapshot was not searched; use --server"};
     }
     return (struct finding){0};
 }

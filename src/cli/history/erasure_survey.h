@@ -10,13 +10,13 @@
 
 #include "cli/console.h"
 
-/* Whether a search of `one` finds more than a search of `other`. */
+/* Whether a search of `one` finds all that a search of `other` does, and more. */
 bool erasure_survey_prefers(const struct status_record *one, const struct status_record *other);
 
 /* The address of the member to search; empty for the connected one. ERR_UNAVAILABLE: even that
- * member is still fetching its history. */
-MUST_USE enum err erasure_survey_choose(
-    struct console *console, char out_address[ENV_ADDRESS_MAX], struct error *error);
+ * member is still fetching its history. `out_state` is for `searched_state` below. */
+MUST_USE enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADDRESS_MAX],
+    uint64_t *out_state, struct error *error);
 
 /* ERR_GONE: a member's retention has dropped entry `index`. A purge would leave its data in that
  * member's oldest snapshot, and remove the copy by which a redaction finds it. */
@@ -24,8 +24,9 @@ MUST_USE enum err erasure_survey_check_retained(
     struct console *console, uint64_t index, struct error *error);
 
 struct erasure_goal {
-    uint64_t searched_from; /* No member may have older entries; 0: any. */
-    uint64_t last_purged;   /* An entry whose body must be gone; 0: none. */
+    uint64_t searched_from;  /* No member may have older entries; 0: any. */
+    uint64_t searched_state; /* No member may have a snapshot before this entry. */
+    uint64_t last_purged;    /* An entry whose body must be gone; 0: none. */
 };
 
 /* Wait until every member has carried out all committed redactions and purges. ERR_UNAVAILABLE if

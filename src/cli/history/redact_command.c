@@ -33,6 +33,7 @@ enum {
 struct redacting {
     struct arguments redirected; /* Used if another member has a longer history. */
     char address[ENV_ADDRESS_MAX];
+    uint64_t oldest_state;
     struct console console;
     struct console_log log;
     struct view *types; /* Read only if the type is not built in. */
@@ -147,7 +148,8 @@ static enum err connect_to_longest_history(
     enum err err = console_open(&redacting->console, arguments, &redacting->error);
 
     if (err == ERR_OK) {
-        err = erasure_survey_choose(&redacting->console, redacting->address, &redacting->error);
+        err = erasure_survey_choose(
+            &redacting->console, redacting->address, &redacting->oldest_state, &redacting->error);
     }
     if (err != ERR_OK || redacting->address[0] == '\0') {
         return err;
@@ -356,7 +358,8 @@ static enum err await_servers(struct redacting *redacting)
 {
     const struct buffer *all = &redacting->redaction.entries;
     const struct redaction_entry *entries = (const void *)all->base;
-    struct erasure_goal goal = {.searched_from = redacting->log.first};
+    struct erasure_goal goal = {
+        .searched_from = redacting->log.first, .searched_state = redacting->oldest_state};
 
     for (size_t i = 0; i < all->size / sizeof *entries; i++) {
         goal.last_purged = entries[i].has_body ? entries[i].index : goal.last_purged;

@@ -16,3 +16,16 @@ TEST(the_longest_history_is_searched_and_then_an_intact_one)
     assert_false(erasure_survey_prefers(&trimmed, &damaged));
     assert_false(erasure_survey_prefers(&whole, &whole));
 }
+
+TEST(a_server_with_an_older_snapshot_is_not_passed_over)
+{
+    const struct status_record early = {.index_first = 500, .snapshot_first = 510};
+    const struct status_record late = {.index_first = 500, .snapshot_first = 600};
+    const struct status_record longer = {.index_first = 490, .snapshot_first = 600};
+    const struct status_record whole = {.index_first = 1, .snapshot_first = 600};
+
+    assert_true(erasure_survey_prefers(&early, &late));
+    assert_true(erasure_survey_prefers(&whole, &early));
+    assert_false(erasure_survey_prefers(&longer, &early));
+    assert_false(erasure_survey_prefers(&early, &longer));
+}
