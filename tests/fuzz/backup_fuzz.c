@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "server/backup/backup_catalog.h"
+#include "server/backup/backup_hashes.h"
 #include "server/backup/s3_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -34,6 +35,13 @@ static enum err list(
         err = on_name(data, text);
     }
     return err;
+}
+
+static enum err on_tile_read(void *data, const struct tree_tile *tile, struct bytes hashes)
+{
+    (void)data;
+    CHECK(tile->count <= MERKLE_SPAN && hashes.base + hashes.size <= input.base + input.size);
+    return ERR_OK;
 }
 
 static void read_destination(void)
@@ -74,6 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)!backup_timeline_decode(input, &name);
     (void)!backup_lag_decode(input, &(struct backup_lag){0});
     (void)!backup_snapshot_decode(input, &snapshot);
+    (void)!backup_hashes_decode(input, on_tile_read, NULL);
     (void)!s3_response_parse(input, ignore, NULL, &response);
     if (s3_credentials_parse(input, NULL, &credentials, NULL) == ERR_OK) {
         CHECK(credentials.access_key.size > 0 && credentials.secret_key.size <= S3_TEXT_MAX);

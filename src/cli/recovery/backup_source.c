@@ -187,6 +187,22 @@ enum err backup_source_parts(struct backup_source *source, const struct backup_n
                                       : err;
 }
 
+enum err backup_source_hashes(struct backup_source *source, const struct backup_name *name,
+    backup_part_fn on_part, void *data, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    enum err err = ERR_OK;
+
+    for (struct backup_name part = backup_name_part(name, name->number); err == ERR_OK;
+         part.number++) {
+        err = download(source, &part, &content, error);
+        if (err == ERR_OK && on_part != NULL) {
+            err = on_part(data, buffer_bytes(&content));
+        }
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 /* -- Entries ----------------------------------------------------------------------------------- */
 
 struct walk {

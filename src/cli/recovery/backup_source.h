@@ -50,6 +50,10 @@ typedef enum err (*backup_part_fn)(void *data, struct bytes part);
 MUST_USE enum err backup_source_parts(struct backup_source *source, const struct backup_name *name,
     uint64_t size, backup_part_fn on_part, void *data, struct error *error);
 
+/* The same for the parts with Merkle hashes (backup_hashes.h). There may be none. */
+MUST_USE enum err backup_source_hashes(struct backup_source *source, const struct backup_name *name,
+    backup_part_fn on_part, void *data, struct error *error);
+
 /*
  * Pass the entries after `mark` up to `last` to `on_entry`, and advance `mark` over each. The hash
  * chain, the revisions and the hashes of the bodies are checked, and so is each snapshot's place in

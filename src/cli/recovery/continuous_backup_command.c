@@ -195,7 +195,8 @@ static enum err verify_snapshot(struct backup_source *source, const struct backu
     }
     *out_mark =
         (struct archive_mark){image->index, image->term, image->chain, image->revision_next};
-    return backup_source_parts(source, name, image->size, NULL, NULL, error);
+    err = backup_source_parts(source, name, image->size, NULL, NULL, error);
+    return err == ERR_OK ? backup_source_hashes(source, name, NULL, NULL, error) : err;
 }
 
 /* Verify a range of the backup. If it has snapshots at or before entry `skipped`, start at the

@@ -18,6 +18,7 @@
 #include "log/erasure/archive_erasure.h"
 #include "log/purge.h"
 #include "security/pki.h"
+#include "server/backup/backup_hashes.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
@@ -43,7 +44,9 @@ struct restoring {
     struct buffer erased; /* Indices of the entries that later entries purge. */
     uint64_t last_purged; /* The last entry that was purged before it was backed up. */
     uint64_t first_ms, last_ms;
-    uint64_t redacted_ms;        /* The time of the last restored redaction; 0: none. */
+    uint64_t redacted_ms; /* The time of the last restored redaction; 0: none. */
+    uint64_t redacted_index;
+    bool has_hashes;             /* The root of the Merkle tree can be computed. */
     bool is_reached;             /* An entry after the target was seen. */
     struct backup_name timeline; /* The new timeline. */
 };
@@ -230,6 +233,57 @@ static enum err store_files(struct restoring *restoring, const char *dir, struct
     return err;
 }
 
+/* -- Merkle hashes ----------------------------------------------------------------------------- */
+
+/* The restored entries yield their own hashes, but retention must keep those of checkpoints. */
+static enum err on_tile_read(void *data, const struct tree_tile *tile, struct bytes hashes)
+{
+    struct restoring *restoring = data;
+    enum err err = tile->level == 0 ? ops->tree_mark(restoring->archive, tile->number) : ERR_OK;
+
+    return err == ERR_OK &&
+                   (tile->level == 1 || tile->number * MERKLE_SPAN < restoring->range.base.index)
+               ? tree_transfer_put(restoring->archive, tile, hashes)
+               : err;
+}
+
+static enum err on_hashes_read(void *data, struct bytes part)
+{
+    return backup_hashes_decode(part, on_tile_read, data);
+}
+
+/* Damaged hashes do not prevent the restore of the data. */
+static enum err store_hashes(
+    struct restoring *restoring, const struct backup_name *name, struct error *error)
+{
+    struct error failure = {0};
+    enum err err =
+        backup_source_hashes(&restoring->source, name, on_hashes_read, restoring, &failure);
+
+    if (failure.code == ERR_CORRUPT) {
+        fprintf(stderr, "Warning: %s. It holds Merkle hashes for proofs.\n", failure.text);
+        return ERR_OK;
+    }
+    return failure.code != ERR_OK ? error_set(error, err, "%s", failure.text) : err;
+}
+
+static enum err store_tree(struct restoring *restoring, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer inventory = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_name *base = &restoring->range.base;
+    enum err err = base->index != 0 ? store_hashes(restoring, base, error) : ERR_OK;
+
+    if (err == ERR_OK && restoring->start.index > base->index) {
+        err = store_hashes(restoring, &restoring->start, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = tree_transfer_list(restoring->archive, &inventory);
+    restoring->has_hashes = inventory.size > 0;
+    return err;
+}
+
 /* -- Entries ----------------------------------------------------------------------------------- */
 
 static enum err flush(struct restoring *restoring)
@@ -309,6 +363,7 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     }
     if (header.kind == COMMAND_REDACTION || is_tombstone(entry)) {
         restoring->redacted_ms = header.time_ms;
+        restoring->redacted_index = entry->index;
     }
     if (entry->is_purged && entry->operations > 0) {
         restoring->last_purged = entry->index;
@@ -476,6 +531,10 @@ static enum err fill_archive(struct restoring *restoring, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
+    err = store_tree(restoring, error);
+    if (err != ERR_OK) {
+        return err;
+    }
     err = erase(restoring);
     return err == ERR_OK ? begin_timeline(restoring) : err;
 }
@@ -520,23 +579,39 @@ static void report(const struct restoring *restoring, const struct new_cluster *
 }
 
 /* A redaction records nothing of its values, so the restore cannot search for them. */
-static void warn_of_limits(const struct restoring *restoring)
+static void warn_of_redactions(const struct restoring *restoring)
 {
+    const struct backup_history *history = &restoring->source.history;
     char time[TIMESTAMP_SIZE + 1];
 
-    if (restoring->redacted_ms != 0) {
-        timestamp_write(restoring->redacted_ms, time);
-        fprintf(stderr,
-            "Warning: redacted values are readable again in any entries that the servers' "
-            "retention had removed before the redaction. Repeat reckon redact for each value; "
-            "the last redaction was at %s.\n",
-            time);
+    timestamp_write(restoring->redacted_ms, time);
+    fprintf(stderr,
+        "Warning: the history before the last redaction, at %s, may show redacted values again. "
+        "A restore cannot erase them from its oldest state, or from entries that the servers had "
+        "already dropped. Repeat reckon redact for each value",
+        time);
+    for (size_t i = 0; i < history->snapshots_count; i++) {
+        const struct backup_name *name = &history->snapshots[i];
+
+        if (name->index >= restoring->redacted_index && name->index <= restoring->start.index) {
+            fprintf(
+                stderr, ", or omit that history: restore with --since %" PRIu64, name->revision);
+            break;
+        }
     }
-    if (restoring->range.base.index != 0) {
+    fprintf(stderr, ".\n");
+}
+
+static void warn_of_limits(const struct restoring *restoring)
+{
+    if (restoring->redacted_index != 0) {
+        warn_of_redactions(restoring);
+    }
+    if (!restoring->has_hashes) {
         fprintf(stderr,
-            "Warning: this cluster cannot issue checkpoints or proofs, because its log lacks the "
-            "first %" PRIu64 " entries. To keep proofs, restore a snapshot file, or a backup that "
-            "starts at the cluster's creation, without --since.\n",
+            "Warning: this cluster cannot issue checkpoints or proofs, because the backup lacks "
+            "the Merkle hashes of the first %" PRIu64 " entries. To keep proofs, restore a "
+            "snapshot file, or use --since to start at a snapshot from version 0.7.0 or later.\n",
             restoring->range.base.index);
     }
 }

@@ -14,6 +14,7 @@
 #include "base/trace.h"
 #include "log/retention/running_time.h"
 #include "security/pki.h"
+#include "server/backup/backup_hashes.h"
 
 enum {
     /* The retry delay for retention after a persistent error, such as a missing permission. */
@@ -80,6 +81,42 @@ static enum err add_parts(struct backup_shipper *shipper, const struct archive_o
     return err;
 }
 
+struct hash_parts {
+    struct backup_shipper *shipper;
+    uint64_t position;
+};
+
+static enum err on_hashes_encoded(void *data, struct bytes content)
+{
+    struct hash_parts *parts = data;
+    struct backup_name name = backup_name_part(&parts->shipper->snapshots.name, parts->position++);
+
+    return add_object(parts->shipper, &name, content);
+}
+
+/* A snapshot without hashes is better than none. */
+static void add_hashes(
+    struct backup_shipper *shipper, const struct archive_ops *ops, struct archive *archive)
+{
+    AUTO(past_cache_deinit) struct past_cache cache = {0};
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+    const struct past_log log = {.ops = ops,
+        .archive = archive,
+        .last_index = snapshots->name.index,
+        .stop = &shipper->stop,
+        .cache = &cache};
+    struct hash_parts parts = {.shipper = shipper, .position = snapshots->name.number};
+    size_t size = snapshots->objects.size;
+    enum err err = backup_hashes_encode(&log, on_hashes_encoded, &parts);
+
+    if (err != ERR_OK) {
+        snapshots->objects.size = size;
+        trace(TRACE_WARNING, "backup",
+            "cannot add the Merkle hashes to the snapshot at entry %" PRIu64 ": %s", log.last_index,
+            err_text(err));
+    }
+}
+
 static enum err add_snapshot(struct backup_shipper *shipper, struct backup_snapshot *snapshot)
 {
     AUTO(pki_secret_deinit) struct buffer files = {.size_max = BACKUP_FILES * DATA_FILE_SIZE_MAX};
@@ -132,7 +169,11 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
         .time_ms = env_wall_ms(shipper->options.env),
         .link = backup_link(&snapshot.image.chain)};
     err = add_parts(shipper, ops, archive, &snapshot.image);
-    return err == ERR_OK ? add_snapshot(shipper, &snapshot) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    add_hashes(shipper, ops, archive);
+    return backup_shipper_is_closed(shipper) ? ERR_SHUTDOWN : add_snapshot(shipper, &snapshot);
 }
 
 static void on_copied(struct store_job *job, enum err result)
@@ -168,9 +209,10 @@ static void upload(struct env_job *job)
         const uint8_t *at = snapshots->objects.base + snapshots->offset;
         struct bytes object = bytes_of(at + 4, bytes_get_u32(at));
         struct backup_name part = backup_name_part(&snapshots->name, snapshots->position);
+        bool is_last = snapshots->offset + 4 + object.size == snapshots->objects.size;
         char text[BACKUP_NAME_SIZE];
 
-        backup_name_write(part.number < snapshots->name.number ? &part : &snapshots->name, text);
+        backup_name_write(is_last ? &snapshots->name : &part, text);
         task->result = task->store->ops->put(task->store, text, object, &task->error);
         if (task->result == ERR_OK) {
             snapshots->offset += 4 + object.size;

@@ -73,10 +73,9 @@ static enum err read_root(const struct past_log *log, uint64_t span, struct merk
     return err;
 }
 
-static enum err read_hashes(
-    void *data, unsigned level, uint64_t tile, uint32_t count, struct merkle_hash *out_hashes)
+enum err prover_read_tile(const struct past_log *log, unsigned level, uint64_t tile, uint32_t count,
+    struct merkle_hash *out_hashes)
 {
-    const struct past_log *log = data;
     enum err err;
 
     if (level == 0) {
@@ -91,6 +90,12 @@ static enum err read_hashes(
         err = read_root(log, tile * MERKLE_SPAN + i, &out_hashes[i]);
     }
     return err;
+}
+
+static enum err read_hashes(
+    void *data, unsigned level, uint64_t tile, uint32_t count, struct merkle_hash *out_hashes)
+{
+    return prover_read_tile(data, level, tile, count, out_hashes);
 }
 
 /* -- Checkpoints and proofs -------------------------------------------------------------------- */

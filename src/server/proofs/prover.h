@@ -36,4 +36,8 @@ MUST_USE enum err prover_key(struct bytes authority_key, const char *cluster_nam
 MUST_USE enum err prover_respond(const struct past_log *log, const struct note_key *key,
     struct bytes path, struct buffer *out_answer, struct error *error);
 
+/* Read hashes of `log` as merkle_read_fn does. ERR_GONE: the server does not have them. */
+MUST_USE enum err prover_read_tile(const struct past_log *log, unsigned level, uint64_t tile,
+    uint32_t count, struct merkle_hash *out_hashes);
+
 #endif

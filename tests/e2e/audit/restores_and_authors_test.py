@@ -188,11 +188,33 @@ def continuous(group):
     group.begin(1)
     key, before = save(group, 1, "key", "backup", "key"), mark(group, "before")
     wait_for("a complete restore gives no warning", lambda: not warnings("--to", before))
+    earlier = save(group, 1, "earlier", "log", "checkpoint")
+    log_key = save(group, 1, "log-key", "log", "key")
+    for number in range(260):  # More than one tile of the Merkle tree.
+        group.create(1, f"filler-{number}")
     redact_value(group, "a-leaked-password")
     after = mark(group, "after")
     lines = wait_for("the redaction is restored", lambda: warnings("--to", after))
     expect(len(lines) == 1 and "Repeat reckon redact" in lines[0], lines)
-    wait_for("a partial restore warns", lambda: "or proofs" in str(warnings("--since", "1s")))
+    advice = wait_for("a snapshot follows the redaction",
+                      lambda: re.search(r"--since (\d+)", str(warnings())))
+    group.kill(1)
+    words = "--to", max(after, advice[1], key=int), "--since", advice[1]
+    os.makedirs(group.data(2))
+    done = group.run(2, "restore", backup, "--backup-key", key, "--advertise", group.address(2),
+                     *words)
+    expect("Warning" not in done.stderr, done)
+    group.flags = ()
+    group.start(2)
+    group.tls = https.admin_context(group.data(2))
+    wait_for("it serves", lambda: group.ask(2, "GET", CORE + "configmaps/after")[0] == 200)
+    first = group.status(2)["firstIndex"]
+    proof = save(group, 2, "proof", "log", "prove", str(first), "--since", earlier)
+    done = check_proof(group, proof, "--key", log_key, "--since", earlier)
+    expect(first > 260 and done.returncode == 0, (first, done))
+    for hashes in pathlib.Path(backup).glob("part_*_*_1_*_*_*"):
+        hashes.write_bytes(b"damaged")
+    expect("or proofs" in str(warnings(*words)), "a restore without hashes warns")
 
 
 def impersonation(group):

@@ -62,7 +62,7 @@ TEST_WITH(large_states_are_split_and_old_objects_expire, setup, teardown)
     assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
     backup_rig_start(&rig, 1, NULL, NULL);
     backup_rig_await(&rig, 1);
-    assert_int_equal(backup_rig_find(&rig, "part_", NULL), 2);
+    assert_int_equal(backup_rig_find(&rig, "part_", NULL), 3); /* One has the Merkle hashes. */
     assert_true(backup_rig_find(&rig, "log_", first) >= 2);
     assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
     assert_int_equal(reckon_rig_start(&rig.reckon, 1, NULL, "--backup-to", rig.url,
