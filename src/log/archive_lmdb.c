@@ -49,6 +49,8 @@ static void archive_lmdb_close(struct archive **archive)
     *archive = NULL;
 }
 
+static enum err reopen(struct archive *archive);
+
 /* `path` is LMDB's file, `dir` where the tomes are. */
 static enum err create(
     struct env *env, const char *dir, const char *path, struct archive **out_archive)
@@ -59,6 +61,7 @@ static enum err create(
         return ERR_NO_MEMORY;
     }
     archive->env = env;
+    archive->reopen = reopen;
     archive->dir = strdup(dir);
     archive->path = strdup(path);
     buffer_init(&archive->building.rest, SCRATCH_MAX);
@@ -245,7 +248,7 @@ static enum err open_again(struct archive *archive, uint64_t map_size)
     return err;
 }
 
-enum err archive_lmdb_reopen(struct archive *archive)
+static enum err reopen(struct archive *archive)
 {
     MDB_envinfo info = {.me_mapsize = ARCHIVE_LMDB_MAP_SIZE};
     enum err err = lmdb_check_file(archive->env, archive->path, NULL);

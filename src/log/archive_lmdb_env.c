@@ -139,7 +139,7 @@ static bool is_disk_full(struct archive *archive)
 
 enum err archive_lmdb_write(struct archive *archive, archive_txn_fn fn, void *data)
 {
-    enum err err = archive->mdb != NULL ? ERR_OK : archive_lmdb_reopen(archive);
+    enum err err = archive->mdb != NULL ? ERR_OK : archive->reopen(archive);
 
     if (err != ERR_OK) {
         return err;

@@ -57,6 +57,10 @@ struct archive {
     struct gate *backups; /* Who is inside may read tomes that are gone from the tables. */
     struct beacon damaged_tome, damaged_slot; /* See take_damaged_place(). */
     uint64_t uncached; /* Archive worker: bytes of the file that archive_lmdb_uncache() has seen. */
+
+    /* Archive worker, with backups excluded. Wait for all readers, then close and open the
+     * environment. After a failure `mdb` may be NULL, and the next write tries again. */
+    enum err (*reopen)(struct archive *archive);
 };
 
 /* What is true of the archive as a whole. */
@@ -88,10 +92,6 @@ MUST_USE bool archive_lmdb_exclude_backups(struct archive *archive);
  * are not flushed (archive_lmdb.c). */
 MUST_USE enum err archive_lmdb_create_copy(
     struct env *env, const char *path, struct archive **out_archive);
-
-/* Archive worker, with backups excluded. Wait for all readers, then close and open the environment
- * (archive_lmdb.c). After a failure `mdb` may be NULL, and the next write tries again. */
-MUST_USE enum err archive_lmdb_reopen(struct archive *archive);
 
 /* Like mdb_txn_begin(), for a caller inside the gate. */
 MUST_USE int archive_lmdb_begin(struct archive *archive, unsigned flags, MDB_txn **out_txn);

@@ -60,7 +60,7 @@ static enum err drain_readers(struct archive *archive, bool frees_buffers)
         return ERR_BUSY;
     }
     if (frees_buffers) {
-        err = archive_lmdb_reopen(archive);
+        err = archive->reopen(archive);
     } else {
         gate_close(archive->gate);
         gate_open(archive->gate);
