@@ -43,7 +43,7 @@ def random_steps(seed):
     dice = random.Random(seed)
     steps = ["retention", *(name + ":" + dice.choice(STEPS[name][1]) if STEPS[name][1] else name
                             for name in names)]
-    # A continuous backup lacks the Merkle hashes of dropped entries, and where checkpoints end.
+    # A continuous backup does not know where the checkpoints after its last snapshot end.
     for at, step in enumerate(steps):
         if step == "restore:continuous" and (
                 "restore:snapshot" in steps[:at] or "retention" in steps[at:]):
