@@ -181,7 +181,8 @@ class Benchmark:
         name = "leak-" + os.urandom(4).hex()
 
         def erase(server: Server) -> None:
-            for case, flags in ("search", []), ("search and erasure", ["--yes"]):
+            cases: dict[str, list[str]] = {"search": [], "search and erasure": ["--yes"]}
+            for case, flags in cases.items():
                 with self.timed("redact: " + case, lambda: server.api_cpu() + children_cpu()):
                     subprocess.check_output([RECKON, "redact", "--value-stdin", *flags, "--timeout",
                                              "600", "--data", self.data], input=value.encode())
