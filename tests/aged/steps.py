@@ -339,6 +339,11 @@ def full_disk(run, lacking):
     eventually(redact, cluster, other, value)
 
 
+def jumps_back(cluster):
+    return [Path(cluster.folder, "%d.log" % number).read_bytes().count(b"clock moved back")
+            for number in cluster.servers]
+
+
 def expect_report(run, reason):
     path = NAMESPACE + "events?fieldSelector=reason%3D" + reason
     client = run.cluster.client(run.server())
@@ -360,7 +365,12 @@ def clock_jump(run, how):
     eventually(fetch, cluster.client(numbers[0]), NAMESPACE + "events", "DELETE")
     set_clocks(days if how == "ahead-at-start" else 0)
     cluster.restart(cluster.servers, *FREQUENT_BACKUPS, "--backup-retention", "30d")
+    reported = jumps_back(cluster)
     set_clocks(days)
+    if how == "behind":  # No client can connect meanwhile: its certificate is not valid yet.
+        until("the servers report the jump", lambda: all(
+            count > before for count, before in zip(jumps_back(cluster), reported)))
+        set_clocks(0)
     if how != "ahead-at-start":
         expect_report(run, "ClocksDiffer" if how == "one-ahead" else "ClockJumped")
     write_raft_snapshots(run)
