@@ -111,6 +111,18 @@ static enum err run_search(const struct past_log *log, struct search *search)
     return err == ERR_CANCELED && search->is_found ? ERR_OK : err;
 }
 
+/* Entries without a revision can lie between the oldest revision and the snapshot of its state. */
+static enum err advance_to_base(const struct past_log *log, uint64_t base, struct past_point *point)
+{
+    struct snapshot_header head;
+    enum err err = snapshot_store_last(log, base, &head);
+
+    if (err == ERR_OK && head.index == base && head.revision == point->revision) {
+        *point = point_of(&head);
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 enum err past_find(
     const struct past_log *log, const struct when *when, struct past_point *out_point)
 {
@@ -122,6 +134,9 @@ enum err past_find(
         return err;
     }
     err = run_search(log, &search);
+    if (err == ERR_OK && when->revision != 0 && search.point.index < base) {
+        err = advance_to_base(log, base, &search.point);
+    }
     if (err != ERR_OK) {
         return err;
     }
