@@ -31,7 +31,7 @@ struct field_selector {
 
 /* Read the text for objects of `kind`; "" selects everything. ERR_MALFORMED for what is no
  * selector or names a field that the kind does not know: the error says it as Kubernetes does.
- * ERR_TOO_BIG, ERR_NO_MEMORY. `error` may be NULL. */
+ * ERR_TOO_BIG, ERR_NO_MEMORY. `error` may be NULL. A NULL `kind` checks only the syntax. */
 MUST_USE enum err field_selector_parse(struct bytes text, const struct schema_kind *kind,
     struct arena *arena, struct field_selector *out_selector, struct error *error);
 
