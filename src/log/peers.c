@@ -44,6 +44,7 @@ struct peer {
     uint64_t image_retry_ms; /* No attempt for images before this time. */
     struct env_timer *timer; /* The next attempt, or the next look whether it is silent. */
     bool is_timing;
+    bool has_moved;   /* We dial the address in its hello, not the configured one. */
     bool has_health;  /* As its last hello said. */
     bool is_pinged;   /* A reply is awaited. */
     uint64_t session; /* As peers_chain_session(). */
@@ -299,8 +300,22 @@ static bool is_accepted(void *data, const struct link_hello *hello,
     return false;
 }
 
+/* A server that is catching up may only know where the leader was before a restore, and learns
+ * nothing newer until it can answer. So failed attempts alternate with the address in the hello. */
+static const char *choose_address(struct peer *peer, enum way way)
+{
+    const char *announced =
+        is_up(peer, FROM) ? link_peer_hello(peer->channels[FROM].link)->address : "";
+
+    if (way == TO) {
+        peer->has_moved = is_up(peer, FROM) && !peer->has_moved && !peer->channels[TO].was_ready;
+    }
+    return peer->has_moved && announced[0] != '\0' ? announced : peer->address;
+}
+
 static void connect_way(struct peer *peer, enum way way)
 {
+    const char *address = choose_address(peer, way);
     struct peers *peers = peer->peers;
     struct channel *channel = &peer->channels[way];
     struct link_options options = {
@@ -324,7 +339,7 @@ static void connect_way(struct peer *peer, enum way way)
         peer->is_unheard = false;
         start_timer(peer, PEERS_ATTEMPT_MS);
     }
-    if (link_connect(peers->env, peer->address, &options, &channel->link, &error) == ERR_OK) {
+    if (link_connect(peers->env, address, &options, &channel->link, &error) == ERR_OK) {
         return;
     }
     trace_trouble(peer, &error);

@@ -22,6 +22,7 @@ from tests.support import https
 
 CORE = "/api/v1/namespaces/default/"
 SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
+GROUP_ENTRIES = 64
 
 
 def mark(group, name, number=1):
@@ -132,6 +133,8 @@ def damaged_history(group):
     group.begin(1)
     mark(group, "only-in-history")
     group.ask(1, "DELETE", CORE + "configmaps/only-in-history")
+    for number in range(GROUP_ENTRIES):  # The damage must not be in the newest group.
+        group.create(1, f"filler-{number}")
     mark(group, "still-live")
     redact_value(group, "a-leaked-password")
     snapshot = pathlib.Path(group.folder, "snapshot")
@@ -152,6 +155,24 @@ def damaged_history(group):
     damage_snapshot(snapshot, b"still-live")
     done = group.run(3, *words, "--skip-damaged", check=False)
     expect(done.returncode == 4 and not os.listdir(group.data(3)), done)
+
+
+def join_after_move(group):
+    """The Raft snapshot that the new server receives has the leader's former address."""
+    group.begin(1)
+    redact_value(group, "a-leaked-password")
+    mark(group, "kept")
+    group.run(1, "snapshot", "save", group.folder + "/snapshot")
+    group.kill(1)
+    os.makedirs(group.data(2))
+    group.run(2, "snapshot", "restore", group.folder + "/snapshot", "--advertise", group.address(2))
+    # The reply to a heartbeat during the installation would still reach the leader.
+    group.flags = "--heartbeat-ms", "500", "--election-ms", "3000"
+    group.start(2)
+    group.tls = https.admin_context(group.data(2))
+    group.start(3, "--join", group.run(2, "member", "add").stdout.strip())
+    wait_for("it votes", lambda: group.run(2, "member", "list").stdout.count("voter") == 2)
+    wait_for("it serves", lambda: group.ask(3, "GET", CORE + "configmaps/kept")[0] == 200)
 
 
 def refuse_shared_maps():
@@ -265,7 +286,7 @@ def key_rotation(group):
     expect("edited" in text and not re.search("same|first|Zmlyc3Q", text), text)
 
 
-CASES = [restore, damage, damaged_history, unverified, continuous,
+CASES = [restore, damage, damaged_history, join_after_move, unverified, continuous,
          impersonation, endpoints, key_rotation]
 
 

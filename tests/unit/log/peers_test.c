@@ -403,6 +403,21 @@ static void a_new_address_is_followed(void **cmocka_state)
     deinit(&cluster);
 }
 
+static void an_outdated_address_gives_way_to_the_announced_one(void **cmocka_state)
+{
+    struct cluster cluster;
+
+    (void)cmocka_state;
+    init(&cluster, true);
+    introduce_all(&cluster, 2);
+    stop_node(&cluster.nodes[2]);
+    assert_int_equal(peers_set(cluster.nodes[0].peers, 2, cluster.nodes[2].address), ERR_OK);
+    posix_world_run_until(&cluster.world, &cluster.nodes[0].ups, 2);
+    assert_true(send_number(&cluster.nodes[0], 2, 1));
+    posix_world_run_until(&cluster.world, &cluster.nodes[1].frames, 1);
+    deinit(&cluster);
+}
+
 static void another_server_at_the_address_is_not_taken_for_it(void **cmocka_state)
 {
     struct cluster cluster;
@@ -562,6 +577,7 @@ int main(void)
         cmocka_unit_test(an_unknown_server_is_refused),
         cmocka_unit_test(while_open_a_guest_is_let_in_and_answered),
         cmocka_unit_test(a_new_address_is_followed),
+        cmocka_unit_test(an_outdated_address_gives_way_to_the_announced_one),
         cmocka_unit_test(another_server_at_the_address_is_not_taken_for_it),
         cmocka_unit_test(a_newer_connection_takes_the_place_of_the_older),
         cmocka_unit_test(images_have_a_connection_of_their_own),
