@@ -4,10 +4,15 @@
  * for which they tolerate them (Kubernetes, "Taints and Tolerations").
  *
  * A key is that of a node. Since when a taint is there its timeAdded says, which node_health sets
- * where nobody else has.
+ * where nobody else has. A toleration never starts before this leader has seen the taint: during an
+ * outage of the control plane, the node could not report that it is back.
  */
+#include <string.h>
+#include <sys/param.h>
+
 #include "base/pick.h"
 #include "base/text.h"
+#include "controllers/common/timer_start.h"
 #include "controllers/lookup.h"
 #include "controllers/node/pod_disruption.h"
 #include "controllers/reaction.h"
@@ -33,6 +38,14 @@ static void touch_node(struct bytes name, struct reactor_touch *touch)
     lookup_touch(touch, &key);
 }
 
+static bool has_evicting_taint(const struct object *node)
+{
+    static const char effect[] = "NoExecute";
+    struct bytes taints = object_peek_value(node, "spec", "taints");
+
+    return taints.size > 0 && memmem(taints.base, taints.size, effect, strlen(effect)) != NULL;
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -46,6 +59,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         (before == NULL || !bytes_are_equal(object_peek_value(before, "spec", "taints"),
                                object_peek_value(after, "spec", "taints")))) {
         reactor_touch(touch, change_key(change));
+        if (before == NULL || !has_evicting_taint(before)) {
+            reactor_hear(touch, change_key(change));
+        }
     } else if (kind->builtin == KIND_POD &&
                (before == NULL || pod_disruption_is_marked(after, &eviction) ||
                    !bytes_are_equal(object_peek_value(before, "spec", "nodeName"),
@@ -87,7 +103,7 @@ static int64_t arrival_of(const struct doc *pod)
 }
 
 /* When the pod has to go, in seconds since 1970; INT64_MAX: it may stay. */
-static int64_t end_of(const struct doc *taints, const struct doc *pod)
+static int64_t end_of(const struct doc *taints, const struct doc *pod, int64_t first_seen)
 {
     const struct doc *tolerations = tree_at(pod, "spec.tolerations");
     int64_t end = INT64_MAX;
@@ -100,8 +116,8 @@ static int64_t end_of(const struct doc *taints, const struct doc *pod)
             continue;
         }
         seconds = endurance(&taint, tolerations);
-        if (seconds > 0 && arrival_of(pod) > since) {
-            since = arrival_of(pod);
+        if (seconds > 0) {
+            since = MAX(MAX(since, first_seen), arrival_of(pod));
         }
         if (seconds != NEVER && since + seconds < end) {
             end = since + seconds;
@@ -146,7 +162,8 @@ static enum err judge(const struct reactor_input *input, const struct doc *taint
     if (err != ERR_OK) {
         return err;
     }
-    end = end_of(taints, &pod);
+    end = end_of(
+        taints, &pod, pod_disruption_is_marked(object, &eviction) ? 0 : timer_start_s(input));
     arena_release(input->arena, mark);
     if (end == INT64_MAX) {
         return ERR_OK;
@@ -194,4 +211,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_eviction_reactor = {
-    .name = "taint-eviction-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "taint-eviction-controller", .version = 5, .on_change = on_change, .react = react};

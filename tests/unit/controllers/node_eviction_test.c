@@ -126,6 +126,25 @@ static void a_toleration_runs_from_the_arrival_of_the_pod(void **cmocka_state)
     assert_true(is_going("created") && is_going("bound"));
 }
 
+static void a_new_leader_starts_a_toleration_again(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_pod("long", "{key: a, operator: Exists, tolerationSeconds: 300, effect: NoExecute}");
+    put_node("{key: a, effect: NoExecute, timeAdded: '2026-01-01T00:00:00Z'}");
+    crew_rig_settle(&rig);
+    crew_mail_end(&rig.mail);
+    crew_rig_settle(&rig);
+    rig.now_ms += 3600000;
+    crew_mail_begin(&rig.mail);
+    crew_rig_settle(&rig);
+    crew_rig_wait(&rig, 299000);
+    assert_false(is_going("long"));
+    put_node("{key: a, effect: NoExecute, timeAdded: '2026-01-01T00:00:00Z'}, "
+             "{key: b, effect: NoSchedule}");
+    crew_rig_wait(&rig, 1000);
+    assert_true(is_going("long"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -133,6 +152,7 @@ int main(void)
         TEST(pods_go_when_they_tolerate_it_no_longer),
         TEST(a_taint_that_goes_in_time_spares_the_pods),
         TEST(a_pod_that_comes_to_a_tainted_node_is_judged_as_well),
+        TEST(a_new_leader_starts_a_toleration_again),
         TEST(a_toleration_runs_from_the_arrival_of_the_pod),
     };
 
