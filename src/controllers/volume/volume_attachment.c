@@ -5,13 +5,15 @@
  * carries out.
  *
  * A key names a node. A volume is detached when no pod on the node uses it and the node reports it
- * as unmounted (status.volumesInUse). It is force-detached from a node that has stopped reporting
- * after FORCED_MS, or immediately if the out-of-service taint confirms that the node is off
- * (Kubernetes, "Node Shutdowns").
+ * as unmounted (status.volumesInUse). It is force-detached once the node has been unready, and no
+ * pod with volumes has left it, for FORCED_MS, or immediately if the out-of-service taint confirms
+ * that the node is off (Kubernetes, "Node Shutdowns").
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/auto.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/object_edit.h"
@@ -38,6 +40,7 @@ enum { FORCED_MS = 360000, RETRY_MS = 5000, TOUCH_MAX = 1 << 20, MS_PER_S = 1000
 struct use {
     char name[ATTACHMENT_NAME_SIZE]; /* The name of its VolumeAttachment. */
     struct bytes driver, volume;     /* The names of the CSI driver and the PersistentVolume. */
+    struct bytes handle;
     struct bytes namespace, claim;
     const struct object *pod;
     bool is_exclusive; /* It can be attached to only one node at a time. */
@@ -65,17 +68,26 @@ static void enqueue_node(struct bytes name, struct reactor_touch *touch)
     }
 }
 
+static void start_force_detach_timer(struct bytes node, struct reactor_touch *touch)
+{
+    struct object_key key = {.resource = bytes_of_string("nodes"), .name = node};
+    struct object_key_bytes encoded;
+
+    if (node.size > 0 && object_key_encode(&key, &encoded) == ERR_OK) {
+        reactor_hear(touch, object_key_bytes_of(&encoded));
+    }
+}
+
 /* Enqueue the node of an attachment. If the node does not exist, start its force-detach timer. */
 static void enqueue_attached(
     struct bytes name, const struct view *view, struct reactor_touch *touch)
 {
     struct object_key key = {.resource = bytes_of_string("nodes"), .name = name};
-    struct object_key_bytes encoded;
 
     if (view_get(view, &key) != NULL) {
         enqueue_node(name, touch);
-    } else if (object_key_encode(&key, &encoded) == ERR_OK) {
-        reactor_hear(touch, object_key_bytes_of(&encoded));
+    } else {
+        start_force_detach_timer(name, touch);
     }
 }
 
@@ -137,10 +149,11 @@ static void on_node(
     if (!has_attachments(view, lookup_key(object).name)) {
         return;
     }
-    if (change->after == NULL) {
-        reactor_hear(touch, change_key(change)); /* Starts the force-detach timer. */
-    } else if (!lookup_is_unchanged(change, "status", "volumesInUse") ||
-               !lookup_is_unchanged(change, "spec", "taints")) {
+    if (change->before == NULL || change->after == NULL) {
+        start_force_detach_timer(lookup_key(object).name, touch);
+    }
+    if (!lookup_is_unchanged(change, "status", "volumesInUse") ||
+        !lookup_is_unchanged(change, "spec", "taints")) {
         reactor_touch(touch, change_key(change));
     }
 }
@@ -156,6 +169,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
                 lookup_is_unchanged(change, "status", "phase")) &&
             volume_needs_may_have(object)) {
             enqueue_node(object_peek_text(object, "spec", "nodeName"), touch);
+            if (change->after == NULL || lookup_is_finished(object)) {
+                start_force_detach_timer(object_peek_text(object, "spec", "nodeName"), touch);
+            }
         }
         break;
     case KIND_NODE:
@@ -277,8 +293,8 @@ static enum err read_claim(
     use.driver = GET_TEXT(csi, CSIPersistentVolumeSource.driver);
     use.volume = GET_TEXT(&volume, PersistentVolume.metadata.name);
     use.is_exclusive = is_exclusive(&volume);
-    attachment_name(
-        GET_TEXT(csi, CSIPersistentVolumeSource.volumeHandle), use.driver, pass->node, use.name);
+    use.handle = GET_TEXT(csi, CSIPersistentVolumeSource.volumeHandle);
+    attachment_name(use.handle, use.driver, pass->node, use.name);
     if (is_listed(pass, use.name)) {
         return ERR_OK;
     }
@@ -316,26 +332,79 @@ static enum err init_pod_event(
     return object_doc_reference(use->pod, pass->input->arena, &out_event->about);
 }
 
-/* Check whether an exclusive volume is attached to another node. If so, record a Multi-Attach
- * event. */
-static enum err check_multi_attach(struct pass *pass, const struct use *use, bool *out_has_conflict)
+static bool has_csi_field(const struct object *volume, const char *field, struct bytes value)
 {
-    const struct object *attachment, *user = NULL;
-    struct reactor_event event;
-    struct index_walk walk;
-    enum err err;
+    struct pack_reader reader;
 
-    *out_has_conflict = false;
-    view_find(&walk, pass->input->view, INDEX_ATTACHMENT_OF, use->volume);
-    while (
-        use->is_exclusive && !*out_has_conflict && (attachment = index_walk_next(&walk)) != NULL) {
-        *out_has_conflict =
-            !bytes_are_equal(object_peek_text(attachment, "spec", "nodeName"), pass->node);
+    pack_reader_init(&reader, object_peek_value(volume, "spec", "csi"));
+    return pack_enter(&reader, field) && bytes_are_equal(pack_read_str(&reader, SIZE_MAX), value);
+}
+
+static bool has_other_node(const struct pass *pass, struct bytes volume)
+{
+    const struct object *attachment;
+    struct index_walk walk;
+
+    view_find(&walk, pass->input->view, INDEX_ATTACHMENT_OF, volume);
+    while ((attachment = index_walk_next(&walk)) != NULL) {
+        if (!bytes_are_equal(object_peek_text(attachment, "spec", "nodeName"), pass->node)) {
+            return true;
+        }
     }
-    if (!*out_has_conflict) {
-        return ERR_OK;
+    return false;
+}
+
+/* Several PersistentVolumes can name one disk, for example after a restore. If the disk is free,
+ * `first` becomes the first of them. */
+static bool is_attached_elsewhere(
+    struct pass *pass, const struct use *use, const struct object **first)
+{
+    const struct object *volume;
+    struct view_list list;
+
+    if (has_other_node(pass, use->volume)) {
+        return true;
     }
-    err = init_pod_event(pass, use, &event);
+    lookup_list(&list, pass->input->view, KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0));
+    while ((volume = view_list_next(&list)) != NULL) {
+        if (!has_csi_field(volume, "volumeHandle", use->handle) ||
+            !has_csi_field(volume, "driver", use->driver)) {
+            continue;
+        }
+        if (has_other_node(pass, lookup_key(volume).name)) {
+            requeue_after(pass, RETRY_MS); /* Its detachment enqueues only its own claim's nodes. */
+            return true;
+        }
+        *first = *first == NULL ? volume : *first;
+    }
+    return false;
+}
+
+/* Two nodes can be reconciled from the same state. Each rewrites the volume in the command that
+ * attaches it, so only one of them succeeds. */
+static enum err fence(struct pass *pass, const struct object *volume)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_PERSISTENT_VOLUME);
+    struct reaction *reaction = pass->reaction;
+    struct doc doc;
+    enum err err = object_doc_of(volume, kind, 0, pass->input->arena, &doc);
+
+    if (err == ERR_OK) {
+        err = reaction_decide(reaction, DECISION_UPDATE, kind, doc);
+    }
+    if (err == ERR_OK) {
+        reaction->decisions[reaction->decisions_count - 1].is_fence = true;
+        reaction->decisions[reaction->decisions_count - 1].is_joined = true;
+    }
+    return err;
+}
+
+static enum err report_multi_attach(struct pass *pass, const struct use *use)
+{
+    const struct object *user = NULL;
+    struct reactor_event event;
+    enum err err = init_pod_event(pass, use, &event);
+
     event.reason = "FailedAttachVolume";
     if (err != ERR_OK) {
         return err;
@@ -362,10 +431,17 @@ static enum err attach(struct pass *pass, const struct use *use)
 {
     struct tree *tree = &pass->tree;
     struct doc doc = doc_object(), spec = doc_object(), source = doc_object();
-    bool has_conflict;
-    enum err err = check_multi_attach(pass, use, &has_conflict);
+    const struct object *first = NULL;
+    enum err err;
 
-    if (err != ERR_OK || has_conflict || pass->doc.type == DOC_NULL) {
+    if (use->is_exclusive && is_attached_elsewhere(pass, use, &first)) {
+        return report_multi_attach(pass, use);
+    }
+    if (pass->doc.type == DOC_NULL) {
+        return ERR_OK;
+    }
+    err = first == NULL ? ERR_OK : fence(pass, first);
+    if (err != ERR_OK) {
         return err;
     }
     SET_METADATA(tree, &doc, ObjectMeta.name, tree_copy_text(tree, bytes_of_string(use->name)));
@@ -402,7 +478,7 @@ static uint64_t force_detach_in_ms(const struct pass *pass)
             return UINT64_MAX;
         }
         /* Clamp to 0, because the timestamp may come from a clock that is ahead of ours. */
-        silent_ms = pass->input->now_ms > since_ms ? pass->input->now_ms - since_ms : 0;
+        silent_ms = MIN(silent_ms, MAX(pass->input->now_ms, since_ms) - since_ms);
     }
     return silent_ms >= FORCED_MS ? 0 : FORCED_MS - silent_ms;
 }
@@ -603,4 +679,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 5, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 6, .on_change = on_change, .react = react};

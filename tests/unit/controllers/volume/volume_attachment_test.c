@@ -232,3 +232,41 @@ TEST_WITH(a_mounted_volume_stays_attached_without_its_persistent_volume, setup, 
     unmount("n1");
     assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
 }
+
+TEST_WITH(the_six_minutes_start_when_the_pod_is_gone, setup, teardown)
+{
+    volume_rig_pod(&rig, "p", "c", ", nodeName: n1");
+    put_node("n1", "Unknown", "");
+    crew_rig_wait(&rig, 600000);
+    crew_rig_drop(&rig, "pods", "p");
+    crew_rig_wait(&rig, 350000);
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
+    crew_rig_wait(&rig, 11000);
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
+}
+
+#define POD(name, node, claim)                                                                     \
+    "{apiVersion: v1, kind: Pod, metadata: {name: " name "}, spec: {nodeName: " node ", "          \
+    "containers: [{name: c, image: i}], volumes: [{name: v, persistentVolumeClaim: "               \
+    "{claimName: " claim "}}]}}"
+
+TEST_WITH(two_volumes_of_one_disk_are_attached_in_turn, setup, teardown)
+{
+    struct doc attachment;
+
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolume, metadata: {name: pw}, spec: "
+                       "{accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, claimRef: "
+                       "{namespace: default, name: e}, csi: {driver: d, volumeHandle: v}}}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: e}, spec: "
+                       "{volumeName: pw}, status: {phase: Bound}}");
+    crew_rig_put(&rig, POD("p", "n1", "c"));
+    crew_rig_put(&rig, POD("q", "n2", "e"));
+    crew_rig_wait(&rig, 10000);
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
+    assert_int_equal(crew_rig_count_events(&rig, "FailedAttachVolume"), 1);
+    crew_rig_drop(&rig, "pods", "p");
+    unmount("n1");
+    crew_rig_wait(&rig, 10000);
+    attachment = crew_rig_nth(&rig, ATTACHMENTS, 0);
+    assert_string_equal(crew_rig_text(&rig, &attachment, "spec.nodeName"), "n2");
+}
