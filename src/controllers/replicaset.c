@@ -16,6 +16,10 @@
 enum {
     CREATE_MAX = 200, /* Of one command; the next follows at once. */
     DELETE_MAX = 200, /* Of one command: each may be out of date. */
+    /* For this long after the creation of a pod that has failed, pods are created no faster than
+     * Kubernetes' controller can. Nodes reject pods as fast as they get them. */
+    THROTTLED_S = 60,
+    THROTTLED_PER_S = 20,
     MS_PER_S = 1000
 };
 
@@ -35,6 +39,8 @@ struct sync {
     struct owned_pod *pods; /* Its active ones. */
     uint32_t count;
     uint32_t terminating;
+    uint32_t just_created; /* In this second. */
+    bool is_throttled;
     bool is_deleting;
     int64_t now; /* Seconds. */
 };
@@ -92,8 +98,13 @@ static enum err find_pods(struct sync *sync)
 
     sync->pods = owned.items;
     for (uint32_t i = 0; i < owned.count; i++) {
-        sync->terminating += owned.items[i].facts.is_terminating;
-        if (pod_facts_is_active(&owned.items[i].facts)) {
+        const struct pod_facts *facts = &owned.items[i].facts;
+
+        sync->just_created += facts->created == sync->now;
+        sync->is_throttled |=
+            facts->is_finished && !facts->is_deleted && facts->created > sync->now - THROTTLED_S;
+        sync->terminating += facts->is_terminating;
+        if (pod_facts_is_active(facts)) {
             sync->pods[sync->count++] = owned.items[i];
         }
     }
@@ -304,9 +315,13 @@ static enum err manage(struct sync *sync)
 {
     int64_t wanted = tree_int(doc_get(&sync->set, bytes_of_string("spec")), "replicas");
     int64_t missing = wanted - (int64_t)sync->count;
+    int64_t allowed =
+        sync->just_created < THROTTLED_PER_S ? THROTTLED_PER_S - sync->just_created : 0;
+    bool is_delayed = sync->is_throttled && missing > allowed;
     uint32_t created = 0;
     enum err err = ERR_OK;
 
+    missing = is_delayed ? allowed : missing;
     if (sync->input->refusal.size > 0) {
         pod_template_note_refusal(sync->input, sync->set_kind, &sync->set, sync->reaction);
         missing = pod_template_admitted(sync->input, missing > 0 ? missing : 0);
@@ -320,6 +335,9 @@ static enum err manage(struct sync *sync)
         return err;
     }
     make_status(sync, created);
+    if (is_delayed) {
+        sync->reaction->again_ms = (uint64_t)(sync->now + 1) * MS_PER_S;
+    }
     err = sync->tree.err;
     if (err == ERR_OK) {
         bool is_fence = sync->reaction->decisions_count > 0;
@@ -379,7 +397,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor replicaset_reactor = {.name = "replicaset-controller",
-    .version = 2,
+    .version = 3,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/job/job_impl.h"
 
+#include <string.h>
+
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
@@ -55,6 +57,19 @@ static void enqueue_orphans(
     }
 }
 
+/* A deleted pod is gone once it is counted, so a timer has to remember when it failed. */
+static void start_back_off(
+    const struct object *pod, const struct object *job, struct reactor_touch *touch)
+{
+    struct bytes finalizers = object_peek_value(pod, "metadata", "finalizers");
+
+    if (object_peek_has(pod, "metadata", "deletionTimestamp") &&
+        !text_is(object_peek_text(pod, "status", "phase"), "Succeeded") &&
+        memmem(finalizers.base, finalizers.size, JOB_FINALIZER, strlen(JOB_FINALIZER)) != NULL) {
+        reactor_hear(touch, object_key_encoded(job));
+    }
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -65,9 +80,14 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         }
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, builtin_kind(KIND_JOB), view, touch);
-        if (change->after != NULL && object_peek_has(change->after, "metadata", "finalizers") &&
-            find_job(change->after, view) == NULL) {
-            reactor_touch(touch, change_key(change));
+        if (change->after != NULL && object_peek_has(change->after, "metadata", "finalizers")) {
+            const struct object *job = find_job(change->after, view);
+
+            if (job == NULL) {
+                reactor_touch(touch, change_key(change));
+            } else {
+                start_back_off(change->after, job, touch);
+            }
         }
     }
 }
@@ -275,4 +295,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor job_reactor = {
-    .name = "job-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "job-controller", .version = 5, .on_change = on_change, .react = react};

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
+#include "controllers/common/timer_start.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
 #include "schema/field/field.h"
@@ -233,7 +234,7 @@ static bool is_back_off_over(struct job_pass *pass, int64_t failures, int64_t la
  * success. */
 static bool is_job_back_off_over(struct job_pass *pass)
 {
-    int64_t success = 0, last = 0, failures = 0;
+    int64_t success = 0, last = 0, failures = 0, deleted = timer_start_s(pass->input);
 
     for (uint32_t i = 0; i < pass->count; i++) {
         if (pass->pods[i].is_succeeded && pass->pods[i].ended > success) {
@@ -247,6 +248,15 @@ static bool is_job_back_off_over(struct job_pass *pass)
             failures++;
             last = pod->ended > last ? pod->ended : last;
         }
+    }
+    if (deleted > success) {
+        /* Deleted pods leave only their total. Count as many as fit in since the last success. */
+        failures++;
+        while (failures < pass->failed && back_off(failures) < JOB_BACK_OFF_MAX_S &&
+               back_off(failures + 1) - JOB_BACK_OFF_S <= deleted - success) {
+            failures++;
+        }
+        last = deleted > last ? deleted : last;
     }
     return is_back_off_over(pass, failures, last);
 }

@@ -385,11 +385,18 @@ static int64_t max_unavailable(const struct pass *pass)
     return most > 0 ? most : 1;
 }
 
-/* Delete outdated pods from the highest ordinal down to the partition: unavailable ones at once,
- * the others within maxUnavailable. */
+static bool is_outdated(const struct member *member)
+{
+    return !member->is_new && pod_facts_is_active(&member->pod->facts);
+}
+
+/* Delete outdated pods from the highest ordinal down to the partition. An available pod goes only
+ * while fewer than maxUnavailable pods are unavailable. Replacing an unavailable one costs no
+ * availability, but it may be recovering, so it waits for the replacements before it. */
 static enum err roll(struct pass *pass)
 {
     int64_t most = max_unavailable(pass), missing = pass->end - pass->first;
+    int64_t replacing = pass->end - pass->partition;
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < pass->owned.count; i++) {
@@ -397,13 +404,16 @@ static enum err roll(struct pass *pass)
 
         missing -=
             member->number >= pass->first && member->number < pass->end && member->is_available;
+        replacing -= member->number >= pass->partition && member->number < pass->end &&
+                     (member->is_available || is_outdated(member));
     }
-    for (uint32_t i = pass->owned.count; i > 0 && err == ERR_OK; i--) {
+    for (uint32_t i = pass->owned.count; i > 0 && replacing < most && err == ERR_OK; i--) {
         const struct member *member = &pass->members[i - 1];
 
-        if (member->number >= pass->partition && member->number < pass->end && !member->is_new &&
-            pod_facts_is_active(&member->pod->facts) && (!member->is_available || missing < most)) {
+        if (member->number >= pass->partition && member->number < pass->end &&
+            is_outdated(member) && (!member->is_available || missing < most)) {
             missing += member->is_available;
+            replacing++;
             err = delete_member(pass, member, false);
         }
     }
@@ -584,7 +594,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor statefulset_reactor = {.name = "statefulset-controller",
-    .version = 6,
+    .version = 7,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -382,10 +382,29 @@ static void who_cannot_make_pods_still_deletes_and_counts_them(void **cmocka_sta
     assert_string_equal(failure("type"), "");
 }
 
+static void rejected_pods_are_replaced_at_twenty_a_second(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_set(50);
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 50);
+    for (uint32_t i = 0; i < 50; i++) {
+        struct doc pod = crew_rig_nth(&rig, "pods", i);
+
+        set_member(&pod, "status", "phase", doc_text("Failed"));
+        crew_rig_put_doc(&rig, kind_named("pods"), pod);
+    }
+    crew_rig_wait(&rig, 1000);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 70);
+    crew_rig_wait(&rig, 2000);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 100);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        TEST(rejected_pods_are_replaced_at_twenty_a_second),
         TEST(a_replicaset_makes_its_pods),
         TEST(ready_pods_show_in_the_status),
         TEST(only_a_binding_that_changes_more_is_reconciled),

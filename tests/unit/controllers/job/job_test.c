@@ -399,3 +399,23 @@ TEST_WITH(pods_that_kubernetes_left_uncounted_count_once, setup, teardown)
     assert_string_equal(job("status.failed"), "1");
     assert_int_equal(crew_rig_count(&rig, "pods"), 1);
 }
+
+TEST_WITH(deleted_pods_are_replaced_with_a_growing_back_off, setup, teardown)
+{
+    struct tree tree = {.arena = &rig.arena};
+
+    put_job("");
+    for (uint64_t delay_s = 10; delay_s <= 40; delay_s *= 2) {
+        struct doc pod = crew_rig_nth(&rig, "pods", 0);
+        struct doc *metadata = tree_object_in(&tree, &pod, "metadata");
+
+        tree_set(&tree, metadata, "deletionTimestamp", doc_text("2020-01-01T00:00:00Z"));
+        tree_set(&tree, metadata, "deletionGracePeriodSeconds", doc_int(0));
+        crew_rig_put_doc(&rig, builtin_kind(KIND_POD), pod);
+        crew_rig_wait(&rig, (delay_s - 1) * SECOND);
+        assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+        crew_rig_wait(&rig, SECOND);
+        assert_int_equal(count_open(), 1);
+    }
+    assert_string_equal(job("status.failed"), "3");
+}

@@ -316,3 +316,16 @@ TEST_WITH(an_outdated_pod_that_fails_is_deleted_only_once, setup, teardown)
     crew_rig_settle(&rig);
     assert_string_equal(image_of("db-0"), "two");
 }
+
+TEST_WITH(a_broken_template_replaces_only_one_unready_pod, setup, teardown)
+{
+    put_set("replicas: 3, podManagementPolicy: Parallel", "one");
+    put_set("replicas: 3, podManagementPolicy: Parallel", "broken");
+    assert_string_equal(image_of("db-2"), "broken");
+    assert_string_equal(image_of("db-1"), "one");
+    put_set("replicas: 3, podManagementPolicy: Parallel", "fixed");
+    run_pod("db-2");
+    assert_string_equal(image_of("db-2"), "fixed");
+    assert_string_equal(image_of("db-1"), "fixed");
+    assert_string_equal(image_of("db-0"), "one");
+}
