@@ -626,7 +626,7 @@ static void set_inactive(struct scaling *scaling, const char *reason, struct doc
     add_condition(scaling, "ScalingActive", false, reason, message);
 }
 
-/* Two HPAs with one target would undo each other's changes. Returns true if it has reported that.
+/* Two HPAs for the same pods would undo each other's changes. Returns true if it has reported that.
  */
 static bool report_duplicate(struct scaling *scaling)
 {
@@ -637,7 +637,7 @@ static bool report_duplicate(struct scaling *scaling)
         return false;
     }
     message = tree_format(
-        &scaling->tree, "the target is also controlled by the HPA %.*s", TEXT_OF(other));
+        &scaling->tree, "the target's pods are also controlled by the HPA %.*s", TEXT_OF(other));
     set_inactive(scaling, "AmbiguousSelector", message);
     record_event(scaling, true, "AmbiguousSelector", doc_bytes(&message));
     return true;
@@ -744,7 +744,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 8,
+    .version = 9,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

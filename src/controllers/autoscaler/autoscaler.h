@@ -35,7 +35,7 @@ struct scaling {
  * exist, and `scaling->target` is null if the target does not. */
 MUST_USE enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *input);
 
-/* The name of another HPA with the same target, or empty. This reads all HPAs of the namespace. */
+/* The name of another HPA for the same target or pods, or empty. Reads the namespace's HPAs. */
 struct bytes autoscaler_find_duplicate(const struct scaling *scaling);
 
 #endif

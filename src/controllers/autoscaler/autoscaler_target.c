@@ -137,41 +137,38 @@ enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *i
     return err == ERR_OK && scaling->target.type == DOC_OBJECT ? find_pods(scaling) : err;
 }
 
-static bool has_same_target(const struct scaling *scaling, const struct object *autoscaler)
+static bool has_same_pods(const struct scaling *scaling, const struct object *autoscaler)
 {
     enum { DOC_MAX = 64 << 20 };
     AUTO(arena_deinit) struct arena arena = {.size_max = DOC_MAX};
-    const struct schema_kind *kind;
-    struct doc doc;
+    const struct reactor_input input = {.view = scaling->input->view, .arena = &arena};
+    struct scaling other = {.input = &input, .namespace = scaling->namespace};
 
-    if (object_doc_of(autoscaler, builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), 0, &arena, &doc) !=
-            ERR_OK ||
-        !bytes_are_equal(GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.name),
-            GET_TEXT(&scaling->target, Object.metadata.name))) {
+    if (object_doc_of(autoscaler, builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), 0, &arena,
+            &other.doc) != ERR_OK ||
+        find_target(&other) != ERR_OK || other.target.type != DOC_OBJECT) {
         return false;
     }
-    kind = registry_kind_referenced(scaling->input->view,
-        GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.apiVersion),
-        GET_TEXT(&doc, HorizontalPodAutoscaler.spec.scaleTargetRef.kind));
-    return kind != NULL && strcmp(kind->group, scaling->target_kind->group) == 0 &&
-           strcmp(kind->plural, scaling->target_kind->plural) == 0;
+    for (uint32_t i = 0; i < scaling->pods_count && other.selector.count > 0; i++) {
+        if (counts(&other, scaling->pods[i])) {
+            return true;
+        }
+    }
+    return bytes_are_equal(GET_TEXT(&other.target, Object.metadata.uid),
+        GET_TEXT(&scaling->target, Object.metadata.uid));
 }
 
 struct bytes autoscaler_find_duplicate(const struct scaling *scaling)
 {
-    struct bytes target = GET_TEXT(&scaling->target, Object.metadata.name);
     const struct object *other;
     struct view_list list;
 
     lookup_list(&list, scaling->input->view, KIND_HORIZONTAL_POD_AUTOSCALER, scaling->namespace);
     while ((other = view_list_next(&list)) != NULL) {
-        struct bytes packed = object_peek_value(other, "spec", "scaleTargetRef");
         struct bytes name = lookup_key(other).name;
 
-        /* Searching for the name saves decoding most of them. */
-        if (packed.size > 0 && memmem(packed.base, packed.size, target.base, target.size) != NULL &&
-            !bytes_are_equal(name, GET_TEXT(&scaling->doc, Object.metadata.name)) &&
-            has_same_target(scaling, other)) {
+        if (!bytes_are_equal(name, GET_TEXT(&scaling->doc, Object.metadata.name)) &&
+            has_same_pods(scaling, other)) {
             return name;
         }
     }

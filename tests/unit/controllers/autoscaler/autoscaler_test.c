@@ -361,3 +361,17 @@ TEST_WITH(two_autoscalers_of_one_target_do_not_scale_it, setup, teardown)
     crew_rig_wait(&rig, 30000);
     assert_text("replicasets", "spec.replicas", "5");
 }
+
+TEST_WITH(an_autoscaler_stops_if_another_target_selects_its_pods, setup, teardown)
+{
+    put_target(2);
+    crew_rig_put(&rig, "{apiVersion: apps/v1, kind: Deployment, metadata: {name: all}, spec: "
+                       "{selector: {matchLabels: {app: web}}, template: {metadata: {labels: "
+                       "{app: web}}, spec: {containers: [{name: c, image: i}]}}}}");
+    crew_rig_put(&rig, SECOND("Deployment", "all"));
+    put_autoscaler("web", HALF);
+    put_pods(2, 80);
+    crew_rig_wait(&rig, 10000);
+    assert_text("replicasets", "spec.replicas", "2");
+    assert_text("horizontalpodautoscalers", "status.conditions.1.reason", "AmbiguousSelector");
+}
