@@ -8,7 +8,21 @@
 #include "state/level.h"
 #include "state/view_config.h"
 
-enum { RECREATION_MS = 2000 }; /* Time for a client that replaces an object to create it. */
+enum {
+    RECREATION_MS = 2000, /* Time for a client that replaces an object to create it. */
+    RETRY_MS = 10000
+};
+
+/* After ERR_EXISTS, the other objects of the same command may still be missing. */
+static void retry(struct default_objects *defaults, enum err result)
+{
+    if (result != ERR_EXISTS) {
+        trace(TRACE_WARNING, "api", "cannot create the default objects: %s", err_text(result));
+    }
+    if (defaults->recreation != NULL) {
+        env_timer_start(defaults->recreation, RETRY_MS, 0);
+    }
+}
 
 static void on_proposed(struct proposal *proposal, enum err result, bool is_committed,
     uint64_t index, uint64_t revision)
@@ -18,8 +32,8 @@ static void on_proposed(struct proposal *proposal, enum err result, bool is_comm
     (void)index;
     (void)revision;
     defaults->is_busy = false;
-    if (!is_committed || (result != ERR_OK && result != ERR_EXISTS)) {
-        trace(TRACE_WARNING, "api", "cannot create the default objects: %s", err_text(result));
+    if (!is_committed || result != ERR_OK) {
+        retry(defaults, result);
     }
 }
 
@@ -67,7 +81,7 @@ static void on_state_known(struct replica_read *read, enum err result)
         result = propose_genesis(defaults);
     }
     if (result != ERR_OK) {
-        trace(TRACE_WARNING, "api", "cannot create the default objects: %s", err_text(result));
+        retry(defaults, result);
     }
 }
 
@@ -84,7 +98,9 @@ static void on_recreation_due(void *data)
 {
     struct default_objects *defaults = data;
 
-    if (replica_is_leader(defaults->options->replica)) {
+    if (defaults->is_busy) {
+        env_timer_start(defaults->recreation, RECREATION_MS, 0);
+    } else if (replica_is_leader(defaults->options->replica)) {
         default_objects_restore(defaults);
     }
 }

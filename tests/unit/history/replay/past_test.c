@@ -162,6 +162,21 @@ TEST_WITH(truncated_revisions_are_gone_and_the_oldest_retained_is_readable, begi
     assert_int_equal(past_find(&rig.log, &when, &point), ERR_NOT_FOUND);
 }
 
+TEST_WITH(the_oldest_revision_is_readable_if_its_snapshot_is_at_a_later_entry, begin, end)
+{
+    AUTO(view_release) struct view *expected = NULL;
+
+    history_rig_fill(&rig, 300);
+    (void)history_rig_write(&rig, NULL, 0);
+    history_rig_snapshot(&rig);
+    expected = history_rig_view(&rig);
+    assert_int_equal(view_stat(expected)->index, view_stat(expected)->revision + 1);
+    history_rig_fill(&rig, 400);
+    history_rig_image(&rig);
+    history_rig_trim(&rig, 300);
+    assert_recalls(as_of(view_stat(expected)->revision), expected);
+}
+
 /* -- Changes ----------------------------------------------------------------------------------- */
 
 struct told {
