@@ -24,9 +24,11 @@ Scenarios are model-written adaptations of their sources, and their causes are m
 
 import argparse
 import concurrent.futures
+import contextlib
 import importlib
 import pathlib
 import re
+import subprocess
 import sys
 import tempfile
 
@@ -56,6 +58,8 @@ def parse_arguments():
                         help="how long to observe an outage before an answer counts")
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
                         help="write all transcripts there, instead of printing those of failures")
+    parser.add_argument("--keep-log", metavar="DIR",
+                        help="copy the server's data directory there, for bench/run incidents")
     options = parser.parse_intermixed_args()
     module = importlib.import_module("tests.outages." + options.set)
     plans = {plan.name: plan for plan in vars(module).values() if isinstance(plan, Scenario)}
@@ -108,6 +112,7 @@ def main():
         print(f"not installed: {', '.join(missing)}; run tools/install outages")
         return 77
     with tempfile.TemporaryDirectory(prefix="reckon-outages-") as folder, \
+            contextlib.ExitStack() as when_stopped, \
             machine.Machine(options.reckon, folder, servers=1, registry=int(machine.image()[1]),
                             nodes=SHARED_NODES + sum(plan.own_node for plan in plans)) as host, \
             concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
@@ -123,6 +128,9 @@ def main():
         summarize("controls", [run for run in runs if run.plan.control])
         if not options.inject_only:
             summarize_confidence(runs)
+        if options.keep_log:
+            when_stopped.callback(subprocess.check_call,
+                                  ["cp", "-aT", host.server(1), options.keep_log])
     return int(not all(run.passed for run in runs))
 
 

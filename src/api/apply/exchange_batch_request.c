@@ -10,6 +10,7 @@
 #include "history/rollback/rollback_deadline.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/mirror.h"
 
 enum { ZSTD_FIRST_BYTE = 0x28, MANAGER_MAX = 128 };
 
@@ -207,6 +208,10 @@ bool exchange_batch_read_request(struct exchange *exchange)
         return false;
     }
     exchange->is_dry_run = tree_is_true(&request, "dryRun");
+    if (!exchange->is_dry_run && view_is_mirror(exchange->shared->window.view)) {
+        return exchange_reject(exchange, 405, "MethodNotAllowed",
+            "this is a read-only mirror: only a dry run is possible");
+    }
     exchange->past.back.rollback->deletes_data = tree_is_true(&request, "deleteData");
     batch->namespace = tree_text(&request, "namespace");
     batch->namespace = batch->namespace.size > 0 ? batch->namespace : bytes_of_string("default");

@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "state/mirror.h"
+#include "state/registry/type_registry.h"
 
 #define NS_PER_MS UINT64_C(1000000)
 
@@ -33,6 +34,7 @@ static void end_simulation(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
+    breakage_destroy(&rollback->breakage);
     rollback_simulation_destroy(&rollback->simulation);
     rollback->simulated_ns = 0;
     memory_account_release(&rollback->simulated);
@@ -188,6 +190,67 @@ static void decide(struct exchange *exchange)
 
 /* -- Prediction -------------------------------------------------------------------------------- */
 
+static bool may_read(void *data, struct bytes encoded)
+{
+    struct exchange *exchange = data;
+    const struct schema_kind *kind = NULL;
+    struct object_key key;
+
+    if (object_key_decode(encoded, &key) == ERR_OK) {
+        kind = registry_kind_of(exchange->past.back.rollback->now, &key);
+    }
+    return kind != NULL && exchange_rollback_may_get(exchange, kind, &key);
+}
+
+static void find_breakage(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    uint64_t start_ns = env_now_ns(exchange->shared->env);
+
+    while (rollback->simulated_ns < PREDICTION_MS_MAX * NS_PER_MS &&
+           breakage_step(rollback->breakage)) {
+        uint64_t spent_ns = env_now_ns(exchange->shared->env) - start_ns;
+
+        if (spent_ns >= SLICE_MS * NS_PER_MS) {
+            rollback->simulated_ns += spent_ns;
+            if (exchange_rollback_check_client(exchange)) {
+                exchange_pause(exchange, find_breakage);
+            }
+            return;
+        }
+    }
+    decide(exchange);
+}
+
+static void start_breakage(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback_outcome *outcome = rollback_simulation_outcome(rollback->simulation);
+    struct rollback *pods = arena_alloc(&exchange->arena, sizeof *pods);
+    enum err err = ERR_NO_MEMORY;
+
+    if (pods != NULL) {
+        *pods = (struct rollback){.tree.arena = &exchange->arena};
+        err = rollback_consequences_of_new_pods(pods, outcome);
+    }
+    if (err == ERR_OK) {
+        rollback->breakage = breakage_create(&(struct breakage_request){.before = outcome->before,
+            .after = outcome->settled,
+            .changed = &outcome->changed,
+            .simulated = pods,
+            .now_ms = rollback->writing.source.now_ms,
+            .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
+            .may_read = may_read,
+            .data = exchange});
+    }
+    if (rollback->breakage == NULL) {
+        exchange_rollback_fail(exchange, err != ERR_OK ? err : ERR_NO_MEMORY);
+        return;
+    }
+    rollback->simulated_ns = 0;
+    find_breakage(exchange);
+}
+
 static void simulate(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -227,7 +290,11 @@ static void simulate(struct exchange *exchange)
         exchange_rollback_fail(exchange, err);
         return;
     }
-    decide(exchange);
+    if (exchange->is_dry_run) {
+        start_breakage(exchange);
+    } else {
+        decide(exchange);
+    }
 }
 
 void exchange_rollback_predict(struct exchange *exchange)

@@ -13,6 +13,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
+#include "state/registry/type_registry.h"
 
 /* Additional memory for the response, which must not fail after the entry is committed. */
 #define RESPONSE_MAX ((size_t)96 << 20)
@@ -88,7 +89,7 @@ static struct doc show_step(
         tree_set(tree, &result, "keptBy", readers);
     }
     show_fields(tree, step, &result);
-    if (view_is_mirror(exchange->shared->window.view)) {
+    if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {
         tree_set(tree, &result, "source", rollback_manifests_request(tree, step));
     }
     return result;
@@ -162,6 +163,32 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
         tree_set(tree, response, "omitted", doc_uint(omitted));
     }
     tree_set(tree, response, "consequences", list);
+}
+
+static void show_breakage(
+    const struct exchange_rollback *rollback, struct tree *tree, struct doc *response)
+{
+    const struct breakage *breakage = rollback->breakage;
+    struct doc list = doc_array();
+
+    for (const struct breakage_finding *finding = breakage != NULL ? breakage_findings(breakage)
+                                                                   : NULL;
+         finding != NULL; finding = finding->next) {
+        struct doc item = doc_object();
+        struct object_key key;
+
+        if (object_key_decode(finding->subject, &key) == ERR_OK) {
+            show_key(tree, registry_kind_of(rollback->now, &key), &key, &item);
+            tree_set(tree, &item, "check", doc_text(finding->check));
+            tree_set(tree, &item, "when", doc_text(finding->is_latent ? "restart" : "now"));
+            tree_set(tree, &item, "why", doc_string(finding->why));
+            tree_append(tree, &list, item);
+        }
+    }
+    tree_set(tree, response, "breakage", list);
+    if (breakage != NULL && !breakage_is_complete(breakage)) {
+        tree_set(tree, response, "incomplete", doc_bool(true));
+    }
 }
 
 static void show_manifests(struct tree *tree, const struct rollback *plan, struct doc *response)
@@ -250,7 +277,10 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     }
     tree_set(&tree, &result, "changes", changes);
     show_consequences(exchange, &tree, &result);
-    if (view_is_mirror(exchange->shared->window.view)) {
+    if (exchange->is_dry_run) {
+        show_breakage(rollback, &tree, &result);
+    }
+    if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {
         show_manifests(&tree, plan, &result);
         show_source(&tree, exchange->shared->window.view, plan, &result);
     }

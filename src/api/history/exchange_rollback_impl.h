@@ -14,6 +14,7 @@
 #include "api/history/exchange_rollback.h"
 #include "api/history/rollback_slots.h"
 #include "base/memory_budget.h"
+#include "history/breakage/breakage.h"
 #include "history/rollback/rollback_consequences.h"
 #include "history/rollback/rollback_history.h"
 
@@ -89,6 +90,7 @@ struct exchange_rollback {
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
     struct memory_account simulated;
+    struct breakage *breakage; /* What a dry run would break; it points into `simulation`. */
     size_t held; /* Bytes of the memory budget for the plan, its command and its response. */
 };
 

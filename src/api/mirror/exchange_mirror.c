@@ -15,14 +15,15 @@
 
 enum { MATCHES_SIZE_MAX = 4096 };
 
-/* Reviews use POST but store nothing, so they do not count as writes. */
+/* Reviews use POST but store nothing, so they do not count as writes. An apply refuses all but dry
+ * runs once it has read its body. */
 static bool is_write(const struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
 
     if (route->place == ROUTE_RECORD) {
         return text_is(exchange->head.method, "POST") && !text_is(route->document, "rollback") &&
-               !text_is(route->document, "backtest");
+               !text_is(route->document, "backtest") && !text_is(route->document, "apply");
     }
     return route->place == ROUTE_OBJECTS && route->verb >= ROUTE_CREATE &&
            strcmp(route->kind->group, "authentication.k8s.io") != 0 &&
@@ -34,7 +35,7 @@ bool exchange_mirror_allow(struct exchange *exchange)
     const struct object *mirror = mirror_find(exchange->shared->window.view);
     struct bytes since;
 
-    if (mirror == NULL) {
+    if (mirror == NULL || exchange->stage != NULL) {
         return true;
     }
     if (is_write(exchange)) {

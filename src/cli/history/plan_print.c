@@ -181,6 +181,40 @@ void plan_print(const struct plan_print *print, const struct doc *answer)
 {
     print_table(print, tree_at(answer, "changes"), row_of_change);
     print_consequences(print, answer);
+    plan_print_breakage(print, answer, stdout);
+}
+
+void plan_print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file)
+{
+    const struct plan_print qualified = {.arena = print->arena, .has_namespaces = true};
+
+    FOR_EACH (finding, tree_at(answer, "breakage")) {
+        struct bytes name = name_of(&qualified, finding);
+
+        shown_text_print(file,
+            text_format(print->arena, "%.*s would break %s: %.*s", TEXT_OF(name),
+                text_is(tree_text(finding, "when"), "now") ? "now" : "at its next restart",
+                TEXT_OF(tree_text(finding, "why"))),
+            false);
+        (void)fputs("\n", file);
+    }
+}
+
+enum err plan_print_check_breakage(const struct doc *answer, struct error *error)
+{
+    const struct doc *findings = tree_at(answer, "breakage");
+
+    (void)fflush(stdout);
+    if (tree_count(findings) > 0) {
+        return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %u finding%s", findings->count,
+            findings->count == 1 ? "" : "s");
+    }
+    if (findings == NULL || tree_is_true(answer, "incomplete")) {
+        return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %s",
+            findings == NULL ? "the server is too old to check for breakage"
+                             : "the change is too large to check completely");
+    }
+    return ERR_OK;
 }
 
 void plan_print_json(const struct doc *answer)

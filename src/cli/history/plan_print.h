@@ -7,7 +7,10 @@
 #ifndef CLI_HISTORY_PLAN_PRINT_H
 #define CLI_HISTORY_PLAN_PRINT_H
 
+#include <stdio.h>
+
 #include "base/doc.h"
+#include "base/error.h"
 
 struct plan_print {
     struct arena *arena;
@@ -18,6 +21,12 @@ struct plan_print {
 
 /* Print the changes and their consequences as tables. */
 void plan_print(const struct plan_print *print, const struct doc *answer);
+
+/* Print a line for each object that a dry run would break. plan_print() includes them. */
+void plan_print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file);
+
+/* For --fail-on-breakage: ERR_CONFLICT unless the response shows that nothing would break. */
+MUST_USE enum err plan_print_check_breakage(const struct doc *answer, struct error *error);
 
 /* Print the whole response as one line of JSON. */
 void plan_print_json(const struct doc *answer);

@@ -409,6 +409,7 @@ static void print_manifests(struct rollback *rollback, const struct doc *answer)
             false);
         fprintf(stderr, "\n");
     }
+    plan_print_breakage(&(struct plan_print){.arena = &rollback->arena}, answer, stderr);
     source_rollback_warn(answer);
     if (manifests.size == 0) {
         fprintf(stderr, "Nothing to roll back.\n");
@@ -697,6 +698,9 @@ static enum err check(struct rollback *rollback, bool only_gone)
             return ERR_INVALID;
         }
     }
+    if (arguments->fail_on_breakage && !arguments->dry_run) {
+        return error_set(&rollback->error, ERR_INVALID, "--fail-on-breakage requires --dry-run");
+    }
     if (arguments->apply_context != NULL && arguments->apply_to == NULL) {
         return error_set(&rollback->error, ERR_INVALID, "--apply-context requires --apply-to");
     }
@@ -764,6 +768,9 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     } else {
         print_response(rollback, &answer);
         err = arguments->dry_run || is_mirror ? ERR_OK : replace(rollback, &answer);
+    }
+    if (err == ERR_OK && arguments->fail_on_breakage) {
+        err = plan_print_check_breakage(&answer, &rollback->error);
     }
     return err == ERR_OK && !is_mirror && tree_int(&answer, "refused") > 0 ? ERR_REFUSED : err;
 }

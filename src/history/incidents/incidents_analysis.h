@@ -175,7 +175,8 @@ struct incident_reference {
 };
 
 struct incident_references {
-    struct incident_analysis *analysis;
+    const struct doc *spec;
+    struct symptom_report report; /* Selects what matters to a failure; zeroed: all containers. */
     struct incident_reference items[256];
     uint32_t count;
 };

@@ -262,7 +262,8 @@ static void scan_data(
 
 static void scan_references(struct finder *finder)
 {
-    struct incident_references references = {.analysis = finder->analysis};
+    struct incident_references references = {
+        .spec = &finder->analysis->spec, .report = finder->analysis->report};
     const struct incident_reference *read = NULL;
     const struct doc *data = NULL;
 

@@ -135,7 +135,7 @@ static enum incident_weight weigh_reference(struct incident_dependency *dependen
 
 static void examine_references(struct incident_analysis *analysis)
 {
-    struct incident_references references = {.analysis = analysis};
+    struct incident_references references = {.spec = &analysis->spec, .report = analysis->report};
 
     incidents_find_references(&references);
     for (uint32_t i = 0; i < references.count; i++) {

@@ -10,6 +10,7 @@
 
 #include "base/map.h"
 #include "history/incidents/incidents.h"
+#include "history/incidents/service_path.h"
 #include "history/incidents/symptom.h"
 #include "schema/builtin.h"
 #include "state/object_peek.h"
@@ -163,6 +164,10 @@ struct incident_cursor {
 void incidents_seek(struct incident_cursor *cursor, const struct object_map *map, enum builtin kind,
     struct bytes namespace);
 struct object *incidents_next(struct incident_cursor *cursor);
+
+/* The labels and network policies of a namespace in `objects`. */
+struct service_path_namespace incidents_network_of(
+    const struct object_map *objects, struct bytes name, struct tree *tree);
 
 /*
  * If the object created at revision `created` replaced a recently deleted one, return a reference

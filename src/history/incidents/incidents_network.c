@@ -28,23 +28,6 @@ struct trial {
 
 /* -- Evaluation -------------------------------------------------------------------------------- */
 
-static struct service_path_namespace read_namespace(
-    const struct object_map *objects, struct bytes name, struct tree *tree)
-{
-    struct service_path_namespace namespace = {.name = name, .policies = doc_array()};
-    struct incident_cursor cursor;
-    const struct object *policy;
-
-    namespace.labels = symptom_peek(
-        object_map_get(objects, incidents_key(KIND_NAMESPACE, name, name, tree->arena)), "metadata",
-        "labels", tree->arena);
-    incidents_seek(&cursor, objects, KIND_NETWORK_POLICY, name);
-    while ((policy = incidents_next(&cursor)) != NULL) {
-        tree_append(tree, &namespace.policies, incidents_doc(policy, tree->arena));
-    }
-    return namespace;
-}
-
 static struct service_path_pod read_pod(const struct trial *trial, const struct object *pod,
     const struct service_path_namespace *namespace)
 {
@@ -69,9 +52,10 @@ static enum service_path_result evaluate(
 {
     const struct incident_analysis *analysis = trial->analysis;
     struct tree tree = {.arena = &analysis->search->scratch};
-    const struct service_path_namespace from = read_namespace(objects, analysis->namespace, &tree);
+    const struct service_path_namespace from =
+        incidents_network_of(objects, analysis->namespace, &tree);
     const struct service_path_namespace to =
-        read_namespace(objects, incidents_parts(trial->call->service).namespace, &tree);
+        incidents_network_of(objects, incidents_parts(trial->call->service).namespace, &tree);
     struct doc service = incidents_doc(object_map_get(objects, trial->call->service), tree.arena);
     struct service_path_pod backends[BACKENDS_MAX];
     struct service_path path = {.caller = read_pod(trial, analysis->pod, &from),

@@ -343,6 +343,23 @@ struct object *incidents_next(struct incident_cursor *cursor)
                : NULL;
 }
 
+struct service_path_namespace incidents_network_of(
+    const struct object_map *objects, struct bytes name, struct tree *tree)
+{
+    struct service_path_namespace namespace = {.name = name, .policies = doc_array()};
+    struct incident_cursor cursor;
+    const struct object *policy;
+
+    namespace.labels = symptom_peek(
+        object_map_get(objects, incidents_key(KIND_NAMESPACE, name, name, tree->arena)), "metadata",
+        "labels", tree->arena);
+    incidents_seek(&cursor, objects, KIND_NETWORK_POLICY, name);
+    while ((policy = incidents_next(&cursor)) != NULL) {
+        tree_append(tree, &namespace.policies, incidents_doc(policy, tree->arena));
+    }
+    return namespace;
+}
+
 struct replacement {
     struct object *object;
     uint64_t deleted;

@@ -38,7 +38,7 @@ static void add_source(
 
 static void add_mount(struct incident_references *references, const struct doc *mount)
 {
-    FOR_EACH (volume, GET_LIST(&references->analysis->spec, PodSpec.volumes)) {
+    FOR_EACH (volume, GET_LIST(references->spec, PodSpec.volumes)) {
         const struct doc *sources = GET(volume, Volume.projected.sources);
 
         if (!bytes_are_equal(GET_TEXT(volume, Volume.name), GET_TEXT(mount, VolumeMount.name))) {
@@ -77,12 +77,11 @@ static void add_container(struct incident_references *references, const struct d
 /* An init container prepares data for the others, so its references always count. */
 void incidents_find_references(struct incident_references *references)
 {
-    const struct incident_analysis *analysis = references->analysis;
-    const struct doc *first = GET(&analysis->spec, PodSpec.initContainers);
-    const struct doc *main = GET(&analysis->spec, PodSpec.containers);
-    const struct doc *pulls = GET(&analysis->spec, PodSpec.imagePullSecrets);
+    const struct doc *first = GET(references->spec, PodSpec.initContainers);
+    const struct doc *main = GET(references->spec, PodSpec.containers);
+    const struct doc *pulls = GET(references->spec, PodSpec.imagePullSecrets);
 
-    if (analysis->report.symptom == SYMPTOM_IMAGE_PULL) {
+    if (references->report.symptom == SYMPTOM_IMAGE_PULL) {
         FOR_EACH (pull, pulls) {
             add(references, (struct incident_reference){.kind = KIND_SECRET}, pull);
         }
@@ -92,8 +91,8 @@ void incidents_find_references(struct incident_references *references)
         add_container(references, item);
     }
     FOR_EACH (element, main) {
-        if (analysis->report.container.size == 0 ||
-            bytes_are_equal(GET_TEXT(element, Container.name), analysis->report.container)) {
+        if (references->report.container.size == 0 ||
+            bytes_are_equal(GET_TEXT(element, Container.name), references->report.container)) {
             add_container(references, element);
         }
     }

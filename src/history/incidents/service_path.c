@@ -6,8 +6,10 @@
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 
+enum { DNS_PORT = 53 };
+
 struct connection {
-    const struct service_path_pod *from, *to;
+    const struct service_path_pod *from, *to; /* The other end may be NULL: any pod. */
     struct bytes protocol;
     int64_t port; /* Destination port; 0 if `to` lacks the named port. */
     struct arena *arena;
@@ -42,6 +44,9 @@ static int64_t resolve_port(const struct service_path_pod *pod, const struct doc
     if (port == NULL || port->type != DOC_STRING) {
         return port != NULL && port->type == DOC_INT ? port->integer : 0;
     }
+    if (pod == NULL) {
+        return text_is(doc_bytes(port), "dns") ? DNS_PORT : 0;
+    }
     for (uint32_t i = 0; (container = container_at(pod, i)) != NULL; i++) {
         FOR_EACH (item, GET_LIST(container, Container.ports)) {
             if (bytes_are_equal(GET_TEXT(item, ContainerPort.name), doc_bytes(port))) {
@@ -63,7 +68,7 @@ static bool has_port_variable(const struct doc *container, struct bytes number)
 }
 
 /* A pod serves the ports that it declares, that its probes use, and that its variables name. */
-static bool is_served(const struct connection *connection)
+static enum service_port find_served(const struct connection *connection)
 {
     static const field_id probes[] = {FIELD(Container.readinessProbe.httpGet.port),
         FIELD(Container.readinessProbe.tcpSocket.port), FIELD(Container.readinessProbe.grpc.port),
@@ -90,7 +95,10 @@ static bool is_served(const struct connection *connection)
         }
         has_port |= text_is(connection->protocol, "TCP") && has_port_variable(container, number);
     }
-    return connection->port != 0 && (has_port || !has_ports);
+    if (connection->port == 0 || (has_ports && !has_port)) {
+        return SERVICE_PORT_MISSING;
+    }
+    return has_port ? SERVICE_PORT_DECLARED : SERVICE_PORT_UNKNOWN;
 }
 
 /* -- Network policies -------------------------------------------------------------------------- */
@@ -160,6 +168,18 @@ static bool allows_port(const struct connection *connection, const struct doc *p
     return tree_count(ports) == 0;
 }
 
+/* Whether the peers may include the cluster's DNS server. */
+static bool leaves_namespace(const struct doc *peers, const struct service_path_pod *pod)
+{
+    FOR_EACH (peer, peers) {
+        if (HAS(peer, NetworkPolicyPeer.ipBlock) ||
+            HAS(peer, NetworkPolicyPeer.namespaceSelector)) {
+            return true;
+        }
+    }
+    return tree_count(peers) == 0 || text_is(pod->namespace->name, "kube-system");
+}
+
 static bool is_allowed(const struct connection *connection, bool is_egress)
 {
     const struct service_path_pod *own = is_egress ? connection->from : connection->to;
@@ -182,7 +202,8 @@ static bool is_allowed(const struct connection *connection, bool is_egress)
             const struct doc *peers = is_egress ? GET(rule, NetworkPolicyEgressRule.to)
                                                 : GET(rule, NetworkPolicyIngressRule.from);
 
-            if (allows_peer(connection, peers, peer) &&
+            if ((peer != NULL ? allows_peer(connection, peers, peer)
+                              : !is_egress || leaves_namespace(peers, own)) &&
                 allows_port(connection, GET(rule, NetworkPolicyIngressRule.ports))) {
                 return true;
             }
@@ -208,10 +229,10 @@ static enum service_path_result check_port(const struct service_path *path,
         if (is_local && !bytes_are_equal(backend->node, path->caller.node)) {
             continue;
         }
-        result = !is_allowed(&connection, true)    ? SERVICE_PATH_EGRESS_DENIED
-                 : !is_allowed(&connection, false) ? SERVICE_PATH_INGRESS_DENIED
-                 : !is_served(&connection)         ? SERVICE_PATH_NOT_SERVED
-                                                   : SERVICE_PATH_OPEN;
+        result = !is_allowed(&connection, true)                     ? SERVICE_PATH_EGRESS_DENIED
+                 : !is_allowed(&connection, false)                  ? SERVICE_PATH_INGRESS_DENIED
+                 : find_served(&connection) == SERVICE_PORT_MISSING ? SERVICE_PATH_NOT_SERVED
+                                                                    : SERVICE_PATH_OPEN;
         if (result != SERVICE_PATH_OPEN) {
             break;
         }
@@ -248,6 +269,35 @@ enum service_path_result service_path_check(const struct service_path *path, str
         }
     }
     return result;
+}
+
+static struct connection connect_to(
+    const struct service_path_pod *pod, const struct doc *port, struct arena *arena)
+{
+    return (struct connection){
+        NULL, pod, protocol_of(port), resolve_port(pod, GET(port, ServicePort.targetPort)), arena};
+}
+
+enum service_port service_path_serves(
+    const struct service_path_pod *pod, const struct doc *port, struct arena *arena)
+{
+    const struct connection connection = connect_to(pod, port, arena);
+
+    return find_served(&connection);
+}
+
+bool service_path_admits_any(
+    const struct service_path_pod *pod, const struct doc *port, struct arena *arena)
+{
+    const struct connection connection = connect_to(pod, port, arena);
+
+    return is_allowed(&connection, false);
+}
+
+bool service_path_resolves(const struct service_path_pod *pod, struct arena *arena)
+{
+    return is_allowed(
+        &(struct connection){pod, NULL, bytes_of_string("UDP"), DNS_PORT, arena}, true);
 }
 
 const char *service_path_text(enum service_path_result result)

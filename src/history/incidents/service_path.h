@@ -45,6 +45,19 @@ struct service_path {
 
 enum service_path_result service_path_check(const struct service_path *path, struct arena *arena);
 
+enum service_port { SERVICE_PORT_MISSING, SERVICE_PORT_UNKNOWN, SERVICE_PORT_DECLARED };
+
+/* Whether the pod has the target of `port`, a ServicePort. Unknown if it declares no ports. */
+enum service_port service_path_serves(
+    const struct service_path_pod *pod, const struct doc *port, struct arena *arena);
+
+/* Whether the policies let anybody at all reach the pod on the target of `port`. */
+bool service_path_admits_any(
+    const struct service_path_pod *pod, const struct doc *port, struct arena *arena);
+
+/* Whether the policies let the pod reach a DNS server. */
+bool service_path_resolves(const struct service_path_pod *pod, struct arena *arena);
+
 /* Describe a result, such as "the Service does not exist"; empty for SERVICE_PATH_OPEN. */
 const char *service_path_text(enum service_path_result result);
 

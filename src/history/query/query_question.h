@@ -46,6 +46,7 @@ struct query_question {
         patch; /* "true": a diff has JSON patches; "plan": it is a plan for another cluster. */
     struct bytes workloads;    /* "true": incidents come with a list of all workloads. */
     struct bytes logs;         /* For incidents: the words of container logs. */
+    struct bytes failing;      /* For incidents: since when the named object has been failing. */
     struct bytes permission;   /* For who-can: the RBAC verb. */
     struct bytes subresource;  /* For who-can. */
     struct bytes image;        /* For images: a name, a name and tag, or a digest. */

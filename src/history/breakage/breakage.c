@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/breakage/breakage_impl.h"
+
+#include <stdlib.h>
+
+#include "state/mirror.h"
+
+enum { ARENA_MAX = 256 << 20 };
+
+/* What a change can affect. */
+enum { ASPECT_ANY = 1, ASPECT_TRAFFIC = 2, ASPECT_NEW_PODS = 4, ASPECT_ALL = 7 };
+
+/* -- What has changed -------------------------------------------------------------------------- */
+
+static bool differs(
+    const struct breakage *breakage, struct bytes key, const char *first, const char *second)
+{
+    const struct object *before = object_map_get(view_map(breakage->before.view), key);
+    const struct object *after = object_map_get(view_map(breakage->after.view), key);
+
+    return before == NULL || after == NULL ||
+           !bytes_are_equal(
+               object_peek_value(before, first, second), object_peek_value(after, first, second));
+}
+
+static unsigned aspects_of(const struct breakage *breakage, struct bytes key)
+{
+    switch (incidents_kind(key)) {
+    case KIND_NAMESPACE:
+        return ASPECT_ALL;
+    case KIND_RESOURCE_QUOTA:
+        return differs(breakage, key, "spec", NULL) ? ASPECT_ANY | ASPECT_NEW_PODS : 0;
+    case KIND_LIMIT_RANGE:
+    case KIND_SERVICE_ACCOUNT:
+    case KIND_NODE:
+    case KIND_PRIORITY_CLASS:
+    case KIND_RUNTIME_CLASS:
+    case KIND_VALIDATING_ADMISSION_POLICY:
+    case KIND_VALIDATING_ADMISSION_POLICY_BINDING:
+    case KIND_MUTATING_ADMISSION_POLICY:
+    case KIND_MUTATING_ADMISSION_POLICY_BINDING:
+        return ASPECT_ANY | ASPECT_NEW_PODS;
+    case KIND_CONFIG_MAP:
+    case KIND_SECRET:
+        return ASPECT_ANY;
+    default:
+        return ASPECT_ANY | ASPECT_TRAFFIC;
+    }
+}
+
+static void touch(struct breakage *breakage, struct bytes namespace, unsigned aspects)
+{
+    struct bytes name = namespace.size > 0 ? namespace : bytes_of_string("/");
+    unsigned *known = map_get(&breakage->touched, name);
+
+    known = known != NULL ? known : breakage_alloc(breakage, sizeof *known);
+    if (known != NULL) {
+        *known |= aspects;
+        breakage_put(breakage, &breakage->touched, name, known);
+    }
+    breakage->aspects |= aspects;
+}
+
+static bool is_touched(const struct breakage *breakage, unsigned aspect)
+{
+    const unsigned *own = map_get(&breakage->touched, incidents_parts(breakage->subject).namespace);
+    const unsigned *all = map_get(&breakage->touched, bytes_of_string("/"));
+
+    return (own != NULL && (*own & aspect) != 0) || (all != NULL && (*all & aspect) != 0);
+}
+
+static bool may_be_parameter(const struct breakage *breakage, struct bytes name)
+{
+    struct incident_cursor cursor;
+    const struct object *binding;
+
+    incidents_seek(&cursor, view_map(breakage->after.view),
+        KIND_VALIDATING_ADMISSION_POLICY_BINDING, BREAKAGE_NO_TEXT);
+    while ((binding = incidents_next(&cursor)) != NULL) {
+        struct bytes reference = object_peek_value(binding, "spec", "paramRef");
+
+        if (symptom_mentions(reference, "selector") ||
+            (reference.size > 0 &&
+                memmem(reference.base, reference.size, name.base, name.size) != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_changes(struct breakage *breakage)
+{
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    object_map_seek(&cursor, breakage->request.changed, BREAKAGE_NO_TEXT);
+    while ((object = object_map_next(&cursor)) != NULL) {
+        struct bytes key = object_key_encoded(object);
+        struct object_key parts = incidents_parts(key);
+        enum builtin kind = incidents_kind(key);
+
+        touch(breakage, past_scope_namespace(&parts), aspects_of(breakage, key));
+        if (kind == KIND_NODE) {
+            breakage_find_evictions(breakage, object);
+        } else if ((kind == KIND_CONFIG_MAP || kind == KIND_NONE) &&
+                   may_be_parameter(breakage, parts.name)) {
+            touch(breakage, BREAKAGE_NO_TEXT, ASPECT_NEW_PODS);
+        }
+    }
+}
+
+static void read_simulation(struct breakage *breakage, const struct rollback *plan)
+{
+    for (uint32_t i = 0; plan != NULL && i < plan->consequences_count; i++) {
+        struct object_key_bytes key;
+
+        if (object_key_encode(&plan->consequences[i].key, &key) == ERR_OK) {
+            breakage_put(breakage, &breakage->stuck,
+                breakage_keep(breakage, object_key_bytes_of(&key)), &plan->consequences[i]);
+        }
+    }
+}
+
+/* -- Subjects ---------------------------------------------------------------------------------- */
+
+static void check_workload(struct breakage_state *state, const struct object *object)
+{
+    struct breakage *breakage = state->breakage;
+    struct bytes key = object_key_encoded(object);
+    const struct breakage_workload *workload = breakage_workload(state, key);
+    const struct breakage_finding *eviction = map_get(&breakage->evictions, key);
+    bool is_changed, is_replaced;
+
+    if (workload == NULL) {
+        return;
+    }
+    breakage_check_calls(state, workload);
+    if (breakage->request.is_traffic_only) {
+        return;
+    }
+    if (eviction != NULL && state == &breakage->after) {
+        breakage_report(state, *eviction, "%.*s", TEXT_OF(eviction->why));
+    }
+    is_changed = differs(breakage, key, "spec", NULL);
+    if (is_touched(breakage, ASPECT_ANY)) {
+        breakage_check_references(state, workload);
+    }
+    if (workload->kind != KIND_POD && (is_changed || is_touched(breakage, ASPECT_NEW_PODS))) {
+        breakage_check_next_pod(state, workload);
+    }
+    is_replaced = eviction != NULL || differs(breakage, key, "spec", "template") ||
+                  (is_changed && breakage_workload(&breakage->before, key) == NULL);
+    for (struct breakage_finding *found = state->found; found != NULL; found = found->next) {
+        found->is_latent = workload->kind == KIND_CRON_JOB || (found->is_latent && !is_replaced);
+    }
+}
+
+static const struct resource {
+    const char *group, *plural;
+    void (*check)(struct breakage_state *state, const struct object *object);
+    bool has_traffic;
+} resources[] = {
+    {"", "services", breakage_check_service, true},
+    {"networking.k8s.io", "ingresses", breakage_check_ingress, true},
+    {BREAKAGE_GATEWAY_GROUP, "httproutes", breakage_check_route, true},
+    {BREAKAGE_GATEWAY_GROUP, "grpcroutes", breakage_check_route, true},
+    {BREAKAGE_GATEWAY_GROUP, "gateways", breakage_check_gateway, true},
+    {"apps", "deployments", check_workload, true},
+    {"apps", "statefulsets", check_workload, true},
+    {"apps", "daemonsets", check_workload, true},
+    {"apps", "replicasets", check_workload, false},
+    {"", "replicationcontrollers", check_workload, false},
+    {"batch", "cronjobs", check_workload, false},
+    {"batch", "jobs", check_workload, false},
+    {"", "pods", check_workload, false},
+    {"autoscaling", "horizontalpodautoscalers", breakage_check_autoscaler, false},
+    {"rbac.authorization.k8s.io", "rolebindings", breakage_check_binding, false},
+    {"rbac.authorization.k8s.io", "clusterrolebindings", breakage_check_binding, false},
+    {"admissionregistration.k8s.io", "validatingwebhookconfigurations", breakage_check_extension,
+        false},
+    {"admissionregistration.k8s.io", "mutatingwebhookconfigurations", breakage_check_extension,
+        false},
+    {"apiregistration.k8s.io", "apiservices", breakage_check_extension, false},
+};
+
+static bool is_visible(const struct breakage *breakage, const struct breakage_finding *finding)
+{
+    const struct bytes keys[] = {finding->subject, finding->target, finding->evidence[0],
+        finding->evidence[1], finding->evidence[2]};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        if (keys[i].size > 0 && !breakage->request.may_read(breakage->request.data, keys[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void add_if_new(struct breakage *breakage, const struct breakage_finding *finding)
+{
+    struct breakage_finding *kept;
+
+    for (const struct breakage_finding *old = breakage->before.found; old != NULL;
+         old = old->next) {
+        if (breakage_is_same(old, finding)) {
+            return;
+        }
+    }
+    kept = is_visible(breakage, finding) ? breakage_alloc(breakage, sizeof *kept) : NULL;
+    if (kept == NULL) {
+        return;
+    }
+    *kept = (struct breakage_finding){.subject = finding->subject,
+        .check = finding->check,
+        .target = breakage_keep(breakage, finding->target),
+        .detail = breakage_keep(breakage, finding->detail),
+        .why = breakage_keep(breakage, finding->why),
+        .is_latent = finding->is_latent,
+        .is_inferred = finding->is_inferred};
+    *(breakage->last != NULL ? &breakage->last->next : &breakage->first) = kept;
+    breakage->last = kept;
+    breakage->count++;
+}
+
+static void evaluate(struct breakage_state *state, const struct resource *resource)
+{
+    const struct object *object = breakage_get(state, state->breakage->subject);
+
+    state->found = NULL;
+    state->found_count = 0;
+    if (object != NULL) {
+        resource->check(state, object);
+    }
+}
+
+static void check_subject(struct breakage *breakage, const struct resource *resource)
+{
+    arena_reset(&breakage->scratch);
+    evaluate(&breakage->after, resource);
+    if (breakage->after.found != NULL && breakage->request.before != NULL) {
+        evaluate(&breakage->before, resource);
+    }
+    /* An object that could not be decoded would look as if it lacked its fields. */
+    if (breakage->scratch.size > ARENA_MAX / 2 || breakage->arena.size > ARENA_MAX / 2) {
+        breakage->tree.err = ERR_TOO_BIG;
+    }
+    for (const struct breakage_finding *found = breakage->after.found;
+         found != NULL && breakage->tree.err == ERR_OK; found = found->next) {
+        add_if_new(breakage, found);
+    }
+}
+
+static const struct object *next_subject(struct breakage *breakage)
+{
+    const struct object *object =
+        breakage->resource == 0 ? NULL : incidents_next(&breakage->cursor);
+
+    while (object == NULL && breakage->resource < sizeof resources / sizeof resources[0]) {
+        const struct resource *resource = &resources[breakage->resource++];
+        struct object_key where = object_key_of(resource->group, resource->plural, "", "");
+
+        where.namespace = breakage->request.namespace;
+        if (resource->has_traffic || !breakage->request.is_traffic_only) {
+            breakage_seek(&breakage->cursor, breakage->after.view, where);
+            object = incidents_next(&breakage->cursor);
+        }
+    }
+    return object;
+}
+
+/* -- Life cycle -------------------------------------------------------------------------------- */
+
+static void init_maps(struct breakage *breakage)
+{
+    struct map *const maps[] = {&breakage->touched, &breakage->evictions, &breakage->stuck,
+        &breakage->before.namespaces, &breakage->before.workloads, &breakage->before.labels,
+        &breakage->after.namespaces, &breakage->after.workloads, &breakage->after.labels};
+    uint8_t seed[SIPHASH_KEY_SIZE];
+
+    /* The digest covers random UIDs, so users cannot predict it. */
+    memcpy(seed, &view_stat(breakage->after.view)->digest, sizeof seed);
+    for (size_t i = 0; i < sizeof maps / sizeof maps[0]; i++) {
+        map_init(maps[i], seed, MAP_COUNT_MAX);
+    }
+}
+
+struct breakage *breakage_create(const struct breakage_request *request)
+{
+    struct breakage *breakage = malloc(sizeof *breakage);
+    struct doc status;
+
+    if (breakage == NULL) {
+        return NULL;
+    }
+    *breakage = (struct breakage){.request = *request,
+        .before = {.breakage = breakage,
+            .view = request->before != NULL ? request->before : request->after},
+        .after = {.breakage = breakage, .view = request->after},
+        .arena.size_max = ARENA_MAX,
+        .tree.arena = &breakage->arena,
+        .scratch.size_max = ARENA_MAX};
+    init_maps(breakage);
+    breakage->lacks_secrets = mirror_read(request->after, &breakage->scratch, &status) == ERR_OK &&
+                              tree_is_true(&status, "withoutSecrets");
+    if (request->changed != NULL) {
+        read_changes(breakage);
+    } else {
+        touch(breakage, BREAKAGE_NO_TEXT, ASPECT_ALL);
+    }
+    read_simulation(breakage, request->simulated);
+    return breakage;
+}
+
+static void state_deinit(struct breakage_state *state)
+{
+    map_deinit(&state->namespaces);
+    map_deinit(&state->workloads);
+    map_deinit(&state->labels);
+    rbac_destroy(&state->rbac);
+}
+
+void breakage_destroy(struct breakage **pointer)
+{
+    struct breakage *breakage = *pointer;
+
+    *pointer = NULL;
+    if (breakage == NULL) {
+        return;
+    }
+    state_deinit(&breakage->before);
+    state_deinit(&breakage->after);
+    map_deinit(&breakage->touched);
+    map_deinit(&breakage->evictions);
+    map_deinit(&breakage->stuck);
+    arena_deinit(&breakage->scratch);
+    arena_deinit(&breakage->arena);
+    free(breakage);
+}
+
+bool breakage_step(struct breakage *breakage)
+{
+    const struct object *object;
+
+    if (breakage->is_done || breakage->tree.err != ERR_OK ||
+        breakage->count >= BREAKAGE_FINDINGS_MAX) {
+        return false;
+    }
+    object = next_subject(breakage);
+    if (object == NULL) {
+        breakage->is_done = true;
+        return false;
+    }
+    breakage->subject = object_key_encoded(object);
+    if (breakage->request.subject.size > 0
+            ? bytes_are_equal(breakage->request.subject, breakage->subject)
+            : (breakage->aspects & ASPECT_TRAFFIC) != 0 || is_touched(breakage, ASPECT_ALL)) {
+        check_subject(breakage, &resources[breakage->resource - 1]);
+    }
+    return true;
+}
+
+const struct breakage_finding *breakage_findings(const struct breakage *breakage)
+{
+    return breakage->first;
+}
+
+bool breakage_is_complete(const struct breakage *breakage)
+{
+    return breakage->is_done && !breakage->is_cut;
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Lists what cannot work in a state of the cluster, and did not fail in an earlier one: missing
+ * objects and keys, closed network paths, pods that would be refused, unschedulable or evicted, and
+ * broken routes. Dry runs and the incidents query share it (decision 0310).
+ *
+ * Owner    create/destroy. What the request points to must outlive it; findings belong to it.
+ * Thread   one at a time. The result is a pure function of the request.
+ * Limit    BREAKAGE_FINDINGS_MAX findings and 128 MiB of decoded objects.
+ * Promise  a finding is listed only if the user may read every object that it names or quotes.
+ */
+#ifndef HISTORY_BREAKAGE_BREAKAGE_H
+#define HISTORY_BREAKAGE_BREAKAGE_H
+
+#include "history/rollback/rollback.h"
+#include "writer/secret.h"
+
+#define BREAKAGE_FINDINGS_MAX 1000
+
+struct breakage;
+
+struct breakage_request {
+    /* Without `before`, everything that looks broken is listed, although it may never have worked.
+     */
+    const struct view *before, *after;
+    const struct object_map *changed; /* The objects that differ; NULL: any may. */
+    const struct rollback *simulated; /* From rollback_consequences_of_new_pods(); may be NULL. */
+    struct bytes namespace;           /* Check only the objects in this namespace; empty: all. */
+    struct bytes subject;             /* Check only the object with this key; empty: all. */
+    bool is_traffic_only;             /* Check only calls, Services and routes. */
+    uint64_t now_ms;
+    struct secret_decrypter decrypter; /* May be zeroed. */
+    bool (*may_read)(void *data, struct bytes key);
+    void *data;
+};
+
+struct breakage_finding {
+    struct bytes subject;     /* The key of the object that does not work. */
+    const char *check;        /* Such as "MissingKey". */
+    struct bytes target;      /* The key of what it needs; or empty. */
+    struct bytes detail;      /* Distinguishes findings with the same check and target. */
+    struct bytes evidence[3]; /* The keys of other objects that the finding reveals; or empty. */
+    struct bytes why;
+    bool is_latent;   /* Running pods work until they are replaced. */
+    bool is_inferred; /* It relies on a convention, such as that pods declare their ports. */
+    struct breakage_finding *next;
+};
+
+/* NULL without memory. */
+struct breakage *breakage_create(const struct breakage_request *request);
+void breakage_destroy(struct breakage **breakage);
+
+/* Check one object. Returns whether there is more to do. */
+bool breakage_step(struct breakage *breakage);
+
+/* The first of the findings so far; NULL if there is none. */
+const struct breakage_finding *breakage_findings(const struct breakage *breakage);
+
+/* Whether all objects were checked, and no limit was reached. */
+bool breakage_is_complete(const struct breakage *breakage);
+
+/* Whether two findings about one subject describe the same failure. */
+bool breakage_is_same(const struct breakage_finding *a, const struct breakage_finding *b);
+
+#endif

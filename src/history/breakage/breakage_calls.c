@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks the calls of a workload. Unlike in the analysis of a pod that already fails, a word counts
+ * as a call only if it is clearly an address.
+ */
+#include "history/breakage/breakage_impl.h"
+
+#include "history/incidents/host_scan.h"
+
+enum { CALLS_MAX = 128, SCANNED_MAX = 256 << 10, EVENTS_MAX = 256 };
+
+struct calls {
+    struct breakage_state *state;
+    const struct breakage_workload *workload;
+    struct bytes source;
+    bool is_fixed; /* A container reads the source only when it starts. */
+    size_t scanned;
+    struct breakage_call items[CALLS_MAX];
+    uint32_t count;
+};
+
+static bool has_call(const struct calls *calls, const struct breakage_call *call)
+{
+    for (uint32_t i = 0; i < calls->count; i++) {
+        if (calls->items[i].port == call->port &&
+            bytes_are_equal(calls->items[i].service, call->service)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool ends_with_any(struct bytes name, const char *const *words)
+{
+    for (; *words != NULL; words++) {
+        size_t size = strlen(*words);
+
+        if (name.size >= size &&
+            text_is_alike(bytes_of(name.base + name.size - size, size), *words)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
+{
+    static const char *const hosts[] = {"host", "hostname", "addr", "address", "server", "servers",
+        "endpoint", "upstream", "url", "seeds", "brokers", NULL};
+    struct host_scan scan = {.text = line};
+    struct host_mention mention;
+
+    while (calls->count < CALLS_MAX && host_scan_next(&scan, &mention)) {
+        struct breakage_call call = {calls->workload, .source = calls->source, .port = mention.port,
+            .is_latent = calls->is_fixed};
+        struct bytes rest = bytes_of(mention.host.base + mention.host.size,
+                         line.size - (size_t)(mention.host.base - line.base) - mention.host.size),
+                     word = {0};
+
+        /* The user name in a URL is followed by "@". */
+        (void)text_next(&rest, '/', &word);
+        if (!symptom_mentions(word, "@") &&
+            (mention.is_address || symptom_mentions(mention.host, ".svc") ||
+                ends_with_any(name, hosts))) {
+            call.service =
+                breakage_resolve(calls->state, calls->workload->pod.namespace->name, mention.host);
+        }
+        if (call.service.size > 0 && !has_call(calls, &call)) {
+            calls->items[calls->count++] = call;
+        }
+        name = mention.host;
+    }
+}
+
+static void scan(struct calls *calls, struct bytes name, struct bytes text)
+{
+    static const char *const others[] = {"no_proxy", "image", "origins", "allowed_hosts", ".md",
+        ".html", ".crt", ".key", ".pem", NULL};
+    struct bytes line;
+
+    if (calls->scanned + text.size > SCANNED_MAX || ends_with_any(name, others)) {
+        return;
+    }
+    calls->scanned += text.size;
+    while (text_next(&text, '\n', &line)) {
+        if (!text_begins(text_trim(line), "#") && !text_begins(text_trim(line), "//")) {
+            scan_line(calls, name, line);
+        }
+    }
+}
+
+static void scan_containers(struct calls *calls, const struct doc *containers)
+{
+    FOR_EACH (container, containers) {
+        const struct doc *lists[] = {
+            GET(container, Container.command), GET(container, Container.args)};
+
+        FOR_EACH (variable, GET_LIST(container, Container.env)) {
+            scan(calls, GET_TEXT(variable, EnvVar.name), GET_TEXT(variable, EnvVar.value));
+        }
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+            FOR_EACH (word, lists[i]) {
+                scan(calls, BREAKAGE_NO_TEXT,
+                    change_risk_text(word, &calls->state->breakage->scratch));
+            }
+        }
+    }
+}
+
+static void scan_config(struct calls *calls)
+{
+    struct incident_references references = {.spec = &calls->workload->pod.spec};
+    struct doc values = doc_object();
+
+    incidents_find_references(&references);
+    for (uint32_t i = 0; i < references.count; i++) {
+        const struct incident_reference *reference = &references.items[i];
+        struct bytes key = breakage_key(
+            calls->state, reference->kind, calls->workload->pod.namespace->name, reference->name);
+
+        if (!bytes_are_equal(key, calls->source)) {
+            values = breakage_values(calls->state, key);
+        }
+        calls->source = key;
+        calls->is_fixed = !reference->is_live;
+        for (uint32_t j = 0; j < tree_count(&values); j++) {
+            struct bytes name = doc_key(&values.members[j]);
+
+            if (reference->key.size == 0 || bytes_are_equal(reference->key, name)) {
+                scan(calls, reference->alias.size > 0 ? reference->alias : name,
+                    doc_bytes(&values.members[j].value));
+            }
+        }
+    }
+    calls->is_fixed = false;
+}
+
+/* Scan the DNS lookups that node agents reported for the pods' present controller. */
+static void scan_lookups(struct calls *calls)
+{
+    struct breakage_state *state = calls->state;
+    struct object_key own = incidents_parts(state->breakage->subject);
+    bool is_deployment = calls->workload->kind == KIND_DEPLOYMENT;
+    struct incident_cursor cursor = {
+        .range = incidents_events(own.namespace, own.name, is_deployment ? '-' : '.')};
+    const struct object *event;
+
+    object_map_seek(
+        &cursor.cursor, view_map(state->view), object_key_bytes_of(&cursor.range.begin));
+    for (int i = 0; i < EVENTS_MAX && (event = incidents_next(&cursor)) != NULL; i++) {
+        struct doc doc =
+            incidents_doc(symptom_mentions(object_body(event), "ServiceLookup") ? event : NULL,
+                &state->breakage->scratch);
+        const struct object *set =
+            breakage_get(state, breakage_key(state, KIND_REPLICA_SET, own.namespace,
+                                    GET_TEXT(&doc, Event.involvedObject.name)));
+        struct object_owner owner;
+
+        if (!is_deployment ||
+            (set != NULL && object_peek_int(set, "spec", "replicas") > 0 &&
+                object_peek_controller(set, &owner) && bytes_are_equal(owner.name, own.name))) {
+            calls->source = object_key_encoded(event);
+            scan(calls, BREAKAGE_NO_TEXT, GET_TEXT(&doc, Event.message));
+        }
+    }
+}
+
+static void find_calls(struct calls *calls)
+{
+    if (calls->workload != NULL) {
+        scan_containers(calls, GET(&calls->workload->pod.spec, PodSpec.containers));
+        scan_containers(calls, GET(&calls->workload->pod.spec, PodSpec.initContainers));
+        scan_config(calls);
+    }
+}
+
+/* Whether the workload no longer has the address of a Service that it had. */
+static bool has_lost_address(const struct calls *earlier, const struct calls *calls)
+{
+    for (uint32_t i = 0; i < earlier->count; i++) {
+        if (breakage_get(earlier->state, earlier->items[i].service) != NULL &&
+            !has_call(calls, &earlier->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Policies do not apply to the DNS server that is built into the agents. */
+static bool has_dns_pods(struct breakage_state *state)
+{
+    const struct object *service =
+        breakage_get(state, breakage_key(state, KIND_SERVICE, bytes_of_string("kube-system"),
+                                bytes_of_string("kube-dns")));
+
+    return service != NULL && object_peek_has(service, "spec", "selector");
+}
+
+void breakage_check_calls(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct breakage *breakage = state->breakage;
+    struct calls calls = {.state = state, .workload = workload},
+                 earlier = {.state = &breakage->before};
+    bool is_readdressed;
+
+    find_calls(&calls);
+    if (calls.count > 0) {
+        earlier.workload = breakage_workload(earlier.state, breakage->subject);
+        find_calls(&earlier);
+    }
+    is_readdressed = has_lost_address(&earlier, &calls);
+    if (!is_readdressed) {
+        scan_lookups(&calls);
+    }
+    for (uint32_t i = 0; i < calls.count; i++) {
+        struct breakage_call call = calls.items[i];
+        bool is_new = !has_call(&earlier, &call),
+             exists = breakage_get(state, call.service) != NULL;
+        bool is_secret = call.source.size > 0 && incidents_kind(call.source) == KIND_SECRET;
+
+        call.is_latent &= is_new;
+        /* An unknown name may be optional or external, unless it has replaced a known one. One from
+         * a Secret is never shown. */
+        if (!exists && !breakage_existed(state, call.service) &&
+            !(is_new && is_readdressed && !is_secret) &&
+            !(state == earlier.state && breakage_get(&breakage->after, call.service) != NULL)) {
+            continue;
+        }
+        breakage_check_call(state, call);
+        if (exists && has_dns_pods(state) &&
+            !service_path_resolves(&workload->pod, &breakage->scratch)) {
+            breakage_report(state,
+                (struct breakage_finding){.check = "ClosedDNS",
+                    .is_inferred = true,
+                    .evidence = {call.source,
+                        breakage_key(state, KIND_NETWORK_POLICY, workload->pod.namespace->name,
+                            bytes_of_string("-"))}},
+                "no network policy allows its DNS lookups on port 53");
+        }
+    }
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Shared by the checks of breakage.h. A check examines one object, its subject, in one state. If it
+ * reports something in the later state, it runs on the earlier state too.
+ */
+#ifndef HISTORY_BREAKAGE_BREAKAGE_IMPL_H
+#define HISTORY_BREAKAGE_BREAKAGE_IMPL_H
+
+#include "base/text.h"
+#include "history/breakage/breakage.h"
+#include "history/incidents/incidents_analysis.h"
+#include "history/incidents/service_path.h"
+#include "schema/field/field.h"
+
+#define BREAKAGE_GATEWAY_GROUP "gateway.networking.k8s.io"
+#define BREAKAGE_NO_TEXT ((struct bytes){0})
+
+/* A workload that has or wants pods, or a pod that no built-in controller manages. */
+struct breakage_workload {
+    const struct object *object;
+    enum builtin kind;
+    struct doc template;
+    struct service_path_pod pod;
+};
+
+struct breakage_list {
+    const struct breakage_workload *workload;
+    uint32_t count; /* This element and those that follow. */
+    const struct breakage_list *next;
+};
+
+struct breakage_namespace {
+    struct service_path_namespace network;
+    struct bytes address; /* That of any pod in it, for policies with IP blocks. */
+    const struct breakage_list *workloads;
+    bool has_workloads; /* `workloads` has been loaded. */
+};
+
+/* A state with its decoded objects, which are loaded on first use. */
+struct breakage_state {
+    struct breakage *breakage;
+    const struct view *view;
+    struct map namespaces, workloads;
+    struct map labels; /* Maps "NAMESPACE KEY=VALUE" to a list of workloads. */
+    struct doc nodes;  /* An array, once loaded. */
+    struct rbac *rbac;
+    struct breakage_finding *found; /* For the current subject. */
+    uint32_t found_count;
+};
+
+struct breakage {
+    struct breakage_request request;
+    struct breakage_state before, after;
+    struct arena arena;
+    struct tree tree;     /* Allocates in `arena`, and keeps the first error. */
+    struct arena scratch; /* Reset for each subject. */
+    struct map touched;   /* Maps a namespace, or "/" for the cluster, to its changed aspects. */
+    unsigned aspects;     /* Those that changed anywhere. */
+    struct map evictions; /* Maps a workload's key to a finding. */
+    struct map stuck;     /* Maps a workload's key to a consequence of `request.simulated`. */
+    bool lacks_secrets;   /* The state is that of a mirror which does not record Secrets. */
+    bool is_cut;          /* Some check reached a limit. */
+
+    uint32_t resource; /* The number of resources whose objects have been listed. */
+    struct incident_cursor cursor;
+    bool is_done;
+    struct bytes subject;
+    struct breakage_finding *first, *last;
+    uint32_t count;
+};
+
+/* -- breakage_state.c -------------------------------------------------------------------------- */
+
+/* Zeroed memory that lives as long as `breakage`; NULL after an error. */
+void *breakage_alloc(struct breakage *breakage, size_t size);
+struct bytes breakage_keep(struct breakage *breakage, struct bytes text);
+void breakage_put(struct breakage *breakage, struct map *map, struct bytes key, void *value);
+
+/* The results of these three are in the scratch arena. A name has the form "secret/login", with a
+ * namespace if that is not the subject's. */
+struct bytes breakage_key(
+    struct breakage_state *state, enum builtin kind, struct bytes namespace, struct bytes name);
+const char *breakage_name(struct breakage_state *state, struct bytes key);
+struct doc breakage_peek(struct breakage_state *state, const struct object *object,
+    const char *first, const char *second);
+
+/* NULL if the object does not exist, or it or its namespace is being deleted. */
+const struct object *breakage_get(struct breakage_state *state, struct bytes key);
+
+/* Whether the object is in the earlier state, or there is no such state to tell. */
+bool breakage_existed(struct breakage_state *state, struct bytes key);
+
+/* The decrypted and decoded values of a ConfigMap or Secret; an empty object if there are none. */
+struct doc breakage_values(struct breakage_state *state, struct bytes key);
+
+/* Start `cursor` at the objects of the resource and namespace in `where`. */
+void breakage_seek(
+    struct incident_cursor *cursor, const struct view *view, struct object_key where);
+
+/* NULL if the object is not a workload, or has and wants no pods. */
+const struct breakage_workload *breakage_workload(struct breakage_state *state, struct bytes key);
+const struct breakage_list *breakage_workloads(
+    struct breakage_state *state, struct bytes namespace);
+
+/* The workloads that a Service selects, in the scratch arena. Accepts NULL. */
+const struct breakage_list *breakage_backends(
+    struct breakage_state *state, const struct object *service);
+
+/* Record a finding about the current subject. */
+__attribute__((format(printf, 3, 4))) void breakage_report(
+    struct breakage_state *state, struct breakage_finding finding, const char *format, ...);
+
+/* -- breakage_references.c --------------------------------------------------------------------- */
+
+void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent);
+void breakage_check_references(
+    struct breakage_state *state, const struct breakage_workload *workload);
+void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler);
+void breakage_check_binding(struct breakage_state *state, const struct object *binding);
+
+/* breakage_providers.c: whether something is expected to create the missing object. */
+bool breakage_is_provided(struct breakage_state *state, struct bytes key);
+
+/* -- breakage_pods.c --------------------------------------------------------------------------- */
+
+/* Add the workloads whose pods the new taints of `node` evict to `breakage->evictions`. */
+void breakage_find_evictions(struct breakage *breakage, const struct object *node);
+void breakage_check_next_pod(
+    struct breakage_state *state, const struct breakage_workload *workload);
+
+/* -- breakage_services.c ----------------------------------------------------------------------- */
+
+/* A connection to a Service. */
+struct breakage_call {
+    const struct breakage_workload *caller; /* NULL: a proxy, which may be anywhere. */
+    struct bytes service;
+    struct bytes source; /* The key of the object that has the address, if not the subject. */
+    uint16_t port;       /* 0: any. */
+    bool is_latent;      /* Running pods still have another address. */
+};
+
+void breakage_check_call(struct breakage_state *state, struct breakage_call call);
+void breakage_check_service(struct breakage_state *state, const struct object *service);
+
+/* The key of the Service that `host` would name in `namespace`; empty if it is no such name. */
+struct bytes breakage_resolve(
+    struct breakage_state *state, struct bytes namespace, struct bytes host);
+
+/* -- breakage_calls.c, breakage_routes.c ------------------------------------------------------- */
+
+void breakage_check_calls(struct breakage_state *state, const struct breakage_workload *workload);
+void breakage_check_ingress(struct breakage_state *state, const struct object *ingress);
+void breakage_check_route(struct breakage_state *state, const struct object *route);
+void breakage_check_gateway(struct breakage_state *state, const struct object *gateway);
+
+/* For a webhook configuration or an APIService. */
+void breakage_check_extension(struct breakage_state *state, const struct object *object);
+
+#endif

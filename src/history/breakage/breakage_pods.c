@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks whether a workload's next pod would be admitted and find a node, and finds evictions. */
+#include "history/breakage/breakage_impl.h"
+
+#include "base/meter.h"
+#include "controllers/controller_user.h"
+#include "controllers/pod_facts.h"
+#include "controllers/scheduler/node_match.h"
+#include "controllers/scheduler/taint.h"
+#include "schema/quota/quota.h"
+#include "state/footprint.h"
+#include "state/object_doc.h"
+#include "writer/writing.h"
+
+enum { POLICY_STEPS_MAX = 5000000 };
+
+static const struct breakage_finding refused = {.check = "PodRefused", .is_latent = true};
+static const struct breakage_finding unschedulable = {
+    .check = "PodUnschedulable", .is_latent = true};
+
+/* -- Evictions --------------------------------------------------------------------------------- */
+
+/* Taints that reflect a node's condition come and go without a change. */
+static bool is_deliberate(const struct taint *taint)
+{
+    return !text_begins(taint->key, "node.kubernetes.io/") ||
+           text_is(taint->key, TAINT_OUT_OF_SERVICE);
+}
+
+static void check_eviction(struct breakage *breakage, const struct object *pod,
+    const struct taint *taint, struct bytes node)
+{
+    struct tree tree = {.arena = &breakage->scratch};
+    struct bytes key = incidents_workload(pod, tree.arena);
+    const struct breakage_workload *workload = breakage_workload(&breakage->after, key);
+    struct doc own = symptom_peek(pod, "spec", "tolerations", tree.arena), lasting = doc_array();
+    const struct doc *lists[] = {
+        &own, workload == NULL ? NULL : GET(&workload->pod.spec, PodSpec.tolerations)};
+    struct breakage_finding *finding;
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (toleration, lists[i]) {
+            if (!HAS(toleration, Toleration.tolerationSeconds)) {
+                tree_append(&tree, &lasting, *toleration);
+            }
+        }
+    }
+    if (taint_is_tolerated(taint, &lasting) || map_get(&breakage->evictions, key) != NULL) {
+        return;
+    }
+    finding = breakage_alloc(breakage, sizeof *finding);
+    if (finding != NULL) {
+        *finding = (struct breakage_finding){.check = "PodEvicted",
+            .target = node,
+            .why = text_format(&breakage->arena, "the taint %.*s evicts its pods from node/%.*s",
+                TEXT_OF(taint->key), TEXT_OF(incidents_parts(node).name))};
+        breakage_put(breakage, &breakage->evictions, breakage_keep(breakage, key), finding);
+    }
+}
+
+void breakage_find_evictions(struct breakage *breakage, const struct object *node)
+{
+    struct bytes key = object_key_encoded(node);
+    struct doc old =
+        symptom_peek(breakage_get(&breakage->before, key), "spec", "taints", &breakage->arena);
+    struct doc taints = symptom_peek(node, "spec", "taints", &breakage->arena);
+
+    FOR_EACH (item, &taints) {
+        struct taint taint = taint_of(item);
+        struct index_walk pods;
+        const struct object *pod;
+        struct pod_facts facts;
+
+        if (taint.effect != TAINT_NO_EXECUTE || !is_deliberate(&taint) || tree_has(&old, item)) {
+            continue;
+        }
+        view_find(&pods, breakage->before.view, INDEX_BY_NODE, incidents_parts(key).name);
+        while ((pod = index_walk_next(&pods)) != NULL) {
+            arena_reset(&breakage->scratch);
+            pod_facts_read(pod, &facts);
+            if (pod_facts_is_active(&facts)) {
+                check_eviction(breakage, pod, &taint, key);
+            }
+        }
+    }
+}
+
+/* -- Admission --------------------------------------------------------------------------------- */
+
+static void fill_zeros(void *data, void *base, size_t size)
+{
+    (void)data;
+    memset(base, 0, size);
+}
+
+static bool is_too_costly(struct meter *meter)
+{
+    return meter->steps > POLICY_STEPS_MAX;
+}
+
+/* Add the volumes that a StatefulSet gives its pods. */
+static void add_claims(struct tree *tree, const struct object *workload, struct doc *spec)
+{
+    struct doc templates = symptom_peek(workload, "spec", "volumeClaimTemplates", tree->arena);
+    struct doc volumes = HAS(spec, PodSpec.volumes) ? *GET(spec, PodSpec.volumes) : doc_array();
+
+    FOR_EACH (template, &templates) {
+        struct doc name = doc_string(GET_TEXT(template, Object.metadata.name));
+        struct doc volume = doc_object(), claim = doc_object();
+
+        SET_FIELD(tree, &claim, PersistentVolumeClaimVolumeSource.claimName, name);
+        SET_FIELD(tree, &volume, Volume.name, name);
+        SET_FIELD(tree, &volume, Volume.persistentVolumeClaim, claim);
+        tree_append(tree, &volumes, volume);
+        SET_FIELD(tree, spec, PodSpec.volumes, volumes);
+    }
+}
+
+static const struct schema_kind *owner_of(const struct breakage_workload *workload)
+{
+    return builtin_kind(workload->kind == KIND_DEPLOYMENT ? KIND_REPLICA_SET
+                        : workload->kind == KIND_CRON_JOB ? KIND_JOB
+                                                          : workload->kind);
+}
+
+/* Some policies refuse pods that have no controller. */
+static struct doc make_owners(struct tree *tree, const struct breakage_workload *workload)
+{
+    struct doc name = doc_string(incidents_parts(object_key_encoded(workload->object)).name);
+    struct doc owner = doc_object(), owners = doc_array();
+
+    SET_FIELD(tree, &owner, OwnerReference.apiVersion,
+        doc_string(object_doc_version(owner_of(workload), tree->arena)));
+    SET_FIELD(tree, &owner, OwnerReference.kind, doc_text(owner_of(workload)->kind));
+    SET_FIELD(tree, &owner, OwnerReference.name, name);
+    SET_FIELD(tree, &owner, OwnerReference.uid, name);
+    SET_FIELD(tree, &owner, OwnerReference.controller, doc_bool(true));
+    tree_append(tree, &owners, owner);
+    return owners;
+}
+
+static struct doc make_pod(struct tree *tree, const struct breakage_workload *workload)
+{
+    struct object_key key = incidents_parts(object_key_encoded(workload->object));
+    struct doc pod = doc_object(), metadata, spec;
+
+    tree->err = doc_copy(&workload->template, tree->arena, &pod);
+    if (tree->err != ERR_OK || pod.type != DOC_OBJECT) {
+        return doc_object();
+    }
+    metadata = tree_shallow(tree, GET(&pod, Pod.metadata));
+    spec = tree_shallow(tree, GET(&pod, Pod.spec));
+    SET_FIELD(tree, &metadata, ObjectMeta.name, doc_string(key.name));
+    SET_FIELD(tree, &metadata, ObjectMeta.namespace, doc_string(key.namespace));
+    SET_FIELD(tree, &metadata, ObjectMeta.ownerReferences, make_owners(tree, workload));
+    add_claims(tree, workload->object, &spec);
+    SET_FIELD(tree, &pod, Pod.metadata, metadata);
+    SET_FIELD(tree, &pod, Pod.spec, spec);
+    return pod;
+}
+
+/* A pod that replaces another one fits into a full quota, but not into one that is exceeded. */
+static void check_quota(
+    struct breakage_state *state, const struct object *object, const struct doc *pod)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    const struct quantity zero = {0};
+    struct tree tree = {.arena = &state->breakage->scratch};
+    struct breakage_finding finding = refused;
+    struct admission_quota_item quota;
+    bool is_counted;
+
+    if (admission_quota_read(object, &tree, &quota, &is_counted) != ERR_OK ||
+        !quota_selects(GET(&quota.doc, ResourceQuota.spec), kind, pod)) {
+        return;
+    }
+    finding.evidence[0] = object_key_encoded(object);
+    for (uint32_t i = 0; i < quota.lines_count; i++) {
+        const struct admission_quota_line *line = &quota.lines[i];
+        struct quantity usage = quota_counts_kind(kind, line->resource)
+                                    ? quota_object_usage(kind, pod, line->resource, 0)
+                                    : zero;
+
+        if (quantity_compare(&usage, &zero) > 0 &&
+            (quantity_compare(&line->used, &line->hard) > 0 ||
+                quantity_compare(&usage, &line->hard) > 0)) {
+            breakage_report(state, finding, "its pods are refused: %.*s exceeds %s",
+                TEXT_OF(line->resource), breakage_name(state, finding.evidence[0]));
+        }
+    }
+}
+
+/* Returns the pod as admission leaves it. No webhook is called. */
+static struct doc check_admission(
+    struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct breakage *breakage = state->breakage;
+    struct meter meter = {.should_stop = is_too_costly};
+    struct controller_user user;
+    struct writing_source source = {.view = state->view,
+        .now_ms = breakage->request.now_ms,
+        .on_chance_wanted = fill_zeros,
+        .arena = &breakage->scratch,
+        .caller = controller_user_init(&user, owner_of(workload)->singular),
+        .decrypter = breakage->request.decrypter,
+        .meter = &meter};
+    struct incident_cursor cursor;
+    const struct object *quota;
+    struct writing writing;
+    struct doc pod;
+    enum err err;
+
+    source.caller.is_dry_run = source.caller.is_recorded = true;
+    writing_init(&writing, &source);
+    pod = make_pod(&writing.tree, workload);
+    err = writing.tree.err != ERR_OK ? writing.tree.err
+                                     : writing_create(&writing, builtin_kind(KIND_POD), &pod);
+    if (err == ERR_FORBIDDEN && symptom_mentions(writing.failure.message, "exceeded quota")) {
+        incidents_seek(
+            &cursor, view_map(state->view), KIND_RESOURCE_QUOTA, workload->pod.namespace->name);
+        while ((quota = incidents_next(&cursor)) != NULL) {
+            check_quota(state, quota, &pod);
+        }
+    } else if (err == ERR_FORBIDDEN) {
+        breakage_report(state, refused, "%.*s", TEXT_OF(writing.failure.message));
+    } else if (err == ERR_INVALID &&
+               symptom_mentions(change_risk_text(GET(&pod, Pod.metadata.annotations), source.arena),
+                   "limit-ranger")) {
+        breakage_report(state, refused, "its pods are invalid with the defaults of a LimitRange");
+    }
+    breakage->is_cut |= err != ERR_OK && err != ERR_FORBIDDEN && err != ERR_INVALID;
+    return pod;
+}
+
+/* -- Placement --------------------------------------------------------------------------------- */
+
+/* How close a node comes to running the pod. */
+enum fit { FIT_NOT_SELECTED, FIT_TAINTED, FIT_TOO_SMALL, FIT_POSSIBLE };
+
+struct demand {
+    const struct doc *spec;
+    struct node_match match;
+    struct footprint footprint;
+    bool is_daemon;
+};
+
+static enum fit fit_of(const struct demand *demand, const struct doc *node)
+{
+    const struct placement_node place = {
+        .name = GET_TEXT(node, Node.metadata.name), .labels = GET(node, Node.metadata.labels)};
+    const struct taint cordon = {.key = bytes_of_string("node.kubernetes.io/unschedulable")};
+    const struct doc *tolerations = GET(demand->spec, PodSpec.tolerations);
+    const struct doc *allocatable = GET(node, Node.status.allocatable);
+    struct bytes pinned = GET_TEXT(demand->spec, PodSpec.nodeName);
+
+    if (!node_match_allows(&demand->match, &place) ||
+        (pinned.size > 0 && !bytes_are_equal(pinned, place.name))) {
+        return FIT_NOT_SELECTED;
+    }
+    if (GET_BOOL(node, Node.spec.unschedulable) && !demand->is_daemon && pinned.size == 0 &&
+        !taint_is_tolerated(&cordon, tolerations)) {
+        return FIT_TAINTED;
+    }
+    FOR_EACH (item, GET_LIST(node, Node.spec.taints)) {
+        struct taint taint = taint_of(item);
+
+        if ((taint.effect == TAINT_NO_EXECUTE ||
+                (taint.effect == TAINT_NO_SCHEDULE && pinned.size == 0)) &&
+            is_deliberate(&taint) && !taint_is_tolerated(&taint, tolerations)) {
+            return FIT_TAINTED;
+        }
+    }
+    for (uint32_t i = 0; allocatable != NULL && i < demand->footprint.amounts_count; i++) {
+        const struct footprint_amount *wanted = &demand->footprint.amounts[i];
+        const struct doc *offered = doc_get(allocatable, wanted->resource);
+
+        if (wanted->amount >
+            (offered == NULL ? 0 : footprint_amount_of(wanted->resource, offered))) {
+            return FIT_TOO_SMALL;
+        }
+    }
+    return FIT_POSSIBLE;
+}
+
+static const struct doc *nodes_of(struct breakage_state *state)
+{
+    struct tree *tree = &state->breakage->tree;
+    struct incident_cursor cursor;
+    const struct object *node;
+
+    if (state->nodes.type != DOC_ARRAY) {
+        state->nodes = doc_array();
+        incidents_seek(&cursor, view_map(state->view), KIND_NODE, BREAKAGE_NO_TEXT);
+        while ((node = incidents_next(&cursor)) != NULL) {
+            tree_append(tree, &state->nodes, incidents_doc(node, tree->arena));
+        }
+    }
+    return &state->nodes;
+}
+
+static void check_placement(
+    struct breakage_state *state, const struct breakage_workload *workload, const struct doc *spec)
+{
+    static const char *const reasons[] = {
+        [FIT_NOT_SELECTED] = "none matches its node selector and affinity",
+        [FIT_TAINTED] = "those that match are cordoned, or have a taint that it does not tolerate",
+        [FIT_TOO_SMALL] = "it requests more than any of them has"};
+    struct demand demand = {.spec = spec, .is_daemon = workload->kind == KIND_DAEMON_SET};
+    enum fit best = FIT_NOT_SELECTED;
+
+    /* A new DaemonSet may be meant for nodes that the cluster does not have. */
+    if (spec == NULL || nodes_of(state)->count == 0 ||
+        (demand.is_daemon && !breakage_existed(state, state->breakage->subject)) ||
+        node_match_read(&demand.match, spec, &state->breakage->scratch) != ERR_OK) {
+        return;
+    }
+    footprint_read(spec, &demand.footprint);
+    FOR_EACH (node, nodes_of(state)) {
+        enum fit fit = fit_of(&demand, node);
+
+        if (fit == FIT_POSSIBLE) {
+            return;
+        }
+        best = fit > best ? fit : best;
+    }
+    breakage_report(state, unschedulable, "its pods fit on no node: %s", reasons[best]);
+}
+
+static bool has_pending_pod(struct breakage_state *state)
+{
+    struct index_walk pods;
+    const struct object *pod;
+
+    view_find(&pods, state->view, INDEX_BY_NODE, bytes_of_string(""));
+    while ((pod = index_walk_next(&pods)) != NULL) {
+        if (bytes_are_equal(
+                incidents_workload(pod, &state->breakage->scratch), state->breakage->subject)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The simulated scheduler and controllers also account for the other pods. */
+static void check_simulation(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct breakage *breakage = state->breakage;
+    const struct rollback_consequence *stuck = map_get(&breakage->stuck, breakage->subject);
+    bool is_after = state == &breakage->after;
+
+    if (stuck == NULL) {
+        return;
+    }
+    if (stuck->effect == ROLLBACK_REFUSES_PODS) {
+        if (is_after ||
+            symptom_read(workload->object, &breakage->scratch).symptom == SYMPTOM_CREATE_FAILED) {
+            breakage_report(state, (struct breakage_finding){.check = refused.check}, "%.*s",
+                TEXT_OF(stuck->why));
+        }
+    } else if (nodes_of(state)->count > 0 &&
+               !symptom_mentions(stuck->why, "persistentvolumeclaim") &&
+               (is_after || has_pending_pod(state))) {
+        breakage_report(state, (struct breakage_finding){.check = unschedulable.check}, "%.*s",
+            TEXT_OF(stuck->why));
+    }
+}
+
+void breakage_check_next_pod(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct doc pod;
+
+    check_simulation(state, workload);
+    pod = check_admission(state, workload);
+    check_placement(state, workload, GET(&pod, Pod.spec));
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Recognizes the Secrets, ConfigMaps and claims that a controller or a Job will create. */
+#include "history/breakage/breakage_impl.h"
+
+/* Whether a custom resource asks for the object, as those of cert-manager, External Secrets, Sealed
+ * Secrets, Vault, Crossplane and the Secrets Store CSI driver do. */
+static bool requests(struct breakage_state *state, const struct object *custom, struct bytes key)
+{
+    static const char *const paths[] = {"secretName", "target.name", "destination.name",
+        "writeConnectionSecretToRef.name", "template.metadata.name"};
+    const struct object_key own = incidents_parts(object_key_encoded(custom));
+    const struct doc name = doc_string(incidents_parts(key).name);
+    struct doc spec = breakage_peek(state, custom, "spec", NULL);
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        if (tree_at(&spec, paths[i]) != NULL) {
+            return doc_is_equal(tree_at(&spec, paths[i]), &name);
+        }
+    }
+    FOR_EACH (item, tree_at(&spec, "secretObjects")) {
+        if (bytes_are_equal(tree_text(item, "secretName"), doc_bytes(&name))) {
+            return true;
+        }
+    }
+    if (symptom_mentions(own.resource, "secret") || text_is(own.resource, "bundles")) {
+        return bytes_are_equal(own.name, doc_bytes(&name));
+    }
+    /* Operators name what they create after its owner. */
+    return !breakage_existed(state, object_key_encoded(custom)) && !breakage_existed(state, key) &&
+           change_risk_has_word(doc_bytes(&name), own.name);
+}
+
+static bool is_requested(struct breakage_state *state, struct bytes key)
+{
+    struct incident_cursor definitions, cursor;
+    const struct object *definition, *custom;
+
+    incidents_seek(
+        &definitions, view_map(state->view), KIND_CUSTOM_RESOURCE_DEFINITION, BREAKAGE_NO_TEXT);
+    while ((definition = incidents_next(&definitions)) != NULL) {
+        struct object_key where = {.group = incidents_parts(object_key_encoded(definition)).name};
+
+        (void)text_next(&where.group, '.', &where.resource);
+        if (text_is(object_peek_text(definition, "spec", "scope"), "Namespaced")) {
+            where.namespace = incidents_parts(key).namespace;
+        }
+        breakage_seek(&cursor, state->view, where);
+        while (!text_is(where.group, BREAKAGE_GATEWAY_GROUP) &&
+               (custom = incidents_next(&cursor)) != NULL) {
+            if (requests(state, custom, key)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether an annotation of an Ingress or Service has a certificate issued into the Secret. */
+static bool is_issued(struct breakage_state *state, enum builtin kind, struct object_key secret)
+{
+    struct incident_cursor cursor;
+    const struct object *object;
+
+    incidents_seek(&cursor, view_map(state->view), kind, secret.namespace);
+    while ((object = incidents_next(&cursor)) != NULL) {
+        struct bytes notes = object_peek_value(object, "metadata", "annotations");
+        struct bytes body = kind == KIND_INGRESS ? object_peek_value(object, "spec", "tls") : notes;
+
+        if ((symptom_mentions(notes, "cert-manager.io/") || symptom_mentions(notes, "tls-acme") ||
+                symptom_mentions(notes, "serving-cert-secret-name")) &&
+            body.size > 0 &&
+            memmem(body.base, body.size, secret.name.base, secret.name.size) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the change installs a program beside the object that has the permission to create it. */
+static bool has_installer(struct breakage_state *state, struct object_key object)
+{
+    struct breakage *breakage = state->breakage;
+    const struct rbac_action action = {.verb = bytes_of_string("create"),
+        .resource = object.resource,
+        .namespace = object.namespace};
+
+    for (const struct breakage_list *list = breakage_workloads(state, object.namespace);
+         list != NULL; list = list->next) {
+        struct bytes key = object_key_encoded(list->workload->object);
+        struct bytes account = GET_TEXT(&list->workload->pod.spec, PodSpec.serviceAccountName);
+        struct rbac_user user = {0};
+
+        if (account.size == 0 || breakage_existed(state, key) ||
+            bytes_are_equal(key, breakage->subject)) {
+            continue;
+        }
+        if (state->rbac == NULL && breakage->tree.err == ERR_OK) {
+            state->rbac = rbac_create();
+            breakage->tree.err =
+                state->rbac == NULL ? ERR_NO_MEMORY
+                                    : view_rbac_compile(state->view, &breakage->arena, state->rbac);
+        }
+        user.name = text_format(&breakage->scratch, "system:serviceaccount:%.*s:%.*s",
+            TEXT_OF(object.namespace), TEXT_OF(account));
+        if (breakage->tree.err != ERR_OK || rbac_allows(state->rbac, &user, &action)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool breakage_is_provided(struct breakage_state *state, struct bytes key)
+{
+    struct object_key parts = incidents_parts(key);
+
+    if (key.size == 0 || text_is(parts.name, "kube-root-ca.crt")) {
+        return true;
+    }
+    if (incidents_kind(key) == KIND_SECRET &&
+        (state->breakage->lacks_secrets || is_issued(state, KIND_INGRESS, parts) ||
+            is_issued(state, KIND_SERVICE, parts))) {
+        return true;
+    }
+    return is_requested(state, key) ||
+           (!breakage_existed(state, key) && has_installer(state, parts));
+}

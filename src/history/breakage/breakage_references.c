@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks that the objects, keys and port names to which an object refers exist. */
+#include "history/breakage/breakage_impl.h"
+
+void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
+{
+    breakage_report(state,
+        (struct breakage_finding){.check = "MissingObject", .target = key, .is_latent = is_latent},
+        "%s does not exist", breakage_name(state, key));
+}
+
+static bool is_removed(struct breakage_state *state, struct bytes key)
+{
+    return breakage_get(state, key) == NULL && breakage_existed(state, key);
+}
+
+/* -- ConfigMaps and Secrets -------------------------------------------------------------------- */
+
+static bool has_key(struct breakage_state *state, const struct object *object, struct bytes name)
+{
+    struct arena_mark mark = arena_mark(&state->breakage->scratch);
+    struct doc data = breakage_peek(state, object, "data", NULL);
+    struct doc binary = breakage_peek(state, object, "binaryData", NULL);
+    bool is_found = doc_get(&data, name) != NULL || doc_get(&binary, name) != NULL;
+
+    arena_release(&state->breakage->scratch, mark);
+    return is_found;
+}
+
+static void report_key(struct breakage_state *state, struct bytes key, struct bytes name)
+{
+    breakage_report(state,
+        (struct breakage_finding){
+            .check = "MissingKey", .target = key, .detail = name, .is_latent = true},
+        "%s has no key \"%.*s\"", breakage_name(state, key), TEXT_OF(name));
+}
+
+/* Whether another source supplies the variable or file. */
+static bool is_supplied(
+    struct breakage_state *state, const struct incident_references *references, struct bytes name)
+{
+    struct bytes namespace = incidents_parts(state->breakage->subject).namespace;
+
+    for (uint32_t i = 0; i < references->count; i++) {
+        const struct incident_reference *other = &references->items[i];
+
+        if (has_key(state,
+                breakage_get(state, breakage_key(state, other->kind, namespace, other->name)),
+                name)) {
+            return true;
+        }
+    }
+    FOR_EACH (container, GET_LIST(references->spec, PodSpec.containers)) {
+        FOR_EACH (variable, GET_LIST(container, Container.env)) {
+            if (bytes_are_equal(GET_TEXT(variable, EnvVar.name), name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A pod that takes all keys needs those that it expands as variables, or names in a path. */
+static void check_removed_keys(struct breakage_state *state,
+    const struct incident_references *references, const struct incident_reference *reference,
+    struct bytes key)
+{
+    enum { KEYS_MAX = 256 };
+    struct breakage *breakage = state->breakage;
+    const struct object *before = breakage_get(&breakage->before, key);
+    struct doc data =
+        breakage_peek(state, before == breakage_get(state, key) ? NULL : before, "data", NULL);
+    struct bytes spec = object_peek_value(breakage_get(state, breakage->subject), "spec", NULL);
+
+    for (uint32_t i = 0; i < tree_count(&data) && i < KEYS_MAX; i++) {
+        struct bytes name = doc_key(&data.members[i]);
+        struct bytes use = text_format(
+            &breakage->scratch, reference->is_live ? "/%.*s" : "$(%.*s)", TEXT_OF(name));
+
+        if (use.size > 0 && symptom_mentions(spec, (const char *)use.base) &&
+            (!reference->is_live || symptom_mentions(name, ".")) &&
+            !is_supplied(state, references, name)) {
+            report_key(state, key, name);
+        }
+    }
+}
+
+static void check_config(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct incident_references references = {.spec = &workload->pod.spec};
+
+    incidents_find_references(&references);
+    for (uint32_t i = 0; i < references.count; i++) {
+        const struct incident_reference *reference = &references.items[i];
+        struct bytes key =
+            breakage_key(state, reference->kind, workload->pod.namespace->name, reference->name);
+        const struct object *object = breakage_get(state, key);
+        /* A subPath may name a file of another source of its volume. */
+        bool is_exact = reference->is_live || reference->alias.size > 0;
+
+        if (reference->is_optional) {
+            continue;
+        }
+        if (object == NULL) {
+            if (!breakage_is_provided(state, key)) {
+                breakage_report_missing(state, key, true);
+            }
+        } else if (reference->key.size == 0) {
+            check_removed_keys(state, &references, reference, key);
+        } else if (!has_key(state, object, reference->key) &&
+                   (is_exact || !is_supplied(state, &references, reference->key)) &&
+                   !symptom_mentions(object_peek_value(object, "type", NULL), SECRET_OF_ACCOUNT) &&
+                   (breakage_existed(state, key) || !breakage_is_provided(state, key))) {
+            report_key(state, key, reference->key);
+        }
+    }
+}
+
+/* Pods start without their pull secret if the image is public, so only its removal counts. */
+static void check_pull_secrets(
+    struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct bytes namespace = workload->pod.namespace->name;
+    struct bytes name = GET_TEXT(&workload->pod.spec, PodSpec.serviceAccountName);
+    const struct doc *own = GET(&workload->pod.spec, PodSpec.imagePullSecrets);
+    struct bytes account = breakage_key(
+        state, KIND_SERVICE_ACCOUNT, namespace, name.size > 0 ? name : bytes_of_string("default"));
+    struct doc inherited =
+        breakage_peek(state, breakage_get(state, account), "imagePullSecrets", NULL);
+
+    FOR_EACH (secret, tree_count(own) > 0 ? own : &inherited) {
+        struct bytes key = breakage_key(
+            state, KIND_SECRET, namespace, GET_TEXT(secret, LocalObjectReference.name));
+
+        if (is_removed(state, key) && !breakage_is_provided(state, key)) {
+            breakage_report_missing(state, key, true);
+        }
+    }
+}
+
+/* -- Storage and probes ------------------------------------------------------------------------ */
+
+/* A class needs no StorageClass object if its volumes are created by hand. */
+static void check_class(struct breakage_state *state, struct bytes name, struct bytes claim)
+{
+    struct bytes key = breakage_key(state, KIND_STORAGE_CLASS, name, name);
+    struct incident_cursor cursor;
+    const struct object *volume;
+
+    if (key.size == 0 || breakage_get(state, key) != NULL) {
+        return;
+    }
+    incidents_seek(&cursor, view_map(state->view), KIND_PERSISTENT_VOLUME, BREAKAGE_NO_TEXT);
+    while ((volume = incidents_next(&cursor)) != NULL) {
+        if (bytes_are_equal(object_peek_text(volume, "spec", "storageClassName"), name)) {
+            return;
+        }
+    }
+    breakage_report(state,
+        (struct breakage_finding){
+            .check = "MissingObject", .target = key, .evidence = {claim}, .is_latent = true},
+        "its claim needs %s, which does not exist", breakage_name(state, key));
+}
+
+static void check_claims(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct doc templates = breakage_peek(state, workload->object, "spec", "volumeClaimTemplates");
+
+    FOR_EACH (template, &templates) {
+        check_class(state, GET_TEXT(template, PersistentVolumeClaim.spec.storageClassName),
+            BREAKAGE_NO_TEXT);
+    }
+    FOR_EACH (volume, GET_LIST(&workload->pod.spec, PodSpec.volumes)) {
+        struct bytes key =
+            breakage_key(state, KIND_PERSISTENT_VOLUME_CLAIM, workload->pod.namespace->name,
+                GET_TEXT(volume, Volume.persistentVolumeClaim.claimName));
+        const struct object *claim = breakage_get(state, key);
+        bool is_overridden = false;
+
+        FOR_EACH (template, &templates) {
+            is_overridden |= bytes_are_equal(
+                GET_TEXT(template, Object.metadata.name), GET_TEXT(volume, Volume.name));
+        }
+        if (claim == NULL && !is_overridden && !breakage_is_provided(state, key)) {
+            breakage_report_missing(state, key, true);
+        } else if (claim != NULL && !object_peek_has(claim, "spec", "volumeName")) {
+            check_class(state, object_peek_text(claim, "spec", "storageClassName"), key);
+        }
+    }
+}
+
+static void check_probes(struct breakage_state *state, const struct doc *container)
+{
+    static const field_id probes[] = {FIELD(Container.readinessProbe),
+        FIELD(Container.livenessProbe), FIELD(Container.startupProbe)};
+
+    for (size_t i = 0; i < sizeof probes / sizeof probes[0]; i++) {
+        const struct doc *probe = field_get(container, probes[i]);
+        const struct doc *name = HAS(probe, Probe.httpGet) ? GET(probe, Probe.httpGet.port)
+                                                           : GET(probe, Probe.tcpSocket.port);
+        bool is_found = false;
+
+        if (name == NULL || name->type != DOC_STRING) {
+            continue;
+        }
+        FOR_EACH (port, GET_LIST(container, Container.ports)) {
+            is_found |= bytes_are_equal(GET_TEXT(port, ContainerPort.name), doc_bytes(name));
+        }
+        if (!is_found) {
+            breakage_report(state,
+                (struct breakage_finding){.check = "MissingPort", .detail = doc_bytes(name)},
+                "container %.*s has no port \"%.*s\" for its probe",
+                TEXT_OF(GET_TEXT(container, Container.name)), TEXT_OF(doc_bytes(name)));
+        }
+    }
+}
+
+void breakage_check_references(
+    struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct bytes peers = breakage_key(state, KIND_SERVICE, workload->pod.namespace->name,
+        object_peek_text(workload->object, "spec", "serviceName"));
+
+    check_config(state, workload);
+    check_pull_secrets(state, workload);
+    check_claims(state, workload);
+    FOR_EACH (container, GET_LIST(&workload->pod.spec, PodSpec.containers)) {
+        check_probes(state, container);
+    }
+    if (is_removed(state, peers)) {
+        breakage_report_missing(state, peers, false);
+    }
+}
+
+/* -- Autoscalers and role bindings ------------------------------------------------------------- */
+
+void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler)
+{
+    struct doc target = breakage_peek(state, autoscaler, "spec", "scaleTargetRef");
+    const struct schema_kind *kind =
+        schema_kind_typed(GET_TEXT(&target, CrossVersionObjectReference.apiVersion),
+            GET_TEXT(&target, CrossVersionObjectReference.kind));
+    struct bytes key;
+
+    if (kind == NULL || !rollback_is_workload(kind)) {
+        return;
+    }
+    key = breakage_key(state, (enum builtin)kind->builtin,
+        incidents_parts(object_key_encoded(autoscaler)).namespace,
+        GET_TEXT(&target, CrossVersionObjectReference.name));
+    if (key.size > 0 && breakage_get(state, key) == NULL &&
+        breakage_existed(state, object_key_encoded(autoscaler))) {
+        breakage_report_missing(state, key, false);
+    }
+}
+
+void breakage_check_binding(struct breakage_state *state, const struct object *binding)
+{
+    struct bytes own = incidents_parts(object_key_encoded(binding)).namespace;
+    struct doc role = breakage_peek(state, binding, "roleRef", NULL);
+    struct bytes key =
+        breakage_key(state, TEXT_IS(&role, RoleRef.kind, "Role") ? KIND_ROLE : KIND_CLUSTER_ROLE,
+            own, GET_TEXT(&role, RoleRef.name));
+    struct doc subjects =
+        breakage_peek(state, is_removed(state, key) ? binding : NULL, "subjects", NULL);
+
+    FOR_EACH (subject, &subjects) {
+        struct bytes namespace = GET_TEXT(subject, ObjectReference.namespace);
+        const struct breakage_list *list =
+            TEXT_IS(subject, ObjectReference.kind, "ServiceAccount")
+                ? breakage_workloads(state, namespace.size > 0 ? namespace : own)
+                : NULL;
+
+        for (; list != NULL; list = list->next) {
+            struct bytes user = object_key_encoded(list->workload->object);
+
+            if (bytes_are_equal(GET_TEXT(&list->workload->pod.spec, PodSpec.serviceAccountName),
+                    GET_TEXT(subject, ObjectReference.name))) {
+                breakage_report(state,
+                    (struct breakage_finding){
+                        .check = "MissingObject", .target = key, .evidence = {user}},
+                    "%s does not exist, and %s loses its permissions", breakage_name(state, key),
+                    breakage_name(state, user));
+            }
+        }
+    }
+}

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks Ingresses, Gateway API objects, webhooks and aggregated APIs. */
+#include "history/breakage/breakage_impl.h"
+
+#include "security/tls/host_certificate.h"
+
+enum { HOSTS_MAX = 256 };
+
+static struct bytes namespace_of(struct breakage_state *state, const struct doc *reference)
+{
+    struct bytes namespace = GET_TEXT(reference, ObjectReference.namespace);
+
+    return namespace.size > 0 ? namespace : incidents_parts(state->breakage->subject).namespace;
+}
+
+static struct bytes key_of(
+    struct breakage_state *state, enum builtin kind, const struct doc *reference)
+{
+    return breakage_key(
+        state, kind, namespace_of(state, reference), GET_TEXT(reference, ObjectReference.name));
+}
+
+static bool has_kind(const struct doc *reference, const char *kind)
+{
+    return !HAS(reference, ObjectReference.kind) || TEXT_IS(reference, ObjectReference.kind, kind);
+}
+
+static void check_reference(struct breakage_state *state, const struct doc *reference)
+{
+    breakage_check_call(
+        state, (struct breakage_call){.service = key_of(state, KIND_SERVICE, reference),
+                   .port = (uint16_t)tree_int(reference, "port")});
+}
+
+static void check_certificate(struct breakage_state *state, struct bytes key, struct bytes host)
+{
+    struct doc values = breakage_values(state, key);
+    const char *problem = breakage_get(state, key) == NULL
+                              ? "does not exist"
+                              : host_certificate_problem(tree_text(&values, "tls.crt"), host,
+                                    state->breakage->request.now_ms);
+
+    if (problem != NULL && !breakage_is_provided(state, key)) {
+        breakage_report(state,
+            (struct breakage_finding){.check = "BadCertificate", .detail = host, .evidence = {key}},
+            "the certificate for %.*s in %s %s",
+            TEXT_OF(host.size > 0 ? host : bytes_of_string("its hosts")), breakage_name(state, key),
+            problem);
+    }
+}
+
+/* -- Ingresses --------------------------------------------------------------------------------- */
+
+static void check_backend(struct breakage_state *state, const struct doc *backend)
+{
+    struct bytes name = GET_TEXT(backend, IngressServiceBackend.port.name);
+    struct breakage_call call = {.service = key_of(state, KIND_SERVICE, backend),
+        .port = (uint16_t)GET_INT(backend, IngressServiceBackend.port.number)};
+    struct doc ports = breakage_peek(state, breakage_get(state, call.service), "spec", "ports");
+
+    /* The AWS load balancer controller takes such a backend from an annotation. */
+    if (text_is(name, "use-annotation")) {
+        return;
+    }
+    FOR_EACH (port, &ports) {
+        if (name.size > 0 && bytes_are_equal(name, GET_TEXT(port, ServicePort.name))) {
+            call.port = (uint16_t)GET_INT(port, ServicePort.port);
+        }
+    }
+    if (call.port == 0 && name.size > 0 && tree_count(&ports) > 0) {
+        breakage_report(state,
+            (struct breakage_finding){
+                .check = "MissingPort", .target = call.service, .detail = name},
+            "%s has no port \"%.*s\"", breakage_name(state, call.service), TEXT_OF(name));
+    } else {
+        breakage_check_call(state, call);
+    }
+}
+
+/* Within a namespace, one Ingress for each path of a host is common. */
+static bool takes_requests(const struct doc *path, const struct doc *other, bool is_foreign)
+{
+    struct bytes own = GET_TEXT(path, HTTPIngressPath.path),
+                 prefix = GET_TEXT(other, HTTPIngressPath.path);
+
+    if (bytes_are_equal(own, prefix)) {
+        return is_foreign || !doc_is_equal(GET(path, HTTPIngressPath.backend),
+                                 GET(other, HTTPIngressPath.backend));
+    }
+    prefix.size -= prefix.size > 0 && prefix.base[prefix.size - 1] == '/';
+    return is_foreign && !TEXT_IS(other, HTTPIngressPath.pathType, "Exact") &&
+           own.size > prefix.size && own.base[prefix.size] == '/' &&
+           bytes_are_equal(bytes_of(own.base, prefix.size), prefix);
+}
+
+static bool overlaps(const struct doc *rule, const struct doc *other, bool is_foreign)
+{
+    FOR_EACH (path, GET_LIST(rule, IngressRule.http.paths)) {
+        FOR_EACH (
+            theirs, INDEX_OF(path) < HOSTS_MAX ? GET_LIST(other, IngressRule.http.paths) : NULL) {
+            if (takes_requests(path, theirs, is_foreign)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_canary(const struct object *ingress)
+{
+    return symptom_mentions(object_peek_value(ingress, "metadata", "annotations"), "/canary");
+}
+
+static void check_host(
+    struct breakage_state *state, const struct object *ingress, const struct doc *rule)
+{
+    struct bytes host = GET_TEXT(rule, IngressRule.host);
+    struct incident_cursor cursor;
+    const struct object *other;
+
+    incidents_seek(&cursor, view_map(state->view), KIND_INGRESS, BREAKAGE_NO_TEXT);
+    while (host.size > 0 && (other = incidents_next(&cursor)) != NULL) {
+        struct bytes key = object_key_encoded(other), body = object_body(other);
+        bool is_foreign;
+        struct doc rules;
+
+        if (other == ingress || memmem(body.base, body.size, host.base, host.size) == NULL ||
+            is_canary(other) || !breakage_existed(state, key) ||
+            !bytes_are_equal(object_peek_text(ingress, "spec", "ingressClassName"),
+                object_peek_text(other, "spec", "ingressClassName"))) {
+            continue;
+        }
+        is_foreign = !bytes_are_equal(incidents_parts(key).namespace, namespace_of(state, NULL));
+        rules = breakage_peek(state, breakage_get(state, key), "spec", "rules");
+        FOR_EACH (theirs, &rules) {
+            if (bytes_are_equal(host, GET_TEXT(theirs, IngressRule.host)) &&
+                overlaps(rule, theirs, is_foreign)) {
+                breakage_report(state,
+                    (struct breakage_finding){
+                        .check = "HostConflict", .target = key, .detail = host},
+                    "it takes requests for %.*s from %s", TEXT_OF(host), breakage_name(state, key));
+            }
+        }
+    }
+}
+
+static void check_tls(struct breakage_state *state, const struct doc *spec, const struct doc *tls)
+{
+    struct bytes key = breakage_key(
+        state, KIND_SECRET, namespace_of(state, NULL), GET_TEXT(tls, IngressTLS.secretName));
+    const struct doc *hosts = GET(tls, IngressTLS.hosts);
+
+    if (GET_COUNT(spec, IngressSpec.rules) == 1 && GET_COUNT(spec, IngressSpec.tls) == 1) {
+        check_certificate(
+            state, key, GET_TEXT(&GET(spec, IngressSpec.rules)->elements[0], IngressRule.host));
+    } else if (tree_count(hosts) == 0) {
+        check_certificate(state, key, BREAKAGE_NO_TEXT);
+    }
+    for (uint32_t i = 0; i < tree_count(hosts) && i < HOSTS_MAX; i++) {
+        check_certificate(
+            state, key, change_risk_text(&hosts->elements[i], &state->breakage->scratch));
+    }
+}
+
+/* Some controllers need no IngressClass, so it counts only if the Ingress had one. */
+static void check_class(
+    struct breakage_state *state, const struct object *ingress, const struct object *before)
+{
+    struct bytes key = breakage_key(state, KIND_INGRESS_CLASS, BREAKAGE_NO_TEXT,
+        object_peek_text(ingress, "spec", "ingressClassName"));
+    struct bytes old = breakage_key(state, KIND_INGRESS_CLASS, BREAKAGE_NO_TEXT,
+        object_peek_text(before, "spec", "ingressClassName"));
+
+    if (key.size > 0 && breakage_get(state, key) == NULL && breakage_existed(state, old)) {
+        breakage_report_missing(state, key, false);
+    }
+}
+
+void breakage_check_ingress(struct breakage_state *state, const struct object *ingress)
+{
+    struct breakage *breakage = state->breakage;
+    const struct object *before = breakage_get(&breakage->before, breakage->subject);
+    bool is_changed = before != breakage_get(&breakage->after, breakage->subject);
+    struct doc spec = breakage_peek(state, ingress, "spec", NULL);
+
+    check_backend(state, GET(&spec, IngressSpec.defaultBackend.service));
+    FOR_EACH (rule, GET_LIST(&spec, IngressSpec.rules)) {
+        FOR_EACH (path, GET_LIST(rule, IngressRule.http.paths)) {
+            check_backend(state, GET(path, HTTPIngressPath.backend.service));
+        }
+        if (is_changed && !is_canary(ingress) && INDEX_OF(rule) < HOSTS_MAX) {
+            check_host(state, ingress, rule);
+        }
+    }
+    /* Certificates are slow to parse, and are in the Ingress's own namespace. */
+    if (breakage->request.changed == NULL ||
+        map_get(&breakage->touched, namespace_of(state, NULL)) != NULL) {
+        FOR_EACH (tls, GET_LIST(&spec, IngressSpec.tls)) {
+            check_tls(state, &spec, tls);
+        }
+    }
+    if (before != NULL) {
+        check_class(state, ingress, before);
+    }
+}
+
+/* -- The Gateway API --------------------------------------------------------------------------- */
+
+static void check_parent(struct breakage_state *state, const struct doc *parent)
+{
+    struct object_key parts = object_key_of(BREAKAGE_GATEWAY_GROUP, "gateways", "", "");
+    struct bytes key, section = tree_text(parent, "sectionName");
+    bool has_listener = section.size == 0;
+    struct object_key_bytes encoded;
+    struct doc listeners;
+
+    parts.namespace = namespace_of(state, parent);
+    parts.name = GET_TEXT(parent, ObjectReference.name);
+    if (!has_kind(parent, "Gateway") || object_key_encode(&parts, &encoded) != ERR_OK) {
+        return;
+    }
+    key = breakage_keep(state->breakage, object_key_bytes_of(&encoded));
+    listeners = breakage_peek(state, breakage_get(state, key), "spec", "listeners");
+    FOR_EACH (listener, &listeners) {
+        has_listener |= bytes_are_equal(tree_text(listener, "name"), section);
+    }
+    if (breakage_get(state, key) == NULL) {
+        breakage_report_missing(state, key, false);
+    } else if (!has_listener) {
+        breakage_report(state,
+            (struct breakage_finding){.check = "MissingPort", .target = key, .detail = section},
+            "%s has no listener \"%.*s\"", breakage_name(state, key), TEXT_OF(section));
+    }
+}
+
+void breakage_check_route(struct breakage_state *state, const struct object *route)
+{
+    struct doc spec = breakage_peek(state, route, "spec", NULL);
+
+    FOR_EACH (rule, tree_at(&spec, "rules")) {
+        FOR_EACH (backend, tree_at(rule, "backendRefs")) {
+            if (has_kind(backend, "Service") &&
+                (tree_at(backend, "weight") == NULL || tree_int(backend, "weight") > 0)) {
+                check_reference(state, backend);
+            }
+        }
+    }
+    if (breakage_existed(state, object_key_encoded(route))) {
+        FOR_EACH (parent, tree_at(&spec, "parentRefs")) {
+            check_parent(state, parent);
+        }
+    }
+}
+
+void breakage_check_gateway(struct breakage_state *state, const struct object *gateway)
+{
+    struct doc listeners = breakage_peek(state, gateway, "spec", "listeners");
+
+    if (symptom_mentions(
+            object_peek_value(gateway, "metadata", "annotations"), "cert-manager.io/")) {
+        return;
+    }
+    FOR_EACH (listener, &listeners) {
+        const struct doc *references = tree_at(tree_at(listener, "tls"), "certificateRefs");
+
+        FOR_EACH (reference, references) {
+            if (has_kind(reference, "Secret")) {
+                check_certificate(state, key_of(state, KIND_SECRET, reference),
+                    tree_count(references) == 1 ? tree_text(listener, "hostname")
+                                                : BREAKAGE_NO_TEXT);
+            }
+        }
+    }
+}
+
+/* -- Extensions of the API server -------------------------------------------------------------- */
+
+void breakage_check_extension(struct breakage_state *state, const struct object *object)
+{
+    struct doc hooks = breakage_peek(state, object, "webhooks", NULL);
+    struct doc service = breakage_peek(state, object, "spec", "service");
+
+    check_reference(state, &service);
+    FOR_EACH (hook, &hooks) {
+        if (!TEXT_IS(hook, ValidatingWebhook.failurePolicy, "Ignore") &&
+            GET_COUNT(hook, ValidatingWebhook.rules) > 0) {
+            check_reference(state, GET(hook, ValidatingWebhook.clientConfig.service));
+        }
+    }
+}

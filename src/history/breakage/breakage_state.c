@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and indexes the objects of one state for the checks. */
+#include "history/breakage/breakage_impl.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "controllers/lookup/lookup_view.h"
+#include "schema/label_selector.h"
+
+enum { SUBJECT_FINDINGS_MAX = 256, ADDRESS_TRIES = 16 };
+
+void *breakage_alloc(struct breakage *breakage, size_t size)
+{
+    void *memory = arena_alloc(&breakage->arena, size);
+
+    if (memory == NULL) {
+        breakage->tree.err = ERR_TOO_BIG;
+        return NULL;
+    }
+    return memset(memory, 0, size);
+}
+
+struct bytes breakage_keep(struct breakage *breakage, struct bytes text)
+{
+    void *copy = text.size == 0 ? NULL : breakage_alloc(breakage, text.size);
+
+    return copy == NULL ? BREAKAGE_NO_TEXT
+                        : bytes_of(memcpy(copy, text.base, text.size), text.size);
+}
+
+void breakage_put(struct breakage *breakage, struct map *map, struct bytes key, void *value)
+{
+    if (breakage->tree.err == ERR_OK) {
+        breakage->tree.err = map_set(map, key, value);
+    }
+}
+
+/* -- Objects ----------------------------------------------------------------------------------- */
+
+struct bytes breakage_key(
+    struct breakage_state *state, enum builtin kind, struct bytes namespace, struct bytes name)
+{
+    return name.size == 0 ? name : incidents_key(kind, namespace, name, &state->breakage->scratch);
+}
+
+const char *breakage_name(struct breakage_state *state, struct bytes key)
+{
+    struct object_key parts = incidents_parts(key);
+    enum builtin kind = key.size == 0 ? KIND_NONE : incidents_kind(key);
+    bool is_foreign =
+        parts.namespace.size > 0 &&
+        !bytes_are_equal(parts.namespace, incidents_parts(state->breakage->subject).namespace);
+    struct bytes type =
+        kind == KIND_NONE ? parts.resource : bytes_of_string(builtin_kind(kind)->singular);
+    struct bytes name = text_format(&state->breakage->scratch, "%.*s/%.*s%s%.*s", TEXT_OF(type),
+        TEXT_OF(parts.name), is_foreign ? " -n " : "",
+        TEXT_OF(is_foreign ? parts.namespace : bytes_of_string("")));
+
+    return name.size > 0 ? (const char *)name.base : "";
+}
+
+struct doc breakage_peek(struct breakage_state *state, const struct object *object,
+    const char *first, const char *second)
+{
+    return symptom_peek(object, first, second, &state->breakage->scratch);
+}
+
+static bool is_terminating(const struct object *object)
+{
+    return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+static const struct object *find_namespace(struct breakage_state *state, struct bytes name)
+{
+    const struct object_key key = {.resource = bytes_of_string("namespaces"), .name = name};
+
+    return name.size == 0 ? NULL : view_get(state->view, &key);
+}
+
+const struct object *breakage_get(struct breakage_state *state, struct bytes key)
+{
+    const struct object *object = key.size == 0 ? NULL : object_map_get(view_map(state->view), key);
+
+    return object == NULL || is_terminating(object) ||
+                   is_terminating(find_namespace(state, incidents_parts(key).namespace))
+               ? NULL
+               : object;
+}
+
+bool breakage_existed(struct breakage_state *state, struct bytes key)
+{
+    return key.size > 0 && (state->breakage->request.before == NULL ||
+                               breakage_get(&state->breakage->before, key) != NULL);
+}
+
+struct doc breakage_values(struct breakage_state *state, struct bytes key)
+{
+    const struct secret_decrypter *decrypter = &state->breakage->request.decrypter;
+    const struct object *object = breakage_get(state, key);
+    struct tree tree = {.arena = &state->breakage->scratch};
+    struct doc doc = incidents_doc(object, tree.arena), values = doc_object();
+    const struct doc *data;
+
+    if (object == NULL || (secret_is_in_object(builtin_kind(incidents_kind(key)), object) &&
+                              decrypter->open != NULL &&
+                              decrypter->open(decrypter->data, state->view, object_uid(object),
+                                  tree.arena, &doc) != ERR_OK)) {
+        return values;
+    }
+    data = GET(&doc, ConfigMap.data);
+    if (data != NULL && data->type == DOC_OBJECT) {
+        values = tree_shallow(&tree, data);
+    }
+    for (uint32_t i = 0; i < tree_count(&values); i++) {
+        AUTO(buffer_deinit) struct buffer plain = {.size_max = OBJECT_BODY_MAX};
+        struct doc *value = &values.members[i].value;
+
+        if (value->type == DOC_STRING && incidents_kind(key) == KIND_SECRET &&
+            base64_decode(doc_bytes(value), &plain) == ERR_OK) {
+            *value = tree_copy_text(&tree, buffer_bytes(&plain));
+        }
+        *value = value->type == DOC_STRING ? *value : doc_text("");
+    }
+    return values;
+}
+
+void breakage_seek(struct incident_cursor *cursor, const struct view *view, struct object_key where)
+{
+    if (object_key_range_of(where.group, where.resource, where.namespace, &cursor->range) !=
+        ERR_OK) {
+        cursor->range = (struct object_key_range){0};
+    }
+    object_map_seek(&cursor->cursor, view_map(view), object_key_bytes_of(&cursor->range.begin));
+}
+
+/* -- Workloads --------------------------------------------------------------------------------- */
+
+static struct breakage_namespace *load_namespace(struct breakage_state *state, struct bytes name)
+{
+    struct breakage *breakage = state->breakage;
+    struct breakage_namespace *namespace = map_get(&state->namespaces, name);
+    struct incident_cursor cursor;
+    const struct object *pod;
+
+    if (namespace != NULL) {
+        return namespace;
+    }
+    namespace = breakage_alloc(breakage, sizeof *namespace);
+    if (namespace == NULL) {
+        return NULL;
+    }
+    name = breakage_keep(breakage, name);
+    namespace->network = incidents_network_of(view_map(state->view), name, &breakage->tree);
+    incidents_seek(&cursor, view_map(breakage->before.view), KIND_POD, name);
+    for (int i = 0; i < ADDRESS_TRIES && namespace->address.size == 0 &&
+                    (pod = incidents_next(&cursor)) != NULL;
+         i++) {
+        if (!object_peek_has(pod, "spec", "hostNetwork")) {
+            namespace->address = object_peek_text(pod, "status", "podIP");
+        }
+    }
+    breakage_put(breakage, &state->namespaces, name, namespace);
+    return namespace;
+}
+
+static bool is_active(struct breakage_state *state, const struct object *object, enum builtin kind)
+{
+    static const char *const builtin[] = {"apps/v1", "batch/v1", "v1", NULL};
+    struct object_owner owner;
+    struct doc suspend;
+
+    if (object_peek_controller(object, &owner) && schema_list_has(builtin, owner.version) &&
+        !text_is(owner.kind, "Node")) {
+        return false;
+    }
+    if (kind == KIND_POD) {
+        return !lookup_is_finished(object);
+    }
+    if (kind != KIND_JOB && kind != KIND_CRON_JOB) {
+        return kind == KIND_DAEMON_SET || object_peek_int(object, "spec", "replicas") > 0;
+    }
+    suspend = breakage_peek(state, object, "spec", "suspend");
+    return !(suspend.type == DOC_BOOL && suspend.boolean) &&
+           !object_peek_has(object, "status", "completionTime") &&
+           symptom_read(object, &state->breakage->scratch).symptom == SYMPTOM_NONE;
+}
+
+const struct breakage_workload *breakage_workload(struct breakage_state *state, struct bytes key)
+{
+    struct breakage *breakage = state->breakage;
+    struct breakage_workload *workload = map_get(&state->workloads, key);
+    const struct object *object = workload == NULL ? breakage_get(state, key) : NULL;
+    enum builtin kind = object == NULL ? KIND_NONE : incidents_kind(key);
+    const struct breakage_namespace *namespace;
+    struct doc doc;
+
+    if (object == NULL || !is_active(state, object, kind)) {
+        return workload;
+    }
+    namespace = load_namespace(state, incidents_parts(key).namespace);
+    workload = breakage_alloc(breakage, sizeof *workload);
+    if (namespace == NULL || workload == NULL) {
+        return NULL;
+    }
+    doc = kind == KIND_POD
+              ? incidents_doc(object, &breakage->arena)
+              : symptom_peek(object, "spec", kind == KIND_CRON_JOB ? "jobTemplate" : "template",
+                    &breakage->arena);
+    if (kind == KIND_CRON_JOB) {
+        doc = tree_shallow(&breakage->tree, GET(&doc, Workload.spec.template));
+    }
+    *workload = (struct breakage_workload){.object = object,
+        .kind = kind,
+        .template = doc,
+        .pod = {.namespace = &namespace->network,
+            .address = namespace->address,
+            .labels = tree_shallow(&breakage->tree, GET(&doc, PodTemplateSpec.metadata.labels)),
+            .spec = tree_shallow(&breakage->tree, GET(&doc, PodTemplateSpec.spec))}};
+    breakage_put(breakage, &state->workloads, object_key_encoded(object), workload);
+    return workload;
+}
+
+static struct breakage_list *prepend(
+    struct arena *arena, const struct breakage_workload *workload, const struct breakage_list *rest)
+{
+    struct breakage_list *list = arena_alloc(arena, sizeof *list);
+
+    if (list != NULL) {
+        *list = (struct breakage_list){workload, rest != NULL ? rest->count + 1 : 1, rest};
+    }
+    return list;
+}
+
+static struct bytes label_name(
+    struct bytes namespace, const struct doc_member *label, struct arena *arena)
+{
+    return text_format(arena, "%.*s %.*s=%.*s", TEXT_OF(namespace), TEXT_OF(doc_key(label)),
+        TEXT_OF(change_risk_text(&label->value, arena)));
+}
+
+static void index_labels(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    struct arena *arena = &state->breakage->arena;
+
+    for (uint32_t i = 0; i < tree_count(&workload->pod.labels); i++) {
+        struct bytes name =
+            label_name(workload->pod.namespace->name, &workload->pod.labels.members[i], arena);
+        struct breakage_list *list = prepend(arena, workload, map_get(&state->labels, name));
+
+        if (list != NULL) {
+            breakage_put(state->breakage, &state->labels, name, list);
+        }
+    }
+}
+
+const struct breakage_list *breakage_workloads(struct breakage_state *state, struct bytes namespace)
+{
+    static const enum builtin kinds[] = {KIND_POD, KIND_JOB, KIND_CRON_JOB,
+        KIND_REPLICATION_CONTROLLER, KIND_REPLICA_SET, KIND_DAEMON_SET, KIND_STATEFUL_SET,
+        KIND_DEPLOYMENT};
+    struct breakage_namespace *loaded =
+        namespace.size == 0 ? NULL : load_namespace(state, namespace);
+
+    if (loaded == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; !loaded->has_workloads && i < sizeof kinds / sizeof kinds[0]; i++) {
+        struct incident_cursor cursor;
+        const struct object *object;
+
+        incidents_seek(&cursor, view_map(state->view), kinds[i], namespace);
+        while ((object = incidents_next(&cursor)) != NULL) {
+            const struct breakage_workload *workload =
+                is_active(state, object, kinds[i])
+                    ? breakage_workload(state, object_key_encoded(object))
+                    : NULL;
+
+            if (workload != NULL) {
+                loaded->workloads = prepend(&state->breakage->arena, workload, loaded->workloads);
+                index_labels(state, workload);
+            }
+        }
+    }
+    loaded->has_workloads = true;
+    return loaded->workloads;
+}
+
+/* Controllers and operators give pods labels that their template lacks, such as role=primary. */
+static const struct breakage_list *select_by_pod(
+    struct breakage_state *state, struct bytes namespace, const struct label_selector *selector)
+{
+    struct breakage *breakage = state->breakage;
+    struct incident_cursor cursor;
+    const struct object *pod;
+
+    incidents_seek(&cursor, view_map(breakage->before.view), KIND_POD, namespace);
+    while ((pod = incidents_next(&cursor)) != NULL) {
+        struct bytes key;
+        const struct breakage_workload *then, *now;
+
+        if (!label_selector_matches_packed(
+                selector, object_peek_value(pod, "metadata", "labels"))) {
+            continue;
+        }
+        key = incidents_workload(pod, &breakage->scratch);
+        then = breakage_workload(&breakage->before, key);
+        now = breakage_workload(state, key);
+        if (then != NULL && now != NULL && !label_selector_matches(selector, &then->pod.labels)) {
+            return prepend(&breakage->scratch, now, NULL);
+        }
+    }
+    return NULL;
+}
+
+const struct breakage_list *breakage_backends(
+    struct breakage_state *state, const struct object *service)
+{
+    struct arena *scratch = &state->breakage->scratch;
+    struct doc labels = breakage_peek(state, service, "spec", "selector");
+    const struct breakage_list *fewest, *selected = NULL;
+    struct label_selector selector;
+    struct bytes namespace;
+
+    if (tree_count(&labels) == 0 ||
+        label_selector_read_map(&labels, scratch, &selector) != ERR_OK) {
+        return NULL;
+    }
+    namespace = incidents_parts(object_key_encoded(service)).namespace;
+    fewest = breakage_workloads(state, namespace);
+    for (uint32_t i = 0; i < labels.count && fewest != NULL; i++) {
+        const struct breakage_list *list =
+            map_get(&state->labels, label_name(namespace, &labels.members[i], scratch));
+
+        fewest = list == NULL || list->count < fewest->count ? list : fewest;
+    }
+    for (; fewest != NULL; fewest = fewest->next) {
+        if (fewest->workload->kind != KIND_CRON_JOB &&
+            label_selector_matches(&selector, &fewest->workload->pod.labels)) {
+            selected = prepend(scratch, fewest->workload, selected);
+        }
+    }
+    return selected != NULL ? selected : select_by_pod(state, namespace, &selector);
+}
+
+/* -- Findings ---------------------------------------------------------------------------------- */
+
+bool breakage_is_same(const struct breakage_finding *a, const struct breakage_finding *b)
+{
+    return strcmp(a->check, b->check) == 0 && bytes_are_equal(a->target, b->target) &&
+           bytes_are_equal(a->detail, b->detail);
+}
+
+void breakage_report(
+    struct breakage_state *state, struct breakage_finding finding, const char *format, ...)
+{
+    struct breakage *breakage = state->breakage;
+    struct breakage_finding **link = &state->found;
+    va_list arguments;
+    enum err err;
+
+    for (; *link != NULL; link = &(*link)->next) {
+        if (breakage_is_same(*link, &finding)) {
+            return;
+        }
+    }
+    va_start(arguments, format);
+    err = text_vformat(&breakage->scratch, &finding.why, format, arguments);
+    va_end(arguments);
+    if (err == ERR_OK && state->found_count++ < SUBJECT_FINDINGS_MAX) {
+        *link = arena_alloc(&breakage->scratch, sizeof finding);
+    }
+    if (*link == NULL) {
+        breakage->is_cut = true;
+        return;
+    }
+    finding.subject = breakage->subject;
+    **link = finding;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "security/tls/host_certificate.h"
+
+#include <openssl/x509v3.h>
+
+#include "base/auto.h"
+#include "security/openssl.h"
+
+const char *host_certificate_problem(struct bytes pem, struct bytes host, uint64_t now_ms)
+{
+    AUTO(openssl_x509_release) X509 *x509 = NULL;
+    time_t now = (time_t)(now_ms / 1000);
+
+    if (pem.size == 0 || openssl_certificate_read(pem, "the certificate", &x509, NULL) != ERR_OK) {
+        return NULL;
+    }
+    if (host.size > 0 && host.base[0] != '*' &&
+        X509_check_host(x509, (const char *)host.base, host.size, 0, NULL) == 0) {
+        return "does not cover that name";
+    }
+    return X509_cmp_time(X509_get0_notAfter(x509), &now) < 0 ? "has expired" : NULL;
+}

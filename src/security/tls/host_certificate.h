@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks whether a server's certificate suits a host name (RFC 6125). Its issuer is not checked.
+ *
+ * Thread   any: a pure function.
+ */
+#ifndef SECURITY_TLS_HOST_CERTIFICATE_H
+#define SECURITY_TLS_HOST_CERTIFICATE_H
+
+#include "base/bytes.h"
+
+/* Why clients would reject the first certificate in `pem`, such as "has expired". NULL if they
+ * would not, or if `pem` has no certificate. An empty or wildcard `host` is not compared. */
+const char *host_certificate_problem(struct bytes pem, struct bytes host, uint64_t now_ms);
+
+#endif

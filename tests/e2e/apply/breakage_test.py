@@ -1,0 +1,201 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Dry runs name what a change would break, and are silent about harmless changes.
+
+    breakage_test.py RECKON [CASE...]
+"""
+
+import copy
+import json
+import pathlib
+import subprocess
+
+from tests.e2e.apply.apply_cluster import binding, config_map, deployment, has, main, manifest, role
+from tests.e2e.custom.crd_cluster import expect, wait_for
+from tests.e2e.policies.policy_cluster import validating
+from tests.programs.source import Mirror
+
+NETWORKING = "networking.k8s.io/v1"
+POD = "spec.template.spec."
+MAIN = POD + "containers.0."
+CHECK = ("-n", "shop", "--dry-run", "--fail-on-breakage")
+
+
+def server(name, **container):
+    return deployment(name, "app", ports=[{"name": "http", "containerPort": 8080}], **container)
+
+
+def service(name):
+    return manifest("v1", "Service", name, spec={
+        "selector": {"app": name}, "ports": [{"name": "www", "port": 80, "targetPort": "http"}]})
+
+
+def ingress(name, path, namespace=None, **spec):
+    return manifest(NETWORKING, "Ingress", name, namespace, spec={**spec, "rules": [{
+        "host": "shop.example.org", "http": {"paths": [{
+            "path": path, "pathType": "Prefix",
+            "backend": {"service": {"name": "web", "port": {"name": "www"}}}}]}}]})
+
+
+def policy(app, direction, *rules):
+    return manifest(NETWORKING, "NetworkPolicy", "rule", spec={
+        "podSelector": {"matchLabels": {"app": app}}, "policyTypes": [direction],
+        direction.lower(): rules})
+
+
+def quota(**hard):
+    return manifest("v1", "ResourceQuota", "few", spec={"hard": hard})
+
+
+def secret_key(name, key, **more):
+    return {"name": key.upper(), "valueFrom": {"secretKeyRef": {"name": name, "key": key, **more}}}
+
+
+def node(**spec):
+    return manifest("v1", "Node", "n1", spec=spec)
+
+
+def key_of(item):
+    return item["kind"].lower() + "/" + item["metadata"]["name"]
+
+
+SHOP = {key_of(item): item for item in (
+    manifest("v1", "Secret", "login", data={"key": "YQ==", "spare": "YQ==", "old": "YQ=="}),
+    config_map("web", API_URL="http://api", TEAM="idle"), manifest("v1", "ServiceAccount", "api"),
+    server("web", envFrom=[{"configMapRef": {"name": "web"}}]),
+    server("api", env=[secret_key("login", "key"), secret_key("login", "spare", optional=True)]),
+    server("idle"), server("broken", env=[secret_key("absent", "key")]),
+    server("parked", replicas=0, env=[secret_key("login", "old")]),
+    service("web"), service("api"), service("idle"), ingress("web", "/"))}
+SHOP["deployment/api"]["spec"]["template"]["spec"].update(serviceAccountName="api", nodeName="n1")
+
+
+def edit(key, path, value):
+    item = place = copy.deepcopy(SHOP[key])
+    *parents, last = (int(part) if part.isdigit() else part for part in path.split("."))
+    for part in parents:
+        place = place[part]
+    place[last] = value
+    return item
+
+
+def request(changes, **options):
+    """The shop with changes: an object is added or replaced, and a key is pruned."""
+    items = {**SHOP, **{key_of(one): one for one in changes if isinstance(one, dict)}}
+    return {"namespace": "shop", "applySet": "shop", "force": True, **options,
+            "items": [item for key, item in items.items() if key not in changes]}
+
+
+def findings(cluster, *changes):
+    answer = cluster.call("POST", "/record/apply", request(changes, dryRun=True), code=200)
+    expect("incomplete" not in answer, answer)
+    return ["{kind}/{name} {check} {when}: {why}".format(**one) for one in answer["breakage"]]
+
+
+def certificate(cluster, host):
+    text = subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=shop", "-addext",
+         "subjectAltName=DNS:" + host, "-keyout", cluster.folder + "/key"],
+        capture_output=True, text=True, check=True).stdout
+    return manifest("v1", "Secret", "tls", stringData={"tls.crt": text})
+
+
+def install(cluster):
+    cluster.apply([node(), *(manifest("v1", "Namespace", name) for name in ("shop", "blog"))])
+    cluster.call("POST", "/record/apply", request([]), code=200)
+    wait_for("the pods exist",
+             lambda: len(cluster.call("GET", "/api/v1/namespaces/shop/pods")["items"]) == 4)
+
+
+RENAMED_KEY = edit("secret/login", "data", {"renamed": "YQ=="})
+SECURE = ingress("web", "/", tls=[{"hosts": ["shop.example.org"], "secretName": "tls"}])
+
+
+def faults_are_named(cluster):
+    pods = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"],
+            "resources": ["pods"]}
+    for expected, *changes in (
+            ("deployment/api MissingKey restart", RENAMED_KEY),
+            ("deployment/api MissingObject restart", "secret/login"),
+            ("deployment/new MissingObject now", server("new", env=[secret_key("typo", "key")])),
+            ("deployment/web ClosedPath now", "service/api"),
+            ("deployment/web ClosedPath now", edit("deployment/api", "spec.replicas", 0)),
+            ("deployment/web ClosedPath now", edit("service/api", "spec.ports.0.port", 81)),
+            ("deployment/web ClosedPath restart",
+             edit("configmap/web", "data.API_URL", "http://pai")),
+            ("deployment/web ClosedPath now", policy("api", "Ingress")),
+            ("deployment/web ClosedPath now", policy("web", "Egress", {"ports": [{"port": 80}]})),
+            ("service/idle MissingPort now", edit("deployment/idle", MAIN + "ports.0.name", "web")),
+            ("service/idle MissingPort now", edit("service/idle", "spec.ports.0.targetPort", 81)),
+            ("service/idle NoBackend now", edit("service/idle", "spec.selector.app", "typo")),
+            ("ingress/web ClosedPath now", "deployment/web"),
+            ("ingress/web ClosedPath now", policy("web", "Ingress")),
+            ("ingress/web MissingPort now", edit("service/web", "spec.ports.0.name", "other")),
+            ("ingress/blog HostConflict now", ingress("blog", "/cart", "blog")),
+            ("does not cover", SECURE, certificate(cluster, "blog.example.org")),
+            ("deployment/api PodRefused restart", "serviceaccount/api"),
+            ("deployment/web PodRefused restart", quota(pods="1")),
+            ("deployment/web PodRefused restart", quota(cpu="10")),
+            ("deployment/web PodRefused restart", *validating("never", [pods], "false")),
+            ("deployment/web PodRefused restart", manifest("v1", "Namespace", "shop", labels={
+                "pod-security.kubernetes.io/enforce": "restricted"})),
+            ("deployment/web PodUnschedulable restart", node(unschedulable=True)),
+            ("deployment/api PodUnschedulable now", edit("deployment/api", POD + "nodeName", "n2"))):
+        has("\n".join(findings(cluster, *changes)), expected)
+
+
+def harmless_changes_are_silent(cluster):
+    issued = copy.deepcopy(SECURE)
+    issued["metadata"]["annotations"] = {"cert-manager.io/issuer": "ca"}
+    for changes in (
+            [edit("secret/login", "data", {"key": "Yg=="})],
+            [edit("deployment/broken", MAIN + "image", "app:2")],
+            [edit("deployment/idle", "spec.replicas", 0)],
+            ["deployment/idle", "service/idle"], [*SHOP, config_map("left")],
+            [edit("deployment/api", MAIN + "ports.0.name", "web"),
+             edit("service/api", "spec.ports.0.targetPort", "web")],
+            [edit("deployment/api", MAIN + "env", [secret_key("login", "renamed")]), RENAMED_KEY],
+            [edit("configmap/web", "data.TRACES_URL", "http://collector:4317")],
+            [policy("api", "Ingress", {"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]})],
+            [policy("idle", "Ingress")], [quota(pods="50")], [ingress("cart", "/cart")],
+            [SECURE, certificate(cluster, "*.example.org")], [issued],
+            [node(taints=[{"key": "batch", "effect": "PreferNoSchedule"}])]):
+        found = findings(cluster, *changes)
+        expect(not found, (changes, found))
+
+
+def the_flag_sets_the_exit_code(cluster):
+    line = 'deployment/api -n shop would break at its next restart: secret/login has no key "key"'
+    has(cluster.apply([RENAMED_KEY], "-n", "shop", "--dry-run"), line)
+    has(cluster.apply([RENAMED_KEY], *CHECK, code=1), line)
+    has(cluster.apply([RENAMED_KEY], "--fail-on-breakage", code=2), "requires --dry-run")
+    bad = json.loads(cluster.apply([RENAMED_KEY], "-n", "shop", "--json"))["revision"]
+    cluster.apply([SHOP["secret/login"]], *CHECK)
+    cluster.apply([SHOP["secret/login"]], "-n", "shop")
+    has(cluster.cli("rollback", "secret/login", "--to", str(bad), *CHECK, code=1), line)
+
+
+def findings_name_only_what_the_user_may_get(cluster):
+    cluster.apply([role("secrets", "get patch", "secrets"), binding("ann", "secrets", "ann"),
+                   role("apps", "get patch", "deployments"), binding("bob", "apps", "bob")],
+                  "-n", "shop")
+    guess = edit("deployment/api", MAIN + "env", [secret_key("login", "guess")])
+    for user, change in ("ann", RENAMED_KEY), ("bob", guess):
+        cluster.apply([change], *CHECK, code=1)
+        text = cluster.apply([change], *CHECK, *cluster.login(user))
+        expect("would break" not in text, text)
+
+
+def a_mirror_checks_a_change_and_writes_nothing(cluster):
+    with Mirror(pathlib.Path(cluster.folder, "mirror"), cluster.folder + "/kubeconfig") as mirror:
+        mirror.wait_for_sync()
+        file = cluster.file(RENAMED_KEY, policy("api", "Ingress"), service("new"))
+        has(mirror.run("apply", "-f", file, *CHECK, code=1), "deployment/api -n shop would break",
+            "deployment/web -n shop would break")
+        has(mirror.run("apply", "-f", file, "-n", "shop", code=1), "read-only mirror")
+        expect(mirror.find("/api/v1/namespaces/shop/services/new") is None, "nothing is written")
+
+
+if __name__ == "__main__":
+    main(1, [install, faults_are_named, harmless_changes_are_silent, the_flag_sets_the_exit_code,
+             findings_name_only_what_the_user_may_get, a_mirror_checks_a_change_and_writes_nothing])

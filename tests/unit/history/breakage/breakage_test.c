@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What tests/e2e/apply/breakage_test.py cannot set up without nodes and other controllers. */
+#include "history/breakage/breakage.h"
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "support/yaml_doc.h"
+#include "unit/unit.h"
+
+#define WEB(spec)                                                                                  \
+    "spec: {replicas: 1, template: {metadata: {labels: {app: web}}, spec: {" spec "}}}"
+#define GATEWAY "gateway.networking.k8s.io"
+
+static struct object_map objects, changed;
+static struct view *before;
+
+static void put(const char *group, const char *plural, const char *namespace, const char *name,
+    const char *yaml)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
+    static uint64_t revision;
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
+    const struct object_key parts = object_key_of(group, plural, namespace, name);
+    struct object_key_bytes key;
+    struct object *object;
+
+    assert_int_equal(object_key_encode(&parts, &key), ERR_OK);
+    assert_int_equal(doc_msgpack_encode(yaml_doc("%s", yaml), DOC_WALK_CANONICAL, &body), ERR_OK);
+    revision++;
+    object = object_create(&(struct object_parts){.key = object_key_bytes_of(&key),
+        .uid = uid,
+        .created_revision = revision,
+        .revision = revision,
+        .body = buffer_bytes(&body)});
+    object_unref(object_map_put(&changed, object_ref(object)));
+    object_unref(object_map_put(&objects, object));
+}
+
+static struct view *make_view(void)
+{
+    AUTO(index_deinit) struct index index = {0};
+
+    index_rebuild(&index, &objects);
+    return view_create(&objects, &index, NULL, &(struct view_stat){.count = objects.count});
+}
+
+static void begin_change(void)
+{
+    before = make_view();
+    object_map_deinit(&changed);
+}
+
+static bool may_read(void *data, struct bytes key)
+{
+    (void)data;
+    return key.size > 0;
+}
+
+/* The check of the first finding since begin_change(); "" if there is none. */
+static const char *first_check(void)
+{
+    AUTO(view_release) struct view *after = make_view();
+    AUTO(breakage_destroy)
+    struct breakage *breakage = breakage_create(&(struct breakage_request){
+        .before = before, .after = after, .changed = &changed, .may_read = may_read});
+
+    while (breakage_step(breakage)) {
+    }
+    assert_true(breakage_is_complete(breakage));
+    return breakage_findings(breakage) != NULL ? breakage_findings(breakage)->check : "";
+}
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("", "namespaces", "", "shop", "{}");
+    put("apps", "deployments", "shop", "web", WEB("containers: [{name: main, image: app}]"));
+    put("", "services", "shop", "web",
+        "spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    object_map_deinit(&objects);
+    object_map_deinit(&changed);
+    view_release(&before);
+    return 0;
+}
+
+TEST_WITH(a_taint_evicts_pods_that_do_not_tolerate_it_for_good, setup, teardown)
+{
+    put("", "nodes", "", "n1", "{}");
+    put("", "nodes", "", "n2", "{}");
+    put("", "pods", "shop", "tool",
+        "spec: {nodeName: n1, tolerations: [{key: a, operator: Exists}, {key: b, operator: Exists, "
+        "tolerationSeconds: 60}]}");
+    begin_change();
+    put("", "nodes", "", "n1",
+        "spec: {taints: [{key: a, effect: NoExecute}, {key: c, effect: NoSchedule}]}");
+    assert_string_equal(first_check(), "");
+    put("", "nodes", "", "n1", "spec: {taints: [{key: b, effect: NoExecute}]}");
+    assert_string_equal(first_check(), "PodEvicted");
+}
+
+TEST_WITH(a_secret_that_a_certificate_requests_is_not_missing, setup, teardown)
+{
+    put("apiextensions.k8s.io", "customresourcedefinitions", "", "certificates.cert-manager.io",
+        "spec: {scope: Namespaced}");
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        WEB("containers: [{name: main, image: app, envFrom: [{secretRef: {name: tls}}]}]"));
+    put("cert-manager.io", "certificates", "shop", "web", "spec: {secretName: other}");
+    assert_string_equal(first_check(), "MissingObject");
+    put("cert-manager.io", "certificates", "shop", "web", "spec: {secretName: tls}");
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(declaring_a_first_port_closes_no_other, setup, teardown)
+{
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        WEB("containers: [{name: main, image: app, ports: [{containerPort: 9090}]}]"));
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_route_needs_the_backends_that_have_a_weight, setup, teardown)
+{
+    begin_change();
+    put(GATEWAY, "httproutes", "shop", "web",
+        "spec: {rules: [{backendRefs: [{name: web, port: 80}, {name: next, weight: 0}]}]}");
+    assert_string_equal(first_check(), "");
+    put(GATEWAY, "httproutes", "shop", "web",
+        "spec: {rules: [{backendRefs: [{name: web, port: 81}]}]}");
+    assert_string_equal(first_check(), "ClosedPath");
+}
+
+TEST_WITH(a_call_follows_an_alias_into_another_namespace, setup, teardown)
+{
+    put("", "services", "blog", "shop",
+        "spec: {type: ExternalName, externalName: web.shop.svc.cluster.local}");
+    put("", "pods", "blog", "tool", "spec: {containers: [{args: ['http://shop']}]}");
+    begin_change();
+    put("", "namespaces", "", "shop", "metadata: {deletionTimestamp: '2026-01-02T03:04:05Z'}");
+    assert_string_equal(first_check(), "ClosedPath");
+}
+
+TEST_WITH(egress_rules_must_allow_dns_if_pods_serve_it, setup, teardown)
+{
+    put("", "pods", "shop", "tool", "spec: {containers: [{args: ['http://web']}]}");
+    begin_change();
+    put("networking.k8s.io", "networkpolicies", "shop", "local",
+        "spec: {policyTypes: [Egress], egress: [{to: [{podSelector: {}}]}]}");
+    assert_string_equal(first_check(), "");
+    put("", "services", "kube-system", "kube-dns", "spec: {selector: {app: dns}}");
+    assert_string_equal(first_check(), "ClosedDNS");
+}
