@@ -205,6 +205,7 @@ static void on_node_changed(
 
     (void)key;
     (void)before;
+    agent->options.volumes->source.node = now;
     attachments_look(agent->attachments, doc_lookup(now, "status"));
     node_look(agent->node, now);
     stats_collector_look(agent->stats_collector, now);
@@ -617,6 +618,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .fetch = attachments_fetch,
         .data = agent->attachments,
         .on_removed = attachments_release,
+        .on_mount_found = attachments_restore,
         .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
         .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
         .driver_data = agent->csi_node};

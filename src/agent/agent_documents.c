@@ -64,6 +64,8 @@ enum err agent_write_config(const struct agent *agent, struct buffer *out)
     tree_set(&tree, &config, "clusterDNS", split(&tree, cluster_dns_facts(agent->names)->server));
     tree_set(&tree, &config, "podCIDR", doc_text(agent->pod_cidrs));
     tree_set(&tree, &config, "maxPods", doc_int(options->host->pods));
+    tree_set(&tree, &config, "podPidsLimit",
+        doc_int(options->host->pod_pids > 0 ? options->host->pod_pids : -1));
     tree_set(&tree, &config, "cgroupDriver", doc_text("cgroupfs"));
     tree_set(&tree, &config, "allowedUnsafeSysctls", split(&tree, options->unsafe_sysctls));
     tree_set(&tree, &config, "nodeLeaseDurationSeconds", doc_int(NODE_DOC_LEASE_S));

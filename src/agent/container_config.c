@@ -281,7 +281,7 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     *out = (struct runtime_container){.pod_uid = container_config_text(arena, spec->uid),
         .name = container_config_text(arena, spec->containers[i].name),
         .env = env,
-        .dir = dir.size == 0 ? NULL : expansion_make(arena, dir, env, env_count),
+        .dir = dir.size == 0 ? NULL : container_config_text(arena, dir),
         .message_path = message.size == 0 ? NULL : container_config_text(arena, message),
         .tells_output =
             tree_is_word(tree_text(container, "terminationMessagePolicy"), "FallbackToLogsOnError"),

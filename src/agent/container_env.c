@@ -245,8 +245,20 @@ static int digit_of(uint8_t letter)
     return at == NULL ? -1 : (int)(at - digits);
 }
 
+/* The program would see only the part before a NUL byte. */
+static enum err refuse_nul(struct maker *maker, struct bytes name, struct bytes value)
+{
+    if (value.size == 0 || memchr(value.base, 0, value.size) == NULL) {
+        return ERR_OK;
+    }
+    return error_set(maker->error, ERR_INVALID,
+        "the value of %.*s contains a NUL byte, which an environment variable cannot hold",
+        TEXT_OF(name));
+}
+
 /* The bytes of a Secret's value (RFC 4648) as a text. */
-static enum err decode(struct maker *maker, struct bytes base64, const char **out_text)
+static enum err decode(
+    struct maker *maker, struct bytes key, struct bytes base64, const char **out_text)
 {
     uint8_t *bytes = arena_alloc_text(maker->arena, base64.size / 4 * 3 + 4);
     uint32_t bits = 0;
@@ -270,20 +282,21 @@ static enum err decode(struct maker *maker, struct bytes base64, const char **ou
     }
     bytes[size] = '\0';
     *out_text = (const char *)bytes;
-    return ERR_OK;
+    return refuse_nul(maker, key, bytes_of(bytes, size));
 }
 
-static enum err value_text(
-    struct maker *maker, bool is_secret, const struct doc *value, const char **out_text)
+static enum err value_text(struct maker *maker, bool is_secret, struct bytes key,
+    const struct doc *value, const char **out_text)
 {
     if (value->type != DOC_STRING) {
         return error_set(maker->error, ERR_INVALID, "a value is not a string");
     }
     if (is_secret) {
-        return decode(maker, doc_bytes(value), out_text);
+        return decode(maker, key, doc_bytes(value), out_text);
     }
     *out_text = copy_text(maker->arena, doc_bytes(value));
-    return *out_text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+    return *out_text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory")
+                             : refuse_nul(maker, key, doc_bytes(value));
 }
 
 static enum err add_all(struct maker *maker, const struct doc *from, bool is_secret)
@@ -309,7 +322,7 @@ static enum err add_all(struct maker *maker, const struct doc *from, bool is_sec
     for (uint32_t i = 0; data != NULL && data->type == DOC_OBJECT && i < data->count; i++) {
         struct bytes key = doc_key(&data->members[i]);
         const char *text = NULL;
-        err = value_text(maker, is_secret, &data->members[i].value, &text);
+        err = value_text(maker, is_secret, key, &data->members[i].value, &text);
         if (err == ERR_OK) {
             err = add(
                 maker, text_format(maker->arena, "%.*s%.*s", TEXT_OF(prefix), TEXT_OF(key)), text);
@@ -345,7 +358,7 @@ static enum err key_text(
                          "couldn't find key %.*s in %s %.*s/%.*s", TEXT_OF(key),
                          is_secret ? "Secret" : "ConfigMap", TEXT_OF(namespace), TEXT_OF(ref.name));
     }
-    return value_text(maker, is_secret, value, out_text);
+    return value_text(maker, is_secret, key, value, out_text);
 }
 
 /* The same of a key in a file that another container has written. */
@@ -393,7 +406,8 @@ static enum err add_one(struct maker *maker, const struct doc *item)
             TEXT_OF(tree_text(item, "name")));
     } else {
         text = expansion_make(maker->arena, tree_text(item, "value"), maker->env, maker->count);
-        err = text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+        err = text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory")
+                           : refuse_nul(maker, tree_text(item, "name"), tree_text(item, "value"));
     }
     return err == ERR_OK ? add(maker, tree_text(item, "name"), text) : err;
 }

@@ -238,6 +238,18 @@ static void find_mounts(struct pod_call *call)
     volumes->ops->mounts(volumes, &call->copy->doc, doc, call->env, on_mounts, call);
 }
 
+/* mounts() fails if a volume that the container needs is missing. */
+static void on_prepared_again(void *data, const struct error *error, uint64_t refresh_at_ms)
+{
+    struct pod_call *call = data;
+
+    (void)refresh_at_ms;
+    if (call->worker != NULL && error != NULL && error->code != ERR_OK) {
+        pod_worker_tell(call->worker, true, "FailedMount", error->text);
+    }
+    find_mounts(call);
+}
+
 /* Whether the volumes were filled for this container, among others, and not for one before it. */
 static bool is_first(const struct pod_worker *worker)
 {
@@ -276,7 +288,12 @@ static void make_env(struct pod_call *call)
             secret_mask_add(&worker->secret_mask, call->found[i], doc, call->env, call->env_count);
         }
     }
-    if (is_first(worker)) {
+    if (call->copy->spec.containers[call->container].is_ephemeral &&
+        (tree_at(doc, "volumeMounts") != NULL || tree_at(doc, "volumeDevices") != NULL)) {
+        /* It may be the first container to use a volume. */
+        worker->shared.volumes->ops->prepare(
+            worker->shared.volumes, &call->copy->doc, on_prepared_again, call);
+    } else if (is_first(worker)) {
         find_mounts(call);
     } else {
         pod_worker_renew_for(call, find_mounts);

@@ -95,6 +95,7 @@ struct pod_worker {
     bool is_adopted;
     bool is_forgetting; /* The API is to be asked to forget the Pod. */
     bool is_status_due;
+    bool is_prepare_due; /* The volumes of an adopted pod could not all be checked yet. */
     bool is_refreshing;  /* Volumes. */
     bool is_refresh_due; /* There was news while they were filled, or before the pod ran. */
     struct api_request *status_request;

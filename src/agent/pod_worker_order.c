@@ -13,6 +13,7 @@
 #include "schema/tree.h"
 
 enum { REFRESH_MS = 60000, REFRESH_DUE_MS = 1000, PATIENCE_MS = 1000, HOOK_MAX_MS = 3600 * 1000 };
+enum { MOUNT_WARNING_MS = 120000 };
 
 /* -- Preparing --------------------------------------------------------------------------------- */
 
@@ -100,7 +101,7 @@ static void set_refresh(struct pod_worker *worker, uint64_t refresh_at_ms)
     if (refresh_at_ms != 0 && loop_time(worker, refresh_at_ms) < at_ms) {
         at_ms = loop_time(worker, refresh_at_ms);
     }
-    if (has_contents || refresh_at_ms != 0) {
+    if (has_contents || refresh_at_ms != 0 || worker->is_prepare_due) {
         env_timer_start(worker->clock, at_ms - env_now_ms(worker->shared.env), 0);
     }
 }
@@ -117,9 +118,15 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
         pod_worker_end_call(call);
         return;
     }
-    if (error != NULL && error->code != ERR_OK) {
-        pod_worker_answer(call, POD_INPUT_PREPARED, error, "FailedMount");
-        return;
+    env_timer_destroy(&call->patience);
+    call->worker->is_prepare_due = error != NULL && error->code != ERR_OK;
+    if (call->worker->is_prepare_due) {
+        if (!call->worker->life.has_sandbox) {
+            pod_worker_answer(call, POD_INPUT_PREPARED, error, "FailedMount");
+            return;
+        }
+        /* An adopted pod has its volumes, and needs its probes and restarts. */
+        pod_worker_tell(call->worker, true, "FailedMount", error->text);
     }
     set_refresh(call->worker, refresh_at_ms);
     if (spec->is_host_network) {
@@ -135,6 +142,16 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     network->ops->pod_start(network, &pod, on_network_started, call);
 }
 
+static void on_mount_overdue(void *data)
+{
+    struct pod_call *call = data;
+
+    if (call->worker != NULL) {
+        pod_worker_tell(call->worker, true, "FailedMount",
+            "Unable to attach or mount volumes: still waiting for a file system, device or driver");
+    }
+}
+
 static void on_devices_prepared(void *data, const struct error *error)
 {
     struct pod_call *call = data;
@@ -147,6 +164,10 @@ static void on_devices_prepared(void *data, const struct error *error)
     } else {
         struct volumes *volumes = call->worker->shared.volumes;
 
+        if (env_timer_create(call->worker->shared.env, on_mount_overdue, call, &call->patience) ==
+            ERR_OK) {
+            env_timer_start(call->patience, MOUNT_WARNING_MS, MOUNT_WARNING_MS);
+        }
         volumes->ops->prepare(volumes, &call->copy->doc, on_volumes_ready, call);
     }
 }
@@ -179,14 +200,20 @@ static void on_refreshed(void *data, const struct error *error, uint64_t refresh
         return;
     }
     worker->is_refreshing = false;
-    set_refresh(worker, error != NULL && error->code != ERR_OK ? 0 : refresh_at_ms);
+    if (error == NULL || error->code == ERR_OK) {
+        worker->is_prepare_due = false;
+    } else if (worker->life.stage == POD_RUNNING) {
+        pod_worker_tell(worker, true, "FailedMount", error->text);
+    }
+    set_refresh(worker, refresh_at_ms);
 }
 
 void pod_worker_refresh(struct pod_worker *worker)
 {
+    struct volumes *volumes = worker->shared.volumes;
     struct pod_call *call;
 
-    if (worker->life.stage > POD_RUNNING) {
+    if (worker->life.stage > POD_STOPPING) {
         return;
     }
     worker->is_refresh_due = worker->is_refreshing || worker->life.stage < POD_RUNNING;
@@ -197,8 +224,8 @@ void pod_worker_refresh(struct pod_worker *worker)
     call = pod_worker_begin_call(worker, POD_ORDERS, 0);
     if (call != NULL) {
         worker->is_refreshing = true;
-        worker->shared.volumes->ops->refresh(
-            worker->shared.volumes, &call->copy->doc, on_refreshed, call);
+        (worker->is_prepare_due ? volumes->ops->prepare : volumes->ops->refresh)(
+            volumes, &call->copy->doc, on_refreshed, call);
     }
 }
 
@@ -324,6 +351,7 @@ static void start_sandbox_with(struct pod_call *call, const char *handler)
     }
     sandbox.attempt = worker->life.sandbox_attempt;
     sandbox.handler = handler;
+    sandbox.pids_max = worker->shared.host != NULL ? worker->shared.host->pod_pids : 0;
     sandbox.huge_pages = huge_pages_limits(worker->shared.host, tree_at(spec->pod, "spec"), NULL);
     if (!spec->is_host_network) {
         sandbox.netns = worker->netns;

@@ -251,6 +251,7 @@ enum exit_code run_agent(const struct arguments *arguments)
             .eviction_soft = arguments->eviction_soft.text,
             .eviction_soft_grace_period = arguments->eviction_soft_grace_period.text,
             .eviction_max_pod_grace_s = arguments->eviction_max_pod_grace_period,
+            .pod_max_pids = (int64_t)arguments->pod_max_pids,
             .max_pods = (int64_t)arguments->max_pods},
         .images = {.registries = arguments->private_registry,
             .skips_upstream = arguments->disable_default_registry_endpoint,

@@ -8,9 +8,11 @@ reports volume usage.
 
 import json
 import os
+import re
 import subprocess
 
 from tests.e2e import machine
+from tests.e2e.devices_test import restart_agent
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 WAITING = "trap exit TERM; while :; do sleep 1; done"
@@ -23,12 +25,12 @@ def put(here, kind, name, **parts):
     here.k("apply", "-f", path, expect="created")
 
 
-def pod(here, name, volumes, script=WAITING, **container):
+def pod(here, name, volumes, script=WAITING, spec=None, **container):
     """A pod that runs the script."""
     put(here, "Pod", name, spec={
         "terminationGracePeriodSeconds": 1, "volumes": volumes, "containers": [{
             "name": "main", "image": machine.image()[0] + ":1",
-            "command": ["sh", "-c", script], **container}]})
+            "command": ["sh", "-c", script], **container}], **(spec or {})})
 
 
 def image_volume(tag, **more):
@@ -75,16 +77,43 @@ def what_is_missing_says_why(here):
     here.k("delete", "pod", "lost", "never", "nowhere", expect="deleted")
 
 
-def claim_disk(here, path):
+def claim_disk(here, path, mode="Block", access="ReadWriteOnce"):
     """Create a claim for the block device `path` on node1."""
     terms = [{"matchExpressions": [
         {"key": "kubernetes.io/hostname", "operator": "In", "values": ["node1"]}]}]
-    same = {"accessModes": ["ReadWriteOnce"], "volumeMode": "Block", "storageClassName": "disks"}
+    same = {"accessModes": [access], "volumeMode": mode, "storageClassName": "disks"}
     put(here, "PersistentVolume", "disk", spec={
         **same, "capacity": {"storage": "8Mi"}, "local": {"path": path},
         "nodeAffinity": {"required": {"nodeSelectorTerms": terms}}})
     put(here, "PersistentVolumeClaim", "disk", spec={
         **same, "resources": {"requests": {"storage": "8Mi"}}})
+
+
+def a_disk_is_formatted_and_shared(here, device):
+    def user(name, group):
+        pod(here, name, [{"name": "disk", "persistentVolumeClaim": {"claimName": "disk"}}],
+            spec={"nodeName": "node1", "securityContext": {"fsGroup": group}},
+            volumeMounts=[{"name": "disk", "mountPath": "/disk"}])
+
+    def expect_group(name, group):
+        here.k("wait", "--for=condition=Ready", "pod/" + name, WAIT, expect="met")
+        here.k("exec", name, "--", "stat", "-c", "group %g", "/disk/lost+found",
+               expect="group %d" % group)
+
+    claim_disk(here, device, "Filesystem")
+    for name, group in (("first", 1000), ("second", 2000)):
+        user(name, group)
+        expect_group(name, 1000)
+    here.k("delete", "pod/first", "pod/second", "pvc/disk", "pv/disk", expect="deleted")
+
+    claim_disk(here, device, "Filesystem", "ReadWriteOncePod")
+    user("third", 3000)
+    expect_group("third", 3000)
+    user("fourth", 4000)
+    here.await_output("describe", "pod", "fourth", expect="already in use by another pod")
+    here.k("delete", "pod/third", expect="deleted")
+    expect_group("fourth", 4000)
+    here.k("delete", "pod/fourth", "pvc/disk", "pv/disk", expect="deleted")
 
 
 def a_disk_is_a_device(here):
@@ -116,6 +145,8 @@ def a_disk_is_a_device(here):
         with open(path, "rb") as file:
             if file.read(4) != b"kept":
                 raise SystemExit("what the pod wrote is not on the disk")
+        subprocess.run(["blkdiscard", "--zeroout", device], check=True)
+        a_disk_is_formatted_and_shared(here, device)
     finally:
         subprocess.run(["losetup", "--detach", device], check=True)
 
@@ -168,6 +199,58 @@ def mounts_inside_read_only_volumes(here):
     here.k("delete", "pod/nested", "configmap/outer", "secret/inner", expect="deleted")
 
 
+def the_container_sees_what_it_does_on_a_kubelet(here):
+    """The expected values are those of a kubelet with containerd."""
+    def expect(script, text):
+        here.await_output("exec", "view", "-c", "main", "--", "sh", "-c",
+                          'echo "<"$(%s)">"' % script, expect=re.escape("<%s>" % text))
+
+    port = "/proc/sys/net/ipv4/ip_unprivileged_port_start"
+    image, limits = machine.image()[0] + ":1", {"limits": {"memory": "64Mi"}}
+    put(here, "ConfigMap", "view", data={"key": "old"})
+    put(here, "Secret", "view", stringData={"key": "one", "nul": "a\0b"})
+    volumes = [
+        {"name": "map", "configMap": {"name": "view", "items": [
+            {"key": "key", "path": path} for path in ("./d//x", "d/./over")]}},
+        {"name": "secret", "secret": {"secretName": "view"}},
+        {"name": "memory", "emptyDir": {"medium": "Memory"}},
+        {"name": "unused", "secret": {"secretName": "missing"}},
+        {"name": "later", "emptyDir": {}}]
+    mounts = [{"name": name, "mountPath": "/" + name} for name in ("map", "secret", "memory")]
+    mounts.append({"name": "secret", "mountPath": "/map/d/over", "subPath": "key"})
+    pod(here, "view", volumes, volumeMounts=mounts, resources=limits, workingDir="/w/$(A)",
+        env=[{"name": "A", "value": "a"}],
+        securityContext={"readOnlyRootFilesystem": True, "capabilities": {
+            "add": ["ALL", "CHOWN", "NET_RAW"], "drop": ["ALL", "NET_RAW"]}},
+        spec={"securityContext": {"fsGroup": 77}, "initContainers": [{
+            "name": "init", "image": image, "command": ["sh", "-c", "echo 500 >" + port],
+            "resources": limits, "securityContext": {"privileged": True}}]})
+    pod(here, "nul", [], envFrom=[{"secretRef": {"name": "view"}}])
+    pod(here, "whole", volumes, env=[{"name": "A", "value": ""}],
+        volumeMounts=[{"name": "later", "mountPath": "/v", "subPathExpr": "$(A)"}])
+    here.k("wait", "--for=condition=Ready", "pod/view", WAIT, expect="met")
+    expect("pwd; cat /proc/interrupts " + port, "/w/$(A) 500")
+    expect("grep CapEff /proc/1/status; grep -c 'SigIgn:.0000000000' /proc/1/status",
+           "CapEff: 0000000000000001 1")
+    expect("stat -Lc %a,%g /map /secret /secret/..data", "2777,77 3777,77 2755,77")
+    expect("grep -c -e ' /memory .*size=65536k' -e ' /etc/.* ro,' /proc/mounts", "3")
+    here.await_output("describe", "pod", "nul", expect="nul contains a NUL byte")
+    here.await_output("describe", "pod", "whole", expect="missing value for A")
+
+    here.k("patch", "configmap/view", "-p", '{"data": {"key": "new"}}')
+    expect("cat /map/d/x /map/d/over", "newone")
+    here.k("delete", "configmap/view", "pod/nul", "pod/whole", expect="deleted")
+    restart_agent(here)
+    here.k("patch", "secret/view", "-p", '{"stringData": {"key": "two"}}')
+    here.k("patch", "pod/view", "--subresource=ephemeralcontainers", "-p", json.dumps({"spec": {
+        "ephemeralContainers": [{"name": "debug", "image": image, "command": ["touch", "/v/new"],
+                                 "volumeMounts": [{"name": "later", "mountPath": "/v"}]}]}}))
+    here.await_output("get", "pod/view", "-o", "jsonpath={.status.ephemeralContainerStatuses}",
+                      expect="Completed")
+    expect("cat /map/d/x /secret/key", "newtwo")
+    here.k("delete", "pod/view", "secret/view", expect="deleted")
+
+
 def the_node_leaves_attaching_to_the_controller(here):
     annotations = here.get("node", "node1")["metadata"].get("annotations", {})
     if annotations.get("volumes.kubernetes.io/controller-managed-attach-detach") != "true":
@@ -181,3 +264,4 @@ def run(here):
     what_is_missing_says_why(here)
     a_disk_is_a_device(here)
     figures_of_claims(here)
+    the_container_sees_what_it_does_on_a_kubelet(here)

@@ -325,6 +325,7 @@ enum err kubelet_flags_apply(
     load.thresholds = host->thresholds;
     host->eviction_memory = pressure_threshold(PRESSURE_MEMORY, &load);
     host->eviction_disk = pressure_threshold(PRESSURE_DISK, &load);
+    host->pod_pids = flags->pod_max_pids;
     host->pods = flags->max_pods > 0 ? flags->max_pods : host->pods;
     if ((host->reserved.memory > 0 && host_facts_allocatable_memory(host) == 0) ||
         (host->reserved.disk > 0 && host_facts_allocatable_disk(host) == 0)) {

@@ -23,7 +23,7 @@ struct kubelet_flags {
     const char *eviction_soft;                   /* "memory.available<10%" */
     const char *eviction_soft_grace_period;      /* "memory.available=1m" */
     uint64_t eviction_max_pod_grace_s;
-    int64_t max_pods; /* 0: not given. */
+    int64_t max_pods, pod_max_pids; /* 0: not given. */
 };
 
 /* Validate all flags, and set the pod limit, reserved resources and eviction thresholds of `host`.

@@ -45,6 +45,7 @@ struct host_facts {
     int64_t disk;   /* Of the file system with the data. */
     int64_t pods;   /* How many it takes. */
     int64_t pids;
+    int64_t pod_pids; /* The limit of each pod; 0: none. */
     struct {
         int64_t cpu_millis, memory, disk, pids;
     } reserved; /* For what is not a pod. */

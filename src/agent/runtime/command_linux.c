@@ -78,7 +78,8 @@ static int set_signals(posix_spawnattr_t *attributes, bool is_leader)
     int code;
 
     sigemptyset(&none);
-    sigfillset(&all);
+    /* sigfillset() omits glibc's internal signals, which the child would then ignore. */
+    memset(&all, 0xff, sizeof all);
     code = posix_spawnattr_setsigmask(attributes, &none);
     if (code == 0) {
         code = posix_spawnattr_setsigdefault(attributes, &all);

@@ -146,6 +146,9 @@ static enum err read_machine(const struct runtime_security *security, struct mac
     config->node_name = machine->names.nodename;
     config->kernel = machine->names.release;
     config->architecture = pull_architecture();
+    if (folder_has("/sys/devices/system/cpu/cpu0/thermal_throttle")) {
+        config->thermal_cpus = sysconf(_SC_NPROCESSORS_CONF);
+    }
     if (!oci_config_has_seccomp(security)) {
         return ERR_OK;
     }
@@ -303,6 +306,7 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         err = engine_read_sandbox(engine, container->pod_uid, &arena, &sandbox, error);
     }
     if (err == ERR_OK) {
+        sandbox.sysctls = engine_are_sysctls_set(engine, sandbox.pod_uid) ? NULL : sandbox.sysctls;
         err = find_paths(engine, id, paths, &config, error);
     }
     if (err == ERR_OK) {
@@ -530,6 +534,7 @@ static enum err run(struct engine *engine, struct runtime_record *record, struct
         return err;
     }
     move_conmon(engine, bundle);
+    engine_mark_sysctls_set(engine, status->pod_uid);
     record->start_ticks = conmon_start_ticks(status->pid);
     return conmon_start(&conmon, status->pid, error);
 }

@@ -125,4 +125,8 @@ MUST_USE enum err engine_have_volumes(struct engine *engine, const char *id,
 /* Ids are ours and uids come from the API: neither may be a path. */
 bool engine_is_name(const char *name);
 
+/* Only the first container of a sandbox sets its sysctls, so that later changes stay. */
+bool engine_are_sysctls_set(struct engine *engine, const char *pod_uid);
+void engine_mark_sysctls_set(struct engine *engine, const char *pod_uid);
+
 #endif

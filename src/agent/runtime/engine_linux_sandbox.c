@@ -14,6 +14,7 @@
 #include "base/auto.h"
 
 static const char SHM_OPTIONS[] = "mode=1777,size=65536k";
+static const char SYSCTLS_MARK[] = "configs/sysctls"; /* In memory, like the namespaces. */
 
 /* -- Files ------------------------------------------------------------------------------------- */
 
@@ -140,6 +141,25 @@ enum err engine_write_config(struct engine *engine, const struct runtime_contain
         return folder_fail(error, "symlink", link);
     }
     return err;
+}
+
+bool engine_are_sysctls_set(struct engine *engine, const char *pod_uid)
+{
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    return engine_sandbox_path(engine, pod_uid, SYSCTLS_MARK, path, &ignored) == ERR_OK &&
+           folder_has(path);
+}
+
+void engine_mark_sysctls_set(struct engine *engine, const char *pod_uid)
+{
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    if (engine_sandbox_path(engine, pod_uid, SYSCTLS_MARK, path, &ignored) == ERR_OK) {
+        (void)mkdir(path, 0700); /* Otherwise the next container sets them again. */
+    }
 }
 
 /* A namespace of processes that the containers share, and its first process. */

@@ -26,9 +26,9 @@ static const char *const DEFAULT_CAPABILITIES[] = {"CHOWN", "DAC_OVERRIDE", "FSE
     "MKNOD", "NET_RAW", "SETGID", "SETUID", "SETFCAP", "SETPCAP", "NET_BIND_SERVICE", "SYS_CHROOT",
     "KILL", "AUDIT_WRITE", NULL};
 
-static const char *const MASKED[] = {"/proc/asound", "/proc/acpi", "/proc/kcore", "/proc/keys",
-    "/proc/latency_stats", "/proc/timer_list", "/proc/timer_stats", "/proc/sched_debug",
-    "/proc/scsi", "/sys/firmware", "/sys/devices/virtual/powercap", NULL};
+static const char *const MASKED[] = {"/proc/asound", "/proc/acpi", "/proc/interrupts",
+    "/proc/kcore", "/proc/keys", "/proc/latency_stats", "/proc/timer_list", "/proc/timer_stats",
+    "/proc/sched_debug", "/proc/scsi", "/sys/firmware", "/sys/devices/virtual/powercap", NULL};
 
 static const char *const READ_ONLY[] = {
     "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger", NULL};
@@ -193,48 +193,48 @@ static struct doc write_user(struct writer *writer)
     return doc;
 }
 
-/* Bits of the names in the list, with or without "CAP_". */
-static uint64_t bits_of(const char *const *names)
+struct capability_list {
+    uint64_t bits;
+    uint64_t prefixed_bits; /* Names with "CAP_". */
+    bool has_all;
+};
+
+static struct capability_list read_capabilities(const char *const *names)
 {
-    uint64_t bits = 0;
+    struct capability_list list = {0};
 
     for (size_t i = 0; names != NULL && names[i] != NULL; i++) {
         struct bytes name = bytes_of_string(names[i]);
+        uint64_t *bits = &list.bits;
 
+        list.has_all |= text_is_alike(name, "ALL");
         if (name.size > 4 && text_is_alike(bytes_of(name.base, 4), "CAP_")) {
             name = bytes_of(name.base + 4, name.size - 4);
-        }
-        if (text_is_alike(name, "ALL")) {
-            return UINT64_MAX;
+            bits = &list.prefixed_bits;
         }
         for (size_t k = 0; k < CAPABILITIES_COUNT; k++) {
             if (text_is_alike(name, CAPABILITIES[k])) {
-                bits |= UINT64_C(1) << k;
+                *bits |= UINT64_C(1) << k;
             }
         }
     }
-    return bits;
+    return list;
 }
 
-/* Named capabilities win over ALL on the other side, as in Kubernetes. */
+/* containerd's order: add ALL, drop ALL, add names, drop names. A name with "CAP_" grants nothing,
+ * because admission policies do not expect that spelling. */
 static uint64_t choose_capabilities(const struct oci_config *config)
 {
     const struct runtime_security *security = &config->container->security;
-    uint64_t added = bits_of(security->add_capabilities);
-    uint64_t dropped = bits_of(security->drop_capabilities);
-    uint64_t bits = bits_of(DEFAULT_CAPABILITIES);
+    struct capability_list added = read_capabilities(security->add_capabilities);
+    struct capability_list dropped = read_capabilities(security->drop_capabilities);
+    uint64_t bits = added.has_all ? UINT64_MAX : read_capabilities(DEFAULT_CAPABILITIES).bits;
 
     if (security->is_privileged) {
         return config->capabilities;
     }
-    if (dropped == UINT64_MAX) {
-        bits = added;
-    } else if (added == UINT64_MAX) {
-        bits = ~dropped;
-    } else {
-        bits = (bits | added) & ~dropped;
-    }
-    return bits & config->capabilities;
+    bits = (dropped.has_all ? 0 : bits) | added.bits;
+    return bits & ~(dropped.bits | dropped.prefixed_bits) & config->capabilities;
 }
 
 static struct doc list_capabilities(struct writer *writer)
@@ -315,7 +315,10 @@ bool oci_config_has_mount(const struct runtime_container *container, const char 
 static void add_bind(
     struct writer *writer, struct doc *mounts, const char *target, const char *source)
 {
-    static const char *const options[] = {"bind", "rprivate", "rw", NULL};
+    const struct oci_config *config = writer->config;
+    bool is_read_only = config->container->security.is_root_read_only &&
+                        (source == config->resolv_conf || source == config->hostname);
+    const char *const options[] = {"bind", "rprivate", is_read_only ? "ro" : "rw", NULL};
 
     if (source != NULL && !oci_config_has_mount(writer->config->container, target)) {
         add_mount(writer, mounts, target, "bind", source, options);
@@ -604,6 +607,18 @@ static struct doc write_id_mappings(struct writer *writer)
     return mappings;
 }
 
+static struct doc write_masked_paths(struct writer *writer)
+{
+    struct doc paths = list_of(writer, MASKED);
+
+    for (long i = 0; i < writer->config->thermal_cpus; i++) {
+        push(writer, &paths,
+            doc_string(
+                text_format(&writer->arena, "/sys/devices/system/cpu/cpu%ld/thermal_throttle", i)));
+    }
+    return paths;
+}
+
 static struct doc write_linux(struct writer *writer)
 {
     const struct oci_config *config = writer->config;
@@ -629,7 +644,7 @@ static struct doc write_linux(struct writer *writer)
         put(writer, &doc, "devices", write_devices(writer));
     }
     if (!security->is_privileged && !security->is_proc_unmasked) {
-        put(writer, &doc, "maskedPaths", list_of(writer, MASKED));
+        put(writer, &doc, "maskedPaths", write_masked_paths(writer));
         put(writer, &doc, "readonlyPaths", list_of(writer, READ_ONLY));
     }
     return doc;
@@ -640,16 +655,12 @@ static struct doc write_linux(struct writer *writer)
 static enum err check(const struct oci_config *config, struct error *error)
 {
     const struct runtime_container *container = config->container;
-    const char *dir = container->dir != NULL ? container->dir : config->image->dir;
     const char *const *first;
     const char *const *rest;
 
     choose_command(config, &first, &rest);
     if (is_empty(first) && is_empty(rest)) {
         return error_set(error, ERR_INVALID, "no command specified");
-    }
-    if (dir[0] != '\0' && dir[0] != '/') {
-        return error_set(error, ERR_INVALID, "the working directory %.200s is not absolute", dir);
     }
     if (container->message_path != NULL && container->message_path[0] != '/') {
         return error_set(error, ERR_INVALID, "the terminationMessagePath %.200s is not absolute",

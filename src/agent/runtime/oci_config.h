@@ -51,6 +51,7 @@ struct oci_config {
     struct bytes seccomp;         /* The system's list of allowed calls, or the local profile. */
     const char *message;          /* File for what the container says last; NULL: none. */
     const char *apparmor_profile; /* Loaded in the kernel; NULL: unconfined. */
+    long thermal_cpus;            /* CPUs with thermal counters, a side channel that is masked. */
     bool is_cgroup_v2;
     int oom_score_min;       /* Of what this machine lets us set. */
     bool has_swap_limit;     /* Memory and swap can be limited together. */

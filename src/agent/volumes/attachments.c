@@ -16,6 +16,7 @@ struct use {
     struct list link;
     char *volume; /* The name in status.volumesInUse. */
     char *pod_uid;
+    bool needs_attachment; /* Unknown for a restored one. */
 };
 
 /* A fetch that waits for its volume to be attached. */
@@ -49,38 +50,45 @@ static void drop_use(struct use *use)
     free(use);
 }
 
-static bool is_used(const struct attachments *self, const char *volume, const char *pod_uid)
-{
-    for (struct list *link = self->uses.next; link != &self->uses; link = link->next) {
-        const struct use *use = LIST_ITEM(link, struct use, link);
-
-        if (strcmp(use->volume, volume) == 0 && strcmp(use->pod_uid, pod_uid) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool add_use(struct attachments *self, const char *volume, const char *pod_uid)
+/* Find or add the entry. Returns NULL if out of memory. */
+static struct use *get_use(struct attachments *self, const char *volume, const char *pod_uid)
 {
     struct use *use;
 
-    if (is_used(self, volume, pod_uid)) {
-        return true;
+    for (struct list *link = self->uses.next; link != &self->uses; link = link->next) {
+        use = LIST_ITEM(link, struct use, link);
+        if (strcmp(use->volume, volume) == 0 && strcmp(use->pod_uid, pod_uid) == 0) {
+            return use;
+        }
     }
     use = calloc(1, sizeof *use);
     if (use == NULL) {
-        return false;
+        return NULL;
     }
     list_push_back(&self->uses, &use->link);
     use->volume = strdup(volume);
     use->pod_uid = strdup(pod_uid);
     if (use->volume == NULL || use->pod_uid == NULL) {
         drop_use(use);
-        return false;
+        return NULL;
     }
-    self->options.on_changed(self->options.data);
-    return true;
+    return use;
+}
+
+static bool add_use(struct attachments *self, const char *volume, const char *pod_uid)
+{
+    struct use *use = get_use(self, volume, pod_uid);
+
+    if (use != NULL && !use->needs_attachment) {
+        use->needs_attachment = true;
+        self->options.on_changed(self->options.data);
+    }
+    return use != NULL;
+}
+
+void attachments_restore(void *attachments, const char *pod_uid, const char *volume)
+{
+    (void)get_use(attachments, volume, pod_uid);
 }
 
 void attachments_release(void *attachments, const char *pod_uid)
@@ -108,9 +116,10 @@ static bool list_volumes(const struct attachments *self, struct tree *tree, stru
     struct doc list = doc_array();
 
     for (struct list *link = self->uses.next; link != &self->uses; link = link->next) {
-        struct doc name = doc_text(LIST_ITEM(link, struct use, link)->volume);
+        const struct use *use = LIST_ITEM(link, struct use, link);
+        struct doc name = doc_text(use->volume);
 
-        if (!tree_has(&list, &name)) {
+        if ((use->needs_attachment || tree_has(&self->known, &name)) && !tree_has(&list, &name)) {
             tree_append(tree, &list, name);
         }
     }

@@ -40,6 +40,9 @@ void attachments_destroy(struct attachments **attachments);
 void attachments_fetch(void *attachments, const struct volumes_ask *ask,
     volumes_answer_fn on_answered, void *answer_data);
 
+/* The pod has a volume that an earlier agent mounted. If the Node lists it, the entry stays. */
+void attachments_restore(void *attachments, const char *pod_uid, const char *volume);
+
 /* Call when all volumes of the pod are unmounted. */
 void attachments_release(void *attachments, const char *pod_uid);
 

@@ -6,6 +6,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/trace.h"
 #include "schema/field/field.h"
 
 enum { CALL_MS = 120000, LINE_MAX_SIZE = 2048 };
@@ -472,8 +474,8 @@ enum err csi_expand(
 
 /* Unpublish or unstage `path`. NOT_FOUND from the driver counts as success, unless the path is
  * still mounted. */
-static enum err undo(const struct grpc_endpoint *endpoint, const char *method, const char *handle,
-    const char *path, struct error *error)
+static enum err undo(const struct csi_driver_way *way, const struct grpc_endpoint *endpoint,
+    const char *method, const char *handle, const char *path, struct error *error)
 {
     AUTO(csi_call_deinit) struct csi_call call;
     uint64_t status = GRPC_STATUS_OK;
@@ -486,6 +488,11 @@ static enum err undo(const struct grpc_endpoint *endpoint, const char *method, c
     csi_call_put_text(&call, 1, handle);
     err = csi_call_send(&call, method, &cause);
     if (err == ERR_OK || (status == GRPC_STATUS_NOT_FOUND && !volume_disk_is_mount(path))) {
+        return ERR_OK;
+    }
+    if (way->is_optional &&
+        (!volume_disk_is_mount(path) || umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)) {
+        trace(TRACE_WARNING, "agent", "unmounted %s without its CSI driver: %s", path, cause.text);
         return ERR_OK;
     }
     return error_set(error, err, "%s", cause.text);
@@ -520,10 +527,11 @@ static enum err unpublish_one(
     if (path == NULL || target == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = undo(&endpoint, "/csi.v1.Node/NodeUnpublishVolume", record->handle, target, error);
+    err = undo(
+        mounted->way, &endpoint, "/csi.v1.Node/NodeUnpublishVolume", record->handle, target, error);
     if (err == ERR_OK && record->staging[0] != '\0' && !is_shared(mounted, path, arena)) {
-        err = undo(
-            &endpoint, "/csi.v1.Node/NodeUnstageVolume", record->handle, record->staging, error);
+        err = undo(mounted->way, &endpoint, "/csi.v1.Node/NodeUnstageVolume", record->handle,
+            record->staging, error);
         remove_empty(record->staging, 2, arena);
     }
     if (err == ERR_OK && unlink(path) != 0) {

@@ -32,6 +32,7 @@ struct csi_driver_way {
     /* If NULL, mounting uses the default path, and unmounting the recorded one. */
     const char *socket;
     const struct grpc_stop *stop; /* Cancels calls; may be NULL. */
+    bool is_optional; /* If the driver fails to unmount a volume, do it without the driver. */
 };
 
 struct csi_volume {

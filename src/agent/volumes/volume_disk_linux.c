@@ -89,7 +89,7 @@ enum err volume_disk_memory(
 {
     AUTO(close_file) int file = -1;
     struct statfs about;
-    char options[64] = "mode=0700";
+    char options[64] = "noswap,";
     enum err err = volume_disk_folder(path, 0700, VOLUME_NO_GROUP, error);
 
     if (err != ERR_OK) {
@@ -108,9 +108,11 @@ enum err volume_disk_memory(
         }
     }
     if (size_max > 0) {
-        snprintf(options, sizeof options, "mode=0700,size=%llu", (unsigned long long)size_max);
+        snprintf(options, sizeof options, "noswap,size=%llu", (unsigned long long)size_max);
     }
-    if (mount("tmpfs", path, "tmpfs", MS_NOSUID | MS_NODEV, options) != 0) {
+    /* noswap needs Linux 6.4. */
+    if (mount("tmpfs", path, "tmpfs", 0, options) != 0 &&
+        mount("tmpfs", path, "tmpfs", 0, options + strlen("noswap,")) != 0) {
         return fail_errno(error, "mounting tmpfs at %s", path);
     }
     err = open_folder(path, &file, error);

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
 #include "base/bytes.h"
@@ -43,7 +45,7 @@ static void hash_more(uint8_t hash[SHA256_SIZE], struct bytes bytes)
     sha256_of_parts(parts, 3, hash);
 }
 
-/* The name of the folder says all that is in it, so equal content is seen without reading it. */
+/* The name of the folder says all that is in it. */
 static void name_content(
     const struct volume_file *files, size_t count, int64_t group, char out_name[DATA_NAME_SIZE])
 {
@@ -66,6 +68,15 @@ static void name_content(
     }
 }
 
+/* A directory inherits the fsGroup with the setgid bit, which stays. */
+static bool set_directory_mode(int folder, const char *path)
+{
+    struct stat about;
+
+    return fstatat(folder, path, &about, 0) == 0 &&
+           fchmodat(folder, path, 0755 | (about.st_mode & S_ISGID), 0) == 0;
+}
+
 /* Make the folders above `path`, which lies below `folder`. */
 static enum err make_folders(int folder, const char *path, struct error *error)
 {
@@ -76,7 +87,7 @@ static enum err make_folders(int folder, const char *path, struct error *error)
         if (mkdirat(folder, part, 0755) != 0 && errno != EEXIST) {
             return fail(error, part);
         }
-        if (fchmodat(folder, part, 0755, 0) != 0) {
+        if (!set_directory_mode(folder, part)) {
             return fail(error, part);
         }
     }
@@ -118,17 +129,36 @@ static enum err write_file(
     return fchmod(file, mode) == 0 ? ERR_OK : fail(error, from->path);
 }
 
-/* The first part of each path is what a reader sees: a link through ..data. */
+/* Create `link` with the target that leads from `path` in the volume to its current version. */
+static int link_to_data(int folder, const char *path, const char *link)
+{
+    char target[FOLDER_PATH_MAX];
+    int size = 0;
+
+    for (const char *at = strchr(path, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        size += snprintf(target + size, sizeof target - (size_t)size, "../");
+    }
+    snprintf(target + size, sizeof target - (size_t)size, DATA_LINK "/%.1024s", path);
+    return symlinkat(target, folder, link);
+}
+
+/* A reader sees a link through ..data: the first part of each path that is not a directory for a
+ * mount point. */
 static enum err link_names(
     int folder, const struct volume_file *files, size_t count, struct error *error)
 {
     for (size_t i = 0; i < count; i++) {
+        const char *path = files[i].path;
         char name[VOLUME_FILE_PATH_MAX + 1];
-        char target[VOLUME_FILE_PATH_MAX + 16];
+        struct stat about;
+        size_t size = 0;
 
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(files[i].path, "/"), files[i].path);
-        snprintf(target, sizeof target, DATA_LINK "/%s", name);
-        if (symlinkat(target, folder, name) != 0 && errno != EEXIST) {
+        do {
+            size += 1 + strcspn(path + size + 1, "/");
+            snprintf(name, sizeof name, "%.*s", (int)size, path);
+        } while (path[size] != '\0' && fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+                 S_ISDIR(about.st_mode));
+        if (link_to_data(folder, name, name) != 0 && errno != EEXIST) {
             return fail(error, name);
         }
     }
@@ -199,7 +229,7 @@ static enum err fill(const char *path, int folder, const char *data_name,
     if (err != ERR_OK) {
         return err;
     }
-    if (mkdirat(folder, data_name, 0755) != 0 || fchmodat(folder, data_name, 0755, 0) != 0) {
+    if (mkdirat(folder, data_name, 0755) != 0 || !set_directory_mode(folder, data_name)) {
         return fail(error, child);
     }
     data = openat(folder, data_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -220,6 +250,28 @@ static enum err fill(const char *path, int folder, const char *data_name,
     return ERR_OK;
 }
 
+/* The files are not synced, so a power cut can leave their names without their content. */
+static bool is_intact(int folder, const struct volume_file *files, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        AUTO(close_file) int file = -1;
+        struct bytes rest = files[i].content;
+        char path[VOLUMES_PATH_MAX], chunk[4096];
+        ssize_t size = -1;
+
+        snprintf(path, sizeof path, DATA_LINK "/%s", files[i].path);
+        file = openat(folder, path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        while (file >= 0 && (size = read(file, chunk, sizeof chunk)) > 0 &&
+               (size_t)size <= rest.size && memcmp(chunk, rest.base, (size_t)size) == 0) {
+            rest = bytes_of(rest.base + size, rest.size - (size_t)size);
+        }
+        if (size != 0 || rest.size > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum err volume_disk_files(const char *path, const struct volume_file *files, size_t count,
     int64_t group, struct error *error)
 {
@@ -233,7 +285,7 @@ enum err volume_disk_files(const char *path, const struct volume_file *files, si
     }
     name_content(files, count, group, data_name);
     if (readlinkat(folder, DATA_LINK, present, sizeof present - 1) < 0 ||
-        strcmp(present, data_name) != 0) {
+        strcmp(present, data_name) != 0 || !is_intact(folder, files, count)) {
         err = fill(path, folder, data_name, files, count, group, error);
     }
     if (err == ERR_OK) {
@@ -242,14 +294,60 @@ enum err volume_disk_files(const char *path, const struct volume_file *files, si
     return err == ERR_OK ? sweep(path, folder, data_name, files, count, error) : err;
 }
 
-/* Remove the link that `below` starts with. As with the kubelet, a mount point hides the
+/* Remove the link at `below`, if any. As with the kubelet, a mount point hides the
  * key of that name: behind the link, the next update would remove the mount. */
 static enum err remove_link(int folder, const char *below, struct error *error)
 {
-    char name[VOLUME_FILE_PATH_MAX + 1];
+    return is_link(folder, below) && unlinkat(folder, below, 0) != 0 ? fail(error, below) : ERR_OK;
+}
 
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(below, "/"), below);
-    return is_link(folder, name) && unlinkat(folder, name, 0) != 0 ? fail(error, name) : ERR_OK;
+/* Replace the link to the directory `name` with a directory of links to its entries. */
+static enum err pin_directory(const char *path, int folder, const char *name, struct error *error)
+{
+    char from[VOLUMES_PATH_MAX * 2], link[VOLUMES_PATH_MAX];
+    struct dirent *entry;
+    enum err err;
+    DIR *dir;
+
+    snprintf(from, sizeof from, "%s/%s", path, name);
+    dir = opendir(from);
+    if (dir == NULL) {
+        return remove_link(folder, name, error);
+    }
+    err = folder_remove_at(folder, KEY_NEW, error);
+    if (err == ERR_OK) {
+        err = make_folders(folder, KEY_NEW "/", error);
+    }
+    while (err == ERR_OK && (entry = readdir(dir)) != NULL) {
+        snprintf(from, sizeof from, "%s/%s", name, entry->d_name);
+        snprintf(link, sizeof link, KEY_NEW "/%s", entry->d_name);
+        if (link_to_data(folder, from, link) != 0 && errno != EEXIST) { /* "." and ".." exist. */
+            err = fail(error, from);
+        }
+    }
+    closedir(dir);
+    if (err == ERR_OK &&
+        (syscall(SYS_renameat2, folder, KEY_NEW, folder, name, RENAME_EXCHANGE) != 0 ||
+            unlinkat(folder, KEY_NEW, 0) != 0)) {
+        return fail(error, name);
+    }
+    return err;
+}
+
+/* Keep the parents of a mount point out of the directory that the next update removes. */
+static enum err pin_parents(const char *path, int folder, const char *below, struct error *error)
+{
+    char name[VOLUME_FILE_PATH_MAX + 1];
+    enum err err = ERR_OK;
+
+    for (const char *at = strchr(below, '/'); at != NULL && err == ERR_OK;
+         at = strchr(at + 1, '/')) {
+        snprintf(name, sizeof name, "%.*s", (int)(at - below), below);
+        if (is_link(folder, name)) {
+            err = pin_directory(path, folder, name, error);
+        }
+    }
+    return err;
 }
 
 /* Replace a key's link with its current file, which other containers can still read. Behind the
@@ -280,6 +378,10 @@ enum err volume_disk_mount_point(
     if (snprintf(point, sizeof point, "%s/", below) >= (int)sizeof point || point[0] == '/' ||
         strncmp(point, "..", 2) == 0 || strstr(point, "/../") != NULL) {
         return error_set(error, ERR_INVALID, "\"%.200s\" is not a valid path in a volume", below);
+    }
+    err = pin_parents(path, folder, below, error);
+    if (err != ERR_OK) {
+        return err;
     }
     if (is_file && faccessat(folder, below, F_OK, 0) == 0) {
         return is_link(folder, below) ? pin_key(folder, below, error) : ERR_OK;

@@ -15,6 +15,7 @@
 
 #include "agent/runtime/command_linux.h"
 #include "agent/volumes/csi_linux.h"
+#include "agent/volumes/local_device_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -104,7 +105,8 @@ static int set_group_recursively(const char *path, gid_t group)
     while (walk != NULL && (entry = fts_read(walk)) != NULL) {
         const char *name = entry->fts_path + strlen(start);
 
-        if (entry->fts_info != FTS_DP &&
+        /* The root comes last, so that OnRootMismatch repeats an interrupted walk. */
+        if (entry->fts_info != FTS_D &&
             set_group(root, name[0] == '/' ? name + 1 : ".", group) != 0) {
             cause = errno;
             failures++;
@@ -133,6 +135,13 @@ static enum err apply_fs_group(
     }
     if (stat(path, &about) != 0) {
         return fail(error, path);
+    }
+    if (mount->is_shared) {
+        if (about.st_gid != (gid_t)mount->group) {
+            trace(TRACE_WARNING, "agent", "fsGroup %lld is not applied to %s: another pod uses it",
+                (long long)mount->group, path);
+        }
+        return ERR_OK;
     }
     if (mount->is_group_kept && about.st_gid == (gid_t)mount->group &&
         (about.st_mode & (S_ISGID | 0770)) == (S_ISGID | 0770)) {
@@ -171,6 +180,72 @@ static enum err mount_provisioned(
     return bind(mount, made, error);
 }
 
+/* Join `first` and the volume's mountOptions with commas; NULL if out of memory. */
+static const char *options_of(
+    const struct volume_mount *mount, const char *first, struct arena *arena)
+{
+    struct bytes text = bytes_of_string(first);
+
+    FOR_EACH (option, GET_LIST(mount->source, PersistentVolumeSpec.mountOptions)) {
+        text = text_format(arena, "%.*s,%.*s", TEXT_OF(text), TEXT_OF(doc_bytes(option)));
+    }
+    return (const char *)text.base;
+}
+
+static int stop_of(const struct volume_mount *mount)
+{
+    return mount->way.stop != NULL ? mount->way.stop->file : -1;
+}
+
+static enum err mount_device(
+    const struct volume_mount *mount, const char *path, struct arena *arena, struct error *error)
+{
+    const struct local_device device = {.path = path,
+        .target = mount->path,
+        .type = volume_text(mount->source, "local.fsType", arena),
+        .options = options_of(mount, "defaults", arena),
+        .may_format = !mount->is_read_only,
+        .stop = stop_of(mount)};
+    enum err err = device.options == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory")
+                                          : local_device_mount(&device, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* Only this mount is read-only: another pod may write to the file system. */
+    err = mount->is_read_only && remount_read_only(mount->path) != 0
+              ? fail(error, mount->path)
+              : apply_fs_group(mount, mount->path, error);
+    if (err != ERR_OK) {
+        (void)umount2(mount->path, MNT_DETACH);
+    }
+    return err;
+}
+
+enum err volume_mount_expand_local(
+    const struct volume_mount *mount, struct arena *arena, bool *out_has_grown, struct error *error)
+{
+    const struct local_device device = {.path = volume_text(mount->source, "local.path", arena),
+        .target = mount->path,
+        .stop = stop_of(mount)};
+    int64_t size = volume_storage(GET(mount->source, PersistentVolumeSpec.capacity));
+    struct stat about;
+    enum err err = ERR_OK;
+
+    if (device.path == NULL || mount->is_read_only ||
+        size <= volume_storage(GET(mount->claim, PersistentVolumeClaim.status.capacity))) {
+        return ERR_OK;
+    }
+    if (stat(device.path, &about) != 0) {
+        return fail(error, device.path);
+    }
+    if (S_ISBLK(about.st_mode) && !volume_is_device(mount->source)) {
+        err = local_device_expand(&device, size, error);
+    }
+    *out_has_grown = err == ERR_OK;
+    return err;
+}
+
 static enum err mount_local(const struct volume_mount *mount, const struct doc *local,
     struct arena *arena, struct error *error)
 {
@@ -187,8 +262,12 @@ static enum err mount_local(const struct volume_mount *mount, const struct doc *
     if (stat(path, &about) != 0) {
         return error_set(error, ERR_NOT_FOUND, "path \"%.300s\" does not exist", path);
     }
+    if (S_ISBLK(about.st_mode)) {
+        return mount_device(mount, path, arena, error);
+    }
     if (!S_ISDIR(about.st_mode)) {
-        return error_set(error, ERR_UNSUPPORTED, "path \"%.300s\" is not a directory", path);
+        return error_set(
+            error, ERR_UNSUPPORTED, "path \"%.300s\" is not a directory or block device", path);
     }
     err = apply_fs_group(mount, path, error);
     return err == ERR_OK ? bind(mount, path, error) : err;
@@ -224,21 +303,6 @@ static bool knows_nfs(void)
     return is_known;
 }
 
-/* Build NFS options such as "ro,retry=0,soft" from `mountOptions`; NULL if out of memory. retry=0
- * is set because the pod worker reports a failed mount and then retries it. */
-static const char *options_of(
-    const struct volume_mount *mount, bool is_read_only, struct arena *arena)
-{
-    const struct doc *list = GET(mount->source, PersistentVolumeSpec.mountOptions);
-    struct bytes text = text_format(arena, "%s,retry=0", is_read_only ? "ro" : "rw");
-
-    for (uint32_t i = 0; list != NULL && list->type == DOC_ARRAY && i < list->count; i++) {
-        text =
-            text_format(arena, "%.*s,%.*s", TEXT_OF(text), TEXT_OF(doc_bytes(&list->elements[i])));
-    }
-    return (const char *)text.base;
-}
-
 static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nfs,
     struct arena *arena, struct error *error)
 {
@@ -247,7 +311,9 @@ static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nf
     const char *share = (const char *)text_format(
         arena, "%s:%s", server == NULL ? "" : server, path == NULL ? "" : path)
                             .base;
-    const char *options = options_of(mount, mount->is_read_only || is_read_only, arena);
+    /* No retries, because the pod worker reports a failed mount and then repeats it. */
+    const char *options =
+        options_of(mount, mount->is_read_only || is_read_only ? "ro,retry=0" : "rw,retry=0", arena);
     /* mount(8) is bypassed, because its child would keep running after a timeout. */
     const char *const args[] = {"mount.nfs", share, mount->path, "-n", "-o", options, NULL};
     char helper[VOLUMES_PATH_MAX];
@@ -263,8 +329,7 @@ static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nf
         return error_set(error, ERR_UNSUPPORTED,
             "this node cannot mount NFS: the program mount.nfs is missing (Debian: nfs-common)");
     }
-    err = command_run_until(
-        args, SHARE_MS, mount->way.stop != NULL ? mount->way.stop->file : -1, error);
+    err = command_run_until(args, SHARE_MS, stop_of(mount), error);
     return err != ERR_OK && !knows_nfs()
                ? error_set(error, ERR_UNSUPPORTED, "the kernel of this node has no NFS client")
                : err;

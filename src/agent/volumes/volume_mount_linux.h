@@ -32,6 +32,7 @@ struct volume_mount {
     const char *path;         /* The mount point; created if missing. */
     bool is_read_only;
     int64_t group;      /* The fsGroup for node-local volume types, or VOLUME_NO_GROUP. */
+    bool is_shared;     /* Another pod has mounted this `local` volume: fsGroup is not applied. */
     bool is_group_kept; /* fsGroupChangePolicy is OnRootMismatch. */
 };
 
@@ -47,5 +48,10 @@ MUST_USE enum err volume_mount(
  * `out_has_grown` is set if the claim's pending resize was completed. */
 MUST_USE enum err volume_mount_renew(const struct volume_mount *mount, bool is_again,
     struct arena *arena, bool *out_has_grown, struct error *error);
+
+/* Expand a mounted `local` volume if its capacity exceeds that in the claim's status, and then set
+ * `out_has_grown`. Only a file system on a block device needs any work. */
+MUST_USE enum err volume_mount_expand_local(const struct volume_mount *mount, struct arena *arena,
+    bool *out_has_grown, struct error *error);
 
 #endif

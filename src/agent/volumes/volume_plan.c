@@ -7,7 +7,9 @@
 #include "agent/volumes/volume_downward.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "schema/pod/pod_resources.h"
 #include "schema/quantity.h"
+#include "schema/tree.h"
 
 #define MODE_DEFAULT 0644
 #define TOKEN_SECONDS_DEFAULT 3600
@@ -128,6 +130,8 @@ static enum err plan_files(const struct doc *pod, const struct doc *volume, stru
     const struct doc *projected = doc_lookup(volume, "projected");
 
     plan->type = VOLUME_FILES;
+    /* The kubelet's modes. Containers mount these volumes read-only. */
+    plan->root_mode = doc_lookup(volume, "configMap") != NULL ? 0777 : 01777;
     plan->parts = arena_alloc_array(arena, VOLUME_PARTS_MAX, sizeof *plan->parts);
     if (plan->parts == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
@@ -316,6 +320,48 @@ enum err volume_plan_make(const struct doc *pod, const struct doc *volume, struc
     return err;
 }
 
+bool volume_plan_is_used(const struct doc *pod, struct bytes volume, const char *list)
+{
+    static const char *const containers[] = {
+        "spec.initContainers", "spec.containers", "spec.ephemeralContainers"};
+
+    for (size_t k = 0; k < sizeof containers / sizeof containers[0]; k++) {
+        const struct doc *all = doc_lookup(pod, containers[k]);
+
+        for (uint32_t i = 0; i < tree_count(all); i++) {
+            const struct doc *uses = tree_at(&all->elements[i], list);
+
+            for (uint32_t j = 0; j < tree_count(uses); j++) {
+                if (bytes_are_equal(tree_text(&uses->elements[j], "name"), volume)) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
+static uint64_t lower_limit(uint64_t limit, int64_t other)
+{
+    return other > 0 && (limit == 0 || (uint64_t)other < limit) ? (uint64_t)other : limit;
+}
+
+uint64_t volume_plan_memory_size(const struct doc *pod, const struct volume_plan *plan)
+{
+    struct pod_resources limit = pod_resources_of_pod(doc_lookup(pod, "spec"), "limits", "memory");
+    uint64_t size = lower_limit(plan->size_max, limit.is_whole ? quantity_units(&limit.amount) : 0);
+
+    return lower_limit(size, plan->host != NULL ? host_facts_allocatable_memory(plan->host) : 0);
+}
+
+int64_t volume_storage(const struct doc *resources)
+{
+    struct quantity size;
+
+    return quantity_parse(tree_text(resources, "storage"), &size) == ERR_OK ? quantity_units(&size)
+                                                                            : 0;
+}
+
 /* -- The files --------------------------------------------------------------------------------- */
 
 struct collector {
@@ -326,6 +372,24 @@ struct collector {
     size_t count;
     struct error *error;
 };
+
+/* Remove empty and "." components from a relative path. */
+static struct bytes clean_path(struct bytes path, struct arena *arena)
+{
+    uint8_t *clean =
+        path.size == 0 || path.base[0] == '/' ? NULL : arena_alloc_text(arena, path.size + 1);
+    struct bytes rest = path, part;
+    size_t size = 0;
+
+    while (clean != NULL && text_next(&rest, '/', &part)) {
+        if (part.size > 0 && !text_is(part, ".")) {
+            memcpy(clean + size, part.base, part.size);
+            size += part.size;
+            clean[size++] = '/';
+        }
+    }
+    return size > 0 ? bytes_of(clean, size - 1) : path;
+}
 
 static bool is_inside(struct bytes path)
 {
@@ -350,6 +414,7 @@ static enum err add_file(
 {
     struct volume_file *file = NULL;
 
+    path = clean_path(path, collector->arena);
     if (!is_inside(path)) {
         return error_set(collector->error, ERR_INVALID,
             "the path \"%.*s\" is not inside the volume", TEXT_OF(path));
@@ -533,6 +598,7 @@ static enum err add_token(struct collector *collector, const struct volume_part 
         return error_set(collector->error, ERR_NOT_FOUND,
             "failed to fetch token: serviceaccount \"%s\" not found", part->ask.name);
     }
+    path = clean_path(path, collector->arena);
     err = add_file(collector, path, is_private ? 0600 : collector->plan->mode, doc_bytes(token));
     for (size_t i = 0; i < collector->count && err == ERR_OK && user > 0; i++) {
         if (text_is(path, collector->files[i].path)) {

@@ -49,6 +49,7 @@ struct volume_part {
     const struct doc *answer; /* To be set; NULL: it is missing. */
     const struct doc *claim;  /* That led to the answer; NULL: none did. */
     struct csi_plan *csi;     /* What its driver has to know; NULL: it has none. */
+    bool is_elsewhere;        /* The node affinity of the volume excludes this node. */
     bool is_behind;           /* The volume has grown since this node has had it. */
     bool has_grown;           /* The driver has given the claim's volume more room. */
 };
@@ -56,11 +57,13 @@ struct volume_part {
 struct volume_plan {
     const char *name;
     enum volume_type type;
-    bool is_secret;    /* VOLUME_FILES: to be kept in memory. */
-    bool is_read_only; /* VOLUME_CLAIM: for all containers. */
-    uint32_t mode;     /* VOLUME_FILES: of files without one of their own. */
-    uint64_t size_max; /* VOLUME_MEMORY, VOLUME_HUGE_PAGES: in bytes; 0: none. */
-    int64_t page_size; /* VOLUME_HUGE_PAGES. */
+    bool is_secret;     /* VOLUME_FILES: to be kept in memory. */
+    bool has_failed;    /* Set by the caller, which then skips the volume. */
+    uint32_t root_mode; /* VOLUME_FILES: of the directory. */
+    bool is_read_only;  /* VOLUME_CLAIM: for all containers. */
+    uint32_t mode;      /* VOLUME_FILES: of files without one of their own. */
+    uint64_t size_max;  /* VOLUME_MEMORY, VOLUME_HUGE_PAGES: in bytes; 0: none. */
+    int64_t page_size;  /* VOLUME_HUGE_PAGES. */
     const char *host_path;
     const char *host_type;    /* "", "Directory", ... */
     const struct doc *source; /* VOLUME_SHARE: the volume. */
@@ -85,6 +88,16 @@ MUST_USE enum err volume_plan_make(const struct doc *pod, const struct doc *volu
  * no volume, or is another pod's. */
 MUST_USE enum err volume_plan_follow(const struct doc *pod, struct volume_part *part,
     const struct doc *answer, struct arena *arena, bool *out_leads_on, struct error *error);
+
+/* Whether a container names the volume in its `list`, "volumeMounts" or "volumeDevices". */
+bool volume_plan_is_used(const struct doc *pod, struct bytes volume, const char *list);
+
+/* The size of a VOLUME_MEMORY: the least of its sizeLimit, the pod's memory limit and the node's
+ * allocatable memory. 0 if none is known. */
+uint64_t volume_plan_memory_size(const struct doc *pod, const struct volume_plan *plan);
+
+/* The amount "storage" in a list of resources, in bytes; 0 if it is missing. */
+int64_t volume_storage(const struct doc *resources);
 
 /* The files of a plan of type VOLUME_FILES whose asks were answered; later parts win.
  * ERR_NOT_FOUND: an object or one of its keys is missing; ERR_INVALID; ERR_TOO_MANY; ERR_NO_MEMORY.

@@ -74,11 +74,15 @@ typedef void (*volumes_answer_fn)(
 
 struct volumes_source {
     const struct host_facts *host; /* For limits that are not set; NULL: nothing is known. */
+    const struct doc *node;        /* The Node, for the affinity of volumes; NULL: unknown. */
+    bool is_node_removed;          /* Unmount CSI volumes even if their driver fails. */
     /* Find the object and call `on_answered` once, now or later. */
     void (*fetch)(void *data, const struct volumes_ask *ask, volumes_answer_fn on_answered,
         void *answer_data);
     /* Nothing of the pod is mounted any more; NULL: nobody wants to know. */
     void (*on_removed)(void *data, const char *pod_uid);
+    /* list() found a mounted CSI volume, named as in status.volumesInUse. May be NULL. */
+    void (*on_mount_found)(void *data, const char *pod_uid, const char *volume);
     void *data;
     /* The socket of a CSI driver that has registered; NULL: it has not. NULL: none does here. */
     const char *(*find_driver)(void *driver_data, struct bytes name);
@@ -118,7 +122,8 @@ struct volumes_gauge {
 };
 
 struct volumes_ops {
-    /* `pod` is the Pod (metadata and spec are looked at); it is copied. */
+    /* `pod` is the Pod (metadata and spec are looked at); it is copied. Volumes that no container
+     * uses are skipped. One that fails does not stop the others; the first error is reported. */
     void (*prepare)(struct volumes *, const struct doc *pod, volumes_ready_fn, void *);
     /* The same for a pod that runs: contents are asked for anew, what differs is written. */
     void (*refresh)(struct volumes *, const struct doc *pod, volumes_ready_fn, void *);

@@ -76,6 +76,16 @@ static void end_call(struct volumes_call *call)
     }
 }
 
+static void report_mounts(const struct volumes_call *call)
+{
+    const struct volumes_source *source = &call->host->volumes.source;
+
+    for (const struct volumes_found *found = call->found;
+         found != NULL && source->on_mount_found != NULL; found = found->next) {
+        source->on_mount_found(source->data, found->pod_uid, found->volume);
+    }
+}
+
 static void answer_call(struct env_job *job)
 {
     struct volumes_call *call = LIST_ITEM(job, struct volumes_call, job);
@@ -92,7 +102,8 @@ static void answer_call(struct env_job *job)
             volumes_host_keep_tokens(call);
             volumes_host_keep_driven(call);
         }
-        call->on_ready(call->data, &call->error, call->refresh_at_ms);
+        call->on_ready(call->data, call->error.code != ERR_OK ? &call->error : &call->volume_error,
+            call->refresh_at_ms);
         break;
     case VOLUMES_CALL_MOUNTS:
         call->on_mounts(call->data, &call->error, call->mounts,
@@ -114,6 +125,7 @@ static void answer_call(struct env_job *job)
         call->on_done(call->data, &call->error);
         break;
     case VOLUMES_CALL_LIST:
+        report_mounts(call);
         for (size_t i = 0; i < call->listed_count; i++) {
             call->on_listed(call->data, call->listed[i]);
         }

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "schema/field/field.h"
 #include "schema/moment.h"
 
 #define REFRESH_MAX_MS (24u * 3600 * 1000)
@@ -110,14 +111,6 @@ void volumes_host_keep_tokens(struct volumes_call *call)
 
 /* -- Fetching ---------------------------------------------------------------------------------- */
 
-static void fail_volume(struct volumes_call *call, const char *name, const struct error *cause)
-{
-    if (call->error.code == ERR_OK) {
-        error_set(&call->error, cause->code,
-            "MountVolume.SetUp failed for volume \"%.63s\" : %.400s", name, cause->text);
-    }
-}
-
 static void start_fetches(struct volumes_call *call);
 
 static void close_fetch(struct volumes_call *call)
@@ -156,6 +149,10 @@ static bool has_more_to_do(const struct volumes_fetch *fetch)
     const struct volumes_driven *driven =
         volumes_host_find_driven(fetch->call->host, fetch->call->pod_uid, fetch->plan->name);
 
+    if (driven != NULL && driven->is_local) {
+        return volume_storage(GET(&fetch->answer, PersistentVolumeClaim.spec.resources.requests)) >
+               volume_storage(GET(&fetch->answer, PersistentVolumeClaim.status.capacity));
+    }
     return driven != NULL && (driven->is_repeated || csi_plan_is_growing(&fetch->answer) ||
                                  has_other_size(driven, &fetch->answer, "status.capacity.storage"));
 }
@@ -264,7 +261,7 @@ static void on_answered(void *data, const struct error *error, const struct doc 
     }
     /* What is missing is judged when the files are made: it may be optional. */
     if (cause.code != ERR_OK && cause.code != ERR_NOT_FOUND) {
-        fail_volume(call, fetch->plan->name, &cause);
+        volumes_host_fail(call, fetch->plan, &cause);
     }
     close_fetch(call);
 }
@@ -327,12 +324,17 @@ static void plan_volumes(struct volumes_call *call)
     }
     for (size_t i = 0; i < count && call->error.code == ERR_OK; i++) {
         const struct doc *volume = &volumes->elements[i];
-        struct volume_plan *plan = &call->plans[i];
+        struct volume_plan *plan = &call->plans[call->plans_count];
 
+        if (!volume_plan_is_used(&call->pod, GET_TEXT(volume, Volume.name), "volumeMounts") &&
+            !volume_plan_is_used(&call->pod, GET_TEXT(volume, Volume.name), "volumeDevices")) {
+            continue;
+        }
         if (volume_plan_make(&call->pod, volume, &call->arena, plan, &cause) != ERR_OK) {
             const char *name = volume_text(volume, "name", &call->arena);
 
-            fail_volume(call, name == NULL ? "" : name, &cause);
+            volumes_host_fail(
+                call, &(struct volume_plan){.name = name == NULL ? "" : name}, &cause);
         } else {
             plan->host = call->host->volumes.source.host;
             call->plans_count++;

@@ -15,10 +15,10 @@
 
 #define VOLUMES_UID_MAX 63
 #define VOLUMES_DIR_MAX 512
-#define VOLUMES_LANES_MAX 16
+#define VOLUMES_LANES_MAX 256 /* Each is created when all others are busy. */
 #define VOLUMES_LANES_OF_DRIVER_MAX 8
 
-/* A worker for what CSI drivers do. */
+/* A worker for operations that may hang. */
 struct volumes_lane {
     struct env_worker *worker;
     unsigned jobs_count; /* That it has. */
@@ -41,11 +41,12 @@ struct volumes_host {
     struct list driven;        /* Of struct volumes_driven. */
 };
 
-/* A volume of a CSI driver that a pod has: it is looked at again while the pod runs. */
+/* A CSI or `local` volume of a pod: it is looked at again while the pod runs. */
 struct volumes_driven {
     struct list link;
     char pod_uid[VOLUMES_UID_MAX + 1];
-    char name[64];    /* Of the pod's volume. */
+    char name[64]; /* Of the pod's volume. */
+    bool is_local;
     bool is_repeated; /* The driver wants to mount again. */
     char size[32];    /* The volume's when this node last had it mounted or grown. */
 };
@@ -74,7 +75,7 @@ enum volumes_call_kind {
 struct volumes_fetch {
     struct volumes_call *call;
     struct volume_part *part;
-    const struct volume_plan *plan;
+    struct volume_plan *plan;
     struct doc answer; /* A copy in the call's arena. */
 };
 
@@ -86,6 +87,13 @@ struct volumes_mount {
     const char *bind;     /* Where the subPath is mounted. */
     bool has_files;       /* A ConfigMap, Secret, projected or downward API volume. */
     bool is_host_path;
+    bool is_persistent; /* A claim or an NFS share. */
+};
+
+/* A mounted CSI volume, in a list. */
+struct volumes_found {
+    struct volumes_found *next;
+    const char *pod_uid, *volume;
 };
 
 struct volumes_call {
@@ -97,11 +105,12 @@ struct volumes_call {
     bool is_late;    /* The pod is to be removed: what is not begun is left. */
     bool is_refresh; /* Of a pod that runs: only what comes from the API is looked at. */
     struct error error;
+    struct error volume_error; /* Of the first volume that failed. The others go on. */
     struct arena arena;
     struct doc pod;
     const char *pod_uid; /* NULL where the pod has none. */
     /* Volumes of CSI drivers, and whose turn it is; NULL: what needs no driver is done. */
-    struct csi_kept volumes[CSI_VOLUMES_MAX];
+    struct csi_kept volumes[VOLUMES_COUNT_MAX];
     size_t volumes_count, volumes_next;
     const struct csi_kept *volume;
     struct csi_driver_way way; /* To its driver. */
@@ -132,6 +141,7 @@ struct volumes_call {
     /* list() */
     const char **listed;
     size_t listed_count;
+    struct volumes_found *found;
     union {
         volumes_ready_fn on_ready;
         volumes_done_fn on_done;
@@ -155,6 +165,10 @@ void volumes_host_keep_tokens(struct volumes_call *call);
 void volumes_host_forget_tokens(struct volumes_host *host, const char *pod_uid);
 
 /* -- Work (volumes_host_work.c) ---------------------------------------------------------------- */
+
+/* Skip the volume from now on, and have the call end with an error. */
+void volumes_host_fail(
+    struct volumes_call *call, struct volume_plan *plan, const struct error *cause);
 
 /* Worker: carry the call out. */
 void volumes_host_run(struct env_job *job);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs CSI and NFS operations on a separate pool of workers, so that a volume that hangs blocks
- * only the pods that need it. A call first does its local work, then handles these volumes one at a
- * time.
+ * Runs operations on CSI, NFS, `local` and hostPath volumes on a separate pool of workers, so that
+ * a volume that hangs blocks only the pods that need it. A call first does its local work, then
+ * handles these volumes one at a time.
  */
 #include "agent/volumes/volumes_host_impl.h"
 
@@ -45,12 +45,15 @@ bool volumes_host_finds(const struct volumes_host *host, const struct doc *volum
 
 void volumes_host_add(struct volumes_call *call, const struct csi_kept *volume)
 {
+    size_t csi_count = strchr(volume->name, ':') == NULL;
+
     for (size_t i = 0; i < call->volumes_count; i++) {
+        csi_count += strchr(call->volumes[i].name, ':') == NULL;
         if (strcmp(call->volumes[i].name, volume->name) == 0) {
             return; /* Two volumes of the pod have the same claim. */
         }
     }
-    if (call->volumes_count < CSI_VOLUMES_MAX) {
+    if (csi_count <= CSI_VOLUMES_MAX && call->volumes_count < VOLUMES_COUNT_MAX) {
         call->volumes[call->volumes_count++] = *volume;
     } else {
         error_set(&call->error, ERR_TOO_MANY, "more than %d CSI volumes", CSI_VOLUMES_MAX);
@@ -118,7 +121,8 @@ bool volumes_host_go_on(struct volumes_call *call)
     }
     call->volume = &call->volumes[call->volumes_next++];
     socket = socket_of(host, bytes_of_string(call->volume->driver));
-    call->way = (struct csi_driver_way){.root = CSI_ROOT, .stop = &host->stop};
+    call->way = (struct csi_driver_way){
+        .root = CSI_ROOT, .stop = &host->stop, .is_optional = host->volumes.source.is_node_removed};
     if (socket != NULL) {
         call->way.socket = (const char *)text_format(&call->arena, "%s", socket).base;
     }
@@ -176,7 +180,8 @@ static void keep_size(struct volumes_driven *driven, const struct doc *size)
 static void keep_one(struct volumes_call *call, const struct volume_plan *plan)
 {
     struct volumes_host *host = call->host;
-    const struct doc *size = doc_lookup(plan->parts[0].csi->volume, "spec.capacity.storage");
+    const struct csi_plan *csi = plan->parts[0].csi;
+    const struct doc *size = csi == NULL ? NULL : doc_lookup(csi->volume, "spec.capacity.storage");
     struct volumes_driven *driven = find_driven(host, call->pod_uid, plan->name);
 
     if (driven != NULL) {
@@ -190,7 +195,8 @@ static void keep_one(struct volumes_call *call, const struct volume_plan *plan)
     keep_size(driven, size);
     memcpy(driven->pod_uid, call->pod_uid, strlen(call->pod_uid) + 1);
     memcpy(driven->name, plan->name, strlen(plan->name) + 1); /* At most 63 bytes. */
-    driven->is_repeated = csi_plan_is_repeated(plan->parts[0].csi);
+    driven->is_local = csi == NULL;
+    driven->is_repeated = csi != NULL && csi_plan_is_repeated(csi);
     list_push_back(&host->driven, &driven->link);
 }
 
@@ -203,11 +209,15 @@ void volumes_host_keep_driven(struct volumes_call *call)
         const struct volume_plan *plan = &call->plans[i];
         const struct volume_part *part = plan->type == VOLUME_CLAIM ? &plan->parts[0] : NULL;
 
-        if (part != NULL && part->csi != NULL) {
+        if (part != NULL && !plan->has_failed &&
+            (part->csi != NULL ||
+                text_begins(GET_TEXT(part->answer, PersistentVolume.spec.local.path), "/"))) {
             keep_one(call, plan);
         }
         if (part != NULL && part->has_grown && source->on_grown != NULL) {
-            struct doc patch = csi_plan_grown(part->csi, part->claim, &call->arena);
+            const struct csi_plan local = {.volume = part->answer};
+            struct doc patch =
+                csi_plan_grown(part->csi != NULL ? part->csi : &local, part->claim, &call->arena);
 
             source->on_grown(source->driver_data, part->claim, &patch);
         }

@@ -9,15 +9,17 @@
 #include "agent/volumes/volume_disk_linux.h"
 #include "agent/volumes/volume_gauge_linux.h"
 #include "agent/volumes/volume_mount_linux.h"
+#include "agent/volumes/volume_users_linux.h"
 #include "base/auto.h"
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "schema/field/field.h"
+#include "schema/storage/attachment_name.h"
 #include "schema/tree.h"
 
 #define EMPTY_MODE 0777
 #define MEMORY_MODE 01777 /* The default of tmpfs, which the kubelet keeps. */
-#define FILES_MODE 0755
 #define SECRETS_SIZE_MAX (16u << 20)
 #define LISTED_MAX 65536
 
@@ -49,32 +51,11 @@ static enum err write_files(struct volumes_call *call, const struct volume_plan 
 
     if (err == ERR_OK) {
         err = plan->is_secret
-                  ? volume_disk_memory(path, SECRETS_SIZE_MAX, FILES_MODE, VOLUME_NO_GROUP, error)
-                  : volume_disk_folder(path, FILES_MODE, VOLUME_NO_GROUP, error);
+                  ? volume_disk_memory(
+                        path, SECRETS_SIZE_MAX, plan->root_mode, group_of(&call->pod), error)
+                  : volume_disk_folder(path, plan->root_mode, group_of(&call->pod), error);
     }
     return err == ERR_OK ? volume_disk_files(path, files, count, group_of(&call->pod), error) : err;
-}
-
-/* Whether a container has the volume in that list of its own. */
-static bool has_use(const struct doc *pod, const char *volume, const char *list)
-{
-    static const char *const containers[] = {
-        "spec.initContainers", "spec.containers", "spec.ephemeralContainers"};
-
-    for (size_t k = 0; k < sizeof containers / sizeof containers[0]; k++) {
-        const struct doc *all = doc_lookup(pod, containers[k]);
-
-        for (uint32_t i = 0; i < tree_count(all); i++) {
-            const struct doc *uses = tree_at(&all->elements[i], list);
-
-            for (uint32_t j = 0; j < tree_count(uses); j++) {
-                if (text_is(tree_text(&uses->elements[j], "name"), volume)) {
-                    return true;
-                }
-            }
-        }
-    }
-    return false;
 }
 
 /* Nobody can mount a device, or open a folder as one. */
@@ -84,7 +65,7 @@ static enum err check_use(struct volumes_call *call, const struct volume_plan *p
     bool is_device = volume_is_device(source);
     const char *wrong = is_device ? "volumeMounts" : "volumeDevices";
 
-    return has_use(&call->pod, plan->name, wrong)
+    return volume_plan_is_used(&call->pod, bytes_of_string(plan->name), wrong)
                ? error_set(error, ERR_INVALID,
                      "volume %s has volumeMode %s, but is specified in %s", plan->name,
                      is_device ? "Block" : "Filesystem", wrong)
@@ -119,6 +100,15 @@ static enum err mount_persistent(struct volumes_call *call, const struct volume_
             part->ask.name);
     }
     err = check_use(call, plan, mount.source, error);
+    if (err == ERR_OK && HAS(mount.source, PersistentVolumeSpec.local)) {
+        if (call->is_refresh) {
+            return volume_mount_expand_local(
+                &mount, &call->arena, &plan->parts[0].has_grown, error);
+        }
+        mount.is_shared = mount.group != VOLUME_NO_GROUP &&
+                          volume_users_is_shared(call->host->dir, call->pod_uid,
+                              GET_TEXT(part->answer, PersistentVolume.metadata.name));
+    }
     if (err == ERR_OK && !call->is_refresh) {
         err = volume_mount(&mount, &call->arena, error);
     }
@@ -143,7 +133,8 @@ static enum err make_volume(
     case VOLUME_EMPTY:
         return volume_disk_folder(path, EMPTY_MODE, group, error);
     case VOLUME_MEMORY:
-        return volume_disk_memory(path, plan->size_max, MEMORY_MODE, group, error);
+        return volume_disk_memory(
+            path, volume_plan_memory_size(&call->pod, plan), MEMORY_MODE, group, error);
     case VOLUME_HUGE_PAGES:
         return volume_disk_huge_pages(
             path, plan->page_size, plan->size_max, EMPTY_MODE, group, error);
@@ -160,30 +151,79 @@ static enum err make_volume(
     UNREACHABLE();
 }
 
-/* An NFS server gets a worker as a CSI volume does, so that it blocks only the pods that need it.
- * The names of these pseudo-volumes have a colon, which those of real ones cannot have. */
-static bool finds_nfs_server(
-    struct volumes_call *call, const struct volume_plan *plan, struct csi_kept *out_volume)
+/* Other work that may hang gets a worker as a CSI volume does, so that it blocks only the pods that
+ * need it. The names of these pseudo-volumes have a colon, which those of real ones cannot have. */
+static struct csi_kept own_lane(struct volumes_call *call, const char *work, struct bytes subject)
 {
-    const char *server = plan->type == VOLUME_SHARE
-                             ? volume_text(plan->source, "nfs.server", &call->arena)
-                         : plan->type == VOLUME_CLAIM
-                             ? volume_text(plan->parts[0].answer, "spec.nfs.server", &call->arena)
-                             : NULL;
-    const char *name = server == NULL || call->is_refresh
-                           ? NULL
-                           : (const char *)text_format(&call->arena, "nfs:%s", server).base;
+    const char *name =
+        (const char *)text_format(&call->arena, "%s%.*s", work, TEXT_OF(subject)).base;
 
-    *out_volume = (struct csi_kept){.driver = name, .name = name};
-    return name != NULL;
+    name = name != NULL ? name : work;
+    return (struct csi_kept){.driver = name, .name = name};
 }
 
-/* The same for work on the volumes of one pod that may have to wait for their server. */
 static struct csi_kept pod_lane(struct volumes_call *call, const char *work)
 {
-    const char *name = (const char *)text_format(&call->arena, "%s%s", work, call->pod_uid).base;
+    return own_lane(call, work, bytes_of_string(call->pod_uid));
+}
 
-    return (struct csi_kept){.driver = work, .name = name != NULL ? name : work};
+/* The name is NULL if the common worker prepares the volume. */
+static struct csi_kept lane_of(struct volumes_call *call, const struct volume_plan *plan)
+{
+    const struct doc *spec = plan->type == VOLUME_CLAIM
+                                 ? GET(plan->parts[0].answer, PersistentVolume.spec)
+                                 : plan->source;
+    struct csi_kept volume = {0};
+
+    if (volumes_host_finds_driver(plan, &call->arena, &volume)) {
+        return volume;
+    }
+    if (HAS(spec, PersistentVolumeSpec.local)) {
+        return own_lane(call, "local:", GET_TEXT(spec, PersistentVolumeSpec.local.path));
+    }
+    if (!call->is_refresh && HAS(spec, PersistentVolumeSpec.nfs)) {
+        return own_lane(call, "nfs:", GET_TEXT(spec, PersistentVolumeSpec.nfs.server));
+    }
+    if (!call->is_refresh &&
+        (plan->type == VOLUME_HOST_PATH || HAS(spec, PersistentVolumeSpec.hostPath))) {
+        return pod_lane(call, "paths:");
+    }
+    return (struct csi_kept){0};
+}
+
+void volumes_host_fail(
+    struct volumes_call *call, struct volume_plan *plan, const struct error *cause)
+{
+    plan->has_failed = true;
+    if (call->volume_error.code == ERR_OK) {
+        error_set(&call->volume_error, cause->code,
+            "MountVolume.SetUp failed for volume \"%.63s\" : %.400s", plan->name, cause->text);
+    }
+}
+
+/* Do the current worker's part for one volume. */
+static enum err prepare_volume(
+    struct volumes_call *call, const struct volume_plan *plan, const char *dir, struct error *error)
+{
+    struct csi_kept lane = lane_of(call, plan);
+
+    if (call->volume != NULL) {
+        return lane.name != NULL && strcmp(lane.name, call->volume->name) == 0
+                   ? make_volume(call, plan, dir, error)
+                   : ERR_OK;
+    }
+    if (lane.name == NULL) {
+        return make_volume(call, plan, dir, error);
+    }
+    if (!call->is_refresh && plan->type == VOLUME_CLAIM && plan->parts[0].claim != NULL) {
+        enum err err = volume_users_add(call->host->dir, call->pod_uid, plan, error);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    volumes_host_add(call, &lane);
+    return ERR_OK;
 }
 
 static enum err run_prepare(struct volumes_call *call)
@@ -197,22 +237,13 @@ static enum err run_prepare(struct volumes_call *call)
     }
     err = volume_disk_folder(dir, 0750, VOLUME_NO_GROUP, &call->error);
     for (size_t i = 0; i < call->plans_count && err == ERR_OK; i++) {
-        struct csi_kept volume = {0};
-        bool has_driver = volumes_host_finds_driver(&call->plans[i], &call->arena, &volume) ||
-                          finds_nfs_server(call, &call->plans[i], &volume);
+        struct volume_plan *plan = &call->plans[i];
 
-        if (has_driver && call->volume == NULL) {
-            volumes_host_add(call, &volume);
+        cause.code = plan->has_failed ? ERR_OK : prepare_volume(call, plan, dir, &cause);
+        if (cause.code != ERR_OK) {
+            volumes_host_fail(call, plan, &cause);
         }
-        if (has_driver ? call->volume == NULL || strcmp(volume.name, call->volume->name) != 0
-                       : call->volume != NULL) {
-            continue;
-        }
-        err = make_volume(call, &call->plans[i], dir, &cause);
-        if (err != ERR_OK) {
-            error_set(&call->error, err, "MountVolume.SetUp failed for volume \"%.63s\" : %.400s",
-                call->plans[i].name, cause.text);
-        }
+        err = call->error.code;
     }
     return err;
 }
@@ -220,7 +251,7 @@ static enum err run_prepare(struct volumes_call *call)
 /* -- mounts() ---------------------------------------------------------------------------------- */
 
 /* $(NAME) becomes the variable's value, $$ a dollar; what is not set stays (Kubernetes' expansion
- * of variables, but for subPathExpr an unset one is an error). */
+ * of variables, but for subPathExpr an unset or empty one is an error). */
 static enum err expand(
     struct volumes_call *call, const char *text, const char *const *env, const char **out_text)
 {
@@ -242,9 +273,9 @@ static enum err expand(
                     value = env[i] + size + 1;
                 }
             }
-            if (value == NULL) {
+            if (value == NULL || value[0] == '\0') {
                 return error_set(&call->error, ERR_INVALID,
-                    "subPathExpr \"%.200s\" refers to a variable that is not set", text);
+                    "missing value for %.*s in subPathExpr \"%.200s\"", (int)size, at + 2, text);
             }
             err = buffer_append(&buffer, value, strlen(value));
             at = end;
@@ -344,6 +375,7 @@ static enum err plan_mount(
     }
     wanted->has_files = plan.type == VOLUME_FILES;
     wanted->is_host_path = plan.type == VOLUME_HOST_PATH;
+    wanted->is_persistent = plan.type == VOLUME_CLAIM || plan.type == VOLUME_SHARE;
     wanted->source =
         plan.type == VOLUME_HOST_PATH ? plan.host_path : join(call, pod_dir(call), plan.name);
     call->mounts[place] = (struct runtime_mount){
@@ -358,14 +390,14 @@ static enum err plan_mount(
     call->mounts[place].propagation =
         propagation_of(volume_text(mount, "mountPropagation", &call->arena));
     err = plan_sub_path(call, mount, place, env);
-    if (err == ERR_OK && wanted->sub_path[0] != '\0' &&
-        (plan.type == VOLUME_CLAIM || plan.type == VOLUME_SHARE)) {
-        const struct csi_kept lane = pod_lane(call, "subPath:");
+    if (err == ERR_OK && (wanted->is_host_path || wanted->is_persistent)) {
+        const struct csi_kept lane = pod_lane(call, "paths:");
 
         volumes_host_add(call, &lane);
     }
     if (plan.type == VOLUME_IMAGE) { /* Who has the image finds the path in it. */
         call->mounts[place].source = wanted->sub_path;
+        wanted->source = NULL;
         wanted->sub_path = "";
     }
     return err;
@@ -470,17 +502,46 @@ static enum err create_mount_points(struct volumes_call *call, const struct runt
     return ERR_OK;
 }
 
+/* This also waits for a file system that hangs, which would otherwise block a worker of the
+ * container runtime. */
+static bool is_prepared(struct volumes_call *call, const struct volumes_mount *wanted)
+{
+    const char *path = wanted->has_files ? join(call, wanted->source, "..data") : wanted->source;
+    bool exists = path != NULL && folder_has(path);
+
+    return wanted->is_persistent ? volume_disk_is_mount(wanted->source)
+                                 : exists || wanted->is_host_path;
+}
+
+/* A key is taken from the current version, because a mount point may have replaced its link. */
+static const char *sub_path_of(struct volumes_call *call, const struct volumes_mount *wanted)
+{
+    const char *key = wanted->has_files && wanted->sub_path[0] != '/' &&
+                              next_component(wanted->sub_path)[0] != '\0'
+                          ? join(call, "..data", wanted->sub_path)
+                          : NULL;
+    const char *path = key != NULL ? join(call, wanted->source, key) : NULL;
+
+    return path != NULL && folder_has(path) ? key : wanted->sub_path;
+}
+
+/* Runs on the common worker, and then on the pod's own for the volumes that may hang. */
 static enum err run_mounts(struct volumes_call *call)
 {
     const char *paths = NULL;
     enum err err = ERR_OK;
 
-    if (call->volumes_count > 0 && call->volume == NULL) {
-        return ERR_OK; /* A worker of its own does it. */
-    }
     for (size_t i = 0; i < call->mounts_count && err == ERR_OK; i++) {
         const struct volumes_mount *wanted = &call->wanted[i];
 
+        if (wanted->source == NULL ||
+            (wanted->is_host_path || wanted->is_persistent) != (call->volume != NULL)) {
+            continue;
+        }
+        if (!is_prepared(call, wanted)) {
+            return error_set(
+                &call->error, ERR_NOT_FOUND, "volume \"%s\" is not mounted", wanted->volume);
+        }
         if (wanted->sub_path[0] == '\0') {
             continue;
         }
@@ -490,8 +551,8 @@ static enum err run_mounts(struct volumes_call *call)
                                 : volume_disk_folder(paths, 0750, VOLUME_NO_GROUP, &call->error);
         }
         if (err == ERR_OK) {
-            err =
-                volume_disk_sub_path(wanted->source, wanted->sub_path, wanted->bind, &call->error);
+            err = volume_disk_sub_path(
+                wanted->source, sub_path_of(call, wanted), wanted->bind, &call->error);
         }
         if (err == ERR_OK) {
             call->mounts[i].source = wanted->bind;
@@ -501,7 +562,7 @@ static enum err run_mounts(struct volumes_call *call)
         }
     }
     for (size_t i = 0; i < call->mounts_count && err == ERR_OK; i++) {
-        if (call->wanted[i].has_files) {
+        if (call->wanted[i].has_files && call->volumes_next == call->volumes_count) {
             err = create_mount_points(call, &call->mounts[i]);
         }
     }
@@ -554,15 +615,21 @@ static enum err run_measure(struct volumes_call *call)
 
 /* -- remove() ---------------------------------------------------------------------------------- */
 
+static bool has_claims(struct volumes_call *call)
+{
+    const char *records = join(call, pod_dir(call), "..claims");
+
+    return records != NULL && folder_has(records);
+}
+
 /* Ours goes first: what a driver has mounted lies behind it. */
 static enum err run_remove(struct volumes_call *call)
 {
     static const char unmount[] = "unmount:";
     const char *dir = pod_dir(call);
-    bool has_nfs;
     enum err err;
 
-    if (call->volume != NULL && call->volume->driver == unmount) {
+    if (call->volume != NULL && text_begins(bytes_of_string(call->volume->name), unmount)) {
         return volume_disk_remove(dir, &call->error);
     }
     if (call->volume != NULL) {
@@ -573,9 +640,8 @@ static enum err run_remove(struct volumes_call *call)
     if (err != ERR_OK) {
         return error_set(&call->error, err, "%s", err_text(err));
     }
-    /* The last unmount of a share waits for its server. */
-    has_nfs = call->volumes_count < CSI_VOLUMES_MAX && volume_disk_has_nfs(dir);
-    if (!has_nfs) {
+    /* The last unmount of a share waits for its server, and that of a device for its writes. */
+    if (!volume_disk_has_nfs(dir) && !has_claims(call)) {
         return volume_disk_remove(dir, &call->error);
     }
     memmove(call->volumes + 1, call->volumes, call->volumes_count++ * sizeof *call->volumes);
@@ -595,11 +661,32 @@ static void keep_name(void *data, const char *name)
     }
 }
 
+static void find_csi_mounts(struct volumes_call *call, const char *pod_uid)
+{
+    size_t count = 0;
+
+    (void)!csi_find(CSI_ROOT, pod_uid, &call->arena, call->volumes, &count);
+    for (size_t i = 0;
+         i < count && call->volumes[i].handle != NULL && call->volumes[i].driver != NULL; i++) {
+        struct volumes_found *found = arena_alloc(&call->arena, sizeof *found);
+        struct bytes name = attachment_name_of_volume(bytes_of_string(call->volumes[i].handle),
+            bytes_of_string(call->volumes[i].driver), &call->arena);
+
+        if (found != NULL && name.base != NULL) {
+            *found = (struct volumes_found){call->found, pod_uid, (const char *)name.base};
+            call->found = found;
+        }
+    }
+}
+
 static enum err run_list(struct volumes_call *call)
 {
     call->listed = arena_alloc_array(&call->arena, LISTED_MAX, sizeof *call->listed);
     /* Drivers may still have some whose folder is gone. */
     (void)!env_dir_list(call->host->env, CSI_ROOT "/pods", keep_name, call);
+    for (size_t i = 0; i < call->listed_count; i++) {
+        find_csi_mounts(call, call->listed[i]);
+    }
     return env_dir_list(call->host->env, call->host->dir, keep_name, call);
 }
 

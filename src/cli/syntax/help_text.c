@@ -24,7 +24,8 @@ static const struct {
     {"Backup", "backup-"},
     {"Networking", "service- cluster- node-cidr pod-cidr pod-network cni- resolv- disable-kube "
                    "disable-network"},
-    {"Node", "node- max-pods system-reserved kube-reserved eviction- cgroup- allowed-unsafe "
+    {"Node", "node- max-pods pod-max-pids system-reserved kube-reserved eviction- cgroup- "
+             "allowed-unsafe "
              "runtime- default-runtime log-links"},
     {"Images", "insecure-registry private-registry disable-default-registry image-"}};
 

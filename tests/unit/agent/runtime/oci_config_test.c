@@ -154,7 +154,7 @@ static void capabilities_are_added_and_dropped(void **cmocka_state)
 {
     struct scene *scene = *cmocka_state;
     static const char *const all[] = {"all", NULL};
-    static const char *const some[] = {"NET_ADMIN", "CAP_SYS_TIME", NULL};
+    static const char *const some[] = {"NET_ADMIN", "SYS_TIME", "CAP_SYS_ADMIN", NULL};
     static const char *const raw[] = {"NET_RAW", NULL};
 
     assert_int_equal(write_config(scene), ERR_OK);
@@ -165,6 +165,7 @@ static void capabilities_are_added_and_dropped(void **cmocka_state)
     assert_int_equal(write_config(scene), ERR_OK);
     assert_true(has(scene, "process.capabilities.effective", "CAP_NET_ADMIN"));
     assert_true(has(scene, "process.capabilities.permitted", "CAP_SYS_TIME"));
+    assert_false(has(scene, "process.capabilities.permitted", "CAP_SYS_ADMIN"));
     assert_false(has(scene, "process.capabilities.bounding", "CAP_NET_RAW"));
     scene->container.security.drop_capabilities = all;
     assert_int_equal(write_config(scene), ERR_OK);

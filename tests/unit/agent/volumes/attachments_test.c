@@ -139,3 +139,15 @@ TEST_WITH(an_unused_volume_is_removed_from_volumes_in_use, set_up, tear_down)
     run_for(10000);
     assert_int_equal(changes, 0);
 }
+
+TEST_WITH(a_mounted_volume_stays_in_use_after_a_restart, set_up, tear_down)
+{
+    struct doc status = wire_vector_json("{\"volumesInUse\":[\"v\"]}", &arena);
+
+    attachments_restore(attachments, "one", "v");
+    attachments_restore(attachments, "one", "needs-no-attachment");
+    attachments_look(attachments, &status);
+    assert_false(tell());
+    attachments_release(attachments, "one");
+    assert_true(tell());
+}

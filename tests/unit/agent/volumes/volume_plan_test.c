@@ -232,7 +232,7 @@ static void a_token_is_for_the_user_of_all_containers(void **cmocka_state)
 static void paths_stay_inside_the_volume(void **cmocka_state)
 {
     static const char *const paths[] = {
-        "", "/x", "..", "../x", "a/../b", "a//b", "a/", "..data", "./a", "a/./b"};
+        "", "/x", "..", "../x", "a/../b", "..data", "./..data", ".", ".//../a"};
     char json[256];
     (void)cmocka_state;
 

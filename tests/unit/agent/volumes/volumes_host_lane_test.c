@@ -112,7 +112,7 @@ TEST_WITH(a_driver_that_hangs_leaves_workers_to_others, set_up, tear_down)
 {
     struct rig *rig = *cmocka_state;
 
-    for (size_t i = 0; i < VOLUMES_LANES_MAX + 2; i++) {
+    for (size_t i = 0; i < 2 * VOLUMES_LANES_OF_DRIVER_MAX + 2; i++) {
         (void)mount_one(rig, "hung", NULL);
     }
     assert_int_equal(rig->host.lanes_count, VOLUMES_LANES_OF_DRIVER_MAX);
@@ -120,7 +120,10 @@ TEST_WITH(a_driver_that_hangs_leaves_workers_to_others, set_up, tear_down)
         assert_in_range(rig->host.lanes[i].jobs_count, 2, 3);
     }
     for (size_t i = VOLUMES_LANES_OF_DRIVER_MAX; i < VOLUMES_LANES_MAX; i++) {
-        assert_int_equal(mount_one(rig, "well", NULL)->jobs_count, 1);
+        static char drivers[VOLUMES_LANES_MAX][16];
+
+        snprintf(drivers[i], sizeof drivers[i], "well-%zu", i);
+        assert_int_equal(mount_one(rig, drivers[i], NULL)->jobs_count, 1);
     }
     assert_int_equal(rig->host.lanes_count, VOLUMES_LANES_MAX);
     /* When all workers are busy, a third driver queues on the least loaded one. */

@@ -48,7 +48,8 @@ struct rig {
     size_t mounts_count;
     uint64_t bytes[4];
     int listed;
-    int removals; /* That were told. */
+    char found[64]; /* The last mounted CSI volume that list() reported. */
+    int removals;   /* That were told. */
 };
 
 static struct doc parse(struct rig *rig, const char *json)
@@ -153,12 +154,20 @@ static void on_removed(void *data, const char *pod_uid)
     rig->removals++;
 }
 
+static void on_mount_found(void *data, const char *pod_uid, const char *volume)
+{
+    struct rig *rig = data;
+
+    (void)pod_uid;
+    snprintf(rig->found, sizeof rig->found, "%s", volume);
+}
+
 static void create(struct rig *rig)
 {
     assert_int_equal(
         volumes_host_create(rig->world.env, rig->dir, &rig->volumes, &rig->error), ERR_OK);
-    rig->volumes->source =
-        (struct volumes_source){.fetch = fetch, .on_removed = on_removed, .data = rig};
+    rig->volumes->source = (struct volumes_source){
+        .fetch = fetch, .on_removed = on_removed, .on_mount_found = on_mount_found, .data = rig};
 }
 
 static int set_up(void **cmocka_state)
@@ -203,8 +212,8 @@ static struct doc pod_with(struct rig *rig, const char *volumes)
 
     snprintf(json, sizeof json,
         "{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\",\"uid\":\"" UID
-        "\"},\"spec\":{\"volumes\":[%s]}}",
-        volumes);
+        "\"},\"spec\":{\"volumes\":[%s],\"containers\":[{\"volumeMounts\":[%s]}]}}",
+        volumes, volumes); /* Only the names of the mounts matter. */
     return parse(rig, json);
 }
 
@@ -596,7 +605,17 @@ static void a_drivers_volume_grows_when_it_is_mounted_and_while_it_is(void **cmo
     rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
     await(rig);
     assert_string_equal(rig->error.text, "");
+    prepare(rig, volumes);
+    rig->volumes->ops->list(rig->volumes, on_listed, rig);
+    await(rig);
+    assert_string_equal(rig->found, "kubernetes.io/csi/hung^h");
     csi_paper_stop(driver);
+    for (int i = 0; i < 2; i++) { /* Only the removal of the node goes on without the driver. */
+        rig->volumes->source.is_node_removed = i == 1;
+        rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
+        await(rig);
+        assert_int_equal(rig->error.code == ERR_OK, i == 1);
+    }
     assert_int_equal(umount2("/var/lib", MNT_DETACH), 0);
 }
 
@@ -634,6 +653,103 @@ static void a_driver_that_hangs_holds_up_only_pods_that_need_it(void **cmocka_st
     close(file);
 }
 
+static void a_failed_volume_stops_no_other(void **cmocka_state)
+{
+    static const char volumes[] =
+        "{\"name\":\"m\",\"configMap\":{\"name\":\"m\"}},"
+        "{\"name\":\"t\",\"projected\":{\"sources\":[{\"serviceAccountToken\":"
+        "{\"path\":\"token\",\"expirationSeconds\":0}}]}}";
+    struct rig *rig = *cmocka_state;
+    struct doc pod = pod_with(rig, volumes);
+
+    prepare(rig, volumes);
+    rig->map = doc_null();
+    rig->token = parse(rig, "{\"status\":{\"token\":\"t2\"}}");
+    rig->volumes->ops->refresh(rig->volumes, &pod, on_ready, rig);
+    await(rig);
+    assert_int_equal(rig->error.code, ERR_NOT_FOUND);
+    assert_int_not_equal(rig->refresh_at_ms, 0);
+    assert_content(rig, "m/k", "v");
+    assert_content(rig, "t/token", "t2");
+}
+
+static void content_lost_in_a_power_cut_is_written_again(void **cmocka_state)
+{
+    static const char volumes[] = "{\"name\":\"m\",\"configMap\":{\"name\":\"m\"}}";
+    struct rig *rig = *cmocka_state;
+    char path[256];
+
+    prepare(rig, volumes);
+    snprintf(path, sizeof path, "%s/volumes/" UID "/m/k", rig->dir);
+    for (int size = 0; size < 2; size++) { /* Empty, or the right size of zeros. */
+        assert_int_equal(truncate(path, 0), 0);
+        assert_int_equal(truncate(path, size), 0);
+        prepare(rig, volumes);
+        assert_content(rig, "m/k", "v");
+    }
+}
+
+static void a_host_path_that_hangs_holds_up_only_its_pod(void **cmocka_state)
+{
+    struct rig *rig = *cmocka_state;
+    struct doc pod,
+        other = parse(rig, "{\"metadata\":{\"uid\":\"o\"},\"spec\":{"
+                           "\"volumes\":[{\"name\":\"h\",\"hostPath\":{\"path\":\"/etc\"}}],"
+                           "\"containers\":[{\"volumeMounts\":[{\"name\":\"h\"}]}]}}");
+    int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    char path[128], text[256];
+
+    if (fuse < 0) {
+        skip();
+    }
+    snprintf(path, sizeof path, "%s/hung", rig->dir);
+    snprintf(text, sizeof text, "fd=%d,rootmode=40000,user_id=0,group_id=0", fuse);
+    assert_int_equal(mkdir(path, 0700), 0);
+    assert_int_equal(mount("hung", path, "fuse", 0, text), 0);
+    snprintf(text, sizeof text, "{\"name\":\"h\",\"hostPath\":{\"path\":\"%s/a\"}}", path);
+    pod = pod_with(rig, text);
+    rig->volumes->ops->prepare(rig->volumes, &pod, on_ready, rig);
+    rig->volumes->ops->prepare(rig->volumes, &other, on_ready, rig);
+    await(rig);
+    close(fuse);
+    assert_string_equal(rig->error.text, "");
+    await(rig);
+    assert_int_not_equal(rig->error.code, ERR_OK);
+}
+
+static void a_local_volume_is_checked_and_expanded(void **cmocka_state)
+{
+    static const char volumes[] =
+        "{\"name\":\"d\",\"persistentVolumeClaim\":{\"claimName\":\"c\"}}";
+    struct rig *rig = *cmocka_state;
+    struct doc pod = pod_with(rig, volumes), node = parse(rig, "{\"metadata\":{}}");
+    char path[128], json[512];
+
+    snprintf(path, sizeof path, "%s/disk", rig->dir);
+    assert_int_equal(mkdir(path, 0700), 0);
+    snprintf(json, sizeof json,
+        "{\"metadata\":{\"name\":\"v\"},\"spec\":{\"capacity\":{\"storage\":\"2Gi\"},"
+        "\"local\":{\"path\":\"%s\"},\"nodeAffinity\":{\"required\":{\"nodeSelectorTerms\":"
+        "[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}}}",
+        path);
+    rig->volume = parse(rig, json);
+    rig->claim = parse(rig,
+        "{\"spec\":{\"volumeName\":\"v\",\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}},"
+        "\"status\":{\"phase\":\"Bound\",\"capacity\":{\"storage\":\"1Gi\"}}}");
+    rig->volumes->source.node = &node;
+    rig->volumes->source.on_grown = on_grown;
+    growths = 0;
+    prepare(rig, volumes);
+    assert_non_null(strstr(rig->error.text, "NodeAffinity"));
+    node = parse(rig, "{\"metadata\":{\"labels\":{\"disk\":\"\"}}}");
+    prepare(rig, volumes);
+    assert_string_equal(rig->error.text, "");
+    assert_int_not_equal(rig->refresh_at_ms, 0);
+    rig->volumes->ops->refresh(rig->volumes, &pod, on_ready, rig);
+    await(rig);
+    assert_int_equal(growths, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -653,6 +769,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_driver_that_hangs_holds_up_only_pods_that_need_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(stopping_frees_a_call_that_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_volume_stops_no_other, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            content_lost_in_a_power_cut_is_written_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_host_path_that_hangs_holds_up_only_its_pod, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_local_volume_is_checked_and_expanded, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/volumes/local_device_linux.h"
+
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+
+#include "agent/runtime/command_linux.h"
+#include "agent/volumes/volume_disk_linux.h"
+#include "unit/unit.h"
+
+static char dir[64], path[80], target[80];
+static struct local_device device;
+static struct error error;
+
+/* Run a script in the test's directory, where `device` is a link to the loop device of `image`. */
+static bool shell(const char *script)
+{
+    const char *const args[] = {"sh", "-ec", "cd $0; eval \"$1\"", dir, script, NULL};
+
+    return command_run(args, 600000, &error) == ERR_OK;
+}
+
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    (void)snprintf(dir, sizeof dir, "/tmp/reckon-device-XXXXXX");
+    assert_non_null(mkdtemp(dir));
+    (void)snprintf(path, sizeof path, "%s/device", dir);
+    (void)snprintf(target, sizeof target, "%s/a", dir);
+    device = (struct local_device){
+        .path = path, .target = target, .options = "noexec", .may_format = true, .stop = -1};
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_true(shell("[ ! -e device ] || losetup -d $(readlink device)"));
+    return volume_disk_remove(dir, &error) == ERR_OK ? 0 : -1;
+}
+
+static void attach(void)
+{
+    if (!shell("mkdir a b; truncate -s 16M image; d=$(losetup -f --show image); ln -s $d device")) {
+        print_message("no loop device: %s\n", error.text);
+        skip();
+    }
+}
+
+TEST_WITH(a_blank_device_is_formatted_once, set_up, tear_down)
+{
+    attach();
+    device.may_format = false;
+    assert_int_equal(local_device_mount(&device, &error), ERR_CONFLICT);
+    device.may_format = true;
+    assert_int_equal(local_device_mount(&device, &error), ERR_OK);
+    assert_true(shell("findmnt a | grep 'ext4.*noexec'; echo kept >a/file; umount a"));
+    device.type = "xfs";
+    assert_int_not_equal(local_device_mount(&device, &error), ERR_OK);
+    device.type = "../ext4";
+    assert_int_equal(local_device_mount(&device, &error), ERR_INVALID);
+    device.type = "ext4";
+    assert_int_equal(local_device_mount(&device, &error), ERR_OK);
+    target[strlen(target) - 1] = 'b';
+    assert_int_equal(local_device_mount(&device, &error), ERR_OK);
+    assert_true(shell("grep kept a/file; grep kept b/file"));
+}
+
+TEST_WITH(one_byte_of_data_prevents_formatting, set_up, tear_down)
+{
+    attach();
+    assert_true(shell("printf x | dd of=device bs=1 seek=9000001 conv=fsync; cp image before"));
+    assert_int_not_equal(local_device_mount(&device, &error), ERR_OK);
+    assert_non_null(strstr(error.text, "not formatted"));
+    assert_true(shell("cmp device before"));
+}
+
+/* XFS, because expanding a mounted ext4 needs CAP_SYS_RESOURCE, which containers often lack. */
+TEST_WITH(a_file_system_grows_with_its_device, set_up, tear_down)
+{
+    attach();
+    if (!shell("grep -w xfs /proc/filesystems")) {
+        skip();
+    }
+    assert_true(shell("truncate -s 300M image; losetup -c $(readlink device)"));
+    device.type = "xfs";
+    assert_int_equal(local_device_mount(&device, &error), ERR_OK);
+    assert_int_equal(local_device_expand(&device, 600 << 20, &error), ERR_CONFLICT);
+    assert_true(shell("truncate -s 600M image; losetup -c $(readlink device)"));
+    assert_int_equal(local_device_expand(&device, 600 << 20, &error), ERR_OK);
+    assert_true(shell("[ $(df -m --output=size a | tail -1) -gt 500 ]"));
+}
