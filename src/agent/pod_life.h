@@ -101,8 +101,9 @@ struct pod_life_container {
     uint64_t not_before_ms;  /* Loop clock, as the next ones. */
     uint64_t kill_at_ms;
     uint64_t pull_began_ms;
-    uint64_t held_until_ms; /* It stays EXITED until then, so that its status shows the exit. */
-    struct pod_size size;   /* In effect while it is alive; the worker sets it. */
+    uint64_t held_until_ms;    /* It stays EXITED until then, so that its status shows the exit. */
+    struct pod_size size;      /* In effect while it is alive; the worker sets it. */
+    struct pod_size pod_level; /* The same for the pod-level size, whose limits it may inherit. */
     uint32_t pulling; /* The volume whose image is being pulled (pod_spec_image()); 0: its own. */
 };
 

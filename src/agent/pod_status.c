@@ -555,6 +555,9 @@ struct doc pod_status_make(struct tree *tree, const struct pod_life *life,
     tree_set(
         tree, &status, "startTime", start != NULL ? *start : time_of(tree, life->began_wall_ms));
     set_containers(&writer, &status);
+    if (known->resize != NULL) {
+        pod_resize_report(known->resize, tree_at(spec->pod, "spec"), tree, &status);
+    }
     tree_set(tree, &status, "qosClass", doc_text(pod_resources_class(tree_at(spec->pod, "spec"))));
     return status;
 }

@@ -387,6 +387,8 @@ void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
     uint32_t count = 0;
 
     worker->life.containers[container].size = pod_size_read(tree_at(doc, "resources"));
+    worker->life.containers[container].pod_level =
+        pod_size_read(tree_at(&worker->copy->doc, "spec.resources"));
     container_env_refs(doc, count_ref, &count);
     if (call != NULL) {
         call->refs = arena_alloc_array(&call->arena, (size_t)count + 1, sizeof *call->refs);

@@ -23,10 +23,17 @@ static struct pod_size allocated_size(const struct pod_worker *worker, uint32_t 
     return pod_size_read(GET(worker->copy->spec.containers[i].doc, Container.resources));
 }
 
+static struct pod_size allocated_pod_level(const struct pod_worker *worker)
+{
+    return pod_size_read(GET(&worker->copy->doc, Pod.spec.resources));
+}
+
 void pod_worker_recover_sizes(struct pod_worker *worker)
 {
     const struct pod_spec *spec = &worker->copy->spec;
+    struct pod_size pod_level = allocated_pod_level(worker);
 
+    worker->resize.pod_level = pod_size_pod_level_in_effect(spec->pod);
     worker->is_resize_due =
         worker->is_adopted &&
         pod_size_may_be_resized(GET_INT(spec->pod, Pod.metadata.generation), false);
@@ -37,7 +44,9 @@ void pod_worker_recover_sizes(struct pod_worker *worker)
         struct pod_size *size = &worker->life.containers[i].size;
 
         *size = reported != NULL ? pod_size_read(reported) : allocated;
-        if (!pod_size_is_equal(size, &allocated)) {
+        worker->life.containers[i].pod_level = worker->resize.pod_level;
+        if (!pod_size_is_equal(size, &allocated) ||
+            !pod_size_is_equal(&worker->resize.pod_level, &pod_level)) {
             worker->is_resize_due = worker->resize.is_in_progress = true;
         }
     }
@@ -71,7 +80,8 @@ static bool accept_size(struct pod_worker *worker)
     if (tree.err != ERR_OK || !pod_worker_replace_copy(worker, &pod, &worker->copy->desired)) {
         return false;
     }
-    worker->resize = (struct pod_resize){.is_in_progress = true};
+    worker->resize =
+        (struct pod_resize){.pod_level = worker->resize.pod_level, .is_in_progress = true};
     worker->resize_retry_ms = 0;
     worker->is_resize_due = true;
     worker->has_grown = false;
@@ -174,6 +184,7 @@ static void finish_resize(struct pod_worker *worker, const struct runtime_resize
 
         if (i >= 0 && strcmp(worker->life.containers[i].id, resize->containers[k].id) == 0) {
             worker->life.containers[i].size = allocated_size(worker, (uint32_t)i);
+            worker->life.containers[i].pod_level = allocated_pod_level(worker);
         }
     }
     worker->resize.error[0] = '\0';
@@ -182,6 +193,7 @@ static void finish_resize(struct pod_worker *worker, const struct runtime_resize
     if (resize->only_grows) {
         return;
     }
+    worker->resize.pod_level = allocated_pod_level(worker);
     if (worker->resize.is_in_progress) {
         pod_worker_tell(worker, false, "ResizeCompleted", "Pod resize completed");
     }
@@ -210,15 +222,17 @@ enum step_needed { NOTHING, IN_PLACE, RESTART, WAIT };
 static enum step_needed step_of(const struct pod_worker *worker, uint32_t i)
 {
     const struct pod_life_container *container = &worker->life.containers[i];
-    struct pod_size allocated = allocated_size(worker, i);
+    struct pod_size pod_level = allocated_pod_level(worker);
+    struct pod_size allocated = pod_resize_inherit(allocated_size(worker, i), &pod_level);
+    struct pod_size size = pod_resize_inherit(container->size, &container->pod_level);
 
-    if (!pod_life_is_alive(container) || pod_size_is_equal(&container->size, &allocated)) {
+    if (!pod_life_is_alive(container) || pod_size_is_equal(&size, &allocated)) {
         return NOTHING;
     }
     if (container->stage != CONTAINER_RUNNING) {
         return WAIT;
     }
-    return pod_resize_needs_restart(worker->copy->spec.containers[i].doc, &container->size)
+    return pod_resize_needs_restart(worker->copy->spec.containers[i].doc, &size, &allocated)
                ? RESTART
                : IN_PLACE;
 }

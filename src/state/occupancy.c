@@ -115,7 +115,7 @@ static const struct pick pick_version[] = {
     {"generation", NULL}, {"deletionTimestamp", NULL}, {NULL, NULL}};
 static const struct pick pick_sizes[] = {{"containerStatuses", footprint_container_status},
     {"initContainerStatuses", footprint_container_status}, {"conditions", footprint_condition},
-    {NULL, NULL}};
+    {"resources", footprint_resources}, {"allocatedResources", NULL}, {NULL, NULL}};
 static const struct pick pick_resized[] = {
     {"metadata", pick_version}, {"spec", pick_spec}, {"status", pick_sizes}, {NULL, NULL}};
 

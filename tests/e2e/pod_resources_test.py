@@ -88,6 +88,44 @@ def resizes(here):
     here.k("delete", "pod", "sized", "small")
 
 
+def pod_level_resizes(here):
+    def resize_pod(name, resources, **options):
+        here.k("patch", "pod", name, "--subresource=resize", "-p",
+               json.dumps({"spec": {"resources": resources}}), **options)
+
+    def expect(name, cpu, memory, restarts):
+        resources = size("%dm" % cpu, "%dMi" % memory)
+        if name == "added":
+            resources["requests"]["cpu"] = "50m"
+        resize_pod(name, resources)
+        here.until(lambda: status(here, name).get("resources") == resources and
+                   status(here, name)["containerStatuses"][0]["restartCount"] == restarts and
+                   not resize_conditions(here, name), "%s has %s" % (name, resources))
+        ready(here, name)
+        same(status(here, name)["allocatedResources"], resources["requests"])
+        same(inside(here, name, LIMITS), "%d\n%d" % (memory << 20, cpu * 100))
+
+    pod(here, "whole", {"resizePolicy": [
+        {"resourceName": "memory", "restartPolicy": "RestartContainer"}]},
+        resources=size("100m", "32Mi"))
+    pod(here, "added", {"resources": {"requests": {"cpu": "20m"}}})
+    ready(here, "whole")
+    ready(here, "added")
+    expect("whole", 300, 32, restarts=0)
+    expect("whole", 200, 48, restarts=1)
+    resize_pod("whole", None, code=1, expect="cannot be removed")
+    resize_pod("whole", size("4000", "48Mi"), code=1, expect="allocatable resources: cpu")
+    same(status(here, "added")["allocatedResources"], {"cpu": "20m"})
+    resize_pod("added", {"requests": {"cpu": "10m"}}, code=1, expect="spec.resources.requests")
+    expect("added", 200, 48, restarts=0)
+    resize_pod("added", {part: {"memory": "10Ki"} for part in ("limits", "requests")})
+    here.until(lambda: resize_conditions(here, "added") == [("PodResizeInProgress", "Error")],
+               "the limit is below the usage")
+    same(status(here, "added")["resources"]["limits"]["memory"], "48Mi")
+    expect("added", 100, 40, restarts=0)
+    here.k("delete", "pod", "whole", "added")
+
+
 def deferred_resizes_go_in_order(here):
     def sized(name, cpu):
         return size(cpu, "32Mi") if name == "guaranteed" else {"requests": {"cpu": cpu}}
@@ -234,5 +272,5 @@ def like_the_kubelet(here):
 
 def run(here):
     for check in (resizes, deferred_resizes_go_in_order, resizes_within_limits, user_namespaces,
-                  status_names_the_user, seccomp, like_the_kubelet):
+                  pod_level_resizes, status_names_the_user, seccomp, like_the_kubelet):
         check(here)

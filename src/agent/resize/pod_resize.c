@@ -83,17 +83,50 @@ bool pod_resize_precedes(const struct pod_resize *resize, const struct doc *spec
     return other->pending == NULL || resize->pending_since_ms < other->pending_since_ms;
 }
 
-bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size)
+bool pod_resize_needs_restart(
+    const struct doc *container, const struct pod_size *size, const struct pod_size *allocated)
 {
-    struct pod_size allocated = pod_size_read(GET(container, Container.resources));
-
     FOR_EACH (policy, GET_LIST(container, Container.resizePolicy)) {
         bool is_cpu = TEXT_IS(policy, ContainerResizePolicy.resourceName, "cpu");
 
         if (TEXT_IS(policy, ContainerResizePolicy.restartPolicy, "RestartContainer") &&
-            pod_size_differs(size, &allocated, is_cpu ? POD_SIZE_CPU : POD_SIZE_MEMORY)) {
+            pod_size_differs(size, allocated, is_cpu ? POD_SIZE_CPU : POD_SIZE_MEMORY)) {
             return true;
         }
     }
     return false;
+}
+
+struct pod_size pod_resize_inherit(struct pod_size size, const struct pod_size *pod_level)
+{
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        if (size.limits[i].nanos == 0) {
+            size.limits[i] = pod_level->limits[i];
+        }
+    }
+    return size;
+}
+
+void pod_resize_report(
+    const struct pod_resize *resize, const struct doc *spec, struct tree *tree, struct doc *status)
+{
+    const struct doc *resources = GET(spec, PodSpec.resources);
+    struct pod_size size = pod_size_read(resources);
+    struct doc written =
+        pod_size_write(tree, resources, resize->is_in_progress ? &resize->pod_level : &size);
+
+    if (written.count > 0) {
+        SET_FIELD(tree, status, PodStatus.resources, written);
+    }
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        if (size.requests[i].nanos == 0) {
+            size.requests[i] =
+                pod_resources_of_containers(spec, "requests", pod_size_name(i)).amount;
+        }
+    }
+    written = pod_size_write(tree, resources, &size);
+    if (HAS(&written, ResourceRequirements.requests)) {
+        SET_FIELD(tree, status, PodStatus.allocatedResources,
+            *GET(&written, ResourceRequirements.requests));
+    }
 }

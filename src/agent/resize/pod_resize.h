@@ -18,6 +18,7 @@
 #define POD_RESIZE_MESSAGE_MAX 512
 
 struct pod_resize {
+    struct pod_size pod_level; /* The pod-level size in effect. */
     const char *pending;       /* "Deferred" or "Infeasible"; NULL: neither. */
     uint64_t pending_since_ms; /* Loop clock. */
     char pending_message[POD_RESIZE_MESSAGE_MAX];
@@ -51,8 +52,16 @@ const char *pod_resize_check_new(const struct host_facts *host,
 bool pod_resize_precedes(const struct pod_resize *resize, const struct doc *spec,
     const struct pod_resize *other, const struct doc *other_spec);
 
-/* Whether the container's resizePolicy requires a restart to change from `size` to its allocated
- * size. */
-bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size);
+/* Whether the container's resizePolicy requires a restart to change from `size` to `allocated`. */
+bool pod_resize_needs_restart(
+    const struct doc *container, const struct pod_size *size, const struct pod_size *allocated);
+
+/* A container's `size` with the pod-level limits in place of missing ones. */
+struct pod_size pod_resize_inherit(struct pod_size size, const struct pod_size *pod_level);
+
+/* Set the pod's allocatedResources, and with pod-level resources its `resources`, in `status`.
+ * `spec` has the allocated sizes. */
+void pod_resize_report(
+    const struct pod_resize *resize, const struct doc *spec, struct tree *tree, struct doc *status);
 
 #endif

@@ -22,7 +22,7 @@ static const struct pick pick_volume[] = {{"persistentVolumeClaim", pick_nothing
 static const struct pick pick_status[] = {{"nominatedNodeName", NULL},
     {"containerStatuses", footprint_container_status},
     {"initContainerStatuses", footprint_container_status}, {"conditions", footprint_condition},
-    {NULL, NULL}};
+    {"resources", footprint_resources}, {"allocatedResources", NULL}, {NULL, NULL}};
 static const struct pick pick_pod_spec[] = {{"nodeName", NULL}, {"priority", NULL},
     {"preemptionPolicy", NULL}, {"containers", footprint_container},
     {"initContainers", footprint_container}, {"overhead", NULL}, {"resources", footprint_resources},

@@ -91,12 +91,26 @@ static const struct doc *find_named(const struct doc *list, struct bytes name)
     return NULL;
 }
 
-/* A callback that modifies `size`, the requests and limits of the container `name`. */
+/* A callback that modifies `size`, the requests and limits of the container `name`, or the
+ * pod-level ones if `name` is empty. */
 typedef void (*size_fn)(const struct doc *source, struct bytes name, struct pod_size *size);
 
-/* Whether `change` leaves the size of every container as it is. */
+/* Returns whether `change` alters the pod-level size. */
+static bool change_pod_level(
+    const struct doc *spec, size_fn change, const struct doc *source, struct pod_size *out_size)
+{
+    struct pod_size before = pod_size_read(GET(spec, PodSpec.resources));
+
+    *out_size = before;
+    change(source, bytes_of(NULL, 0), out_size);
+    return !pod_size_is_equal(out_size, &before);
+}
+
+/* Whether `change` leaves every size as it is. */
 static bool is_unchanged(const struct doc *spec, size_fn change, const struct doc *source)
 {
+    struct pod_size pod_level;
+
     for (unsigned k = 0; k < LISTS; k++) {
         const struct doc *list = field_get(spec, lists[k]);
 
@@ -110,18 +124,23 @@ static bool is_unchanged(const struct doc *spec, size_fn change, const struct do
             }
         }
     }
-    return true;
+    return !change_pod_level(spec, change, source, &pod_level);
 }
 
 static struct doc change_sizes(
     struct tree *tree, const struct doc *spec, size_fn change, const struct doc *source)
 {
+    struct pod_size pod_level;
     struct doc changed;
 
     if (is_unchanged(spec, change, source)) {
         return spec == NULL ? doc_object() : *spec;
     }
     changed = tree_shallow(tree, spec);
+    if (change_pod_level(spec, change, source, &pod_level)) {
+        SET_FIELD(tree, &changed, PodSpec.resources,
+            pod_size_write(tree, GET(spec, PodSpec.resources), &pod_level));
+    }
     for (unsigned k = 0; k < LISTS; k++) {
         const struct doc *list = field_get(spec, lists[k]);
         struct doc containers = doc_array();
@@ -145,6 +164,10 @@ static struct doc change_sizes(
 
 static void take_from_spec(const struct doc *spec, struct bytes name, struct pod_size *size)
 {
+    if (name.size == 0) {
+        *size = pod_size_read(GET(spec, PodSpec.resources));
+        return;
+    }
     for (unsigned k = 0; k < LISTS; k++) {
         const struct doc *container = find_named(field_get(spec, lists[k]), name);
 
@@ -173,10 +196,32 @@ const struct doc *pod_size_find_status(const struct doc *pod, struct bytes name)
     return status != NULL ? status : find_named(GET(pod, Pod.status.initContainerStatuses), name);
 }
 
+struct pod_size pod_size_pod_level_in_effect(const struct doc *pod)
+{
+    struct pod_size desired = pod_size_read(GET(pod, Pod.spec.resources));
+    struct pod_size size = pod_size_read(GET(pod, Pod.status.resources));
+
+    if (!HAS(pod, Pod.status.allocatedResources)) {
+        return desired;
+    }
+    /* For amounts that the spec omits, a kubelet reports the total of the containers. */
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        size.requests[i].nanos = desired.requests[i].nanos > 0 ? size.requests[i].nanos : 0;
+        size.limits[i].nanos = desired.limits[i].nanos > 0 ? size.limits[i].nanos : 0;
+    }
+    return size;
+}
+
 static void take_allocated(const struct doc *pod, struct bytes name, struct pod_size *size)
 {
     const struct doc *status = pod_size_find_status(pod, name);
+    const struct doc *pod_level = name.size == 0 ? GET(pod, Pod.status.allocatedResources) : NULL;
 
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES && pod_level != NULL; i++) {
+        if (read_amount(GET(pod, Pod.spec.resources.requests), i).nanos > 0) {
+            size->requests[i] = read_amount(pod_level, i);
+        }
+    }
     for (unsigned i = 0; i < POD_SIZE_RESOURCES && HAS(status, ContainerStatus.resources); i++) {
         size->requests[i] = read_amount(GET(status, ContainerStatus.allocatedResources), i);
     }
@@ -186,7 +231,9 @@ static void take_effective(const struct doc *pod, struct bytes name, struct pod_
 {
     const struct doc *resources = GET(pod_size_find_status(pod, name), ContainerStatus.resources);
 
-    if (resources != NULL) {
+    if (name.size == 0) {
+        *size = pod_size_pod_level_in_effect(pod);
+    } else if (resources != NULL) {
         *size = pod_size_read(resources);
     }
 }

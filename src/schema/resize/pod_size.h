@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The CPU and memory requests and limits of containers: what an in-place resize changes.
+ * The CPU and memory requests and limits of containers and pods: what an in-place resize changes.
  *
  * A pod's spec has the desired size. Its status has the requests that the node has allocated, and
  * the size that is in effect.
@@ -16,7 +16,8 @@
 
 enum pod_size_resource { POD_SIZE_CPU, POD_SIZE_MEMORY, POD_SIZE_RESOURCES };
 
-/* The requests and limits of one container. An amount that is not set is 0. */
+/* The requests and limits of one container, or the pod-level ones. An amount that is not set is 0.
+ */
 struct pod_size {
     struct quantity requests[POD_SIZE_RESOURCES];
     struct quantity limits[POD_SIZE_RESOURCES];
@@ -38,14 +39,17 @@ bool pod_size_differs(
 
 bool pod_size_is_equal(const struct pod_size *a, const struct pod_size *b);
 
-/* Whether all containers of two versions of a pod's spec have the same size. */
+/* Whether two versions of a pod's spec have the same sizes. */
 bool pod_size_specs_are_equal(const struct doc *a, const struct doc *b);
 
-/* Return a copy of `spec` with the container sizes of `from`, another version of that spec. */
+/* Return a copy of `spec` with the sizes of `from`, another version of that spec. */
 struct doc pod_size_copy(struct tree *tree, const struct doc *spec, const struct doc *from);
 
 /* The status of the init or regular container `name`; NULL if there is none. */
 const struct doc *pod_size_find_status(const struct doc *pod, struct bytes name);
+
+/* The pod-level size that the status reports, or that of the spec if the node reports none. */
+struct pod_size pod_size_pod_level_in_effect(const struct doc *pod);
 
 /* Return the pod's spec with the sizes that the node has allocated. These are the desired sizes if
  * the allocated requests equal the desired ones, and otherwise the sizes in effect. */

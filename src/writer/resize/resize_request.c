@@ -31,6 +31,11 @@ static struct doc merge_container(
 
 void resize_request_merge(struct tree *tree, struct doc *spec, const struct doc *requested)
 {
+    if (HAS(requested, PodSpec.resources)) {
+        SET_FIELD(tree, spec, PodSpec.resources, *GET(requested, PodSpec.resources));
+    } else if (tree->err == ERR_OK) {
+        (void)doc_object_remove(spec, bytes_of_string(KEY_OF(PodSpec.resources)));
+    }
     for (unsigned k = 0; k < LISTS; k++) {
         const struct doc *old = field_get(spec, lists[k]), *from = field_get(requested, lists[k]);
         struct doc containers = doc_array();
@@ -68,12 +73,13 @@ static void check_order(const struct doc *before, const struct doc *now, const s
 }
 
 /* Whether the pod's node supports resizing, which it shows by reporting the resources of running
- * containers. True if no container is running. */
-static bool can_be_resized(const struct doc *pod)
+ * containers, and for pod-level resources those of the pod. True if no container is running. */
+static bool can_be_resized(const struct doc *pod, bool is_pod_level)
 {
     FOR_EACH (status, GET_LIST(pod, Pod.status.containerStatuses)) {
         if (HAS(status, ContainerStatus.state.running)) {
-            return HAS(status, ContainerStatus.resources);
+            return HAS(status, ContainerStatus.resources) &&
+                   (!is_pod_level || HAS(pod, Pod.status.allocatedResources));
         }
     }
     return true;
@@ -165,10 +171,6 @@ void resize_request_check(const struct doc *old, const struct doc *pod, struct i
     struct bytes qos_class = bytes_of_string(pod_resources_class(before));
     uint32_t count = issues->count;
 
-    if (GET_COUNT(before, PodSpec.resources) > 0) {
-        issues_forbidden(issues, spec, "pods with pod-level resources cannot be resized");
-        return;
-    }
     for (unsigned k = 0; k < LISTS; k++) {
         struct location at = location_field(spec, field_key(lists[k]));
 
@@ -181,9 +183,10 @@ void resize_request_check(const struct doc *old, const struct doc *pod, struct i
         issues_invalid_text(
             issues, spec, qos_class, "Pod QOS Class may not change as a result of resizing");
     }
-    if (!can_be_resized(old)) {
+    if (!can_be_resized(old, GET_COUNT(now, PodSpec.resources) > 0)) {
         issues_forbidden(issues, spec, "Pod running on node without support for resize");
     }
+    check_container(before, now, false, spec, issues); /* A spec has `resources` too. */
     for (unsigned k = 0; k < LISTS; k++) {
         const struct doc *old_list = field_get(before, lists[k]), *list = field_get(now, lists[k]);
         struct location at = location_field(spec, field_key(lists[k]));

@@ -31,7 +31,8 @@ TEST(only_the_changed_resource_asks_for_a_restart)
                  "memory, restartPolicy: RestartContainer}]}");
     struct pod_size cpu = pod_size_read(yaml_doc("{limits: {cpu: 2m, memory: 1Mi}}"));
     struct pod_size memory = pod_size_read(yaml_doc("{limits: {cpu: 1m, memory: 2Mi}}"));
+    struct pod_size allocated = pod_size_read(tree_at(container, "resources"));
 
-    assert_false(pod_resize_needs_restart(container, &cpu));
-    assert_true(pod_resize_needs_restart(container, &memory));
+    assert_false(pod_resize_needs_restart(container, &cpu, &allocated));
+    assert_true(pod_resize_needs_restart(container, &memory, &allocated));
 }

@@ -36,3 +36,17 @@ TEST(the_status_restores_the_allocation)
     yaml_doc_assert(tree_at(&allocated, CPU), "200m");
     assert_false(pod_size_specs_are_equal(&allocated, tree_at(pod, "spec")));
 }
+
+TEST(a_pod_level_size_is_restored_and_charged)
+{
+    const struct doc *pod = yaml_doc(
+        "{metadata: {generation: 2}, spec: {resources: {requests: {cpu: 1m, memory: 3Mi}}}, "
+        "status: {allocatedResources: {cpu: 2m, memory: 2Mi}, resources: {requests: {cpu: 2m, "
+        "memory: 2Mi}}}}");
+    struct doc allocated = pod_size_allocated_spec(yaml_doc_tree(), pod);
+    struct doc charged = pod_size_charged_spec(yaml_doc_tree(), pod);
+
+    yaml_doc_assert(tree_at(&allocated, "resources.requests"), "{cpu: 2m, memory: 2Mi}");
+    yaml_doc_assert(tree_at(&charged, "resources.requests"), "{cpu: 2m, memory: 3Mi}");
+    assert_false(pod_size_specs_are_equal(&allocated, tree_at(pod, "spec")));
+}

@@ -32,3 +32,25 @@ TEST(only_cpu_and_memory_change)
     assert_int_equal(
         issues_of(INIT("restartPolicy: Always"), INIT("resources: {requests: {cpu: 1m}}")), 0);
 }
+
+#define POD(more) "resources: {requests: {" more "}}, " MAIN("cpu: 1m")
+
+TEST(pod_level_resources_change_but_stay)
+{
+    assert_int_equal(issues_of(POD("cpu: 2m"), POD("cpu: 3m")), 0);
+    assert_int_equal(issues_of(MAIN("cpu: 1m"), POD("cpu: 3m")), 0);
+    assert_int_equal(issues_of(POD("cpu: 2m"), MAIN("cpu: 1m")), 1);
+    assert_int_equal(issues_of(POD("cpu: 2m"), POD("cpu: 2m, hugepages-2Mi: 2Mi")), 1);
+}
+
+TEST(an_older_node_cannot_resize_pod_level_resources)
+{
+    const struct doc *old = yaml_doc(
+        "{spec: {%s}, status: {containerStatuses: [{state: {running: {}}, resources: {}}]}}",
+        POD("cpu: 2m"));
+    struct issues issues;
+
+    issues_init(&issues, yaml_doc_arena());
+    resize_request_check(old, yaml_doc("{spec: {%s}}", POD("cpu: 3m")), &issues);
+    assert_int_equal(issues.count, 1);
+}
