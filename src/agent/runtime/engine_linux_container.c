@@ -184,7 +184,7 @@ static enum err set_pod_paths(struct engine *engine, const struct runtime_sandbo
         {"user", paths->user, &config->user_namespace, sandbox->has_user_namespace},
         {"hosts", paths->hosts, &config->hosts, sandbox->hosts != NULL},
         {"resolv.conf", paths->resolv_conf, &config->resolv_conf, sandbox->resolv_conf != NULL},
-        {"hostname", paths->hostname, &config->hostname, sandbox->hostname != NULL},
+        {"hostname", paths->hostname, &config->hostname, true},
     };
 
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
@@ -195,6 +195,9 @@ static enum err set_pod_paths(struct engine *engine, const struct runtime_sandbo
             return err;
         }
         *all[i].out = all[i].is_needed ? all[i].path : NULL;
+    }
+    if (sandbox->hostname == NULL && !folder_has(paths->hostname)) {
+        config->hostname = NULL; /* Earlier releases wrote none on the host's network. */
     }
     return ERR_OK;
 }

@@ -35,7 +35,7 @@ static enum err write_files(
     struct engine *engine, const struct runtime_sandbox *sandbox, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer record = {0};
-    char line[128];
+    char line[128], node[101] = "";
     char path[FOLDER_PATH_MAX];
     enum err err = engine_sandbox_path(engine, sandbox->pod_uid, "shm", path, error);
 
@@ -48,8 +48,9 @@ static enum err write_files(
     if (err == ERR_OK) {
         err = write_file(engine, sandbox, "resolv.conf", sandbox->resolv_conf, error);
     }
-    if (err == ERR_OK && sandbox->hostname != NULL) {
-        (void)snprintf(line, sizeof line, "%.100s\n", sandbox->hostname);
+    if (err == ERR_OK && (sandbox->hostname != NULL || gethostname(node, sizeof node) == 0)) {
+        (void)snprintf(
+            line, sizeof line, "%.100s\n", sandbox->hostname != NULL ? sandbox->hostname : node);
         err = write_file(engine, sandbox, "hostname", line, error);
     }
     if (err != ERR_OK) {

@@ -9,6 +9,7 @@
 #include "base/trace.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
+#include "schema/pod/node_selector.h"
 
 #define REFRESH_MAX_MS (24u * 3600 * 1000)
 
@@ -195,6 +196,14 @@ static bool ask_for_driver(struct volumes_fetch *fetch, struct error *cause)
     return true;
 }
 
+static bool is_elsewhere(const struct volumes_fetch *fetch)
+{
+    const struct doc *node = fetch->call->host->volumes.source.node;
+    const struct doc *selector = GET(&fetch->answer, PersistentVolume.spec.nodeAffinity.required);
+
+    return selector != NULL && node != NULL && !node_selector_matches(selector, node);
+}
+
 /* The PersistentVolume is there: whether it has a driver. */
 static bool begin_driver(struct volumes_fetch *fetch, struct error *cause)
 {
@@ -251,6 +260,7 @@ static void on_answered(void *data, const struct error *error, const struct doc 
                 return;
             }
             fetch->part->answer = &fetch->answer;
+            fetch->part->is_elsewhere = is_elsewhere(fetch);
             if (cause.code == ERR_OK && begin_driver(fetch, &cause)) {
                 return;
             }

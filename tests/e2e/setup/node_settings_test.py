@@ -22,7 +22,7 @@ REGISTRY = ROUTER + ":5000"
 
 FLAGS = ["--node-label", "topology.kubernetes.io/zone=a", "--node-label", "disk=ssd",
          "--node-taint", "team=db:PreferNoSchedule", "--node-external-ip", "192.0.2.7",
-         "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi",
+         "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi", "--pod-max-pids", "321",
          "--eviction-hard", "memory.available<200Mi", "--cloud-provider", "external"]
 
 REGISTRIES = """
@@ -117,6 +117,15 @@ def node_is_as_its_flags_say(here):
     assert read_limit(here) == kibibytes(status["capacity"]["memory"]) - 512 * 1024
 
 
+def pods_have_a_pid_limit(here):
+    here.start_pod("limited", 1, image="offline.example/web:1", imagePullPolicy="Never")
+    here.until(lambda: here.get("pod", "limited")["status"]["phase"] == "Running", "the pod runs")
+    below = "%s/*/%s/pids.max" % (here.cgroup, here.get("pod", "limited")["metadata"]["uid"])
+    paths = glob.glob("/sys/fs/cgroup/pids/" + below) + glob.glob("/sys/fs/cgroup/" + below)
+    with open(paths[0], encoding="ascii") as file:
+        assert file.read() == "321\n"
+
+
 def limit_file(here):
     return [*glob.glob("/sys/fs/cgroup/memory/%s/memory.limit_in_bytes" % here.cgroup),
             *glob.glob("/sys/fs/cgroup/%s/memory.max" % here.cgroup)][0]
@@ -174,6 +183,7 @@ def main():
         here.k("wait", "--for=condition=Ready", "node/node1", "--timeout=%ds" % machine.TIMEOUT_S)
         node_is_as_its_flags_say(here)
         images_come_from_everywhere(here)
+        pods_have_a_pid_limit(here)
         pods_are_evicted_near_their_common_limit(here)
         a_limit_below_the_use_waits_for_evictions(here)
     return 0
