@@ -123,7 +123,10 @@ def pod_level_resizes(here):
                "the limit is below the usage")
     same(status(here, "added")["resources"]["limits"]["memory"], "48Mi")
     expect("added", 100, 40, restarts=0)
-    here.k("delete", "pod", "whole", "added")
+    put(here, "ResourceQuota", "pod-level", spec={"hard": {"limits.memory": "100Mi"}})
+    here.await_output("describe", "quota", "pod-level", expect="88Mi")
+    resize_pod("whole", size("200m", "90Mi"), code=1, expect="exceeded quota")
+    here.k("delete", "pod/whole", "pod/added", "quota/pod-level")
 
 
 def deferred_resizes_go_in_order(here):
@@ -271,6 +274,6 @@ def like_the_kubelet(here):
 
 
 def run(here):
-    for check in (resizes, deferred_resizes_go_in_order, resizes_within_limits, user_namespaces,
-                  pod_level_resizes, status_names_the_user, seccomp, like_the_kubelet):
+    for check in (pod_level_resizes, resizes, deferred_resizes_go_in_order, resizes_within_limits,
+                  user_namespaces, status_names_the_user, seccomp, like_the_kubelet):
         check(here)

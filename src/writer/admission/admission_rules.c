@@ -165,6 +165,7 @@ static enum err check_pod(const struct admission *admission)
     }
     if (is_same(admission, FIELD(Pod.spec.containers)) &&
         is_same(admission, FIELD(Pod.spec.initContainers)) &&
+        is_same(admission, FIELD(Pod.spec.resources)) &&
         is_same(admission, FIELD(Pod.spec.ephemeralContainers))) {
         return ERR_OK;
     }

@@ -29,7 +29,8 @@ def mounted(count=1, **source):
 # Each case returns fields of the pod's spec and of its container.
 
 def volumes(count):
-    return {"volumes": [{"name": "v%d" % i, "emptyDir": {}} for i in range(count)]}, {}
+    return ({"volumes": [{"name": "v%d" % i, "emptyDir": {}} for i in range(count)]},
+            {"volumeMounts": [{"name": "v%d" % i, "mountPath": "/v%d" % i} for i in range(count)]})
 
 
 def mounts(count):

@@ -47,7 +47,7 @@ static int tear_down(void **cmocka_state)
 static void attach(void)
 {
     if (!shell("mkdir a b; truncate -s 16M image; d=$(losetup -f --show image); ln -s $d device")) {
-        print_message("no loop device: %s\n", error.text);
+        print_message("not tested: no loop device: %s\n", error.text);
         skip();
     }
 }
@@ -85,6 +85,7 @@ TEST_WITH(a_file_system_grows_with_its_device, set_up, tear_down)
 {
     attach();
     if (!shell("grep -w xfs /proc/filesystems")) {
+        print_message("not tested: the kernel has no XFS\n");
         skip();
     }
     assert_true(shell("truncate -s 300M image; losetup -c $(readlink device)"));

@@ -700,6 +700,7 @@ static void a_host_path_that_hangs_holds_up_only_its_pod(void **cmocka_state)
     char path[128], text[256];
 
     if (fuse < 0) {
+        print_message("not tested: there is no /dev/fuse\n");
         skip();
     }
     snprintf(path, sizeof path, "%s/hung", rig->dir);
