@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/agent_impl.h"
-#include "agent/pod_files.h"
+#include "agent/pod_output.h"
 #include "agent/probes/handler.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
@@ -141,6 +141,9 @@ static void on_configured(void *data, const struct error *error)
             node_set_ready(agent->node, false, text);
         }
         memcpy(agent->unready, text, sizeof text);
+        if (error->code == ERR_STALE) {
+            orphans_release_addresses(agent->found_orphans);
+        }
         agent->is_network_ready = agent->awaits_cni = error->code == ERR_BUSY;
         begin(agent);
         env_timer_start(agent->timer, RETRY_MS, 0);
@@ -156,6 +159,10 @@ static void configure(struct agent *agent)
 {
     if (agent->pod_cidrs[0] == '\0' || agent->is_configuring ||
         (agent->is_network_ready && !agent->awaits_cni)) {
+        return;
+    }
+    if (!agent->has_begun && !orphans_are_gone(agent->found_orphans)) {
+        env_timer_start(agent->timer, RETRY_MS, 0); /* Pods are giving up their addresses. */
         return;
     }
     agent->is_configuring = true;
@@ -197,6 +204,11 @@ static void keep_pod_cidrs(struct agent *agent, struct bytes first, const struct
     }
 }
 
+static bool is_own_range(const struct agent *agent, struct bytes cidr)
+{
+    return bytes_are_equal(cidr, bytes_of(agent->pod_cidrs, strcspn(agent->pod_cidrs, ",")));
+}
+
 static void on_node_changed(
     void *data, struct bytes key, const struct doc *before, const struct doc *now)
 {
@@ -218,7 +230,19 @@ static void on_node_changed(
     if (cidr.size > 0 && agent->pod_cidrs[0] == '\0') {
         keep_pod_cidrs(agent, cidr, tree_at(now, "spec.podCIDRs.1"));
         configure(agent);
+    } else if (cidr.size > 0 && !is_own_range(agent, cidr) && agent->options.on_outdated != NULL) {
+        trace(TRACE_WARNING, "agent", "the node's podCIDR has changed to %.*s", TEXT_OF(cidr));
+        agent->options.on_outdated(agent->options.data);
     }
+}
+
+static const struct doc *find_node(void *data)
+{
+    const struct doc *node;
+    struct bytes key;
+    uint32_t cursor = 0;
+
+    return reflector_next(((struct agent *)data)->nodes, &cursor, &key, &node) ? node : NULL;
 }
 
 static const struct reflector_hooks node_hooks = {.on_changed = on_node_changed};
@@ -254,6 +278,11 @@ static void on_exited(void *data, const struct runtime_status *status)
     orphans_exited(agent->found_orphans, status);
 }
 
+static void on_health_changed(void *data, const char *fault)
+{
+    node_set_runtime_fault(((struct agent *)data)->node, fault);
+}
+
 static bool is_known(void *data, const char *pod_uid)
 {
     struct agent *agent = data;
@@ -286,6 +315,7 @@ static void begin(struct agent *agent)
         }
     }
     orphans_clean(agent->found_orphans, is_known, agent);
+    pod_output_remove_orphans(agent->options.env, agent->options.data_dir, is_known, agent);
     agent_routes_update(agent);
 }
 
@@ -526,6 +556,7 @@ static enum err create_parts(struct agent *agent)
         .host = options->host,
         .flags = options->flags,
         .pressure = &agent->pressure,
+        .incarnation = options->incarnation,
         .on_volumes_told = on_volumes_told,
         .volumes_data = agent,
         .on_registered = options->on_registered,
@@ -537,6 +568,7 @@ static enum err create_parts(struct agent *agent)
         options->env, options->client, "kubelet", options->name, &agent->recorder);
 
     if (err == ERR_OK) {
+        event_recorder_set_limit(agent->recorder, &agent->event_limit);
         err = tls_context_create(&stranger, &agent->tls, &error);
     }
     if (err == ERR_OK) {
@@ -567,6 +599,24 @@ static enum err create_parts(struct agent *agent)
     return err == ERR_OK ? create_reflectors(agent) : err;
 }
 
+static void set_hooks(struct agent *agent)
+{
+    const struct agent_options *options = &agent->options;
+
+    options->network->hooks = agent_routes_hooks(agent);
+    options->runtime->on_exited = on_exited;
+    options->runtime->on_health_changed = on_health_changed;
+    options->runtime->data = agent;
+    options->volumes->source = (struct volumes_source){.host = options->host,
+        .fetch = attachments_fetch,
+        .data = agent->attachments,
+        .on_removed = attachments_release,
+        .on_mount_found = attachments_restore,
+        .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
+        .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
+        .driver_data = agent->csi_node};
+}
+
 enum err agent_create(const struct agent_options *options, struct agent **out_agent)
 {
     struct agent *agent = calloc(1, sizeof *agent);
@@ -587,8 +637,11 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         agent_destroy(&agent);
         return err;
     }
-    agent->gate = (struct pod_admission){
-        .unsafe_sysctls = options->unsafe_sysctls, .pressure = &agent->pressure};
+    agent->gate = (struct pod_admission){.unsafe_sysctls = options->unsafe_sysctls,
+        .pressure = &agent->pressure,
+        .lacks_apparmor = options->host->lacks_apparmor,
+        .find_node = find_node,
+        .data = agent};
     agent->shared = (struct pod_worker_shared){.env = options->env,
         .client = options->client,
         .runtime = options->runtime,
@@ -611,19 +664,9 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .next_worker = next_worker,
         .on_gone = on_gone,
         .data = agent};
-    options->network->hooks = agent_routes_hooks(agent);
-    options->runtime->on_exited = on_exited;
-    options->runtime->data = agent;
-    options->volumes->source = (struct volumes_source){.host = options->host,
-        .fetch = attachments_fetch,
-        .data = agent->attachments,
-        .on_removed = attachments_release,
-        .on_mount_found = attachments_restore,
-        .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
-        .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
-        .driver_data = agent->csi_node};
-    err = orphans_create(options->runtime, options->network, options->volumes, on_listed, agent,
-        &agent->found_orphans);
+    set_hooks(agent);
+    err = orphans_create(options->env, options->runtime, options->network, options->volumes,
+        on_listed, agent, &agent->found_orphans);
     if (err != ERR_OK) {
         agent_destroy(&agent);
         return err;
@@ -707,45 +750,6 @@ struct service_feed *agent_feed(struct agent *agent)
 bool agent_is_starting(const struct agent *agent)
 {
     return agent == NULL || !agent->has_begun;
-}
-
-const struct pod_worker *agent_find(
-    const struct agent *agent, struct bytes namespace, struct bytes name)
-{
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
-
-    while (map_next(&agent->workers, &cursor, &key, &value)) {
-        const struct pod_spec *spec = pod_worker_spec(value);
-        if (bytes_are_equal(spec->namespace, namespace) && bytes_are_equal(spec->name, name) &&
-            !pod_worker_life(value)->is_vanished) {
-            return value;
-        }
-    }
-    return NULL;
-}
-
-void agent_outputs(const struct agent *agent,
-    void (*on_found)(void *data, const char *container_id, const char *path), void *data)
-{
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
-
-    while (map_next(&agent->workers, &cursor, &key, &value)) {
-        const struct pod_spec *spec = pod_worker_spec(value);
-        const struct pod_life *life = pod_worker_life(value);
-        for (uint32_t i = 0; i < spec->count; i++) {
-            const struct pod_life_container *container = &life->containers[i];
-            char path[POD_FILES_PATH_MAX];
-            if (container->stage == CONTAINER_RUNNING &&
-                pod_files_output(agent->options.data_dir, spec, spec->containers[i].name,
-                    container->attempt, path) == ERR_OK) {
-                on_found(data, container->id, path);
-            }
-        }
-    }
 }
 
 enum err agent_expose(struct agent *agent, enum stats_export_form form, struct buffer *out)

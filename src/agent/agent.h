@@ -64,6 +64,9 @@ struct agent_options {
     void (*on_registered)(void *data); /* The API knows the node; NULL: nobody wants to know. */
     /* A container has ended; NULL: nobody wants to know. */
     void (*on_exited)(void *data, const char *container_id);
+    /* The Node has another podCIDR, so the agent must be created again. May be NULL. */
+    void (*on_outdated)(void *data);
+    const uint64_t *incarnation; /* As of node_options. */
     void *data;
 };
 

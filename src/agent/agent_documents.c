@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kubelet's /pods and /configz. */
+/* What the agent's server shows: the kubelet's /pods and /configz, single pods and their logs. */
 #include "agent/agent_impl.h"
 
 #include "agent/node_doc.h"
+#include "agent/pod_files.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -73,4 +74,43 @@ enum err agent_write_config(const struct agent *agent, struct buffer *out)
         tree_format(&tree, "%ds", NODE_STATUS_MS / 1000));
     tree_set(&tree, &whole, "kubeletconfig", config);
     return encode(&tree, &whole, out);
+}
+
+const struct pod_worker *agent_find(
+    const struct agent *agent, struct bytes namespace, struct bytes name)
+{
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *value;
+
+    while (map_next(&agent->workers, &cursor, &key, &value)) {
+        const struct pod_spec *spec = pod_worker_spec(value);
+        if (bytes_are_equal(spec->namespace, namespace) && bytes_are_equal(spec->name, name) &&
+            !pod_worker_life(value)->is_vanished) {
+            return value;
+        }
+    }
+    return NULL;
+}
+
+void agent_outputs(const struct agent *agent,
+    void (*on_found)(void *data, const char *container_id, const char *path), void *data)
+{
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *value;
+
+    while (map_next(&agent->workers, &cursor, &key, &value)) {
+        const struct pod_spec *spec = pod_worker_spec(value);
+        const struct pod_life *life = pod_worker_life(value);
+        for (uint32_t i = 0; i < spec->count; i++) {
+            const struct pod_life_container *container = &life->containers[i];
+            char path[POD_FILES_PATH_MAX];
+            if (container->stage == CONTAINER_RUNNING &&
+                pod_files_output(agent->options.data_dir, spec, spec->containers[i].name,
+                    container->attempt, path) == ERR_OK) {
+                on_found(data, container->id, path);
+            }
+        }
+    }
 }

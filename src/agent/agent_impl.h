@@ -50,6 +50,7 @@ struct agent {
     struct stats_collector *stats_collector;
     struct volume_stats *volume_stats;
     struct event_recorder *recorder;
+    struct event_limit event_limit;
     struct object_source *source;
     struct reclaim *reclaim;
     struct trash_purge trash;

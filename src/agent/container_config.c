@@ -2,6 +2,7 @@
 #include "agent/container_config.h"
 
 #include "agent/expansion.h"
+#include "base/auto.h"
 #include "base/text.h"
 #include "schema/pod/pod_resources.h"
 #include "schema/tree.h"
@@ -204,6 +205,29 @@ static enum err read_apparmor(const struct pod_spec *spec, const struct doc *con
                                               : error_set(error, ERR_NO_MEMORY, "out of memory");
 }
 
+bool container_config_needs_apparmor(const struct pod_spec *spec)
+{
+    for (uint32_t i = 0; i < spec->count; i++) {
+        AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+        struct runtime_security security = {0};
+        struct error ignored;
+
+        if (read_apparmor(spec, spec->containers[i].doc, &arena, &security, &ignored) == ERR_OK &&
+            (security.apparmor == RUNTIME_APPARMOR_DEFAULT ||
+                security.apparmor == RUNTIME_APPARMOR_LOCALHOST)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A relative terminationMessagePath starts at the container's root, as with runc. */
+static const char *message_path_of(struct arena *arena, struct bytes path)
+{
+    return (const char *)text_format(arena, "%s%.*s", path.base[0] == '/' ? "" : "/", TEXT_OF(path))
+        .base;
+}
+
 static enum err read_local_seccomp(const struct doc *own, const struct doc *pod,
     struct arena *arena, struct runtime_security *security)
 {
@@ -282,7 +306,8 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
         .name = container_config_text(arena, spec->containers[i].name),
         .env = env,
         .dir = dir.size == 0 ? NULL : container_config_text(arena, dir),
-        .message_path = message.size == 0 ? NULL : container_config_text(arena, message),
+        .message_path = message.size == 0 ? NULL : message_path_of(arena, message),
+        .runs_once = spec->containers[i].restart != POD_RESTART_ALWAYS,
         .tells_output =
             tree_is_word(tree_text(container, "terminationMessagePolicy"), "FallbackToLogsOnError"),
         .cpu_shares = limits.cpu_shares,

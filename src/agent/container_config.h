@@ -28,6 +28,9 @@ MUST_USE enum err container_config_fill_sandbox(const struct pod_spec *spec, str
 struct runtime_limits container_config_limits(const struct pod_spec *spec, uint32_t index);
 struct runtime_limits container_config_pod_limits(const struct doc *spec);
 
+/* Whether a container of the pod asks for an AppArmor profile other than Unconfined. */
+bool container_config_needs_apparmor(const struct pod_spec *spec);
+
 /* A NUL-ended copy. NULL without memory. */
 const char *container_config_text(struct arena *arena, struct bytes text);
 

@@ -23,7 +23,7 @@ struct kept {
     char namespace[64];
     char name[NAME_MAX_SIZE];
     uint32_t count;
-    uint32_t written; /* The count that the API has. */
+    bool is_due; /* Write the count when the pending request has ended. */
     bool is_busy;
     struct api_request *request;
 };
@@ -34,6 +34,7 @@ struct event_recorder {
     char component[64];
     char host[256];
     uint8_t seed[SIPHASH_KEY_SIZE];
+    struct event_limit *limit; /* NULL: none. */
     struct list kept;
     uint32_t kept_count;
     uint32_t busy_count;
@@ -59,7 +60,7 @@ static struct doc now_text(struct tree *tree, struct env *env)
     return tree_copy_text(tree, bytes_of(text, moment_write(&moment, false, text)));
 }
 
-static void write_count(struct kept *kept);
+static void write_count(struct kept *kept, struct bytes message);
 
 static void on_written(void *data, const struct api_outcome *outcome)
 {
@@ -71,8 +72,8 @@ static void on_written(void *data, const struct api_outcome *outcome)
     recorder->busy_count--;
     if (outcome->result != ERR_OK) {
         drop(recorder, kept); /* The next one like it is written anew. */
-    } else if (kept->count > kept->written) {
-        write_count(kept);
+    } else if (kept->is_due) {
+        write_count(kept, bytes_of(NULL, 0));
     }
 }
 
@@ -87,7 +88,7 @@ static void send_event(
         .on_answered = on_written,
         .data = kept};
 
-    kept->written = kept->count;
+    kept->is_due = false;
     if (api_client_ask(recorder->client, &ask, &kept->request) == ERR_OK) {
         kept->is_busy = true;
         recorder->busy_count++;
@@ -96,7 +97,7 @@ static void send_event(
     }
 }
 
-static void write_count(struct kept *kept)
+static void write_count(struct kept *kept, struct bytes message)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     char target[NAME_MAX_SIZE + 128];
@@ -105,6 +106,9 @@ static void write_count(struct kept *kept)
 
     arena_init(&arena, WORK_MAX);
     tree_init(&tree, &arena);
+    if (message.size > 0) {
+        tree_set(&tree, &body, "message", doc_string(message));
+    }
     tree_set(&tree, &body, "count", doc_int(kept->count));
     tree_set(&tree, &body, "lastTimestamp", now_text(&tree, kept->recorder->env));
     snprintf(target, sizeof target, "/api/v1/namespaces/%s/events/%s", kept->namespace, kept->name);
@@ -209,25 +213,46 @@ static struct kept *keep(
     return kept;
 }
 
+void event_recorder_set_limit(struct event_recorder *recorder, struct event_limit *limit)
+{
+    recorder->limit = limit;
+}
+
 void event_recorder_tell(struct event_recorder *recorder, const struct event_about *about,
     bool is_warning, const char *reason, struct bytes message)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     uint64_t hash = hash_of(recorder, about, reason, message);
     struct kept *kept = find(recorder, hash);
+    uint64_t series = hash_of(recorder, about, reason, bytes_of_string(""));
+    struct event_limit_verdict verdict = {.is_written = true};
     char target[128];
     struct doc event;
     struct tree tree;
 
+    arena_init(&arena, WORK_MAX);
+    if (recorder->limit != NULL) {
+        verdict =
+            event_limit_count(recorder->limit, series, kept == NULL, env_now_ms(recorder->env));
+    }
+    if (verdict.is_combined) {
+        message = text_format(&arena, "(combined from similar events): %.*s", TEXT_OF(message));
+        hash = series;
+        kept = find(recorder, hash);
+    }
     if (message.size > MESSAGE_MAX) {
         message.size = MESSAGE_MAX;
     }
     message.size = utf8_valid_size(message); /* Of a letter that was cut nothing stays. */
     if (kept != NULL) {
         kept->count++;
-        if (!kept->is_busy) {
-            write_count(kept);
+        kept->is_due = kept->is_due || verdict.is_written;
+        if (kept->is_due && !kept->is_busy) {
+            write_count(kept, message);
         }
+        return;
+    }
+    if (!verdict.is_written) {
         return;
     }
     if (recorder->busy_count >= EVENT_RECORDER_WAITING_MAX) {
@@ -238,7 +263,6 @@ void event_recorder_tell(struct event_recorder *recorder, const struct event_abo
     if (kept == NULL) {
         return;
     }
-    arena_init(&arena, WORK_MAX);
     tree_init(&tree, &arena);
     event = make_event(&tree, kept, about, is_warning, reason, message);
     snprintf(target, sizeof target, "/api/v1/namespaces/%s/events", kept->namespace);

@@ -11,6 +11,7 @@
 #ifndef AGENT_EVENT_RECORDER_H
 #define AGENT_EVENT_RECORDER_H
 
+#include "agent/pod/event_limit.h"
 #include "api/client/api_client.h"
 
 #define EVENT_RECORDER_KEPT_MAX 512
@@ -31,6 +32,9 @@ MUST_USE enum err event_recorder_create(struct env *env, struct api_client *clie
 
 /* Leaves NULL; accepts NULL inside. */
 void event_recorder_destroy(struct event_recorder **recorder);
+
+/* Combine and limit similar Events from now on. `limit` must outlive the recorder. */
+void event_recorder_set_limit(struct event_recorder *recorder, struct event_limit *limit);
 
 /* Write down what happened. */
 void event_recorder_tell(struct event_recorder *recorder, const struct event_about *about,

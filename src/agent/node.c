@@ -19,6 +19,7 @@ struct node {
     struct api_request *renew_request;
     struct api_request *status_request;
     char uid[UID_MAX];
+    uint64_t incarnation; /* Of the cluster when the Node was last seen. */
     bool is_registered;
     bool is_ready;
     bool has_ipv6;     /* Its pods. */
@@ -26,6 +27,7 @@ struct node {
     bool is_resending; /* The status will be sent again soon: somebody sees us otherwise. */
     uint64_t next_ms;  /* So long behind the answer to status_request the status is sent again. */
     char unready_text[TEXT_MAX];
+    char runtime_fault[TEXT_MAX];
     char isolation[2 * TEXT_MAX];
     struct arena known_arena;
     struct doc known; /* The status that the API has. */
@@ -40,10 +42,10 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .pod_cidr = node->options.pod_cidr,
         .host = node->options.host,
         .flags = node->options.flags,
-        .is_ready = node->is_ready,
+        .is_ready = node->is_ready && node->runtime_fault[0] == '\0',
         .pressure = node->options.pressure,
         .devices = node->options.devices,
-        .unready_text = node->unready_text,
+        .unready_text = node->is_ready ? node->runtime_fault : node->unready_text,
         .isolation = node->isolation,
         .wall_ms = env_wall_ms(node->options.env)};
 }
@@ -69,6 +71,26 @@ static bool tell_volumes(const struct node *node, struct tree *tree, struct doc 
            node->options.on_volumes_told(node->options.volumes_data, tree, status);
 }
 
+static uint64_t incarnation_of(const struct node *node)
+{
+    return node->options.incarnation == NULL ? 0 : *node->options.incarnation;
+}
+
+static bool may_create(const struct node *node)
+{
+    return node->uid[0] == '\0' || node->incarnation != incarnation_of(node);
+}
+
+static void note_deletion(struct node *node)
+{
+    if (node->is_registered && !may_create(node)) {
+        trace(TRACE_WARNING, "agent", "node %s was deleted: restart the agent to register it again",
+            node->options.name);
+    }
+    node->is_registered = false;
+    env_timer_start(node->status_timer, RETRY_MS, 0);
+}
+
 /* -- Status ------------------------------------------------------------------------------------ */
 
 static void on_status_sent(void *data, const struct api_outcome *outcome)
@@ -77,8 +99,7 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
 
     node->status_request = NULL;
     if (outcome->result == ERR_NOT_FOUND) { /* Deleted before a watch knew of it. */
-        node->is_registered = false;
-        env_timer_start(node->status_timer, RETRY_MS, 0);
+        note_deletion(node);
         return;
     }
     if (outcome->result != ERR_OK) {
@@ -247,6 +268,7 @@ static void on_known(void *data, const struct api_outcome *outcome)
         return;
     }
     snprintf(node->uid, sizeof node->uid, "%.*s", TEXT_OF(uid));
+    node->incarnation = incarnation_of(node);
     if (!node->is_registered) {
         trace(TRACE_INFO, "agent", "registered as node %s", node->options.name);
         warn_of_unset_labels(node, outcome->doc);
@@ -262,20 +284,26 @@ static void on_known(void *data, const struct api_outcome *outcome)
     env_timer_start(node->status_timer, 0, 0);
 }
 
+static void get_node(struct node *node)
+{
+    char target[TARGET_MAX];
+
+    snprintf(target, sizeof target, "/api/v1/nodes/%s", node->options.name);
+    if (ask(node, "GET", target, NULL, NULL, on_known, &node->register_request) != ERR_OK) {
+        env_timer_start(node->status_timer, RETRY_MS, 0);
+    }
+}
+
 static void on_registered(void *data, const struct api_outcome *outcome)
 {
     struct node *node = data;
-    char target[TARGET_MAX];
 
     if (outcome->result != ERR_EXISTS) {
         on_known(node, outcome);
         return;
     }
     node->register_request = NULL;
-    snprintf(target, sizeof target, "/api/v1/nodes/%s", node->options.name);
-    if (ask(node, "GET", target, NULL, NULL, on_known, &node->register_request) != ERR_OK) {
-        env_timer_start(node->status_timer, RETRY_MS, 0);
-    }
+    get_node(node);
 }
 
 static void register_node(struct node *node)
@@ -286,6 +314,10 @@ static void register_node(struct node *node)
     struct tree tree;
 
     if (node->register_request != NULL) {
+        return;
+    }
+    if (!may_create(node)) {
+        get_node(node); /* Somebody else may restore it. */
         return;
     }
     arena_init(&arena, WORK_MAX);
@@ -317,6 +349,17 @@ void node_set_ready(struct node *node, bool is_ready, const char *text)
     node_hurry(node);
 }
 
+void node_set_runtime_fault(struct node *node, const char *text)
+{
+    node->runtime_fault[0] = '\0';
+    if (text[0] != '\0') {
+        (void)snprintf(node->runtime_fault, sizeof node->runtime_fault,
+            "container runtime is down: %.200s", text);
+        trace(TRACE_WARNING, "agent", "%s", node->runtime_fault);
+    }
+    node_hurry(node);
+}
+
 void node_set_isolated(struct node *node, const char *text)
 {
     (void)snprintf(node->isolation, sizeof node->isolation, "%s", text);
@@ -340,10 +383,10 @@ void node_look(struct node *node, const struct doc *doc)
     arena_reset(&node->known_arena);
     node->known = doc_null();
     if (doc == NULL) {
-        node->is_registered = false;
-        env_timer_start(node->status_timer, 0, 0);
+        note_deletion(node);
         return;
     }
+    node->incarnation = incarnation_of(node);
     if (status != NULL && doc_copy(status, &node->known_arena, &node->known) != ERR_OK) {
         node->known = doc_null();
     }

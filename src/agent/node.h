@@ -3,7 +3,8 @@
  * This machine as a Node of the cluster: registered, with a Lease that is renewed and a status that
  * is kept true.
  *
- *   REGISTERING ──▶ REGISTERED        again where the Node was deleted
+ * A deleted Node is not created again, because it would lack its cordon and taints. The exception
+ * is a Node that was lost in a disaster recovery.
  *
  * The Lease is renewed every NODE_RENEW_MS; the status is written when it changes, and every
  * NODE_STATUS_MS without that.
@@ -37,6 +38,7 @@ struct node_options {
     const struct host_facts *host;
     const struct kubelet_flags *flags; /* NULL: none. */
     struct event_recorder *recorder;   /* Needed with `flags`. */
+    const uint64_t *incarnation;       /* The cluster's newest; NULL: it never changes. */
     const struct pressure *pressure;   /* As it is now. */
     const struct doc *devices;         /* The same, as of node_doc.h. */
     /* Have its status say which volumes are in use; whether the API does not know it. NULL: none
@@ -55,6 +57,9 @@ void node_destroy(struct node **node);
 /* Whether pods can be run; `text` says why not. Copied. Until the first call a Node that the API
  * knows stays as ready as it was. */
 void node_set_ready(struct node *node, bool is_ready, const char *text);
+
+/* Why the container runtime is down, which makes the node not ready; "": it works. Copied. */
+void node_set_runtime_fault(struct node *node, const char *text);
 
 /* Why this node's pods reach no other node's; "": they do. Copied. */
 void node_set_isolated(struct node *node, const char *text);

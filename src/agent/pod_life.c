@@ -7,6 +7,8 @@
 #include "agent/pod_life_impl.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "schema/moment.h"
+#include "schema/tree.h"
 
 enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 60000, EVICTION_GRACE_MS = 1000, FORCED_GRACE_S = 2 };
 
@@ -77,6 +79,13 @@ void pod_life_wake(struct step *step, uint64_t at_ms)
 
 bool pod_life_is_initialized(const struct pod_life *life, const struct pod_spec *spec)
 {
+    /* Stopping the sidecars does not undo that it was a main container's turn. */
+    for (uint32_t i = 0; i < spec->count && life->stage > POD_RUNNING; i++) {
+        if (!spec->containers[i].is_init && !spec->containers[i].is_ephemeral &&
+            life->containers[i].image[0] != '\0') {
+            return true;
+        }
+    }
     for (uint32_t i = 0; i < spec->count; i++) {
         if (spec->containers[i].is_ephemeral) {
             continue;
@@ -115,6 +124,11 @@ bool pod_life_is_still(const struct pod_life *life, const struct pod_spec *spec)
 static bool is_unwanted(const struct pod_life *life)
 {
     return life->is_deleted || life->is_vanished;
+}
+
+static bool is_ending(const struct pod_life *life)
+{
+    return is_unwanted(life) || life->is_over;
 }
 
 /* Preparing or the sandbox failed: again, later. */
@@ -203,13 +217,16 @@ static void on_evicted(struct step *step)
     uint64_t own_ms = step->spec->grace_s > 0 ? (uint64_t)step->spec->grace_s * 1000 : 0;
     uint64_t granted_ms = own_ms < step->input->grace_ms ? own_ms : step->input->grace_ms;
 
-    if (life->stage == POD_RUNNING && !is_unwanted(life)) {
-        give_up(step, true, "Evicted", step->input->text == NULL ? "" : step->input->text);
+    if (life->stage <= POD_RUNNING && !is_ending(life)) {
+        give_up(step, true, step->input->reason == NULL ? "Evicted" : step->input->reason,
+            step->input->text == NULL ? "" : step->input->text);
         life->is_over = true;
         life->is_disrupted = step->input->is_for_others;
         life->grace_end_ms =
             step->input->now_ms + (granted_ms > EVICTION_GRACE_MS ? granted_ms : EVICTION_GRACE_MS);
-        move(life, POD_STOPPING);
+        if (life->stage == POD_RUNNING) {
+            move(life, POD_STOPPING);
+        }
     }
 }
 
@@ -336,12 +353,24 @@ static void work(struct step *step, enum pod_order_kind kind)
     pod_life_order(step, kind, 0);
 }
 
+/* Whether the container's postStart hook runs or is about to. Later containers wait for it. */
+static bool is_hook_pending(const struct step *step, uint32_t i)
+{
+    const struct pod_life_container *container = &step->life->containers[i];
+
+    return step->spec->containers[i].post_start != NULL &&
+           (container->stage == CONTAINER_RUNNING
+                   ? container->is_hooked
+                   : container->stage >= CONTAINER_PULLING && container->stage < CONTAINER_RUNNING);
+}
+
 /* Bring the containers to life: init containers one after the other, then the rest. Ephemeral ones
  * wait for nobody: they may be there to see why the others do not start. */
 static void drive_all(struct step *step)
 {
     const struct pod_spec *spec = step->spec;
     bool was_initialized = pod_life_is_initialized(step->life, spec);
+    bool is_held = false;
 
     for (uint32_t i = 0; i < spec->count; i++) {
         if (spec->containers[i].is_ephemeral) {
@@ -358,7 +387,10 @@ static void drive_all(struct step *step)
         if (!spec->containers[i].is_init && !was_initialized) {
             break;
         }
-        pod_life_drive(step, i);
+        if (!is_held || step->life->containers[i].stage != CONTAINER_WAITING) {
+            pod_life_drive(step, i);
+        }
+        is_held = is_held || is_hook_pending(step, i);
         if (spec->containers[i].is_init && !pod_life_is_done(spec, step->life, i)) {
             break;
         }
@@ -470,7 +502,8 @@ static void restart_all(struct step *step)
     life->is_restarting = is_alive;
 }
 
-/* End what runs: sidecars behind all others, the last first. */
+/* End what runs: sidecars behind all others, the last first. Their preStop hooks run at once,
+ * and at the end of the grace period none waits any longer. */
 static void end_containers(struct step *step)
 {
     const struct pod_spec *spec = step->spec;
@@ -483,11 +516,18 @@ static void end_containers(struct step *step)
             is_alive = is_alive || pod_life_is_alive(&life->containers[i]);
         }
     }
-    for (uint32_t i = spec->count; i > 0 && !is_alive; i--) {
-        if (spec->containers[i - 1].is_sidecar) {
-            pod_life_end_container(step, i - 1, life->grace_end_ms);
-            is_alive = pod_life_is_alive(&life->containers[i - 1]);
+    for (uint32_t i = spec->count; i-- > 0;) {
+        struct pod_life_container *container = &life->containers[i];
+
+        if (!spec->containers[i].is_sidecar) {
+            continue;
         }
+        container->awaits_turn = is_alive && step->input->now_ms < life->grace_end_ms;
+        if (container->awaits_turn) {
+            pod_life_wake(step, life->grace_end_ms);
+        }
+        pod_life_end_container(step, i, life->grace_end_ms);
+        is_alive = is_alive || pod_life_is_alive(container);
     }
 }
 
@@ -498,7 +538,7 @@ static void shut_down(struct step *step)
 {
     struct pod_life *life = step->life;
 
-    if (is_unwanted(life)) {
+    if (is_ending(life)) {
         move(life, POD_STOPPING);
     } else if (step->spec->restart != POD_RESTART_ALWAYS && !pod_life_is_still(life, step->spec)) {
         give_up(
@@ -519,7 +559,7 @@ static void run(struct step *step)
         shut_down(step);
         return;
     }
-    if (!is_unwanted(life)) {
+    if (!is_ending(life)) {
         find_restart(step);
         if (life->is_restarting) {
             restart_all(step);
@@ -529,10 +569,19 @@ static void run(struct step *step)
         }
         life->is_over = (!life->is_restarting && is_over(step)) || is_late(step);
     }
-    if (is_unwanted(life) || life->is_over) {
+    if (is_ending(life)) {
         life->grace_end_ms = step->input->now_ms + grace_ms(step);
         move(life, POD_STOPPING);
     }
+}
+
+/* The containers' records are the only evidence of a pod's result until the API has it. */
+static bool keeps_records(const struct step *step)
+{
+    const struct pod_life *life = step->life;
+
+    return life->end_reason == NULL && !is_unwanted(life) && !step->spec->is_finished &&
+           !life->is_reclaimed;
 }
 
 static void stop(struct step *step)
@@ -544,7 +593,7 @@ static void stop(struct step *step)
         life->grace_end_ms = end_ms; /* The grace was shortened. */
     }
     end_containers(step);
-    if (pod_life_is_still(life, step->spec)) {
+    if (pod_life_is_still(life, step->spec) && !keeps_records(step)) {
         life->not_before_ms = 0;
         life->failures = 0;
         move(life, POD_CLEANING);
@@ -598,6 +647,36 @@ static void find_answered(struct step *step)
     }
 }
 
+static uint64_t start_time_ms(const struct step *step)
+{
+    struct moment start;
+
+    return moment_parse(tree_text(tree_at(step->spec->pod, "status"), "startTime"), &start) ==
+                       ERR_OK &&
+                   start.seconds > 0
+               ? (uint64_t)start.seconds * 1000
+               : step->input->wall_ms;
+}
+
+/* A pod that has finished or missed its deadline needs no volumes or sandbox any more. */
+static void set_up(struct step *step)
+{
+    struct pod_life *life = step->life;
+
+    if (!is_ending(life)) {
+        life->is_over =
+            (life->has_sandbox && pod_life_is_still(life, step->spec) && is_over(step)) ||
+            is_late(step);
+    }
+    if (is_ending(life) && !life->is_working) {
+        life->not_before_ms = 0;
+        /* What runs in a sandbox is stopped gracefully. */
+        move(life, life->has_sandbox ? POD_RUNNING : POD_CLEANING);
+    } else {
+        work(step, life->stage == POD_PREPARING ? POD_ORDER_PREPARE : POD_ORDER_SANDBOX);
+    }
+}
+
 /* One move on, where it is possible. */
 static void go_on(struct step *step)
 {
@@ -605,7 +684,7 @@ static void go_on(struct step *step)
 
     switch (life->stage) {
     case POD_NEW:
-        life->began_wall_ms = life->began_wall_ms == 0 ? step->input->wall_ms : life->began_wall_ms;
+        life->began_wall_ms = start_time_ms(step);
         life->was_over = step->spec->is_finished;
         find_answered(step);
         if (life->has_lost && !life->was_over) {
@@ -617,16 +696,7 @@ static void go_on(struct step *step)
         break;
     case POD_PREPARING:
     case POD_SANDBOX:
-        if (is_unwanted(life) && !life->is_working) {
-            life->not_before_ms = 0;
-            if (life->has_sandbox) {
-                move(life, POD_RUNNING); /* What runs in it is ended in good order. */
-            } else {
-                move(life, POD_CLEANING);
-            }
-        } else {
-            work(step, life->stage == POD_PREPARING ? POD_ORDER_PREPARE : POD_ORDER_SANDBOX);
-        }
+        set_up(step);
         break;
     case POD_RUNNING:
         run(step);

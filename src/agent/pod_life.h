@@ -67,6 +67,7 @@ enum container_stage {
 /* How a container ended. */
 struct container_end {
     bool is_set;
+    bool is_removed; /* The container and its logs, under disk pressure. */
     int exit_code, signal;
     uint64_t started_ms, finished_ms; /* Wall clock. */
     const char *reason;               /* Completed, Error, OOMKilled, StartError, ... */
@@ -86,12 +87,14 @@ struct pod_life_container {
     uint64_t started_ms; /* Wall clock. */
     bool is_started;     /* Its startup probe succeeded, or it has none. */
     bool is_ready;
-    bool is_hooked;             /* A hook runs. */
-    bool is_failing;            /* A probe has condemned it. */
-    bool is_outdated;           /* It ends to get another image or size. */
-    bool was_killed;            /* SIGKILL was sent. */
-    bool has_exited;            /* Before we knew that it had started. */
-    bool was_answered;          /* All containers have begun again since, as its rule wants it. */
+    bool is_hooked;        /* A hook runs. */
+    bool is_failing;       /* A probe has condemned it. */
+    bool has_failed_probe; /* It was stopped for a probe, so an exit code of 0 is no success. */
+    bool awaits_turn;  /* A sidecar that gets its stop signal after other containers have exited. */
+    bool is_outdated;  /* It ends to get another image or size. */
+    bool was_killed;   /* SIGKILL was sent. */
+    bool has_exited;   /* Before we knew that it had started. */
+    bool was_answered; /* All containers have begun again since, as its rule wants it. */
     struct container_end end;   /* Of the present attempt. */
     struct container_end last;  /* Of the one before. */
     const char *waiting_reason; /* NULL: the usual one. */
@@ -100,6 +103,7 @@ struct pod_life_container {
     uint64_t image_until_ms; /* From when on ErrImagePull reads ImagePullBackOff; 0: it does. */
     uint64_t not_before_ms;  /* Loop clock, as the next ones. */
     uint64_t kill_at_ms;
+    uint64_t kill_not_before_ms; /* The minimum grace after a late stop signal. */
     uint64_t pull_began_ms;
     uint64_t held_until_ms;    /* It stays EXITED until then, so that its status shows the exit. */
     struct pod_size size;      /* In effect while it is alive; the worker sets it. */
@@ -121,17 +125,18 @@ struct pod_life {
     char address6[48];             /* The second of podIPs; "" where it has no IPv6. */
     uint64_t began_wall_ms;        /* startTime. */
     bool has_sandbox;
-    bool has_lost;          /* The sandbox that it had. */
-    bool is_deleted;        /* The API wants it gone. */
-    bool is_vanished;       /* The API has no such object any more. */
-    bool is_restarting;     /* All containers are ended, to begin again. */
-    bool is_working;        /* An order for the whole pod is under way. */
-    bool is_failed;         /* How it ended, from STOPPING on, unless it was deleted. */
-    bool is_over;           /* It ended by itself. */
-    bool is_disrupted;      /* It was evicted for others. */
-    bool is_shutting_down;  /* The node is: its containers stop, and none starts. */
-    bool is_rejected;       /* The node did not take it. */
-    bool was_over;          /* It had when we first saw it: we know no more than its status. */
+    bool has_lost;         /* The sandbox that it had. */
+    bool is_deleted;       /* The API wants it gone. */
+    bool is_vanished;      /* The API has no such object any more. */
+    bool is_restarting;    /* All containers are ended, to begin again. */
+    bool is_working;       /* An order for the whole pod is under way. */
+    bool is_failed;        /* How it ended, from STOPPING on, unless it was deleted. */
+    bool is_over;          /* It ended by itself. */
+    bool is_disrupted;     /* It was evicted for others. */
+    bool is_shutting_down; /* The node is: its containers stop, and none starts. */
+    bool is_reclaimed; /* Its disk space is needed: clean it up before the API has its result. */
+    bool is_rejected;  /* The node did not take it. */
+    bool was_over;     /* It had when we first saw it: we know no more than its status. */
     const char *end_reason; /* "DeadlineExceeded", ...; NULL: none. */
     char end_message[POD_MESSAGE_MAX];
     char restart_cause[160];  /* Of is_restarting. */
@@ -191,7 +196,7 @@ enum pod_input_kind {
     POD_INPUT_HOOKED,
     POD_INPUT_EXITED,
     POD_INPUT_PROBED,
-    POD_INPUT_EVICTED,  /* text: which limit of the pod's was exceeded, or what the node lacks. */
+    POD_INPUT_EVICTED,  /* text: why; `reason`, or NULL for "Evicted". */
     POD_INPUT_SHUTDOWN, /* The node shuts down; grace_ms. */
     POD_INPUT_RESIZED,  /* The container must restart to get its new size. */
     POD_INPUT_REPORTED, /* The status is on its way to the API. */

@@ -11,8 +11,8 @@ enum {
     SIGNAL_KILL = 9,
     SIGNAL_STOP = 0, /* The image says which one; SIGTERM mostly. */
     KILL_AGAIN_MS = 5000,
-    SETTLE_MS = 1000,     /* How long ErrImagePull is shown. */
-    HOOK_GRACE_MS = 2000, /* What a container has left at least behind its preStop hook. */
+    SETTLE_MS = 1000,    /* How long ErrImagePull is shown. */
+    MIN_GRACE_MS = 2000, /* After a stop signal that waited for a hook or other containers. */
 };
 
 #define TO(stage) (1u << CONTAINER_##stage)
@@ -66,7 +66,8 @@ bool pod_life_is_done(const struct pod_spec *spec, const struct pod_life *life, 
 bool pod_life_restarts(const struct step *step, uint32_t i)
 {
     const struct pod_spec_container *spec = &step->spec->containers[i];
-    bool has_failed = step->life->containers[i].end.exit_code != 0;
+    bool has_failed =
+        step->life->containers[i].end.exit_code != 0 || step->life->containers[i].has_failed_probe;
 
     if (spec->is_sidecar || step->life->containers[i].is_outdated) {
         return true;
@@ -155,20 +156,26 @@ static void terminate(struct step *step, uint32_t i)
 {
     struct pod_life_container *container = &step->life->containers[i];
 
+    container->kill_not_before_ms =
+        container->stage == CONTAINER_STOPPING ? step->input->now_ms + MIN_GRACE_MS : 0;
     move(container, CONTAINER_TERMINATING);
     kill_it(step, i, SIGNAL_STOP);
-    pod_life_wake(step, container->kill_at_ms);
 }
 
-/* Go on with ending: SIGKILL where its time has come. */
+/* Go on with ending: the stop signal, then SIGKILL, when their time has come. */
 static void press(struct step *step, uint32_t i)
 {
     struct pod_life_container *container = &step->life->containers[i];
 
+    if (container->stage == CONTAINER_STOPPING &&
+        (step->input->now_ms >= container->kill_at_ms ||
+            (!container->is_hooked && !container->awaits_turn))) {
+        terminate(step, i);
+    }
+    if (container->kill_at_ms < container->kill_not_before_ms) {
+        container->kill_at_ms = container->kill_not_before_ms;
+    }
     if (step->input->now_ms >= container->kill_at_ms) {
-        if (container->stage == CONTAINER_STOPPING) {
-            move(container, CONTAINER_TERMINATING);
-        }
         container->was_killed = true;
         container->kill_at_ms = step->input->now_ms + KILL_AGAIN_MS;
         kill_it(step, i, SIGNAL_KILL);
@@ -202,6 +209,8 @@ void pod_life_end_container(struct step *step, uint32_t i, uint64_t kill_at_ms)
         container->is_hooked = true;
         pod_life_order(step, POD_ORDER_PRE_STOP, i);
         pod_life_wake(step, kill_at_ms);
+    } else if (container->awaits_turn) {
+        move(container, CONTAINER_STOPPING);
     } else {
         terminate(step, i);
         press(step, i);
@@ -257,7 +266,11 @@ static void fail_pull(struct step *step, struct pod_life_container *container)
                                                      : "ErrImagePull";
     char message[POD_MESSAGE_MAX];
 
-    if (image.pull == POD_PULL_NEVER) {
+    if (input->err == ERR_INVALID) {
+        snprintf(message, sizeof message, "Failed to apply default image tag \"%.*s\": %s",
+            TEXT_OF(image.reference), input->text == NULL ? "" : input->text);
+        pod_life_tell(step, true, subject, "InspectFailed", "%s", message);
+    } else if (image.pull == POD_PULL_NEVER) {
         snprintf(message, sizeof message,
             "Container image \"%.*s\" is not present with pull policy of Never",
             TEXT_OF(image.reference));
@@ -447,10 +460,7 @@ void pod_life_on_hooked(struct step *step)
         if (input->err != ERR_OK) {
             pod_life_tell(step, true, i, "FailedPreStopHook", "PreStopHook failed");
         }
-        if (container->kill_at_ms < input->now_ms + HOOK_GRACE_MS) {
-            container->kill_at_ms = input->now_ms + HOOK_GRACE_MS;
-        }
-        terminate(step, i);
+        press(step, i);
     } else if (container->stage == CONTAINER_RUNNING && input->err != ERR_OK) {
         pod_life_tell(step, true, i, "FailedPostStartHook", "PostStartHook failed");
         container->is_failing = true;
@@ -510,6 +520,7 @@ void pod_life_on_probed(struct step *step)
         }
     } else {
         container->is_failing = true;
+        container->has_failed_probe = true;
         pod_life_tell(step, false, input->container, "Killing",
             "Container %.*s failed %s probe, will be restarted", TEXT_OF(spec->name),
             input->probe == POD_PROBE_STARTUP ? "startup" : "liveness");
@@ -579,7 +590,7 @@ void pod_life_on_found(struct step *step)
         container->is_started = container->is_started || input->was_started;
         container->is_ready = container->is_started && (container->is_ready || input->was_ready);
     } else {
-        set_end(step, container, NULL);
+        set_end(step, container, input->reason);
         move(container, CONTAINER_EXITED);
     }
 }
@@ -607,6 +618,7 @@ static void pull(struct step *step, uint32_t i)
     move(container, CONTAINER_PULLING);
     set_image(container, spec->image);
     container->is_outdated = false;
+    container->has_failed_probe = false;
     order_image(step, i, pod_spec_next_image(step->spec, i, 0));
 }
 

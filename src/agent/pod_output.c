@@ -34,24 +34,63 @@ static void remove_file(void *data, const char *name)
     }
 }
 
+static void remove_container(void *data, const char *name)
+{
+    const struct folder *pod = data;
+    struct folder folder = {.env = pod->env, .attempts_end = UINT64_MAX};
+    int size = snprintf(folder.path, sizeof folder.path, "%s/%s", pod->path, name);
+
+    if (size > 0 && (size_t)size < sizeof folder.path &&
+        env_dir_list(pod->env, folder.path, remove_file, &folder) == ERR_OK &&
+        env_path_remove(pod->env, folder.path) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot remove %s", folder.path);
+    }
+}
+
+/* A pod that never had a container has no folder. */
+static void remove_pod(struct folder *pod)
+{
+    if (env_dir_list(pod->env, pod->path, remove_container, pod) == ERR_OK) {
+        (void)!env_path_remove(pod->env, pod->path);
+    }
+}
+
 void pod_output_remove(struct env *env, const char *data_dir, const struct pod_spec *spec)
 {
-    struct folder folder = {.env = env, .attempts_end = UINT64_MAX};
-    char above[POD_FILES_PATH_MAX];
+    struct folder pod = {.env = env};
 
-    if (pod_files_folder(data_dir, spec, above) != ERR_OK) {
-        return;
+    if (pod_files_folder(data_dir, spec, pod.path) == ERR_OK) {
+        remove_pod(&pod);
     }
-    for (uint32_t i = 0; i < spec->count; i++) {
-        int size = snprintf(
-            folder.path, sizeof folder.path, "%s/%.*s", above, TEXT_OF(spec->containers[i].name));
-        if (size > 0 && (size_t)size < sizeof folder.path &&
-            env_dir_list(env, folder.path, remove_file, &folder) == ERR_OK &&
-            env_path_remove(env, folder.path) != ERR_OK) {
-            trace(TRACE_WARNING, "agent", "cannot remove %s", folder.path);
-        }
+}
+
+struct sweep {
+    struct folder logs;
+    bool (*is_known)(void *data, const char *pod_uid);
+    void *data;
+};
+
+/* `name` is "NAMESPACE_POD_UID". */
+static void remove_if_orphaned(void *data, const char *name)
+{
+    const struct sweep *sweep = data;
+    const char *separator = strrchr(name, '_');
+    struct folder pod = {.env = sweep->logs.env};
+    int size = snprintf(pod.path, sizeof pod.path, "%s/%s", sweep->logs.path, name);
+
+    if (separator != strchr(name, '_') && size > 0 && (size_t)size < sizeof pod.path &&
+        !sweep->is_known(sweep->data, separator + 1)) {
+        remove_pod(&pod);
     }
-    (void)!env_path_remove(env, above); /* A pod that never had a container has no folder. */
+}
+
+void pod_output_remove_orphans(struct env *env, const char *data_dir,
+    bool (*is_known)(void *data, const char *pod_uid), void *data)
+{
+    struct sweep sweep = {.logs.env = env, .is_known = is_known, .data = data};
+
+    (void)snprintf(sweep.logs.path, sizeof sweep.logs.path, "%s/logs", data_dir);
+    (void)!env_dir_list(env, sweep.logs.path, remove_if_orphaned, &sweep); /* None: no pod ran. */
 }
 
 void pod_output_trim(struct env *env, const char *data_dir, const struct pod_spec *spec,

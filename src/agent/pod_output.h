@@ -15,6 +15,10 @@
 /* Remove all of the pod's. What cannot be removed is traced. */
 void pod_output_remove(struct env *env, const char *data_dir, const struct pod_spec *spec);
 
+/* Remove the logs of the pods for which `is_known` returns false. */
+void pod_output_remove_orphans(struct env *env, const char *data_dir,
+    bool (*is_known)(void *data, const char *pod_uid), void *data);
+
 /* Keep the output of `attempt`, the container's present one, and of the one before. */
 void pod_output_trim(struct env *env, const char *data_dir, const struct pod_spec *spec,
     uint32_t container, uint32_t attempt);

@@ -9,6 +9,8 @@
 #include "schema/moment.h"
 #include "schema/pod/pod_resources.h"
 
+enum { MESSAGES_MAX = 12 << 10 }; /* Bytes of termination messages, shared by all containers. */
+
 struct writer {
     struct tree *tree;
     const struct pod_life *life;
@@ -52,7 +54,10 @@ static struct doc terminated(struct writer *writer, const struct container_end *
     }
     tree_set(tree, &doc, "reason", doc_text(end->reason));
     if (end->message[0] != '\0') {
-        tree_set(tree, &doc, "message", message_of(end->message));
+        struct bytes text =
+            bytes_of(end->message, strnlen(end->message, MESSAGES_MAX / writer->spec->count));
+
+        tree_set(tree, &doc, "message", doc_string(bytes_of(text.base, utf8_valid_size(text))));
     }
     tree_set(tree, &doc, "startedAt", time_of(tree, end->started_ms));
     tree_set(tree, &doc, "finishedAt", time_of(tree, end->finished_ms));
@@ -90,6 +95,26 @@ static bool is_running(const struct pod_life_container *container)
     return container->stage >= CONTAINER_RUNNING && container->stage <= CONTAINER_TERMINATING;
 }
 
+/* Whether the pod has ended while it was this container's turn to start. */
+static bool has_missed_start(const struct writer *writer, uint32_t i)
+{
+    const struct pod_spec_container *spec = &writer->spec->containers[i];
+
+    return writer->life->stage > POD_STOPPING && !spec->is_ephemeral &&
+           (spec->is_init ? i == 0 : pod_life_is_initialized(writer->life, writer->spec));
+}
+
+static struct doc unknown_end(struct tree *tree)
+{
+    struct doc doc = doc_object();
+
+    tree_set(tree, &doc, "exitCode", doc_int(137));
+    tree_set(tree, &doc, "reason", doc_text("ContainerStatusUnknown"));
+    tree_set(tree, &doc, "message",
+        doc_text("The container could not be located when the pod was terminated"));
+    return doc;
+}
+
 static struct doc state(struct writer *writer, uint32_t i)
 {
     const struct pod_life_container *container = &writer->life->containers[i];
@@ -103,6 +128,8 @@ static struct doc state(struct writer *writer, uint32_t i)
     } else if (container->end.is_set &&
                (container->stage == CONTAINER_EXITED || writer->life->stage > POD_RUNNING)) {
         tree_set(tree, &doc, "terminated", terminated(writer, &container->end));
+    } else if (has_missed_start(writer, i)) {
+        tree_set(tree, &doc, "terminated", unknown_end(tree));
     } else {
         tree_set(tree, &doc, "waiting", waiting(writer, i));
     }
@@ -136,7 +163,7 @@ static const struct doc *find_mounts(
 {
     const struct doc *list = tree_at(status, list_of(&writer->spec->containers[i]));
 
-    for (uint32_t k = 0; k < tree_count(list); k++) {
+    for (uint32_t k = 0; k < tree_count(list) && doc_bytes(id).size > 0; k++) {
         if (bytes_are_equal(tree_text(&list->elements[k], "containerID"), doc_bytes(id))) {
             return tree_at(&list->elements[k], "volumeMounts");
         }
@@ -168,7 +195,8 @@ static struct doc mounts_of(struct writer *writer, uint32_t i, const struct doc 
             tree_set(tree, &item, "readOnly", doc_bool(true));
             tree_set(tree, &item, "recursiveReadOnly", doc_text(is_deep ? "Enabled" : "Disabled"));
         }
-        if (image != 0 && writer->life->images[image - 1].image_id[0] != '\0') {
+        if (image != 0 && doc_bytes(id).size > 0 &&
+            writer->life->images[image - 1].image_id[0] != '\0') {
             const struct pod_life_image *known = &writer->life->images[image - 1];
             struct doc status = doc_object(), about = doc_object();
 
@@ -223,6 +251,8 @@ static struct doc container_status(struct writer *writer, uint32_t i)
     bool is_done_init = spec->is_init && !spec->is_sidecar &&
                         container->stage == CONTAINER_EXITED && container->end.exit_code == 0;
     struct doc doc = doc_object();
+    struct doc id = id_of(tree, container->id);
+    struct doc mounts = mounts_of(writer, i, &id);
 
     tree_set(tree, &doc, "name", doc_string(spec->name));
     tree_set(tree, &doc, "state", state(writer, i));
@@ -235,17 +265,16 @@ static struct doc container_status(struct writer *writer, uint32_t i)
     tree_set(tree, &doc, "imageID",
         doc_text(container->repo_digest[0] != '\0' ? container->repo_digest : container->image_id));
     if (container->id[0] != '\0') {
-        struct doc id = id_of(tree, container->id);
-        struct doc mounts = mounts_of(writer, i, &id);
-
         tree_set(tree, &doc, "containerID", id);
-        if (mounts.count > 0) {
-            tree_set(tree, &doc, "volumeMounts", mounts);
-        }
         set_user(tree, &doc, &container->user);
     }
-    tree_set(tree, &doc, "started",
-        doc_bool(spec->is_init && !spec->is_sidecar ? false : container->is_started));
+    if (mounts.count > 0) {
+        tree_set(tree, &doc, "volumeMounts", mounts);
+    }
+    if (!spec->is_ephemeral) {
+        tree_set(tree, &doc, "started",
+            doc_bool(spec->is_init && !spec->is_sidecar ? false : container->is_started));
+    }
     if (writer->resize != NULL && !spec->is_ephemeral) {
         set_size(writer, &doc, i);
     }
@@ -293,7 +322,7 @@ static const char *phase_of(const struct writer *writer)
     bool is_still = pod_life_is_still(life, writer->spec);
     uint32_t waiting_count = 0;
 
-    if (life->end_reason != NULL || (life->is_over && is_still)) {
+    if ((life->end_reason != NULL || life->is_over) && is_still) {
         return life->is_failed ? "Failed" : "Succeeded";
     }
     if (life->is_deleted && life->stage > POD_STOPPING && is_still) {
@@ -446,8 +475,9 @@ static struct doc conditions(struct writer *writer, const char *phase)
     const struct doc *before = tree_at(writer->before, "conditions");
     bool is_over = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     bool is_initialized = pod_life_is_initialized(writer->life, writer->spec);
-    bool is_ready =
-        are_ready(writer) && is_initialized && !is_over && !writer->life->is_shutting_down;
+    bool is_ready = are_ready(writer) && is_initialized && !is_over &&
+                    !writer->life->is_shutting_down && writer->life->end_reason == NULL;
+    bool is_disrupted = writer->life->is_disrupted && is_over;
     bool is_open = are_gates_open(writer);
     const char *over = strcmp(phase, "Succeeded") == 0 ? "PodCompleted"
                        : is_over                       ? "PodFailed"
@@ -480,15 +510,14 @@ static struct doc conditions(struct writer *writer, const char *phase)
             is_restarting ? "ContainerExited" : NULL,
             is_restarting ? message_of(writer->life->restart_cause) : doc_null());
     }
-    if (writer->life->is_disrupted) {
+    if (is_disrupted) {
         add_condition(writer, &list, "DisruptionTarget", true, "TerminationByKubelet",
             message_of(writer->life->end_message));
     }
     for (uint32_t i = 0; i < tree_count(before); i++) {
         struct bytes type = tree_text(&before->elements[i], "type");
 
-        if (!is_ours(type) &&
-            !(writer->life->is_disrupted && tree_is_word(type, "DisruptionTarget"))) {
+        if (!is_ours(type) && !(is_disrupted && tree_is_word(type, "DisruptionTarget"))) {
             tree_append(writer->tree, &list, before->elements[i]);
         }
     }
@@ -543,7 +572,7 @@ struct doc pod_status_make(struct tree *tree, const struct pod_life *life,
     }
     tree_set(tree, &status, "phase", doc_text(phase));
     tree_set(tree, &status, "conditions", conditions(&writer, phase));
-    if (life->end_reason != NULL) {
+    if (life->end_reason != NULL && pod_life_is_still(life, spec)) {
         tree_set(tree, &status, "reason", doc_text(life->end_reason));
         tree_set(tree, &status, "message", message_of(life->end_message));
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/container_config.h"
+#include "agent/pod/lost_container.h"
 #include "agent/pod_output.h"
 #include "agent/pod_worker_impl.h"
 #include "base/auto.h"
@@ -231,6 +232,7 @@ void pod_worker_step(struct pod_worker *worker, struct pod_input *input)
     input->now_ms = now_ms;
     input->wall_ms = env_wall_ms(worker->shared.env);
     pod_life_step(&worker->life, &worker->copy->spec, input, output);
+    worker->is_started = worker->life.stage != POD_NEW;
     for (uint32_t i = 0; i < output->count; i++) {
         carry_out(worker, &output->orders[i]);
     }
@@ -243,7 +245,13 @@ void pod_worker_step(struct pod_worker *worker, struct pod_input *input)
 
 static void on_alarm(void *data)
 {
-    pod_worker_step(data, &(struct pod_input){.kind = POD_INPUT_TICK});
+    struct pod_worker *worker = data;
+
+    if (worker->is_started) {
+        pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_TICK});
+    } else {
+        pod_worker_admit(worker);
+    }
 }
 
 static void on_clock(void *data)
@@ -299,6 +307,8 @@ static void begin_probe(struct pod_worker *worker, uint32_t i, enum pod_spec_pro
         .runtime = worker->shared.runtime,
         .doc = spec->probes[probe],
         .ports = doc_lookup(spec->doc, "ports"),
+        .variables = doc_lookup(spec->doc, "env"),
+        .is_spread = worker->is_adopted && container->is_ready,
         .container_id = container->id,
         .commands = worker->shared.commands,
         .tls = worker->shared.tls,
@@ -335,7 +345,7 @@ static void sync_probers(struct pod_worker *worker)
                 begin_probe(worker, i, k);
             } else if (*prober != NULL) {
                 prober_set_doc(*prober, worker->copy->spec.containers[i].probes[k],
-                    doc_lookup(worker->copy->spec.containers[i].doc, "ports"));
+                    worker->copy->spec.containers[i].doc);
             }
         }
     }
@@ -524,6 +534,7 @@ void pod_worker_destroy(struct pod_worker **pointer)
     free(worker->prober_links);
     free(worker->life.containers);
     free(worker->life.images);
+    env_cache_deinit(&worker->env_cache);
     secret_mask_deinit(&worker->secret_mask);
     arena_deinit(&worker->sent_arena);
     unref_copy(worker->copy);
@@ -599,58 +610,35 @@ void pod_worker_found(struct pod_worker *worker, const struct runtime_status *st
     }
 }
 
-/* A pod that the scheduler no longer counts does not count here either. */
-const struct pod_worker *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor)
+/* A container that the status shows, but the runtime does not, must not run a second time. */
+static void recover_lost_containers(struct pod_worker *worker)
 {
-    const struct pod_worker_shared *shared = &worker->shared;
-    const struct pod_worker *other;
+    AUTO(arena_deinit) struct arena arena = {.size_max = STEP_MEMORY_MAX};
+    const struct pod_spec *spec = &worker->copy->spec;
+    bool had_sandbox = worker->life.has_sandbox;
+    struct pod_input input;
 
-    while (shared->next_worker != NULL &&
-           (other = shared->next_worker(shared->data, cursor)) != NULL) {
-        if (other != worker && other->life.stage <= POD_STOPPING && !other->life.is_over &&
-            !other->life.is_vanished && !other->copy->spec.is_finished) {
-            return other;
+    for (uint32_t i = 0; i < spec->count && !spec->is_finished; i++) {
+        if (worker->life.containers[i].id[0] == '\0' &&
+            lost_container_recover(spec, i, &arena, &input)) {
+            pod_worker_step(worker, &input);
         }
     }
-    return NULL;
-}
-
-static bool has_port_conflict(const struct pod_worker *worker)
-{
-    const struct pod_worker *other;
-    uint32_t cursor = 0;
-
-    while ((other = pod_worker_next_active(worker, &cursor)) != NULL) {
-        if (pod_admission_ports_conflict(&worker->copy->spec, &other->copy->spec)) {
-            return true;
-        }
+    if (worker->life.has_sandbox && !had_sandbox) {
+        pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_LOST});
     }
-    return false;
 }
 
 void pod_worker_start(struct pod_worker *worker, bool is_adopted)
 {
-    char message[POD_MESSAGE_MAX];
-    struct pod_input input = {.kind = POD_INPUT_TICK, .text = message};
-
-    worker->is_started = true;
     worker->is_adopted = is_adopted;
-    input.reason = pod_admission_check(worker->shared.gate, &worker->copy->spec, message);
-    _Static_assert(sizeof message >= POD_RESIZE_MESSAGE_MAX, "both checks write the message");
-    if (input.reason == NULL) {
-        input.reason = pod_worker_check_fit(worker, message);
-    }
-    if (input.reason == NULL && has_port_conflict(worker)) {
-        input.reason = "NodePorts";
-        input.text = "Predicate NodePorts failed: node(s) didn't have free ports for the requested "
-                     "pod ports";
-    }
+    recover_lost_containers(worker);
     pod_worker_recover_sizes(worker);
-    if (input.reason != NULL) {
-        input.kind = POD_INPUT_REJECTED;
-    }
-    pod_worker_step(worker, &input);
+    pod_worker_admit(worker);
     pod_worker_watch_storage(worker);
+    if (is_adopted) {
+        pod_worker_fill_env_cache(worker);
+    }
 }
 
 /* A probe may end before the next pass: what it reads must be the copy that stays. */
@@ -661,7 +649,7 @@ static void renew_probers(struct pod_worker *worker)
         for (unsigned k = 0; k < POD_PROBES; k++) {
             struct prober *prober = worker->probers[i * POD_PROBES + k];
             if (prober != NULL) {
-                prober_set_doc(prober, spec->probes[k], doc_lookup(spec->doc, "ports"));
+                prober_set_doc(prober, spec->probes[k], spec->doc);
             }
         }
     }

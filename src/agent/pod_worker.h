@@ -82,9 +82,11 @@ void pod_worker_content_changed(
 /* A container of it has ended. */
 void pod_worker_exited(struct pod_worker *worker, const struct runtime_status *status);
 
-/* Find out what the pod uses: its weight is known some time later. `with_disk`: what it has
- * written, too, which takes longer. */
-void pod_worker_weigh(struct pod_worker *worker, bool with_disk);
+/* Find out how much of a resource the pod uses: its weight is known some time later. */
+void pod_worker_weigh(struct pod_worker *worker, enum pressure_kind kind, bool is_of_inodes);
+
+/* Remove the containers that will not run again, and their logs. Returns whether there were any. */
+bool pod_worker_free_disk(struct pod_worker *worker);
 
 /* NULL while it is not known, or the pod does not run. */
 const struct pod_use *pod_worker_weight(const struct pod_worker *worker);

@@ -302,24 +302,64 @@ static void make_env(struct pod_call *call)
 
 static void fetch_next(struct pod_call *call);
 
+/* `doc` is NULL if the object does not exist. */
+static void take_object(struct pod_call *call, const struct doc *doc)
+{
+    struct doc *copy = arena_alloc(&call->arena, sizeof *copy);
+
+    if (doc != NULL && copy != NULL && doc_copy(doc, &call->arena, copy) == ERR_OK) {
+        call->found[call->refs_done] = copy;
+    }
+    call->refs_done++;
+}
+
+static bool take_cached(struct pod_call *call)
+{
+    const struct container_env_ref *ref = &call->refs[call->refs_done];
+    const struct doc *doc;
+
+    if (call->refs_done == call->refs_count || ref->volume.size > 0 ||
+        !env_cache_get(&call->worker->env_cache, ref, &doc)) {
+        return false;
+    }
+    take_object(call, doc);
+    return true;
+}
+
 static void on_fetched(void *data, const struct error *error, const struct doc *doc)
 {
     struct pod_call *call = data;
-    struct doc *copy = arena_alloc(&call->arena, sizeof *copy);
-    uint32_t i = call->refs_done++;
+    const struct container_env_ref *ref = &call->refs[call->refs_done];
+    const struct doc *found = error->code == ERR_OK ? doc : NULL;
 
     if (call->worker == NULL) {
         pod_worker_end_call(call);
         return;
     }
-    if (error->code != ERR_OK && error->code != ERR_NOT_FOUND) {
+    if (error->code == ERR_OK || error->code == ERR_NOT_FOUND) {
+        if (ref->volume.size == 0) {
+            env_cache_set(&call->worker->env_cache, ref, found);
+        }
+        take_object(call, found);
+    } else if (error->code == ERR_FORBIDDEN || !take_cached(call)) {
         fail_create(call, error, "CreateContainerConfigError");
         return;
-    }
-    if (error->code == ERR_OK && copy != NULL && doc_copy(doc, &call->arena, copy) == ERR_OK) {
-        call->found[i] = copy;
+    } else {
+        while (take_cached(call)) { /* Each further request would time out too. */
+        }
     }
     fetch_next(call);
+}
+
+static void fetch_object(
+    struct pod_call *call, const struct container_env_ref *ref, volumes_answer_fn on_answered)
+{
+    const struct volumes_source *source = &call->worker->shared.volumes->source;
+    const struct volumes_ask ask = {.kind = ref->is_secret ? VOLUMES_SECRET : VOLUMES_CONFIG_MAP,
+        .namespace = container_config_text(&call->arena, call->copy->spec.namespace),
+        .name = container_config_text(&call->arena, ref->name)};
+
+    source->fetch(source->data, &ask, on_answered, call);
 }
 
 static void on_text_read(void *data, const struct error *error, struct bytes text)
@@ -333,8 +373,6 @@ static void fetch_next(struct pod_call *call)
 {
     const struct container_env_ref *ref = &call->refs[call->refs_done];
     struct volumes *volumes = call->worker->shared.volumes;
-    const struct volumes_source *source = &volumes->source;
-    struct volumes_ask ask = {0};
 
     if (call->refs_done == call->refs_count) {
         make_env(call);
@@ -344,10 +382,7 @@ static void fetch_next(struct pod_call *call)
         volumes->ops->read(volumes, &call->copy->doc, ref->volume, ref->name, on_text_read, call);
         return;
     }
-    ask.kind = ref->is_secret ? VOLUMES_SECRET : VOLUMES_CONFIG_MAP;
-    ask.namespace = container_config_text(&call->arena, call->copy->spec.namespace);
-    ask.name = container_config_text(&call->arena, ref->name);
-    source->fetch(source->data, &ask, on_fetched, call);
+    fetch_object(call, ref, on_fetched);
 }
 
 static void count_ref(void *data, const struct container_env_ref *ref)
@@ -379,16 +414,14 @@ static void on_devices_ready(void *data, const struct error *error)
     }
 }
 
-void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
+/* Begin a call with the objects that the container's variables refer to; NULL without memory. */
+static struct pod_call *begin_with_refs(
+    struct pod_worker *worker, enum pod_order_kind kind, uint32_t container)
 {
     const struct doc *doc = worker->copy->spec.containers[container].doc;
-    struct pod_call *call = pod_worker_begin_call(worker, POD_ORDER_CREATE, container);
-    struct error error = {.code = ERR_NO_MEMORY, .text = "out of memory"};
+    struct pod_call *call = pod_worker_begin_call(worker, kind, container);
     uint32_t count = 0;
 
-    worker->life.containers[container].size = pod_size_read(tree_at(doc, "resources"));
-    worker->life.containers[container].pod_level =
-        pod_size_read(tree_at(&worker->copy->doc, "spec.resources"));
     container_env_refs(doc, count_ref, &count);
     if (call != NULL) {
         call->refs = arena_alloc_array(&call->arena, (size_t)count + 1, sizeof *call->refs);
@@ -396,11 +429,64 @@ void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
     }
     if (call == NULL || call->refs == NULL || call->found == NULL) {
         pod_worker_end_call(call);
-        pod_worker_fail_later(worker, POD_INPUT_CREATED, container, &error, "CreateContainerError");
-        return;
+        return NULL;
     }
     memset(call->found, 0, ((size_t)count + 1) * sizeof *call->found);
     container_env_refs(doc, add_ref, call);
+    return call;
+}
+
+static void cache_next(struct pod_call *call);
+
+static void on_fetched_for_cache(void *data, const struct error *error, const struct doc *doc)
+{
+    struct pod_call *call = data;
+
+    if (call->worker != NULL && (error->code == ERR_OK || error->code == ERR_NOT_FOUND)) {
+        env_cache_set(&call->worker->env_cache, &call->refs[call->refs_done],
+            error->code == ERR_OK ? doc : NULL);
+    }
+    call->refs_done++;
+    cache_next(call);
+}
+
+static void cache_next(struct pod_call *call)
+{
+    for (; call->worker != NULL && call->refs_done < call->refs_count; call->refs_done++) {
+        if (call->refs[call->refs_done].volume.size == 0) {
+            fetch_object(call, &call->refs[call->refs_done], on_fetched_for_cache);
+            return;
+        }
+    }
+    pod_worker_end_call(call);
+}
+
+void pod_worker_fill_env_cache(struct pod_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->copy->spec.count; i++) {
+        struct pod_call *call = worker->life.containers[i].stage == CONTAINER_RUNNING
+                                    ? begin_with_refs(worker, POD_ORDERS, i)
+                                    : NULL;
+
+        if (call != NULL) {
+            cache_next(call);
+        }
+    }
+}
+
+void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
+{
+    const struct doc *doc = worker->copy->spec.containers[container].doc;
+    struct pod_call *call = begin_with_refs(worker, POD_ORDER_CREATE, container);
+    struct error error = {.code = ERR_NO_MEMORY, .text = "out of memory"};
+
+    worker->life.containers[container].size = pod_size_read(tree_at(doc, "resources"));
+    worker->life.containers[container].pod_level =
+        pod_size_read(tree_at(&worker->copy->doc, "spec.resources"));
+    if (call == NULL) {
+        pod_worker_fail_later(worker, POD_INPUT_CREATED, container, &error, "CreateContainerError");
+        return;
+    }
     if (!device_manager_has(worker->shared.devices, worker->uid)) {
         fetch_next(call);
     } else if (device_manager_pre_start(

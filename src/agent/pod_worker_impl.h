@@ -7,6 +7,7 @@
 
 #include "agent/container_env.h"
 #include "agent/images/keyring.h"
+#include "agent/pod/env_cache.h"
 #include "agent/pod_files.h"
 #include "agent/pod_worker.h"
 #include "agent/probes/prober.h"
@@ -46,7 +47,10 @@ struct pod_call {
     struct handler *handler;       /* Hooks. */
     struct pod_use *use;           /* Of a measurement. */
     struct runtime_resize *resize; /* Of a resize. */
-    bool is_weighing;              /* It is for evictions. */
+    struct runtime_gauge *pod_gauge;
+    struct volumes_gauge *volume_gauges;
+    size_t volume_gauges_count;
+    bool is_weighing; /* It is for evictions. */
     bool with_disk;
     /* CREATE: what waits for the volumes' contents, and the call that renews them; each other's. */
     struct pod_call *partner;
@@ -83,6 +87,7 @@ struct pod_worker {
         struct prober_counts counts; /* Of all attempts. */
     } * prober_links;
     struct secret_mask secret_mask;
+    struct env_cache env_cache;
     char netns[NETWORK_PATH_MAX];
     struct pod_use weight; /* As of pod_worker_weigh(). */
     struct pod_resize resize;
@@ -92,6 +97,7 @@ struct pod_worker {
     bool has_grown;           /* The pod's cgroup has room for the allocated size. */
     bool is_weighed;
     bool is_started;
+    bool has_awaited_labels; /* Its admission has waited for the Node to change. */
     bool is_adopted;
     bool is_forgetting; /* The API is to be asked to forget the Pod. */
     bool is_status_due;
@@ -155,6 +161,9 @@ void pod_worker_kill_container(struct pod_worker *worker, uint32_t container, in
 void pod_worker_remove_container(struct pod_worker *worker, uint32_t container, struct bytes id);
 void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, uint32_t container);
 
+/* Fetch what the variables of adopted containers refer to, for a restart without the API. */
+void pod_worker_fill_env_cache(struct pod_worker *worker);
+
 /* Where the volumes' contents may have changed: look. */
 void pod_worker_refresh(struct pod_worker *worker);
 
@@ -171,9 +180,10 @@ void pod_worker_resize(struct pod_worker *worker);
 /* Before the start: take the sizes in effect from the status that an earlier agent has written. */
 void pod_worker_recover_sizes(struct pod_worker *worker);
 
-/* The reason and message if the node has no room for the new pod's requests; else NULL. */
-const char *pod_worker_check_fit(
-    const struct pod_worker *worker, char out_message[POD_RESIZE_MESSAGE_MAX]);
+/* -- Admission (pod_worker_admission.c) -------------------------------------------------------- */
+
+/* Admit or reject the new pod, or set the alarm to decide later. */
+void pod_worker_admit(struct pod_worker *worker);
 
 /* -- What the pod has written (pod_worker_storage.c) ------------------------------------------- */
 

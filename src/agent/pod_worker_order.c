@@ -510,6 +510,7 @@ void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, ui
         .commands = worker->shared.commands,
         .tls = worker->shared.tls,
         .address = worker->life.address,
+        .is_hook = true,
         .timeout_ms = HOOK_MAX_MS,
         .on_ended = on_hook_ended,
         .data = call};

@@ -10,7 +10,6 @@
 #include <stdio.h>
 
 #include "agent/container_config.h"
-#include "agent/eviction/eviction_rank.h"
 #include "agent/pod_life_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -100,25 +99,6 @@ static struct pod_resize_requests requests_of_others(const struct pod_worker *wo
         pod_resize_add(&others, GET(&other->copy->doc, Pod.spec));
     }
     return others;
-}
-
-const char *pod_worker_check_fit(
-    const struct pod_worker *worker, char out_message[POD_RESIZE_MESSAGE_MAX])
-{
-    const struct pod_spec *spec = &worker->copy->spec;
-    struct pod_resize_requests wanted = {0}, others;
-
-    /* A pod that has started stays admitted. For a critical pod, the kubelet would make room. */
-    if (worker->shared.host == NULL || HAS(spec->pod, Pod.status.startTime) ||
-        eviction_rank_is_critical(spec)) {
-        return NULL;
-    }
-    pod_resize_add(&wanted, GET(spec->pod, Pod.spec));
-    if (wanted.of[POD_SIZE_CPU] == 0 && wanted.of[POD_SIZE_MEMORY] == 0) {
-        return NULL;
-    }
-    others = requests_of_others(worker);
-    return pod_resize_check_new(worker->shared.host, &others, &wanted, out_message);
 }
 
 static const char *check_resize(

@@ -16,6 +16,8 @@
 struct pod_use {
     uint64_t volumes[VOLUMES_COUNT_MAX]; /* In bytes, by their places in the spec. */
     struct runtime_use containers[POD_SPEC_CONTAINERS_MAX]; /* By number. */
+    uint64_t volume_inodes;                                 /* Of all emptyDirs on disk. */
+    uint64_t memory; /* Of the pod's cgroup, with what exited containers left in a tmpfs. */
 };
 
 /* Whether the pod has any such limit. */

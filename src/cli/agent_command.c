@@ -161,6 +161,7 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     AUTO(env_timer_destroy) struct env_timer *start_timer = NULL;
+    AUTO(env_timer_destroy) struct env_timer *watchdog = NULL;
     AUTO(folder_close) int lock = -1;
     enum err err = data_dir_make(running->env, options->dir, &running->error);
 
@@ -178,6 +179,9 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     err = env_timer_create(running->env, on_thrift_due, NULL, &timer);
     if (err == ERR_OK) {
         err = env_timer_create(running->env, on_start_overdue, running, &start_timer);
+    }
+    if (err == ERR_OK) {
+        err = service_manager_start_watchdog(running->env, &watchdog);
     }
     if (err != ERR_OK) {
         return error_set(&running->error, err, "out of memory");
@@ -248,6 +252,7 @@ enum exit_code run_agent(const struct arguments *arguments)
             .system_reserved = arguments->system_reserved.text,
             .kube_reserved = arguments->kube_reserved.text,
             .eviction_hard = arguments->eviction_hard.text,
+            .eviction_pressure_transition_period = arguments->eviction_pressure_transition_period,
             .eviction_soft = arguments->eviction_soft.text,
             .eviction_soft_grace_period = arguments->eviction_soft_grace_period.text,
             .eviction_max_pod_grace_s = arguments->eviction_max_pod_grace_period,

@@ -422,6 +422,13 @@ static void on_registered(void *data)
     host->options.on_serving(host->options.data, host->name, address);
 }
 
+static void on_outdated(void *data)
+{
+    const struct agent_host *host = data;
+
+    host->options.on_outdated(host->options.data);
+}
+
 static void on_exited(void *data, const char *container_id)
 {
     node_server_exited(((struct agent_host *)data)->server, container_id);
@@ -594,6 +601,8 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .load_data = &host->load,
         .on_registered = on_registered,
         .on_exited = on_exited,
+        .on_outdated = on_outdated,
+        .incarnation = &host->incarnation.newest,
         .data = host};
     struct renewal_options renewal = {.env = host->env,
         .client = host->client,

@@ -155,6 +155,7 @@ def a_daemon_comes_to_a_node_that_joins_later(here):
         here.k("rollout", "status", "ds/eyes", WAIT, expect="successfully rolled out")
         here.k("get", "ds", expect=r"eyes +1 +1 +1 +1 +1 ")
     finally:
+        os.kill(agent, signal.SIGTERM)  # Only a new agent registers a deleted Node again.
         os.kill(agent, signal.SIGCONT)
     here.until(lambda: here.get("ds", "eyes")["status"].get("numberAvailable") == 2,
                "the other node has a pod, too")

@@ -11,7 +11,7 @@ string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
 # Tests that start real servers or containers.
 string(JOIN "|" end_to_end "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$"
     "^(cli/recovery/point_restore|server/backup/backup_shipper)$"
-    "^agent/runtime/(runtime_oci|engine_linux_container)$")
+    "^agent/runtime/(runtime_oci|engine_linux_container|engine_linux_records)$")
 # Tests outside schema/ that count comparisons with tests/support/work.h.
 set(counting "/(claims|service_pods|namespace_content|rollback|incidents)$")
 # Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a

@@ -11,6 +11,8 @@
 
 #define AMOUNT_MAX (INT64_C(1) << 56)
 
+enum { TRANSITION_DEFAULT_MS = 300000 };
+
 struct taint {
     struct bytes key, value, effect;
 };
@@ -209,7 +211,7 @@ static bool read_threshold(struct bytes text, struct host_threshold *out_thresho
 
 /* Returns the threshold of the eviction signal `name`, or NULL for an unknown signal.
  * `out_capacity` gets the resource's capacity, or 0 if that is unknown. imagefs and nodefs share
- * their thresholds, because they are the same file system. */
+ * their thresholds, even if they are separate file systems. */
 static struct host_threshold *find_signal(const struct host_facts *host,
     struct host_thresholds *all, struct bytes name, int64_t *out_capacity)
 {
@@ -291,6 +293,12 @@ static const char *set_grace_period(struct bytes item, struct host_facts *host)
     return NULL;
 }
 
+static const char *set_transition_period(struct bytes item, struct host_facts *host)
+{
+    return text_read_duration(item, &host->soft.transition_ms) ? NULL
+                                                               : "is not a duration, such as 5m";
+}
+
 enum err kubelet_flags_apply(
     const struct kubelet_flags *flags, struct host_facts *host, struct error *error)
 {
@@ -305,10 +313,13 @@ enum err kubelet_flags_apply(
         {"system-reserved", flags->system_reserved, add_reserved},
         {"kube-reserved", flags->kube_reserved, add_reserved},
         {"eviction-hard", flags->eviction_hard, set_hard_threshold},
+        {"eviction-pressure-transition-period", flags->eviction_pressure_transition_period,
+            set_transition_period},
         {"eviction-soft-grace-period", flags->eviction_soft_grace_period, set_grace_period},
         {"eviction-soft", flags->eviction_soft, set_soft_threshold}};
     struct host_load load = {.memory.size = host->memory, .disk.size = host->disk};
 
+    host->soft.transition_ms = TRANSITION_DEFAULT_MS;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct bytes rest = list_of(rows[i].list), item;
 

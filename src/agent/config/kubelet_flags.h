@@ -15,13 +15,14 @@
 
 /* Each string is a comma-separated list. NULL or "" means that the flag was not given. */
 struct kubelet_flags {
-    const char *labels;                          /* "KEY=VALUE" */
-    const char *taints;                          /* "KEY[=VALUE]:EFFECT" */
-    const char *external_ips;                    /* IP addresses, or "none". */
-    const char *system_reserved, *kube_reserved; /* "cpu=500m" */
-    const char *eviction_hard;                   /* "memory.available<5%" */
-    const char *eviction_soft;                   /* "memory.available<10%" */
-    const char *eviction_soft_grace_period;      /* "memory.available=1m" */
+    const char *labels;                              /* "KEY=VALUE" */
+    const char *taints;                              /* "KEY[=VALUE]:EFFECT" */
+    const char *external_ips;                        /* IP addresses, or "none". */
+    const char *system_reserved, *kube_reserved;     /* "cpu=500m" */
+    const char *eviction_hard;                       /* "memory.available<5%" */
+    const char *eviction_soft;                       /* "memory.available<10%" */
+    const char *eviction_soft_grace_period;          /* "memory.available=1m" */
+    const char *eviction_pressure_transition_period; /* "5m" */
     uint64_t eviction_max_pod_grace_s;
     int64_t max_pods, pod_max_pids; /* 0: not given. */
 };

@@ -29,7 +29,8 @@ struct eviction_manager {
     uint64_t evictions[PRESSURE_KINDS];
     uint64_t leaving_ms;     /* When the wait for evicted pods to stop began, or 0. */
     enum pressure_kind kind; /* The resource being measured. */
-    bool has_pruned;         /* Images were pruned since disk pressure began. */
+    bool is_of_inodes;
+    bool has_pruned; /* Images were pruned since disk pressure began. */
     bool is_emptying_trash;
 };
 
@@ -91,7 +92,7 @@ static void on_pruned(void *data, const struct error *error)
         record_event(eviction_manager, true, "FreeDiskSpaceFailed",
             "Failed to garbage collect required amount of images: %lld bytes of the disk are free, "
             "and the remaining images are in use or were used recently",
-            (long long)load.disk.free);
+            (long long)(load.image_disk.size > 0 ? load.image_disk.free : load.disk.free));
     }
 }
 
@@ -124,19 +125,6 @@ static void empty_trash(struct eviction_manager *eviction_manager)
 
 /* -- Pods -------------------------------------------------------------------------------------- */
 
-static void measure_pods(struct eviction_manager *eviction_manager, enum pressure_kind kind)
-{
-    struct pod_worker *worker;
-    uint32_t cursor = 0;
-
-    while ((worker = eviction_manager->options.on_pod_wanted(
-                eviction_manager->options.data, &cursor)) != NULL) {
-        pod_worker_weigh(worker, kind == PRESSURE_DISK);
-    }
-    eviction_manager->kind = kind;
-    eviction_manager->measured_ms = env_now_ms(eviction_manager->options.env);
-}
-
 static bool is_soft(const struct eviction_manager *eviction_manager, enum pressure_kind kind)
 {
     return eviction_manager->options.pressure->needs[kind] == PRESSURE_NEEDS_SOFT_EVICTION;
@@ -146,6 +134,47 @@ static uint64_t pod_grace_max_ms(
     const struct eviction_manager *eviction_manager, enum pressure_kind kind)
 {
     return is_soft(eviction_manager, kind) ? eviction_manager->load.soft.pod_grace_max_ms : 0;
+}
+
+/* The load with the thresholds that have caused the eviction. */
+static struct host_load load_for(
+    const struct eviction_manager *eviction_manager, enum pressure_kind kind)
+{
+    struct host_load load = eviction_manager->load;
+
+    if (is_soft(eviction_manager, kind)) {
+        load.thresholds = load.soft.thresholds;
+        load.thresholds.disk.is_set = true; /* Soft thresholds have no default. */
+    }
+    return load;
+}
+
+static void measure_pods(struct eviction_manager *eviction_manager, enum pressure_kind kind)
+{
+    struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    while ((worker = eviction_manager->options.on_pod_wanted(
+                eviction_manager->options.data, &cursor)) != NULL) {
+        pod_worker_weigh(worker, kind, eviction_manager->is_of_inodes);
+    }
+    eviction_manager->kind = kind;
+    eviction_manager->measured_ms = env_now_ms(eviction_manager->options.env);
+}
+
+static void remove_dead_containers(const struct eviction_manager *eviction_manager)
+{
+    const struct eviction_manager_options *options = &eviction_manager->options;
+    struct pod_worker *worker;
+    unsigned count = 0;
+
+    for (uint32_t cursor = 0; (worker = options->on_pod_wanted(options->data, &cursor)) != NULL;) {
+        count += pod_worker_free_disk(worker);
+    }
+    if (count > 0) {
+        record_event(eviction_manager, true, "DeadContainersRemoved",
+            "Removed the exited containers of %u pods, with their logs, to free disk space", count);
+    }
 }
 
 /* Evict the top-ranked pod, once all pods are measured or measuring has timed out. */
@@ -174,15 +203,14 @@ static void choose(struct eviction_manager *eviction_manager)
         }
     }
     if (!is_waiting || waited_ms >= MEASURE_MAX_MS) {
-        chosen = eviction_rank_choose(eviction_manager->kind, pods, count);
+        chosen = eviction_manager->is_of_inodes
+                     ? eviction_rank_choose_by_inodes(pods, count)
+                     : eviction_rank_choose(eviction_manager->kind, pods, count);
         eviction_manager->measured_ms = 0;
     }
     if (chosen >= 0) {
-        struct host_load load = eviction_manager->load;
+        struct host_load load = load_for(eviction_manager, eviction_manager->kind);
 
-        if (is_soft(eviction_manager, eviction_manager->kind)) {
-            load.thresholds = load.soft.thresholds;
-        }
         eviction_rank_describe(eviction_manager->kind, &load, &pods[chosen], message);
         pod_worker_evict(
             workers[chosen], message, pod_grace_max_ms(eviction_manager, eviction_manager->kind));
@@ -250,8 +278,11 @@ static void relieve(struct eviction_manager *eviction_manager)
     } else if (is_waiting(eviction_manager, kind)) {
         eviction_manager->measured_ms = 0;
     } else if (eviction_manager->measured_ms == 0 || eviction_manager->kind != kind) {
+        struct host_load load = load_for(eviction_manager, kind);
+
+        eviction_manager->is_of_inodes = pressure_is_of_inodes(kind, &load);
         record_event(eviction_manager, true, "EvictionThresholdMet", "Attempting to reclaim %s",
-            names[kind]);
+            eviction_manager->is_of_inodes ? "inodes" : names[kind]);
         measure_pods(eviction_manager, kind);
     } else {
         choose(eviction_manager);
@@ -276,7 +307,13 @@ static void on_check_due(void *data)
     if (!was_disk_low && pressure_disk_target(&eviction_manager->load) != 0) {
         eviction_manager->prune_again_ms = 0;
     }
-    eviction_manager->has_pruned = eviction_manager->has_pruned && before.is_short[PRESSURE_DISK];
+    if (eviction_manager->options.pressure->needs[PRESSURE_DISK] != PRESSURE_NEEDS_NOTHING) {
+        if (before.needs[PRESSURE_DISK] == PRESSURE_NEEDS_NOTHING) {
+            eviction_manager->has_pruned = false;
+            eviction_manager->prune_again_ms = 0;
+        }
+        remove_dead_containers(eviction_manager);
+    }
     prune_images(eviction_manager);
     empty_trash(eviction_manager);
     relieve(eviction_manager);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The node-pressure eviction manager: keeps a node from running out of memory, disk space and PIDs.
- * It checks every two seconds, removes unused images and trashed volumes first, and then evicts
- * pods one at a time until the pressure is gone.
+ * It checks every two seconds, removes dead containers, unused images and trashed volumes first,
+ * and then evicts pods one at a time until the pressure is gone.
  *
  *   normal ──▶ pressure ──▶ remove images (disk) ──▶ rank pods ──▶ evict one ──▶ gone ─┐
  *     ▲                                                 ▲                              │
- *     └──────────── for ten seconds ◀───────────────────┴──────────────────────────────┘
+ *     └───────── transition period ◀────────────────────┴──────────────────────────────┘
  *
  * Owner    create/destroy; destroy it after the runtime is gone and can no longer call back, and
  *          before the recorder.

@@ -43,6 +43,9 @@ static int64_t excess_of(enum pressure_kind kind, const struct eviction_rank_pod
     for (uint32_t i = 0; kind == PRESSURE_DISK && i < VOLUMES_COUNT_MAX; i++) {
         amount += (int64_t)pod->use->volumes[i];
     }
+    if (kind == PRESSURE_MEMORY && (int64_t)pod->use->memory > amount) {
+        amount = (int64_t)pod->use->memory;
+    }
     return amount - (kind == PRESSURE_PIDS ? 0 : quantity_units(&request.amount));
 }
 
@@ -74,6 +77,33 @@ int eviction_rank_choose(
     return chosen;
 }
 
+static uint64_t inodes_of(const struct eviction_rank_pod *pod)
+{
+    uint64_t inodes = pod->use->volume_inodes;
+
+    for (uint32_t i = 0; i < pod->spec->count; i++) {
+        inodes += pod->use->containers[i].inodes;
+    }
+    return inodes;
+}
+
+int eviction_rank_choose_by_inodes(const struct eviction_rank_pod *pods, size_t count)
+{
+    int64_t lowest = CRITICAL_PRIORITY;
+    int chosen = -1;
+
+    for (size_t i = 0; i < count; i++) {
+        int64_t priority = priority_of(pods[i].spec);
+
+        if (priority < lowest ||
+            (chosen >= 0 && priority == lowest && inodes_of(&pods[i]) > inodes_of(&pods[chosen]))) {
+            lowest = priority;
+            chosen = (int)i;
+        }
+    }
+    return chosen;
+}
+
 /* Format an amount as a quantity, with binary suffixes for bytes. */
 static const char *write_amount(bool is_bytes, int64_t amount, char out_text[QUANTITY_TEXT_MAX + 1])
 {
@@ -89,8 +119,7 @@ void eviction_rank_describe(enum pressure_kind kind, const struct host_load *loa
 {
     const struct host_room *rooms[PRESSURE_KINDS] = {&load->memory, &load->disk, &load->pids};
     int64_t threshold = pressure_threshold(kind, load);
-    /* Disk pressure despite enough free space means that inodes ran out. */
-    bool is_of_files = kind == PRESSURE_DISK && load->disk.free >= threshold;
+    bool is_of_files = pressure_is_of_inodes(kind, load);
     bool is_bytes = kind != PRESSURE_PIDS && !is_of_files;
     char texts[2][QUANTITY_TEXT_MAX + 1];
     int size = snprintf(out_message, POD_MESSAGE_MAX,

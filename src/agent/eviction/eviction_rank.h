@@ -24,6 +24,9 @@ struct eviction_rank_pod {
 int eviction_rank_choose(
     enum pressure_kind kind, const struct eviction_rank_pod *pods, size_t count);
 
+/* The same for a shortage of inodes: the lowest priority, then the most inodes. */
+int eviction_rank_choose_by_inodes(const struct eviction_rank_pod *pods, size_t count);
+
 /* Whether the pod is critical (priority system-cluster-critical or above). */
 bool eviction_rank_is_critical(const struct pod_spec *spec);
 

@@ -9,7 +9,6 @@ enum {
     PIDS_MIN_PERCENT = 5,
     IMAGES_BEGIN_PERCENT = 15, /* Image GC starts below this much free disk space. */
     IMAGES_END_PERCENT = 20,   /* Image GC stops at this much free disk space. */
-    RECOVERY_MS = 10000        /* Pressure ends this long after recovery. */
 };
 
 static int64_t part_of(const struct host_room *room, int percent)
@@ -48,6 +47,32 @@ int64_t pressure_threshold_files(const struct host_load *load)
         &load->thresholds.inodes, &load->inodes, part_of(&load->inodes, INODES_MIN_PERCENT));
 }
 
+bool pressure_is_of_inodes(enum pressure_kind kind, const struct host_load *load)
+{
+    return kind == PRESSURE_DISK && load->disk.free >= pressure_threshold(kind, load);
+}
+
+/* The load with the file system of the images in the place of the node's. */
+static struct host_load load_of_images(const struct host_load *load)
+{
+    struct host_load images = *load;
+
+    if (load->image_disk.size > 0) {
+        images.disk = load->image_disk;
+        images.inodes = load->image_inodes;
+    }
+    return images;
+}
+
+/* This sets the condition, but evicts nobody: pods write nothing to a separate image disk. */
+static bool is_image_disk_short(const struct host_load *load)
+{
+    struct host_load images = load_of_images(load);
+
+    return is_below(&images.disk, pressure_threshold(PRESSURE_DISK, &images)) ||
+           is_below(&images.inodes, pressure_threshold_files(&images));
+}
+
 /* Whether a soft threshold has been met for its grace period. */
 static bool update_soft(const struct host_threshold *threshold, const struct host_room *room,
     uint64_t now_ms, uint64_t *since_ms)
@@ -77,8 +102,9 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
             (i == PRESSURE_DISK && is_below(&load->inodes, pressure_threshold_files(load)));
         bool is_due = update_soft(soft[i], rooms[i], now_ms, &pressure->soft_since_ms[i]) ||
                       (i == PRESSURE_DISK && are_inodes_due);
-        bool is_short = is_hard || pressure->soft_since_ms[i] != 0 ||
-                        (i == PRESSURE_DISK && *inodes_since_ms != 0);
+        bool is_short =
+            is_hard || pressure->soft_since_ms[i] != 0 ||
+            (i == PRESSURE_DISK && (*inodes_since_ms != 0 || is_image_disk_short(load)));
 
         pressure->needs[i] = is_hard  ? PRESSURE_NEEDS_HARD_EVICTION
                              : is_due ? PRESSURE_NEEDS_SOFT_EVICTION
@@ -89,7 +115,7 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
             if (pressure->better_since_ms[i] == 0) {
                 pressure->better_since_ms[i] = now_ms == 0 ? 1 : now_ms;
             }
-            is_short = now_ms < pressure->better_since_ms[i] + RECOVERY_MS;
+            is_short = now_ms < pressure->better_since_ms[i] + load->soft.transition_ms;
         }
         has_changed = has_changed || is_short != pressure->is_short[i];
         pressure->is_short[i] = is_short;
@@ -97,7 +123,7 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
     return has_changed;
 }
 
-uint64_t pressure_disk_target(const struct host_load *load)
+static uint64_t target_of(const struct host_load *load)
 {
     const struct host_thresholds *soft = &load->soft.thresholds;
     int64_t hard_disk = pressure_threshold(PRESSURE_DISK, load);
@@ -115,4 +141,11 @@ uint64_t pressure_disk_target(const struct host_load *load)
     return is_below(&load->disk, part_of(&load->disk, IMAGES_BEGIN_PERCENT) + raised)
                ? (uint64_t)(part_of(&load->disk, IMAGES_END_PERCENT) + raised)
                : 0;
+}
+
+uint64_t pressure_disk_target(const struct host_load *load)
+{
+    struct host_load images = load_of_images(load);
+
+    return target_of(&images);
 }

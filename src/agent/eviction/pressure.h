@@ -33,9 +33,12 @@ int64_t pressure_threshold(enum pressure_kind kind, const struct host_load *load
 /* The eviction threshold for free inodes. */
 int64_t pressure_threshold_files(const struct host_load *load);
 
+/* Whether a shortage of `kind` is one of inodes: the disk has enough free bytes. */
+bool pressure_is_of_inodes(enum pressure_kind kind, const struct host_load *load);
+
 /*
  * Evaluate the current load. Pressure starts as soon as a hard or soft threshold is met, and ends
- * once enough has been available for a while. Returns whether anything changed.
+ * once enough has been available for the transition period. Returns whether anything changed.
  */
 bool pressure_update(struct pressure *pressure, const struct host_load *load, uint64_t now_ms);
 

@@ -37,6 +37,7 @@ struct host_thresholds {
 struct host_soft_eviction {
     struct host_thresholds thresholds; /* They have no defaults. */
     uint64_t pod_grace_max_ms;
+    uint64_t transition_ms; /* How long a pressure condition outlasts any shortage. */
 };
 
 struct host_facts {
@@ -61,6 +62,7 @@ struct host_facts {
     char architecture[HOST_TEXT_MAX]; /* As Go calls it: "amd64". */
     bool has_deep_read_only;          /* Mounts below a mount can be made read-only with it. */
     bool has_selinux;
+    bool lacks_apparmor;
     struct host_huge_pages huge_pages[HOST_PAGE_SIZES_MAX];
 };
 
@@ -95,8 +97,9 @@ struct host_room {
 
 /* What may be short. */
 struct host_load {
-    struct host_room memory, disk; /* In bytes. */
-    struct host_room inodes;       /* Files that the disk has room for. */
+    struct host_room memory, disk;             /* In bytes. */
+    struct host_room inodes;                   /* Files that the disk has room for. */
+    struct host_room image_disk, image_inodes; /* Unknown unless images have their own disk. */
     struct host_room pids;
     struct host_thresholds thresholds;
     struct host_soft_eviction soft;

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <ifaddrs.h>
+#include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <stddef.h>
@@ -13,10 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+
+#include "agent/runtime/apparmor_linux.h"
 
 enum {
     FILE_MAX = 8192,
@@ -56,12 +60,17 @@ static int64_t read_memory(const char *name)
     return at == NULL ? 0 : strtoll(at + strlen(name), NULL, 10) * 1024;
 }
 
+/* Every thread counts against both limits. */
 static int64_t read_pid_max(void)
 {
     char text[FILE_MAX];
+    int64_t pids, threads;
 
     read_file("/proc/sys/kernel/pid_max", text);
-    return strtol(text, NULL, 10);
+    pids = strtol(text, NULL, 10);
+    read_file("/proc/sys/kernel/threads-max", text);
+    threads = strtol(text, NULL, 10);
+    return threads > 0 && threads < pids ? threads : pids;
 }
 
 static void read_os_image(char out_text[HOST_TEXT_MAX])
@@ -127,6 +136,7 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
         .cpu_millis = processors > 0 ? processors * 1000 : 1000, .pods = PODS_MAX};
     machine->has_deep_read_only = host_linux_has_deep_read_only();
     machine->has_selinux = access("/sys/fs/selinux/enforce", F_OK) == 0;
+    machine->lacks_apparmor = !apparmor_is_enabled(&(struct apparmor){.sys = "/sys"});
     machine->memory = read_memory("MemTotal:");
     machine->pids = read_pid_max();
     read_huge_pages(machine->huge_pages);
@@ -144,19 +154,32 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
     read_os_image(machine->os_image);
 }
 
+static void read_disk(const char *path, struct host_room *out_disk, struct host_room *out_inodes)
+{
+    struct statvfs disk;
+
+    if (statvfs(path, &disk) == 0) {
+        *out_disk = (struct host_room){.size = (int64_t)disk.f_blocks * (int64_t)disk.f_frsize,
+            .free = (int64_t)disk.f_bavail * (int64_t)disk.f_frsize};
+        *out_inodes =
+            (struct host_room){.size = (int64_t)disk.f_files, .free = (int64_t)disk.f_favail};
+    }
+}
+
 void host_linux_load(const char *data_dir, struct host_load *out_load)
 {
     char text[FILE_MAX];
-    struct statvfs disk;
+    char images[PATH_MAX];
+    struct stat of_data, of_images;
     const char *slash;
 
     *out_load = (struct host_load){
         .memory = {.size = read_memory("MemTotal:"), .free = read_memory("MemAvailable:")}};
-    if (statvfs(data_dir, &disk) == 0) {
-        out_load->disk = (struct host_room){.size = (int64_t)disk.f_blocks * (int64_t)disk.f_frsize,
-            .free = (int64_t)disk.f_bavail * (int64_t)disk.f_frsize};
-        out_load->inodes =
-            (struct host_room){.size = (int64_t)disk.f_files, .free = (int64_t)disk.f_favail};
+    read_disk(data_dir, &out_load->disk, &out_load->inodes);
+    (void)snprintf(images, sizeof images, "%s/images", data_dir);
+    if (stat(data_dir, &of_data) == 0 && stat(images, &of_images) == 0 &&
+        of_data.st_dev != of_images.st_dev) {
+        read_disk(images, &out_load->image_disk, &out_load->image_inodes);
     }
     out_load->pids.size = read_pid_max();
     read_file("/proc/loadavg", text); /* "0.00 0.01 0.05 1/123 4567" */

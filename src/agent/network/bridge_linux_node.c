@@ -193,6 +193,40 @@ static bool is_bridge_right(const struct bridge *bridge, const struct bridge_sna
            (own6.size == 0 || bridge_snapshot_holder(snapshot, &own6) == link->index);
 }
 
+struct address_search {
+    uint32_t link;
+    struct ip own;
+    bool has_other;
+};
+
+static void on_address_listed(void *data, uint32_t link, const struct ip *address, uint8_t prefix)
+{
+    struct address_search *search = data;
+
+    (void)prefix;
+    if (link == search->link && address->size == IP_V4_SIZE &&
+        ip_compare(address, &search->own) != 0) {
+        search->has_other = true;
+    }
+}
+
+/* A bridge with the address of an earlier podCIDR would hide the node that has that range now. */
+static enum err create_link(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
+{
+    struct address_search search = {.own = ip_of_v4(address_pool_gateway(&bridge->pool))};
+    struct error ignored;
+    enum err err = ERR_OK;
+
+    if (!bridge->is_configured && list_is_empty(&bridge->pods) &&
+        rtnetlink_find(rtnetlink, bridge->bridge_name, &search.link, &ignored) == ERR_OK) {
+        err = rtnetlink_list_addresses(rtnetlink, on_address_listed, &search, error);
+    }
+    if (err == ERR_OK && search.has_other) {
+        err = rtnetlink_remove(rtnetlink, search.link, error);
+    }
+    return err == ERR_OK ? rtnetlink_add_bridge(rtnetlink, bridge->bridge_name, error) : err;
+}
+
 static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
 {
     uint32_t gateway = address_pool_gateway(&bridge->pool);
@@ -201,7 +235,7 @@ static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, s
     char path[64];
     uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
     uint32_t index = 0;
-    enum err err = rtnetlink_add_bridge(rtnetlink, bridge->bridge_name, error);
+    enum err err = create_link(bridge, rtnetlink, error);
 
     if (err == ERR_OK || err == ERR_EXISTS) {
         err = rtnetlink_find(rtnetlink, bridge->bridge_name, &index, error);
@@ -353,7 +387,7 @@ static enum err reserve_addresses(
         }
         if (bridge->mode != BRIDGE_CNI && address_pool_reserve(pool, record->address) != ERR_OK) {
             cidr_write_address(record->address, text);
-            return error_set(error, ERR_CONFLICT, "pod %s has the address %s, which is not in %s",
+            return error_set(error, ERR_STALE, "pod %s has the address %s, which is not in %s",
                 record->pod_uid, text, pod_cidr);
         }
     }

@@ -100,9 +100,10 @@ typedef void (*network_listed_fn)(void *data, const struct network_status *statu
 struct network_ops {
     /* This node's own podCIDRs: one of IPv4, and behind a comma one of IPv6 where the cluster has
      * it; a machine without IPv6 does without the second. Until it is answered without an error
-     * pod_start() is answered with ERR_UNAVAILABLE. ERR_CONFLICT: pods have addresses of another
-     * podCIDR. ERR_UNSUPPORTED names what the machine lacks. ERR_BUSY: a CNI plugin is yet to be
-     * installed, perhaps by a pod in the host's network; ask again. */
+     * pod_start() is answered with ERR_UNAVAILABLE. ERR_STALE: pods have addresses of another
+     * podCIDR. ERR_CONFLICT: pods use another kind of network. ERR_UNSUPPORTED names what the
+     * machine lacks. ERR_BUSY: a CNI plugin is yet to be installed, perhaps by a pod in the host's
+     * network; ask again. */
     void (*configure)(struct network *, const char *pod_cidrs, network_done_fn, void *);
     void (*pod_start)(struct network *, const struct network_pod *, network_started_fn, void *);
     /* After the pod's processes are gone: remove namespace, link and rules, free the address. */

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 
-enum { RESOURCE_LISTS = 3, UID_MAX = 37 };
+enum { RESOURCE_LISTS = 3, UID_MAX = 37, GRACE_MS = 2000, KILLED_CODE = 137 };
 
 /* A container that an earlier agent left. */
 struct found {
@@ -24,9 +24,14 @@ struct orphan {
     struct list link;
     struct orphans *orphans;
     char uid[UID_MAX];
+    struct env_timer *grace;
+    unsigned signals_due;
+    bool has_address;
+    bool is_kept; /* Only its sandbox and network are being removed. */
 };
 
 struct orphans {
+    struct env *env;
     struct runtime *runtime;
     struct network *network;
     struct volumes *volumes;
@@ -41,13 +46,13 @@ struct orphans {
 
 /* -- Listing ----------------------------------------------------------------------------------- */
 
-static void add_orphan(struct orphans *orphans, const char *uid)
+static struct orphan *add_orphan(struct orphans *orphans, const char *uid)
 {
     struct orphan *orphan;
 
     for (struct list *link = orphans->pods.next; link != &orphans->pods; link = link->next) {
         if (strcmp(LIST_ITEM(link, struct orphan, link)->uid, uid) == 0) {
-            return;
+            return LIST_ITEM(link, struct orphan, link);
         }
     }
     orphan = calloc(1, sizeof *orphan);
@@ -56,6 +61,7 @@ static void add_orphan(struct orphans *orphans, const char *uid)
         snprintf(orphan->uid, sizeof orphan->uid, "%s", uid);
         list_push_back(&orphans->pods, &orphan->link);
     }
+    return orphan;
 }
 
 static void end_list(struct orphans *orphans)
@@ -103,7 +109,11 @@ static void on_network_listed(void *data, const struct network_status *status)
     if (status == NULL) {
         end_list(data);
     } else {
-        add_orphan(data, status->pod_uid);
+        struct orphan *orphan = add_orphan(data, status->pod_uid);
+
+        if (orphan != NULL) {
+            orphan->has_address = true;
+        }
     }
 }
 
@@ -152,7 +162,7 @@ void orphans_exited(struct orphans *orphans, const struct runtime_status *status
 {
     for (struct list *link = orphans->found.next; link != &orphans->found; link = link->next) {
         struct found *found = LIST_ITEM(link, struct found, link);
-        if (strcmp(found->status.id, status->id) == 0) {
+        if (strcmp(found->status.id, status->id) == 0 && found->status.phase != RUNTIME_EXITED) {
             keep_status(found, status);
         }
     }
@@ -170,7 +180,13 @@ static void on_volumes_removed(void *data, const struct error *error)
         orphan->orphans->failures++;
     }
     list_remove(&orphan->link);
-    free(orphan);
+    env_timer_destroy(&orphan->grace);
+    if (orphan->is_kept) {
+        orphan->is_kept = false;
+        list_push_back(&orphan->orphans->pods, &orphan->link);
+    } else {
+        free(orphan);
+    }
 }
 
 static void on_network_stopped(void *data, const struct error *error)
@@ -178,7 +194,7 @@ static void on_network_stopped(void *data, const struct error *error)
     struct orphan *orphan = data;
     struct volumes *volumes = orphan->orphans->volumes;
 
-    if (error != NULL && error->code != ERR_OK) {
+    if (orphan->is_kept || (error != NULL && error->code != ERR_OK)) {
         on_volumes_removed(orphan, error);
         return;
     }
@@ -195,6 +211,79 @@ static void on_sandbox_removed(void *data, const struct error *error)
         return;
     }
     network->ops->pod_stop(network, orphan->uid, on_network_stopped, orphan);
+}
+
+static void remove_sandbox(void *data)
+{
+    struct orphan *orphan = data;
+    struct runtime *runtime = orphan->orphans->runtime;
+
+    runtime->ops->sandbox_remove(runtime, orphan->uid, on_sandbox_removed, orphan);
+}
+
+/* The grace period begins when the last signal has been sent. */
+static void on_signalled(void *data, const struct error *error)
+{
+    struct orphan *orphan = data;
+
+    if (error != NULL && error->code != ERR_OK && error->code != ERR_NOT_FOUND) {
+        trace(TRACE_WARNING, "agent", "cannot signal pod %s: %s", orphan->uid, error->text);
+    }
+    if (--orphan->signals_due > 0) {
+        return;
+    }
+    if (env_timer_create(orphan->orphans->env, remove_sandbox, orphan, &orphan->grace) == ERR_OK) {
+        env_timer_start(orphan->grace, GRACE_MS, 0);
+    } else {
+        remove_sandbox(orphan);
+    }
+}
+
+/* An interrupted container counts as killed, whatever it exits with. */
+static void stop(struct orphan *orphan)
+{
+    struct orphans *orphans = orphan->orphans;
+
+    list_push_back(&orphans->cleanings, &orphan->link);
+    for (struct list *link = orphans->found.next; link != &orphans->found; link = link->next) {
+        struct runtime_status *status = &LIST_ITEM(link, struct found, link)->status;
+
+        if (strcmp(status->pod_uid, orphan->uid) != 0) {
+            continue;
+        }
+        if (status->id[0] == '\0') {
+            status->phase = RUNTIME_EXITED;
+        } else if (status->phase == RUNTIME_RUNNING && orphans->env != NULL) {
+            orphan->signals_due++;
+            status->phase = RUNTIME_EXITED;
+            status->exit_code = KILLED_CODE;
+            orphans->runtime->ops->container_kill(
+                orphans->runtime, status->id, 0, on_signalled, orphan);
+        }
+    }
+    if (orphan->signals_due == 0) {
+        remove_sandbox(orphan);
+    }
+}
+
+void orphans_release_addresses(struct orphans *orphans)
+{
+    struct list *next;
+
+    if (!orphans_are_listed(orphans) || !orphans_are_gone(orphans)) {
+        return;
+    }
+    for (struct list *link = orphans->pods.next; link != &orphans->pods; link = next) {
+        struct orphan *orphan = LIST_ITEM(link, struct orphan, link);
+
+        next = link->next;
+        if (orphan->has_address) {
+            trace(TRACE_WARNING, "agent", "stopping pod %s: it needs a new address", orphan->uid);
+            orphan->is_kept = true;
+            list_remove(link);
+            stop(orphan);
+        }
+    }
 }
 
 static void free_found(struct orphans *orphans)
@@ -219,9 +308,7 @@ void orphans_clean(
         }
         trace(
             TRACE_INFO, "agent", "pod %s no longer exists: cleaning up its resources", orphan->uid);
-        list_push_back(&orphans->cleanings, &orphan->link);
-        orphans->runtime->ops->sandbox_remove(
-            orphans->runtime, orphan->uid, on_sandbox_removed, orphan);
+        stop(orphan);
     }
     free_found(orphans);
 }
@@ -238,15 +325,17 @@ unsigned orphans_failures(const struct orphans *orphans)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-enum err orphans_create(struct runtime *runtime, struct network *network, struct volumes *volumes,
-    void (*on_listed)(void *data), void *data, struct orphans **out_orphans)
+enum err orphans_create(struct env *env, struct runtime *runtime, struct network *network,
+    struct volumes *volumes, void (*on_listed)(void *data), void *data,
+    struct orphans **out_orphans)
 {
     struct orphans *orphans = calloc(1, sizeof *orphans);
 
     if (orphans == NULL) {
         return ERR_NO_MEMORY;
     }
-    *orphans = (struct orphans){.runtime = runtime,
+    *orphans = (struct orphans){.env = env,
+        .runtime = runtime,
         .network = network,
         .volumes = volumes,
         .lists_due = RESOURCE_LISTS,
@@ -267,6 +356,7 @@ static void free_pods(struct list *pods)
     struct list *link;
 
     while ((link = list_pop_front(pods)) != NULL) {
+        env_timer_destroy(&LIST_ITEM(link, struct orphan, link)->grace);
         free(LIST_ITEM(link, struct orphan, link));
     }
 }

@@ -17,9 +17,10 @@ struct orphans;
 
 /*
  * Start listing the orphans. `on_listed` is called once they are known, never before this call has
- * returned. The runtime, network and volumes outlive the orphans. ERR_NO_MEMORY.
+ * returned. The runtime, network and volumes outlive the orphans. Running containers get their stop
+ * signal and two seconds, or are killed at once if `env` is NULL. ERR_NO_MEMORY.
  */
-MUST_USE enum err orphans_create(struct runtime *runtime, struct network *network,
+MUST_USE enum err orphans_create(struct env *env, struct runtime *runtime, struct network *network,
     struct volumes *volumes, void (*on_listed)(void *data), void *data,
     struct orphans **out_orphans);
 
@@ -36,6 +37,10 @@ void orphans_hand_over(struct orphans *orphans, struct pod_worker *worker);
 
 /* Call when a container exits whose pod has no worker yet. */
 void orphans_exited(struct orphans *orphans, const struct runtime_status *status);
+
+/* The node's podCIDR has changed: stop the pods that have an address, and remove their sandboxes
+ * and networks. They keep their volumes, and are handed over as after a reboot. Can be repeated. */
+void orphans_release_addresses(struct orphans *orphans);
 
 /* Remove everything that belongs to pods for which `is_known` returns false. */
 void orphans_clean(

@@ -4,9 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/container_config.h"
 #include "agent/eviction/eviction_rank.h"
 #include "base/text.h"
 #include "schema/field/field.h"
+#include "schema/pod/node_selector.h"
 #include "schema/pod/pod_resources.h"
 
 /* Namespaced sysctls that cannot affect other pods (Kubernetes, "Using sysctls"). */
@@ -139,11 +141,37 @@ const char *pod_admission_check(const struct pod_admission *gate, const struct p
             return "SysctlForbidden";
         }
     }
+    if (gate->lacks_apparmor && container_config_needs_apparmor(spec)) {
+        (void)snprintf(out_message, POD_MESSAGE_MAX,
+            "Cannot enforce AppArmor: AppArmor is not enabled on the host");
+        return "AppArmor";
+    }
     if (is_kept_out(gate, spec)) {
         name_pressure(gate->pressure->is_short, out_message);
         return "Evicted";
     }
     return NULL;
+}
+
+bool pod_admission_matches_node(const struct pod_admission *gate, const struct pod_spec *spec)
+{
+    const struct doc *node = gate->find_node == NULL ? NULL : gate->find_node(gate->data);
+    const struct doc *wanted = GET(spec->pod, Pod.spec.nodeSelector);
+    const struct doc *affinity = GET(spec->pod, Pod.spec.affinity.nodeAffinity);
+
+    if (node == NULL) {
+        return true;
+    }
+    for (uint32_t i = 0; i < tree_count(wanted); i++) {
+        const struct doc *value =
+            doc_get(GET(node, Node.metadata.labels), doc_key(&wanted->members[i]));
+
+        if (value == NULL || !doc_is_equal(value, &wanted->members[i].value)) {
+            return false;
+        }
+    }
+    return node_selector_matches(
+        GET(affinity, NodeAffinity.requiredDuringSchedulingIgnoredDuringExecution), node);
 }
 
 /* -- Host ports -------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/expansion.h"
 #include "agent/probes/grpc_check.h"
 #include "agent/probes/probe_target.h"
 #include "agent/stream/relay.h"
@@ -18,7 +19,7 @@
 #include "schema/tree.h"
 
 enum { FIELDS_MAX = 256 << 10, REDIRECTS_MAX = 10, URL_MAX = ENV_ADDRESS_MAX + 128 };
-enum { WARNING_BODY_MS = 250 };
+enum { WARNING_BODY_MS = 250, EXIT_CODE_MS = 1000 };
 
 /* A command in a container may end behind its handler. */
 struct command {
@@ -45,6 +46,7 @@ struct handler {
     char said[HANDLER_TEXT_MAX];
     struct probe_target target; /* Only its address, but with httpGet. */
     char url[URL_MAX];          /* As far as it is shown. */
+    bool is_killed;             /* The command has timed out. */
     bool is_sleep;
     bool has_warning; /* A redirect was not followed; `said` collects its body. */
     bool is_ended;
@@ -93,10 +95,16 @@ static void time_out(struct handler *handler)
     char text[HANDLER_TEXT_MAX];
 
     if (handler->command != NULL) {
-        snprintf(text, sizeof text, "command timed out after %" PRIu64 "s",
+        /* The runtime withholds the exit code while a background process holds the output open. */
+        handler->is_killed = true;
+        handler->result = ERR_TIMEOUT;
+        snprintf(handler->text, sizeof handler->text, "command timed out after %" PRIu64 "s",
             handler->options.timeout_ms / 1000);
         handler->options.runtime->ops->exec_kill(handler->options.runtime, handler->command);
-    } else if (handler->web != NULL) {
+        env_timer_start(handler->timer, EXIT_CODE_MS, 0);
+        return;
+    }
+    if (handler->web != NULL) {
         snprintf(text, sizeof text, "Get \"%s\": context deadline exceeded", handler->url);
     } else if (handler->check != NULL) {
         snprintf(text, sizeof text, "timeout: health rpc did not complete within %" PRIu64 "s",
@@ -158,6 +166,10 @@ static void on_exec_ended(void *data, int exit_code, int signal)
         end(handler, ERR_OK, "");
         return;
     }
+    if (handler->is_killed) {
+        end(handler, ERR_TIMEOUT, handler->text);
+        return;
+    }
     handler->has_failed = true;
     if (signal != 0) {
         snprintf(handler->text, sizeof handler->text, "command was killed by signal %d", signal);
@@ -204,21 +216,39 @@ static void on_exec_ready(void *data, const struct error *error, const struct ru
     listen_to(handler, io->err, &handler->outputs[1]);
 }
 
+/* As with the kubelet, a probe sees literal values only: one from `valueFrom` is empty. */
+static const char **list_variables(const struct doc *variables, struct arena *arena)
+{
+    const char **list = arena_alloc_array(arena, (size_t)tree_count(variables) + 1, sizeof *list);
+
+    for (uint32_t i = 0; list != NULL && i < tree_count(variables); i++) {
+        struct bytes name = tree_text(&variables->elements[i], "name");
+        struct bytes value = tree_text(&variables->elements[i], "value");
+
+        list[i] = (const char *)text_format(arena, "%.*s=%.*s", TEXT_OF(name), TEXT_OF(value)).base;
+        if (list[i] == NULL) {
+            return NULL;
+        }
+    }
+    return list;
+}
+
 static enum err begin_exec(struct handler *handler, const struct doc *exec)
 {
     const struct doc *list = tree_at(exec, "command");
     AUTO(arena_deinit) struct arena arena = {0};
     struct runtime_exec request = {
         .id = handler->options.container_id, .has_stdout = true, .has_stderr = true};
-    const char **words;
+    const char **words, **variables;
 
-    arena_init(&arena, 1 << 20);
+    arena_init(&arena, 16 << 20);
+    variables = list_variables(handler->options.variables, &arena);
     words = arena_alloc_array(&arena, (size_t)tree_count(list) + 1, sizeof *words);
     handler->command = calloc(1, sizeof *handler->command);
     if (handler->command != NULL) {
         list_init(&handler->command->link);
     }
-    if (words == NULL || handler->command == NULL) {
+    if (words == NULL || variables == NULL || handler->command == NULL) {
         return ERR_NO_MEMORY;
     }
     handler->command->env = handler->options.env;
@@ -227,7 +257,10 @@ static enum err begin_exec(struct handler *handler, const struct doc *exec)
     list_push_back(handler->options.commands, &handler->command->link);
     for (uint32_t i = 0; i < tree_count(list); i++) {
         struct bytes word = doc_bytes(&list->elements[i]);
-        words[i] = (const char *)text_format(&arena, "%.*s", TEXT_OF(word)).base;
+        words[i] =
+            handler->options.is_hook
+                ? (const char *)text_format(&arena, "%.*s", TEXT_OF(word)).base
+                : expansion_make(&arena, word, variables, tree_count(handler->options.variables));
         if (words[i] == NULL) {
             return ERR_NO_MEMORY;
         }
@@ -246,14 +279,14 @@ static void judge(struct handler *handler, unsigned code)
 {
     char text[HANDLER_TEXT_MAX];
 
+    if (handler->options.is_hook || (code >= 200 && code < 300)) {
+        end(handler, ERR_OK, "");
+        return;
+    }
     if (code >= 300 && code < 400) {
         handler->has_warning = true;
         on_output(handler, bytes_of_string("Probe terminated redirects, Response body: "));
         env_timer_start(handler->timer, WARNING_BODY_MS, 0);
-        return;
-    }
-    if (code >= 200 && code < 300) {
-        end(handler, ERR_OK, "");
         return;
     }
     snprintf(text, sizeof text, "HTTP probe failed with statuscode: %u", code);
@@ -380,7 +413,7 @@ static bool find_address(struct handler *handler, const struct doc *doc)
     int size;
 
     if (port == 0) {
-        end_later(handler, ERR_INVALID, "the probe's port is not known");
+        end_later(handler, ERR_CANCELED, "the probe's port is not known");
         return false;
     }
     if (host.size == 0) {
@@ -572,7 +605,7 @@ static enum err begin(struct handler *handler)
         begin_http(handler, http);
         return ERR_OK;
     }
-    if (tcp != NULL) {
+    if (tcp != NULL && !handler->options.is_hook) { /* The API accepts it for hooks, which fail. */
         begin_tcp(handler, tcp);
         return ERR_OK;
     }

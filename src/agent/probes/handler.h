@@ -3,8 +3,8 @@
  * One run of a handler: what a probe looks with, or a hook does. exec, httpGet, tcpSocket, grpc,
  * sleep.
  *
- * Owner    create/destroy. A command that outlives its time is killed with all that it began, and
- *          its outcome not looked at.
+ * Owner    create/destroy. A command that outlives its time is killed with all that it began.
+ *          It still succeeds if only its background processes were left.
  * Thread   loop thread.
  * Limit    HANDLER_TEXT_MAX bytes of what a handler says.
  * Promise  on_ended is called once unless the handler is destroyed first, and never before
@@ -22,7 +22,7 @@
 
 struct handler;
 
-/* ERR_OK: it succeeded; ERR_CANCELED: the command could not be started, which says nothing of the
+/* ERR_OK: it succeeded; ERR_CANCELED: it could not be run, which says nothing of the
  * container; else `text` is what an event says: "HTTP probe failed with statuscode:
  * 500", or what the command wrote. */
 typedef void (*handler_ended_fn)(void *data, enum err result, const char *text);
@@ -30,8 +30,10 @@ typedef void (*handler_ended_fn)(void *data, enum err result, const char *text);
 struct handler_options {
     struct env *env;
     struct runtime *runtime;
-    const struct doc *doc;   /* The probe or hook; looked at only during create. */
-    const struct doc *ports; /* Of the container, for ports by name; NULL: none. */
+    const struct doc *doc;       /* The probe or hook; looked at only during create. */
+    const struct doc *ports;     /* Of the container, for ports by name; NULL: none. */
+    const struct doc *variables; /* The container's `env`, for exec probes; NULL: none. */
+    bool is_hook; /* Any HTTP response is a success, and commands are not expanded. */
     const char *container_id;
     const char *address;     /* The pod's. */
     struct tls_context *tls; /* For HTTPS, as a client of whatever certificate is shown. */

@@ -89,6 +89,7 @@ static void look(struct prober *prober)
         .runtime = prober->options.runtime,
         .doc = prober->options.doc,
         .ports = prober->options.ports,
+        .variables = prober->options.variables,
         .container_id = prober->container_id,
         .address = prober->address,
         .commands = prober->options.commands,
@@ -144,16 +145,24 @@ enum err prober_create(const struct prober_options *options, struct prober **out
         prober_destroy(&prober);
         return err;
     }
+    /* Otherwise a restarted agent would run the probes of all pods at the same moment. */
+    if (options->is_spread && options->running_ms > delay_ms + period_ms(prober)) {
+        uint32_t random;
+
+        env_random(options->env, &random, sizeof random);
+        delay_ms = options->running_ms + random % period_ms(prober);
+    }
     env_timer_start(prober->timer,
         delay_ms > options->running_ms ? delay_ms - options->running_ms : 0, period_ms(prober));
     *out_prober = prober;
     return ERR_OK;
 }
 
-void prober_set_doc(struct prober *prober, const struct doc *doc, const struct doc *ports)
+void prober_set_doc(struct prober *prober, const struct doc *doc, const struct doc *container)
 {
     prober->options.doc = doc;
-    prober->options.ports = ports;
+    prober->options.ports = tree_at(container, "ports");
+    prober->options.variables = tree_at(container, "env");
 }
 
 void prober_hurry(struct prober *prober)

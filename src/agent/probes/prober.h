@@ -28,10 +28,12 @@ struct prober_counts {
 struct prober_options {
     struct env *env;
     struct runtime *runtime;
-    const struct doc *doc;    /* The probe; must stay until prober_set_doc() or destroy. */
-    const struct doc *ports;  /* The same. */
-    const char *container_id; /* Copied. */
-    struct list *commands;    /* As of handler_options, as the next one. */
+    const struct doc *doc;       /* The probe; must stay until prober_set_doc() or destroy. */
+    const struct doc *ports;     /* The same. */
+    const struct doc *variables; /* The same; as of handler_options. */
+    bool is_spread;              /* If it is overdue, begin at a random point of the period. */
+    const char *container_id;    /* Copied. */
+    struct list *commands;       /* As of handler_options, as the next one. */
     struct tls_context *tls;
     const char *address;          /* Copied. */
     uint64_t running_ms;          /* For how long the container has been running. */
@@ -44,7 +46,7 @@ struct prober_options {
 MUST_USE enum err prober_create(const struct prober_options *options, struct prober **out_prober);
 
 /* The same probe stands elsewhere now. */
-void prober_set_doc(struct prober *prober, const struct doc *doc, const struct doc *ports);
+void prober_set_doc(struct prober *prober, const struct doc *doc, const struct doc *container);
 
 /* The pod has changed and this probe has not succeeded yet: look again soon, and then ever later,
  * until its period is reached. What such a look between two others finds missing is neither counted

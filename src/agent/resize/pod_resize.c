@@ -38,23 +38,13 @@ const char *pod_resize_check(const struct host_facts *host,
             return "Infeasible";
         }
     }
-    return pod_resize_check_new(host, others, &wanted, out_message) != NULL ? "Deferred" : NULL;
-}
-
-const char *pod_resize_check_new(const struct host_facts *host,
-    const struct pod_resize_requests *others, const struct pod_resize_requests *wanted,
-    char out_message[POD_RESIZE_MESSAGE_MAX])
-{
-    const int64_t capacity[POD_SIZE_RESOURCES] = {
-        host_facts_allocatable_cpu(host), host_facts_allocatable_memory(host)};
-
     for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
-        if (wanted->of[i] > 0 && others->of[i] > capacity[i] - wanted->of[i]) {
+        if (wanted.of[i] > 0 && others->of[i] > capacity[i] - wanted.of[i]) {
             (void)snprintf(out_message, POD_RESIZE_MESSAGE_MAX,
                 "Node didn't have enough resource: %s, requested: %lld, used: %lld, capacity: %lld",
-                pod_size_name(i), (long long)wanted->of[i], (long long)others->of[i],
+                pod_size_name(i), (long long)wanted.of[i], (long long)others->of[i],
                 (long long)capacity[i]);
-            return i == POD_SIZE_CPU ? "OutOfcpu" : "OutOfmemory";
+            return "Deferred";
         }
     }
     return NULL;

@@ -41,12 +41,6 @@ const char *pod_resize_check(const struct host_facts *host,
     const struct pod_resize_requests *others, const struct doc *allocated,
     const struct doc *desired, char out_message[POD_RESIZE_MESSAGE_MAX]);
 
-/* Check whether a new pod fits beside `others`. Returns NULL if so, else "OutOfcpu" or
- * "OutOfmemory" with a message. */
-const char *pod_resize_check_new(const struct host_facts *host,
-    const struct pod_resize_requests *others, const struct pod_resize_requests *wanted,
-    char out_message[POD_RESIZE_MESSAGE_MAX]);
-
 /* Whether `resize` is deferred and gets free resources before `other`. As with the kubelet, the
  * order is: higher priority, QoS class Guaranteed, longer wait. The specs are those of the pods. */
 bool pod_resize_precedes(const struct pod_resize *resize, const struct doc *spec,

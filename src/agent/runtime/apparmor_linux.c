@@ -48,9 +48,7 @@ static enum err read_sys(
     return err == ERR_OK ? folder_read(path, out, error) : err;
 }
 
-/* Whether AppArmor is enabled and securityfs, which is needed to load profiles, is mounted. Inside
- * a container, securityfs may be missing. */
-static bool is_in_kernel(const struct apparmor *apparmor)
+bool apparmor_is_enabled(const struct apparmor *apparmor)
 {
     AUTO(buffer_deinit) struct buffer enabled = {0};
     char path[FOLDER_PATH_MAX];
@@ -102,7 +100,7 @@ enum err apparmor_load_default(const struct apparmor *apparmor, struct error *er
     const char *const args[] = {parser, "--replace", "--skip-cache", path, NULL};
     enum err err;
 
-    if (!is_in_kernel(apparmor)) {
+    if (!apparmor_is_enabled(apparmor)) {
         return ERR_OK;
     }
     if (!find_parser(apparmor, parser)) {
@@ -140,7 +138,7 @@ enum err apparmor_choose(const struct apparmor *apparmor, const struct runtime_s
 {
     char parser[FOLDER_PATH_MAX];
     const char *profile = NULL;
-    bool is_enabled = is_in_kernel(apparmor);
+    bool is_enabled = apparmor_is_enabled(apparmor);
     enum err err = ERR_OK;
 
     if (!is_enabled && (security->apparmor == RUNTIME_APPARMOR_DEFAULT ||

@@ -33,4 +33,8 @@ MUST_USE enum err apparmor_load_default(const struct apparmor *apparmor, struct 
 MUST_USE enum err apparmor_choose(const struct apparmor *apparmor,
     const struct runtime_security *security, const char **out_profile, struct error *error);
 
+/* Whether AppArmor is enabled and securityfs, which is needed to load profiles, is mounted. Inside
+ * a container, securityfs may be missing. */
+bool apparmor_is_enabled(const struct apparmor *apparmor);
+
 #endif

@@ -67,8 +67,8 @@ static enum err try_overlay(struct engine *engine, struct error *error)
     (void)snprintf(options, sizeof options, "lowerdir=%s,upperdir=%s,workdir=%s", paths[0],
         paths[1], paths[2]);
     if (mount("overlay", paths[3], "overlay", MS_NODEV, options) != 0) {
-        err = error_set(error, ERR_UNSUPPORTED, "cannot mount overlayfs in %s: %s%s", engine->dir,
-            strerrordesc_np(errno),
+        err = error_set(error, errno == ENOSPC ? ERR_NO_SPACE : ERR_UNSUPPORTED,
+            "cannot mount overlayfs in %s: %s%s", engine->dir, strerrordesc_np(errno),
             errno == EPERM ? " (is the agent running as root?)"
                            : " (is that directory itself on overlayfs?)");
     } else {
@@ -211,6 +211,7 @@ static enum err set_up(
     }
     if (err == ERR_OK) {
         err = try_overlay(engine, error);
+        err = err == ERR_NO_SPACE ? ERR_OK : err; /* Only a running agent can free the disk. */
     }
     if (err == ERR_OK) {
         err = cgroup_create(options->cgroup_parent, &engine->cgroup, error);
@@ -311,6 +312,29 @@ enum err engine_find_program(struct engine *engine, const char *handler,
     }
     (void)snprintf(out_path, ENGINE_PROGRAM_MAX, "%s", engine->runc);
     return ERR_OK;
+}
+
+enum err engine_check(struct engine *engine, uint64_t *stamp, struct error *error)
+{
+    enum { PROGRAMS = 2, TIMEOUT_MS = 30000 };
+    const char *const programs[PROGRAMS] = {engine->runc, engine->conmon};
+    uint64_t now = 1;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < PROGRAMS; i++) {
+        struct stat about;
+
+        if (stat(programs[i], &about) == 0) {
+            now += about.st_ino + (uint64_t)about.st_ctim.tv_sec + (uint64_t)about.st_ctim.tv_nsec;
+        }
+    }
+    for (size_t i = 0; i < PROGRAMS && now != *stamp && err == ERR_OK; i++) {
+        const char *const args[] = {programs[i], "--version", NULL};
+
+        err = command_run_until(args, TIMEOUT_MS, engine->cancel, error);
+    }
+    *stamp = err == ERR_OK ? now : 0;
+    return err;
 }
 
 enum err engine_delete_state(

@@ -6,8 +6,8 @@
  *   DATA/images                       image_store_linux.h
  *   DATA/runtime/sandboxes/POD-UID    sandbox.json, hosts, resolv.conf, hostname; mounts: shm,
  *                                     configs and the namespaces uts, ipc, pid, user
- *   DATA/runtime/containers/ID        container.json, config.json, upper, work, rootfs, volumes,
- *                                     and what conmon needs
+ *   DATA/runtime/containers/ID        container.json, started.json, config.json, upper, work,
+ *                                     rootfs, volumes, and what conmon needs
  *   DATA/runtime/exits/ID             exit codes, by conmon
  *   DATA/runtime/user-ids             user_namespace_linux.h
  *   DATA/runtime/runc                 the OCI runtime's own state
@@ -100,6 +100,10 @@ MUST_USE enum err engine_container_look(
 typedef void (*engine_found_fn)(void *data, const struct engine_status *status);
 MUST_USE enum err engine_scan(
     struct engine *engine, engine_found_fn on_found, void *data, struct error *error);
+
+/* Check that the OCI runtime and conmon can run. They are skipped if their files are as at the
+ * successful check that set `*stamp`; 0 forces the check. */
+MUST_USE enum err engine_check(struct engine *engine, uint64_t *stamp, struct error *error);
 
 /* The folder of exit codes. */
 const char *engine_exit_dir(const struct engine *engine);

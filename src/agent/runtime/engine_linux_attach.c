@@ -103,8 +103,11 @@ void engine_exec_hang_up(const struct engine_exec *exec)
 
 void engine_exec_kill_group(const struct engine_exec *exec)
 {
-    if (exec->leader_ticks != 0 && conmon_start_ticks(exec->leader) == exec->leader_ticks &&
-        kill(-exec->leader, SIGKILL) != 0) {
+    uint64_t ticks = conmon_start_ticks(exec->leader);
+
+    /* A process group outlives its leader, whose ID is not reused while it has members. */
+    if (exec->leader > 1 && (ticks == 0 || ticks == exec->leader_ticks) &&
+        kill(-exec->leader, SIGKILL) != 0 && ticks != 0) {
         (void)kill(exec->leader, SIGKILL); /* An OCI runtime that gives it no session. */
     }
 }

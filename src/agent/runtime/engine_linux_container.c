@@ -31,56 +31,6 @@ enum {
     LOST_CODE = 255,         /* It ended, and nobody saw how. */
 };
 
-/* -- Records ----------------------------------------------------------------------------------- */
-
-enum err engine_read_container(struct engine *engine, const char *id, struct arena *arena,
-    struct runtime_record *out_record, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer text = {0};
-    char path[FOLDER_PATH_MAX];
-    enum err err = engine_container_path(engine, id, "container.json", path, error);
-
-    buffer_init(&text, RUNTIME_RECORD_SIZE_MAX);
-    if (err == ERR_OK) {
-        err = folder_read(path, &text, error);
-    }
-    return err == ERR_OK ? runtime_record_decode(buffer_bytes(&text), arena, out_record, error)
-                         : err;
-}
-
-enum err engine_read_running(struct engine *engine, const char *id, struct arena *arena,
-    struct runtime_record *out_record, struct error *error)
-{
-    struct runtime_record record;
-    enum err err = engine_read_container(engine, id, arena, &record, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (record.status.phase != RUNTIME_RUNNING || record.start_ticks == 0 ||
-        conmon_start_ticks(record.status.pid) != record.start_ticks) {
-        return error_set(error, ERR_NOT_FOUND, "container %s is not running", id);
-    }
-    *out_record = record;
-    return ERR_OK;
-}
-
-enum err engine_write_container(
-    struct engine *engine, const struct runtime_record *record, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer text = {0};
-    char path[FOLDER_PATH_MAX];
-    enum err err;
-
-    buffer_init(&text, RUNTIME_RECORD_SIZE_MAX);
-    err = runtime_record_encode(record, &text);
-    if (err != ERR_OK) {
-        return error_set(error, err, "container.json: %s", err_text(err));
-    }
-    err = engine_container_path(engine, record->status.id, "container.json", path, error);
-    return err == ERR_OK ? folder_write(path, buffer_bytes(&text), 0600, false, error) : err;
-}
-
 /* -- Who it runs as ---------------------------------------------------------------------------- */
 
 /* A file of the image, which may be anything; empty where it has none. */
@@ -386,6 +336,7 @@ static enum err make_record(struct engine *engine, const struct runtime_containe
         .has_stdin = container->has_stdin,
         .is_stdin_once = container->is_stdin_once,
         .tells_output = container->tells_output,
+        .runs_once = container->runs_once,
         .log_path = container->log_path,
         .images = images};
     struct runtime_status *status = &record.status;
@@ -539,7 +490,10 @@ static enum err run(struct engine *engine, struct runtime_record *record, struct
     move_conmon(engine, bundle);
     engine_mark_sysctls_set(engine, status->pod_uid);
     record->start_ticks = conmon_start_ticks(status->pid);
-    return conmon_start(&conmon, status->pid, error);
+    status->started_ms = env_wall_ms(engine->env);
+    status->phase = RUNTIME_RUNNING;
+    err = engine_write_start(engine, record, error);
+    return err == ERR_OK ? conmon_start(&conmon, status->pid, error) : err;
 }
 
 enum err engine_container_start(
@@ -563,9 +517,8 @@ enum err engine_container_start(
         log_link_add(engine->log_links, record.log_path, id);
     }
     err = run(engine, &record, error);
-    record.status.started_ms = env_wall_ms(engine->env);
-    record.status.phase = RUNTIME_RUNNING;
     if (err != ERR_OK) {
+        record.status.started_ms = env_wall_ms(engine->env);
         record.status.phase = RUNTIME_EXITED;
         record.status.exit_code = START_FAILED_CODE;
         record.status.finished_ms = record.status.started_ms;
@@ -575,10 +528,7 @@ enum err engine_container_start(
             engine, record.program, id, &ignored); /* Removal does it again. */
     }
     engine_status_set(out_status, &record);
-    if (engine_write_container(engine, &record, err == ERR_OK ? error : &ignored) != ERR_OK &&
-        err == ERR_OK) {
-        return error->code;
-    }
+    engine_update_container(engine, &record);
     return err;
 }
 
@@ -689,10 +639,10 @@ enum err engine_container_look(
             conmon_start_ticks(record.status.pid) != record.start_ticks)) {
         take_down_end(engine, &record);
         listen_to_end(engine, &record, words);
-        err = engine_write_container(engine, &record, error);
+        engine_update_container(engine, &record);
     }
     engine_status_set(out_status, &record);
-    return err;
+    return ERR_OK;
 }
 
 int engine_open_process(const struct engine_status *status)

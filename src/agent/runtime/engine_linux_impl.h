@@ -76,6 +76,16 @@ MUST_USE enum err engine_read_running(struct engine *engine, const char *id, str
 MUST_USE enum err engine_write_container(
     struct engine *engine, const struct runtime_record *record, struct error *error);
 
+/* The same for a change that has happened already. A failure, such as a full disk, is logged. */
+void engine_update_container(struct engine *engine, const struct runtime_record *record);
+
+/* Record that the container runs, before its process is released. */
+MUST_USE enum err engine_write_start(
+    struct engine *engine, const struct runtime_record *record, struct error *error);
+
+/* Restore a damaged record, and complete a start that a crash has interrupted. */
+void engine_repair_container(struct engine *engine, const char *id);
+
 /* Remove every trace of it, whatever state it is in. */
 MUST_USE enum err engine_drop_container(struct engine *engine, const char *id, struct error *error);
 

@@ -15,6 +15,7 @@
 
 static const char SHM_OPTIONS[] = "mode=1777,size=65536k";
 static const char SYSCTLS_MARK[] = "configs/sysctls"; /* In memory, like the namespaces. */
+static const char *const RECORDS[] = {"sandbox.json", "sandbox.json.bak"};
 
 /* -- Files ------------------------------------------------------------------------------------- */
 
@@ -61,16 +62,21 @@ static enum err write_files(
     if (err != ERR_OK) {
         return error_set(error, err, "sandbox.json: %s", err_text(err));
     }
-    err = engine_sandbox_path(engine, sandbox->pod_uid, "sandbox.json", path, error);
-    return err == ERR_OK ? folder_write(path, buffer_bytes(&record), 0600, false, error) : err;
+    for (size_t i = 0; i < sizeof RECORDS / sizeof *RECORDS && err == ERR_OK; i++) {
+        err = engine_sandbox_path(engine, sandbox->pod_uid, RECORDS[i], path, error);
+        if (err == ERR_OK) {
+            err = folder_write(path, buffer_bytes(&record), 0600, false, error);
+        }
+    }
+    return err;
 }
 
-enum err engine_read_sandbox(struct engine *engine, const char *pod_uid, struct arena *arena,
-    struct runtime_sandbox *out_sandbox, struct error *error)
+static enum err read_record(struct engine *engine, const char *pod_uid, const char *name,
+    struct arena *arena, struct runtime_sandbox *out_sandbox, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
     char path[FOLDER_PATH_MAX];
-    enum err err = engine_sandbox_path(engine, pod_uid, "sandbox.json", path, error);
+    enum err err = engine_sandbox_path(engine, pod_uid, name, path, error);
 
     buffer_init(&text, RUNTIME_RECORD_SIZE_MAX);
     if (err == ERR_OK) {
@@ -82,6 +88,20 @@ enum err engine_read_sandbox(struct engine *engine, const char *pod_uid, struct 
     return err == ERR_OK
                ? runtime_record_decode_sandbox(buffer_bytes(&text), arena, out_sandbox, error)
                : err;
+}
+
+enum err engine_read_sandbox(struct engine *engine, const char *pod_uid, struct arena *arena,
+    struct runtime_sandbox *out_sandbox, struct error *error)
+{
+    struct error cause = {0}, ignored;
+    enum err err = read_record(engine, pod_uid, RECORDS[0], arena, out_sandbox, &cause);
+
+    if (err == ERR_OK ||
+        read_record(engine, pod_uid, RECORDS[1], arena, out_sandbox, &ignored) == ERR_OK) {
+        return ERR_OK;
+    }
+    (void)error_set(error, err, "%s", cause.text);
+    return err;
 }
 
 /* -- Namespaces -------------------------------------------------------------------------------- */

@@ -40,6 +40,7 @@ static void look_at_container(void *data, const char *id)
     struct engine_status status;
     struct error error = {0};
 
+    engine_repair_container(scan->engine, id);
     if (engine_container_look(scan->engine, id, &status, &error) == ERR_OK) {
         if (status.status.phase == RUNTIME_CREATED) {
             undo_start(scan->engine, id);
@@ -62,18 +63,20 @@ static void look_at_sandbox(void *data, const char *pod_uid)
     AUTO(arena_deinit) struct arena arena = {0};
     char group[CGROUP_PATH_MAX];
     struct engine_status status = {.status = {.image_id = "", .message = ""}};
-    struct runtime_sandbox sandbox;
+    struct runtime_sandbox sandbox = {0};
     struct error error = {0};
+    bool is_lost;
+    enum err err;
 
     arena_init(&arena, RUNTIME_RECORD_SIZE_MAX * 4);
-    if (engine_read_sandbox(scan->engine, pod_uid, &arena, &sandbox, &error) == ERR_OK) {
-        (void)snprintf(
-            status.status.pod_uid, sizeof status.status.pod_uid, "%.36s", sandbox.pod_uid);
+    cgroup_path(scan->engine->cgroup, pod_uid, NULL, group);
+    is_lost = !cgroup_has(scan->engine->cgroup, group);
+    err = engine_read_sandbox(scan->engine, pod_uid, &arena, &sandbox, &error);
+    /* A power cut may have emptied the record. Those of its containers still say what has run. */
+    if (err == ERR_OK || (err != ERR_NOT_FOUND && is_lost)) {
+        (void)snprintf(status.status.pod_uid, sizeof status.status.pod_uid, "%.36s", pod_uid);
         status.status.attempt = sandbox.attempt;
-        cgroup_path(scan->engine->cgroup, pod_uid, NULL, group);
-        if (!cgroup_has(scan->engine->cgroup, group)) {
-            status.status.phase = RUNTIME_EXITED;
-        }
+        status.status.phase = is_lost ? RUNTIME_EXITED : RUNTIME_CREATED;
         scan->on_found(scan->data, &status);
         return;
     }

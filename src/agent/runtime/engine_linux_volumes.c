@@ -142,6 +142,14 @@ enum err engine_have_volumes(struct engine *engine, const char *id,
 
 /* -- Usage ------------------------------------------------------------------------------------- */
 
+static void add_disk_use(const char *path, struct runtime_use *use)
+{
+    uint64_t inodes;
+
+    use->disk += disk_use_count(path, &inodes);
+    use->inodes += inodes;
+}
+
 enum err engine_container_measure(struct engine *engine, const char *id, bool with_disk,
     struct runtime_use *out_use, struct error *error)
 {
@@ -164,14 +172,14 @@ enum err engine_container_measure(struct engine *engine, const char *id, bool wi
     if (err != ERR_OK) {
         return err;
     }
-    out_use->disk = disk_use_measure(path);
+    add_disk_use(path, out_use);
     if (engine_container_path(engine, id, "volumes", path, error) == ERR_OK) {
-        out_use->disk += disk_use_measure(path);
+        add_disk_use(path, out_use);
     }
     name = strrchr(record.log_path, '/'); /* Rotated logs are in the same directory. */
     if (name != NULL && folder_path(path, error, "%.*s", (int)(name - record.log_path),
                             record.log_path) == ERR_OK) {
-        out_use->disk += disk_use_measure(path);
+        add_disk_use(path, out_use);
     }
     return ERR_OK;
 }

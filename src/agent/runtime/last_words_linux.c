@@ -31,7 +31,7 @@ static void set_text(struct bytes text, char out_text[RUNTIME_MESSAGE_MAX])
 void last_words_read(const char *bundle, char out_text[RUNTIME_MESSAGE_MAX])
 {
     char path[FOLDER_PATH_MAX];
-    uint8_t text[RUNTIME_MESSAGE_MAX];
+    uint8_t text[RUNTIME_MESSAGE_MAX - 1];
     struct error ignored;
     AUTO(folder_close) int file = -1;
     ssize_t size = -1;
@@ -40,7 +40,9 @@ void last_words_read(const char *bundle, char out_text[RUNTIME_MESSAGE_MAX])
         file = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     }
     if (file >= 0) {
-        size = read(file, text, sizeof text);
+        off_t excess = lseek(file, 0, SEEK_END) - (off_t)sizeof text;
+
+        size = pread(file, text, sizeof text, excess > 0 ? excess : 0);
     }
     set_text(bytes_of(text, size < 0 ? 0 : (size_t)size), out_text);
 }

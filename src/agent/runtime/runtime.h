@@ -137,6 +137,7 @@ struct runtime_container {
     const char *device_edits; /* JSON, as cdi_linux.h takes it; NULL: no devices. */
     int oom_score_adj;        /* How early the kernel ends it when memory is gone. */
     const char *stop_signal;  /* "SIGUSR1"; NULL: the image's. */
+    bool runs_once;           /* Its start and its exit must be known after a power cut. */
     bool has_stdin, is_stdin_once, has_tty;
     const char *log_path;     /* File in the CRI format; its folder exists. */
     const char *message_path; /* Where in it the file is that says why it ended; NULL: nowhere. */
@@ -198,7 +199,7 @@ typedef void (*runtime_attached_fn)(void *data, const struct error *error, int s
 struct runtime_use {
     uint64_t disk;   /* Bytes of its own layer, its volumes and its output. */
     uint64_t memory; /* Bytes, without what the kernel can have back at once. */
-    uint64_t processes;
+    uint64_t processes, inodes;
 };
 /* `use` is looked at only where there is no error. */
 typedef void (*runtime_measured_fn)(
@@ -284,6 +285,7 @@ struct runtime_ops {
 struct runtime {
     const struct runtime_ops *ops;
     runtime_exited_fn on_exited;
+    void (*on_health_changed)(void *data, const char *fault); /* "": healthy. May be NULL. */
     void *data;
 };
 

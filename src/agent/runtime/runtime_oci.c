@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/trace.h"
 
-enum { ID_BYTES = 16 };
+enum { ID_BYTES = 16, HEALTH_MS = 10000, HEALTH_FAILURES = 2 };
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
@@ -32,6 +32,7 @@ static void on_call_done(struct env_job *job)
 {
     struct call *call = LIST_ITEM(job, struct call, job);
 
+    list_remove(&call->link);
     call->answer(call, call->error.code == ERR_OK ? NULL : &call->error);
     call_destroy(call);
 }
@@ -48,6 +49,7 @@ struct call *runtime_oci_call(struct oci *oci, void (*run)(struct call *),
     struct call *call = calloc(1, sizeof *call);
 
     CHECK(call != NULL);
+    list_init(&call->link);
     call->oci = oci;
     call->run = run;
     call->answer = answer;
@@ -75,15 +77,28 @@ void runtime_oci_set_id(struct call *call, const char *id)
     }
 }
 
-/* What belongs to a pod stays in order on one worker. */
+/* A pod without pending calls takes the least busy worker, so that it avoids one that hangs. */
 void runtime_oci_submit_for_pod(struct call *call, const char *pod_uid)
 {
-    unsigned sum = 0;
+    struct oci *oci = call->oci;
+    unsigned pending[RUNTIME_OCI_POD_WORKERS] = {0};
+    bool has_worker = false;
 
-    for (const char *at = pod_uid; *at != '\0'; at++) {
-        sum = sum * 31 + (unsigned char)*at;
+    (void)snprintf(call->pod_uid, sizeof call->pod_uid, "%.36s", pod_uid);
+    for (struct list *link = oci->pod_calls.next; link != &oci->pod_calls; link = link->next) {
+        const struct call *other = LIST_ITEM(link, struct call, link);
+
+        pending[other->worker]++;
+        if (strcmp(other->pod_uid, call->pod_uid) == 0) {
+            call->worker = other->worker;
+            has_worker = true;
+        }
     }
-    env_worker_submit(call->oci->pods[sum % RUNTIME_OCI_POD_WORKERS], &call->job);
+    for (size_t i = 0; i < RUNTIME_OCI_POD_WORKERS && !has_worker; i++) {
+        call->worker = pending[i] < pending[call->worker] ? i : call->worker;
+    }
+    list_push_back(&oci->pod_calls, &call->link);
+    env_worker_submit(oci->pods[call->worker], &call->job);
 }
 
 struct box *runtime_oci_find(const struct map *boxes, const char *key)
@@ -363,6 +378,9 @@ static void answer_start(struct call *call, const struct error *error)
 {
     struct box *box = runtime_oci_find(&call->oci->containers, call->id);
 
+    if (error != NULL) {
+        call->oci->health_stamp = 0;
+    }
     if (box != NULL && call->status.status.id[0] != '\0') {
         runtime_oci_set_known(box, &call->status);
         watch_wake(call->oci->watch);
@@ -515,6 +533,39 @@ static void oci_list(struct runtime *runtime, runtime_listed_fn on_listed, void 
     env_worker_submit(call->oci->images, &call->job);
 }
 
+/* -- Health ------------------------------------------------------------------------------------ */
+
+static void run_check(struct call *call)
+{
+    (void)!engine_check(call->oci->engine, &call->stamp, &call->error);
+}
+
+static void answer_check(struct call *call, const struct error *error)
+{
+    struct oci *oci = call->oci;
+    bool was_down = oci->health_failures >= HEALTH_FAILURES;
+
+    if (oci->is_closing) {
+        return;
+    }
+    oci->health_stamp = call->stamp;
+    oci->health_failures = error == NULL ? 0 : oci->health_failures + 1;
+    env_timer_start(oci->health_timer, HEALTH_MS, 0);
+    if (was_down != (oci->health_failures >= HEALTH_FAILURES) &&
+        oci->runtime.on_health_changed != NULL) {
+        oci->runtime.on_health_changed(oci->runtime.data, error == NULL ? "" : error->text);
+    }
+}
+
+static void on_check_due(void *data)
+{
+    struct oci *oci = data;
+    struct call *call = runtime_oci_call(oci, run_check, answer_check, NULL);
+
+    call->stamp = oci->health_stamp;
+    runtime_oci_submit_for_pod(call, "(health)");
+}
+
 /* -- Life cycle -------------------------------------------------------------------------------- */
 
 static void free_boxes(struct map *boxes)
@@ -535,6 +586,7 @@ static void oci_destroy(struct runtime *runtime)
     struct oci *oci = oci_of(runtime);
 
     oci->is_closing = true;
+    env_timer_destroy(&oci->health_timer);
     if (oci->engine != NULL) {
         engine_cancel(oci->engine);
     }
@@ -642,6 +694,9 @@ static enum err set_up(struct oci *oci, const struct engine_options *options, st
         return err;
     }
     err = found.err == ERR_OK ? create_workers(oci) : found.err;
+    if (err == ERR_OK) {
+        err = env_timer_create(oci->env, on_check_due, oci, &oci->health_timer);
+    }
     return err == ERR_OK ? ERR_OK : error_set(error, err, "container runtime: %s", err_text(err));
 }
 
@@ -660,6 +715,7 @@ enum err runtime_oci_create(struct env *env, const struct engine_options *option
     oci->watch_job.run = runtime_oci_run_watch;
     oci->watch_job.on_done = runtime_oci_on_watched;
     list_init(&oci->execs);
+    list_init(&oci->pod_calls);
     env_random(env, seed, sizeof seed);
     map_init(&oci->containers, seed, RUNTIME_OCI_CONTAINERS_MAX);
     map_init(&oci->sandboxes, seed, RUNTIME_OCI_CONTAINERS_MAX);
@@ -669,6 +725,7 @@ enum err runtime_oci_create(struct env *env, const struct engine_options *option
         return err;
     }
     runtime_oci_watch(oci);
+    env_timer_start(oci->health_timer, HEALTH_MS, 0);
     *out_runtime = &oci->runtime;
     return ERR_OK;
 }

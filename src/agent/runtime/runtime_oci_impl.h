@@ -57,11 +57,18 @@ struct oci {
     char watched_ids[WATCH_PROCESSES_MAX][RUNTIME_ID_MAX + 1];
     size_t watched_execs_count;
     size_t watched_count;
-    bool is_closing; /* Nobody wants answers any more. */
+    struct list pod_calls; /* Those that wait or run on `pods`. */
+    struct env_timer *health_timer;
+    uint64_t health_stamp;    /* As of engine_check(). */
+    unsigned health_failures; /* In a row. */
+    bool is_closing;          /* Nobody wants answers any more. */
 };
 
 struct call {
     struct env_job job;
+    struct list link; /* In oci.pod_calls, with the next two. */
+    char pod_uid[37];
+    size_t worker;
     struct oci *oci;
     struct arena arena; /* Of the copies. */
     void (*run)(struct call *call);
@@ -72,7 +79,7 @@ struct call {
     int exit_code;
     int socket;
     uint16_t columns, rows;
-    uint64_t bytes;
+    uint64_t bytes, stamp;
     struct runtime_use use;
     bool with_disk;
     struct runtime_gauge *gauges; /* The asker's. */

@@ -105,6 +105,9 @@ enum err runtime_record_encode(const struct runtime_record *record, struct buffe
     put(&writer, "hasStdin", doc_bool(record->has_stdin));
     put(&writer, "isStdinOnce", doc_bool(record->is_stdin_once));
     put(&writer, "tellsOutput", doc_bool(record->tells_output));
+    if (record->runs_once) {
+        put(&writer, "runsOnce", doc_bool(true));
+    }
     put_text(&writer, "logPath", record->log_path);
     put_text(&writer, "program", record->program);
     if (record->images != NULL) {
@@ -250,6 +253,7 @@ enum err runtime_record_decode(
     record.has_stdin = get_bool(&reader, "hasStdin");
     record.is_stdin_once = get_bool(&reader, "isStdinOnce");
     record.tells_output = get_later_bool(&reader, "tellsOutput");
+    record.runs_once = get_later_bool(&reader, "runsOnce");
     record.log_path = get_text(&reader, "logPath");
     record.program = get_text(&reader, "program");
     if (reader.err == ERR_OK && doc_lookup(&reader.doc, "images") != NULL) {

@@ -31,6 +31,7 @@ struct runtime_record {
     bool has_stdin;
     bool is_stdin_once;
     bool tells_output; /* As of runtime_container. */
+    bool runs_once;    /* The same. */
     const char *log_path;
     const char *const *images; /* Ids of those that it has mounted; NULL-ended; NULL: none. */
 };

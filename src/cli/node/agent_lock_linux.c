@@ -31,7 +31,8 @@ enum err agent_lock_take(const char *dir, int *out_fd, struct error *error)
             "process %s is already running an agent in %s: stop it first", process, dir);
     }
     snprintf(process, sizeof process, "%d", getpid());
-    if (ftruncate(fd, 0) != 0 || pwrite(fd, process, strlen(process), 0) < 0) {
+    /* The process ID is only informative, and a full disk must not keep the agent from starting. */
+    if ((ftruncate(fd, 0) != 0 || pwrite(fd, process, strlen(process), 0) < 0) && errno != ENOSPC) {
         int cause = errno;
         folder_close(&fd);
         errno = cause;

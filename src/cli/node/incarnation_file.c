@@ -21,9 +21,10 @@ static enum err save(struct env *env, const char *dir, uint64_t number, struct e
 
 static void on_raised(void *data, uint64_t newest)
 {
-    const struct incarnation_file *file = data;
+    struct incarnation_file *file = data;
     struct error error = {0};
 
+    file->newest = newest;
     trace(TRACE_INFO, "agent",
         "the cluster is at incarnation %" PRIu64 "; servers from before that recovery are refused",
         newest);
@@ -48,6 +49,7 @@ enum err incarnation_file_load(
         return error_set(
             error, ERR_CORRUPT, "%s/incarnation does not contain a number: delete it", file->dir);
     }
+    file->newest = number;
     *out_incarnation =
         (struct api_incarnation){.newest = number, .on_raised = on_raised, .data = file};
     return ERR_OK;

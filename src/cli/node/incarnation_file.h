@@ -15,6 +15,7 @@
 struct incarnation_file {
     struct env *env;
     const char *dir;
+    uint64_t newest;
 };
 
 /* Read the file, and set up `out_incarnation` to save newer values. ERR_CORRUPT if it is not a

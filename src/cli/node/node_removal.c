@@ -70,8 +70,8 @@ static enum err remove_pods(struct removal *removal, const struct engine_options
         return err;
     }
     removal->volumes->source.is_node_removed = true;
-    err = orphans_create(removal->runtime, removal->network, removal->volumes, on_listed, removal,
-        &removal->orphans);
+    err = orphans_create(NULL, removal->runtime, removal->network, removal->volumes, on_listed,
+        removal, &removal->orphans);
     if (err != ERR_OK) {
         return err;
     }

@@ -1,57 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/node_match.h"
 
-#include "base/text.h"
 #include "schema/tree.h"
-
-/* The operators of label selectors, in their order; Gt and Lt are the node's own. */
-static const char *const operators[] = {"In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"};
-
-static enum err read_requirement(
-    const struct doc *doc, struct arena *arena, struct label_requirement *requirement)
-{
-    const struct doc *values = tree_at(doc, "values");
-    struct bytes word = tree_text(doc, "operator");
-    uint32_t count = tree_count(values);
-    uint8_t op = 0;
-
-    while (op <= LABEL_BELOW && !text_is(word, operators[op])) {
-        op++;
-    }
-    if (op > LABEL_BELOW || ((op == LABEL_ABOVE || op == LABEL_BELOW) && count != 1)) {
-        return ERR_INVALID;
-    }
-    *requirement =
-        (struct label_requirement){.key = tree_text(doc, "key"), .op = op, .value_count = count};
-    requirement->values = arena_alloc_array(arena, count, sizeof *requirement->values);
-    if (requirement->values == NULL) {
-        return arena_refusal(arena, count * sizeof *requirement->values);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        if (values->elements[i].type != DOC_STRING) {
-            return ERR_INVALID;
-        }
-        requirement->values[i] = doc_bytes(&values->elements[i]);
-    }
-    return ERR_OK;
-}
-
-static enum err read_requirements(
-    const struct doc *list, struct arena *arena, struct label_selector *selector)
-{
-    uint32_t count = tree_count(list);
-    enum err err = ERR_OK;
-
-    *selector = (struct label_selector){.count = count, .capacity = count};
-    selector->items = arena_alloc_array(arena, count, sizeof *selector->items);
-    if (selector->items == NULL) {
-        return arena_refusal(arena, count * sizeof *selector->items);
-    }
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = read_requirement(&list->elements[i], arena, &selector->items[i]);
-    }
-    return err;
-}
 
 static enum err read_terms(const struct doc *list, bool is_weighted, struct arena *arena,
     struct node_match_term **out_terms)
@@ -68,12 +18,7 @@ static enum err read_terms(const struct doc *list, bool is_weighted, struct aren
         const struct doc *term = is_weighted ? tree_at(element, "preference") : element;
 
         terms[i].weight = tree_int(element, "weight");
-        err = read_requirements(tree_at(term, "matchExpressions"), arena, &terms[i].labels);
-        if (err == ERR_OK) {
-            err = read_requirements(tree_at(term, "matchFields"), arena, &terms[i].fields);
-        }
-        terms[i].is_empty =
-            err == ERR_OK && terms[i].labels.count == 0 && terms[i].fields.count == 0;
+        err = node_selector_read_term(term, arena, &terms[i].term);
     }
     *out_terms = terms;
     return err;
@@ -104,13 +49,7 @@ enum err node_match_read(struct node_match *match, const struct doc *spec, struc
 
 static bool meets(const struct node_match_term *term, const struct placement_node *node)
 {
-    struct doc_member name = {.key = (const uint8_t *)"metadata.name",
-        .key_size = sizeof "metadata.name" - 1,
-        .value = doc_string(node->name)};
-    struct doc fields = {.type = DOC_OBJECT, .count = 1, .members = &name};
-
-    return !term->is_empty && label_selector_matches(&term->labels, node->labels) &&
-           label_selector_matches(&term->fields, &fields);
+    return node_selector_term_matches(&term->term, node->name, node->labels);
 }
 
 bool node_match_allows(const struct node_match *match, const struct placement_node *node)

@@ -9,13 +9,11 @@
 #define CONTROLLERS_SCHEDULER_NODE_MATCH_H
 
 #include "controllers/scheduler/placement.h"
+#include "schema/pod/node_selector.h"
 
-/* One term: labels, and the name of the node. */
 struct node_match_term {
-    struct label_selector labels;
-    struct label_selector fields;
+    struct node_selector_term term;
     int64_t weight; /* Of a preference. */
-    bool is_empty;  /* Says nothing: matches no node. */
 };
 
 struct node_match {

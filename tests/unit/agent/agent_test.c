@@ -88,6 +88,7 @@ static int setup(void **cmocka_state)
                            .memory = INT64_C(4) << 30,
                            .disk = INT64_C(10) << 30,
                            .pods = 110,
+                           .lacks_apparmor = true,
                            .architecture = "amd64"}};
     snprintf(rig.dir, sizeof rig.dir, "/tmp/reckon-agent-XXXXXX");
     assert_non_null(mkdtemp(rig.dir));
@@ -578,6 +579,165 @@ static void a_stored_pod_with_too_many_containers_fails_and_can_be_deleted(void 
     await_gone(POD);
 }
 
+#define OTHER "/api/v1/namespaces/one/pods/q"
+#define WEB_WITH(fields)                                                                           \
+    "\"containers\":[{\"name\":\"web\",\"image\":\"127.0.0.1/web:1\"," fields "}]"
+
+static void await_calls(enum runtime_paper_call call, int count)
+{
+    posix_world_run_until(&rig.api.world, runtime_paper_calls(rig.paper, call), count);
+}
+
+static void exit_web(const char *uid, int code)
+{
+    runtime_paper_exit(
+        rig.paper, runtime_paper_container(rig.paper, uid, "web")->status.id, code, 0, false);
+}
+
+static void a_result_outlasts_an_outage_and_a_restart(void **cmocka_state)
+{
+    const char *uid;
+
+    (void)cmocka_state;
+    make_pod("p", "\"restartPolicy\":\"Never\"," WEB);
+    await_text(POD, "status.phase", "Running");
+    uid = uid_of_pod();
+    rig.api.read_refusal = rig.api.propose_refusal = ERR_QUOTA;
+    exit_web(uid, 0);
+    posix_world_run_for(&rig.api.world, 50);
+    close_agent();
+    rig.api.read_refusal = rig.api.propose_refusal = ERR_OK;
+    open_agent();
+    await_text(POD, "status.phase", "Succeeded");
+    await_calls(RUNTIME_PAPER_SANDBOX_REMOVE, 1);
+    assert_int_equal(*runtime_paper_calls(rig.paper, RUNTIME_PAPER_CONTAINER_START), 1);
+}
+
+static void a_pod_whose_records_are_lost_does_not_run_again(void **cmocka_state)
+{
+    (void)cmocka_state;
+    make_pod("p", "\"restartPolicy\":\"Never\"," WEB);
+    await_text(POD, "status.phase", "Running");
+    close_agent();
+    runtime_paper_destroy(&rig.paper);
+    rig.paper = runtime_paper_create();
+    open_agent();
+    await_text(POD, "status.phase", "Failed");
+    await_text(POD, "status.containerStatuses.0.state.terminated.reason", "ContainerStatusUnknown");
+    assert_int_equal(*runtime_paper_calls(rig.paper, RUNTIME_PAPER_CONTAINER_START), 0);
+}
+
+static void a_preempted_pod_fails_only_when_it_has_stopped(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request("POST", "/apis/scheduling.k8s.io/v1/priorityclasses",
+        "{\"metadata\":{\"name\":\"system-node-critical\"},\"value\":2000001000}", 201);
+    api_answer_deinit(&rig.answer);
+    runtime_paper_ignore_term(rig.paper, true);
+    make_pod("p", "\"terminationGracePeriodSeconds\":600," WEB_WITH(
+                      "\"resources\":{\"requests\":{\"cpu\":\"2\"}}"));
+    await_text(POD, "status.conditions.2.status", "True");
+    make_pod("q", "\"priorityClassName\":\"system-node-critical\"," WEB_WITH(
+                      "\"resources\":{\"requests\":{\"cpu\":\"1\"}}"));
+    await_text(POD, "status.conditions.2.status", "False");
+    await_text(POD, "status.phase", "Running");
+    assert_int_equal(runtime_paper_sandboxes_count(rig.paper), 1);
+    exit_web(uid_of_pod(), 0);
+    await_text(POD, "status.phase", "Failed");
+    await_text(POD, "status.reason", "Preempting");
+    await_text(OTHER, "status.phase", "Running");
+}
+
+static void pods_for_other_nodes_are_rejected(void **cmocka_state)
+{
+    (void)cmocka_state;
+    make_pod("p", "\"nodeSelector\":{\"disk\":\"ssd\"}," WEB);
+    make_pod("q", "\"securityContext\":{\"appArmorProfile\":{\"type\":\"RuntimeDefault\"}}," WEB);
+    make_pod("r", "\"nodeSelector\":{\"kubernetes.io/hostname\":\"n1\"}," WEB);
+    await_text(POD, "status.reason", "NodeAffinity");
+    await_text(OTHER, "status.reason", "AppArmor");
+    await_text("/api/v1/namespaces/one/pods/r", "status.phase", "Running");
+}
+
+static void a_container_restarts_with_its_secret_while_the_api_is_away(void **cmocka_state)
+{
+    const char *uid;
+    bool has_value = false;
+
+    (void)cmocka_state;
+    request("POST", "/api/v1/namespaces/one/secrets",
+        "{\"metadata\":{\"name\":\"s\"},\"data\":{\"A\":\"Yg==\"}}", 201);
+    api_answer_deinit(&rig.answer);
+    make_pod("p", WEB_WITH("\"envFrom\":[{\"secretRef\":{\"name\":\"s\"}}]"));
+    await_text(POD, "status.phase", "Running");
+    uid = uid_of_pod();
+    rig.api.read_refusal = rig.api.propose_refusal = ERR_QUOTA;
+    exit_web(uid, 1);
+    await_calls(RUNTIME_PAPER_CONTAINER_START, 2);
+    for (const char *const *at = runtime_paper_container(rig.paper, uid, "web")->asked.env;
+         *at != NULL; at++) {
+        has_value = has_value || strcmp(*at, "A=b") == 0;
+    }
+    assert_true(has_value);
+}
+
+static void a_broken_runtime_makes_the_node_not_ready(void **cmocka_state)
+{
+    (void)cmocka_state;
+    await_text("/api/v1/nodes/n1", "status.conditions.3.status", "True");
+    rig.runtime->on_health_changed(rig.runtime->data, "no runc");
+    await_text(
+        "/api/v1/nodes/n1", "status.conditions.3.message", "container runtime is down: no runc");
+    await_text("/api/v1/nodes/n1", "status.conditions.3.status", "False");
+    rig.runtime->on_health_changed(rig.runtime->data, "");
+    await_text("/api/v1/nodes/n1", "status.conditions.3.status", "True");
+}
+
+static bool has_logs(const char *uid)
+{
+    char path[160];
+
+    snprintf(path, sizeof path, "%s/logs/one_p_%s", rig.dir, uid);
+    return access(path, F_OK) == 0;
+}
+
+static void disk_pressure_removes_the_logs_of_finished_pods(void **cmocka_state)
+{
+    (void)cmocka_state;
+    make_pod("p", "\"restartPolicy\":\"Never\"," WEB);
+    await_text(POD, "status.phase", "Running");
+    exit_web(uid_of_pod(), 0);
+    await_text(POD, "status.phase", "Succeeded");
+    assert_true(has_logs(uid_of_pod()));
+    rig.load.disk = (struct host_room){.size = 1000, .free = 1};
+    await_text("/api/v1/nodes/n1", "status.conditions.1.status", "True");
+    assert_false(has_logs(uid_of_pod()));
+}
+
+static void an_orphan_gets_its_stop_signal_and_loses_its_logs(void **cmocka_state)
+{
+    const char *uid;
+
+    (void)cmocka_state;
+    make_pod("p", WEB);
+    await_text(POD, "status.phase", "Running");
+    uid = uid_of_pod();
+    close_agent();
+    request("DELETE", POD "?gracePeriodSeconds=0", "", 200);
+    api_answer_deinit(&rig.answer);
+    open_agent();
+    await_calls(RUNTIME_PAPER_CONTAINER_KILL, 1);
+    assert_false(has_logs(uid));
+}
+
+static void a_container_that_never_ran_is_terminated_with_its_pod(void **cmocka_state)
+{
+    (void)cmocka_state;
+    runtime_paper_hide_images(rig.paper, "web");
+    make_pod("p", "\"activeDeadlineSeconds\":1," WEB);
+    await_text(POD, "status.containerStatuses.0.state.terminated.reason", "ContainerStatusUnknown");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -610,6 +770,21 @@ int main(void)
         cmocka_unit_test_setup_teardown(init_containers_run_one_after_the_other, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_stored_pod_with_too_many_containers_fails_and_can_be_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_result_outlasts_an_outage_and_a_restart, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_pod_whose_records_are_lost_does_not_run_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_preempted_pod_fails_only_when_it_has_stopped, setup, teardown),
+        cmocka_unit_test_setup_teardown(pods_for_other_nodes_are_rejected, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_container_restarts_with_its_secret_while_the_api_is_away, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_broken_runtime_makes_the_node_not_ready, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            disk_pressure_removes_the_logs_of_finished_pods, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_orphan_gets_its_stop_signal_and_loses_its_logs, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_container_that_never_ran_is_terminated_with_its_pod, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdio.h>
 
 #include "support/api_rig.h"
 
@@ -95,10 +96,34 @@ static void repetitions_are_counted(void **cmocka_state)
     assert_null(recorder);
 }
 
+static void similar_events_are_combined(void **cmocka_state)
+{
+    static struct event_limit limit;
+    const struct event_about about = {.kind = "Pod",
+        .namespace = bytes_of_string("one"),
+        .name = bytes_of_string("p"),
+        .uid = bytes_of_string("u")};
+    struct event_recorder *recorder;
+
+    (void)cmocka_state;
+    assert_int_equal(
+        event_recorder_create(rig.world.env, client, "kubelet", "n1", &recorder), ERR_OK);
+    event_recorder_set_limit(recorder, &limit);
+    for (int i = 0; i < 20; i++) {
+        char message[32];
+
+        snprintf(message, sizeof message, "failure %d", i);
+        event_recorder_tell(recorder, &about, true, "Unhealthy", bytes_of_string(message));
+    }
+    assert_int_equal(await_number(10, "items.9.count", 11), 11);
+    event_recorder_destroy(&recorder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(repetitions_are_counted, setup, teardown),
+        cmocka_unit_test_setup_teardown(similar_events_are_combined, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,6 +42,7 @@ static int teardown(void **cmocka_state)
 #define NODE "/api/v1/nodes/n1"
 
 static int registrations;
+static uint64_t incarnation;
 
 static void on_registered(void *data)
 {
@@ -86,6 +87,7 @@ static struct node *register_node(void)
         .pressure = &ease,
         .name = "n1",
         .address = "192.0.2.1",
+        .incarnation = &incarnation,
         .host = &host,
         .on_registered = on_registered};
     struct node *node;
@@ -119,7 +121,7 @@ static void a_node_that_becomes_ready_meanwhile_is_told_so(void **cmocka_state)
     node_destroy(&node);
 }
 
-static void a_node_is_kept_true_and_comes_back(void **cmocka_state)
+static void a_node_is_kept_true_and_stays_deleted(void **cmocka_state)
 {
     struct node *node = register_node();
     struct api_answer answer;
@@ -140,12 +142,18 @@ static void a_node_is_kept_true_and_comes_back(void **cmocka_state)
     assert_int_equal(answer.code, 200);
     api_answer_deinit(&answer);
     node_look(node, NULL);
+    node_hurry(node);
+    posix_world_run_for(&rig.world, 100);
+    api_rig_request(&rig, "POST", "/api/v1/nodes", "Content-Type: application/json\r\n",
+        bytes_of_string("{\"metadata\":{\"name\":\"n1\"}}"), &answer);
+    assert_int_equal(answer.code, 201); /* The agent has not created it, but resumes now. */
+    api_answer_deinit(&answer);
     posix_world_run_until(&rig.world, &registrations, 2);
     node_destroy(&node);
     assert_null(node);
 }
 
-static void a_node_that_went_unseen_comes_back(void **cmocka_state)
+static void a_node_that_a_recovery_has_lost_comes_back(void **cmocka_state)
 {
     struct node *node = register_node();
     struct api_answer answer;
@@ -154,6 +162,7 @@ static void a_node_that_went_unseen_comes_back(void **cmocka_state)
     api_rig_request(&rig, "DELETE", NODE, "", bytes_of(NULL, 0), &answer);
     assert_int_equal(answer.code, 200);
     api_answer_deinit(&answer);
+    incarnation++;
     node_set_ready(node, true, "");
     posix_world_run_until(&rig.world, &registrations, 2);
     await_text(node, "status.conditions.3.status", "True");
@@ -182,8 +191,9 @@ static void a_node_stays_as_ready_as_it_was_until_its_new_agent_knows(void **cmo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_node_is_kept_true_and_comes_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_node_that_went_unseen_comes_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_is_kept_true_and_stays_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_node_that_a_recovery_has_lost_comes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_node_that_becomes_ready_meanwhile_is_told_so, setup, teardown),
         cmocka_unit_test_setup_teardown(

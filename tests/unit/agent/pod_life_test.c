@@ -14,109 +14,7 @@
 #include "base/text.h"
 #include "support/dice.h"
 #include "support/wire_vector.h"
-
-/* A pod and what it ordered last. */
-static struct arena arena;
-static struct doc doc;
-static struct pod_spec spec;
-static struct pod_life life;
-static struct pod_life_container containers[4];
-static struct pod_output output;
-static uint64_t now_ms;
-
-static void begin(const char *more)
-{
-    char text[2048];
-
-    snprintf(text, sizeof text,
-        "{\"metadata\":{\"uid\":\"u\",\"name\":\"p\",\"namespace\":\"n\"},\"spec\":{%s}}", more);
-    arena_init(&arena, 1 << 20);
-    doc = wire_vector_json(text, &arena);
-    assert_int_equal(pod_spec_read(&doc, &spec), ERR_OK);
-    memset(containers, 0, sizeof containers);
-    life = (struct pod_life){.containers = containers};
-    now_ms = 1000;
-}
-
-static void end(void)
-{
-    arena_deinit(&arena);
-}
-
-static void step(struct pod_input input)
-{
-    input.now_ms = now_ms;
-    input.wall_ms = 1700000000000 + now_ms;
-    output.arena = &arena;
-    output.count = 0;
-    output.wake_ms = 0;
-    pod_life_step(&life, &spec, &input, &output);
-}
-
-static void give(enum pod_input_kind kind, uint32_t container)
-{
-    step((struct pod_input){.kind = kind, .container = container, .id = "id", .image_id = "image"});
-}
-
-static void give_exit(uint32_t container, int exit_code)
-{
-    step((struct pod_input){
-        .kind = POD_INPUT_EXITED, .container = container, .exit_code = exit_code});
-}
-
-static unsigned ordered(enum pod_order_kind kind)
-{
-    unsigned count = 0;
-
-    for (uint32_t i = 0; i < output.count; i++) {
-        count += output.orders[i].kind == kind;
-    }
-    return count;
-}
-
-/* What the event of that reason says; NULL: there is none. */
-static const char *told(const char *reason)
-{
-    static char text[256];
-
-    for (uint32_t i = 0; i < output.count; i++) {
-        const struct pod_order *order = &output.orders[i];
-        if (order->kind == POD_ORDER_EVENT && strcmp(order->reason, reason) == 0) {
-            snprintf(text, sizeof text, "%.*s", TEXT_OF(order->text));
-            return text;
-        }
-    }
-    return NULL;
-}
-
-static int signal_sent(void)
-{
-    for (uint32_t i = 0; i < output.count; i++) {
-        if (output.orders[i].kind == POD_ORDER_KILL) {
-            return output.orders[i].signal;
-        }
-    }
-    return -1;
-}
-
-static void run_up_to_sandbox(void)
-{
-    give(POD_INPUT_TICK, 0);
-    assert_int_equal(ordered(POD_ORDER_PREPARE), 1);
-    give(POD_INPUT_PREPARED, 0);
-    assert_int_equal(ordered(POD_ORDER_SANDBOX), 1);
-    give(POD_INPUT_SANDBOX, 0);
-}
-
-static void run_container(uint32_t i)
-{
-    assert_int_equal(ordered(POD_ORDER_PULL), 1);
-    give(POD_INPUT_PULLED, i);
-    assert_int_equal(ordered(POD_ORDER_CREATE), 1);
-    give(POD_INPUT_CREATED, i);
-    assert_int_equal(ordered(POD_ORDER_START), 1);
-    give(POD_INPUT_STARTED, i);
-}
+#include "unit/agent/pod_life_steps.h"
 
 #define ONE "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]"
 
@@ -223,7 +121,7 @@ static void an_init_container_that_fails_for_good_fails_the_pod(void **cmocka_st
     give_exit(0, 1);
     assert_true(life.is_over);
     assert_true(life.is_failed);
-    assert_int_equal(ordered(POD_ORDER_CLEAN), 1);
+    expect_cleaning_after_the_report();
     end();
 }
 
@@ -392,7 +290,7 @@ static void a_container_may_have_a_restart_policy_of_its_own(void **cmocka_state
     assert_int_equal(life.stage, POD_RUNNING);
     run_container(0);
     give_exit(0, 1);
-    assert_int_equal(life.stage, POD_CLEANING);
+    expect_cleaning_after_the_report();
     assert_true(life.is_failed);
     end();
 }
@@ -481,7 +379,7 @@ static void another_image_takes_the_place_of_the_one_that_runs(void **cmocka_sta
     give(POD_INPUT_TICK, 0);
     assert_int_equal(signal_sent(), -1);
     give_exit(0, 0);
-    assert_int_equal(life.stage, POD_CLEANING);
+    expect_cleaning_after_the_report();
     end();
 }
 
@@ -670,7 +568,7 @@ static void a_pod_that_is_done_does_not_run_again_when_the_machine_has_restarted
     give(POD_INPUT_TICK, 0);
     give(POD_INPUT_PREPARED, 0);
     assert_int_equal(ordered(POD_ORDER_PULL), 0);
-    assert_int_equal(life.stage, POD_CLEANING);
+    expect_cleaning_after_the_report();
     assert_false(life.is_failed);
     end();
 }
@@ -733,6 +631,104 @@ static void a_soft_eviction_grants_part_of_the_grace_period(void **cmocka_state)
     end();
 }
 
+static void wait_for(uint64_t duration_ms)
+{
+    now_ms += duration_ms;
+    give(POD_INPUT_TICK, 0);
+}
+
+static void a_post_start_hook_holds_later_containers(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"containers\":[{\"name\":\"a\",\"lifecycle\":{\"postStart\":{\"sleep\":{}}}},{\"name\":"
+          "\"b\"}]");
+    run_up_to_sandbox();
+    run_container(0);
+    assert_int_equal(containers[1].stage, CONTAINER_WAITING);
+    give(POD_INPUT_HOOKED, 0);
+    run_container(1);
+    end();
+}
+
+static void a_late_stop_signal_is_followed_by_two_seconds(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"initContainers\":[{\"name\":\"s\",\"restartPolicy\":\"Always\","
+          "\"lifecycle\":{\"preStop\":{\"sleep\":{}}}}],"
+          "\"containers\":[{\"name\":\"c\",\"lifecycle\":{\"preStop\":{\"sleep\":{}}}}]");
+    run_up_to_sandbox();
+    run_container(0);
+    run_container(1);
+    spec.is_deleted = true;
+    spec.delete_grace_s = 5;
+    wait_for(0);
+    assert_int_equal(ordered(POD_ORDER_PRE_STOP), 2);
+    give(POD_INPUT_HOOKED, 0);
+    assert_int_equal(
+        signal_sent(), -1); /* The sidecar waits for the container, whose hook hangs. */
+    wait_for(5000);
+    assert_int_equal(ordered(POD_ORDER_KILL), 2);
+    assert_int_equal(signal_sent(), 0);
+    wait_for(1999);
+    assert_int_equal(signal_sent(), -1);
+    wait_for(1);
+    assert_int_equal(ordered(POD_ORDER_KILL), 2);
+    assert_int_equal(signal_sent(), 9);
+    end();
+}
+
+static void a_deadline_counts_from_the_start_time_also_without_volumes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    /* The pod started 21 s ago. */
+    begin(
+        "\"activeDeadlineSeconds\":30," ONE "},\"status\":{\"startTime\":\"2023-11-14T22:13:00Z\"");
+    wait_for(0);
+    assert_int_equal(output.wake_ms, now_ms + 9000);
+    wait_for(9000);
+    assert_string_equal(life.end_reason, "DeadlineExceeded");
+    give(POD_INPUT_PREPARED, 0);
+    assert_int_equal(ordered(POD_ORDER_SANDBOX), 0);
+    assert_int_equal(ordered(POD_ORDER_CLEAN), 1);
+    end();
+}
+
+static void a_failed_liveness_probe_is_a_failure_whatever_the_exit_code(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"restartPolicy\":\"OnFailure\"," ONE);
+    run_up_to_sandbox();
+    run_container(0);
+    step((struct pod_input){
+        .kind = POD_INPUT_PROBED, .probe = POD_PROBE_LIVENESS, .is_decided = true});
+    give_exit(0, 0);
+    run_container(0);
+    give_exit(0, 0);
+    expect_cleaning_after_the_report();
+    end();
+}
+
+static void an_invalid_image_name_fails_the_inspection(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin(ONE);
+    run_up_to_sandbox();
+    step((struct pod_input){.kind = POD_INPUT_PULLED, .err = ERR_INVALID});
+    assert_non_null(told("InspectFailed"));
+    end();
+}
+
+static void a_stopped_sidecar_leaves_the_pod_initialized(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("\"initContainers\":[{\"name\":\"s\",\"restartPolicy\":\"Always\"}]," ONE);
+    run_up_to_sandbox();
+    run_container(0);
+    give(POD_INPUT_VANISHED, 0);
+    assert_true(pod_life_is_initialized(&life, &spec));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -763,6 +759,12 @@ int main(void)
         cmocka_unit_test(what_was_ready_stays_so_over_a_restart_of_the_agent),
         cmocka_unit_test(any_inputs_lead_to_the_end),
         cmocka_unit_test(a_soft_eviction_grants_part_of_the_grace_period),
+        cmocka_unit_test(a_post_start_hook_holds_later_containers),
+        cmocka_unit_test(a_late_stop_signal_is_followed_by_two_seconds),
+        cmocka_unit_test(a_deadline_counts_from_the_start_time_also_without_volumes),
+        cmocka_unit_test(a_failed_liveness_probe_is_a_failure_whatever_the_exit_code),
+        cmocka_unit_test(an_invalid_image_name_fails_the_inspection),
+        cmocka_unit_test(a_stopped_sidecar_leaves_the_pod_initialized),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -248,7 +248,8 @@ static void mounts_are_told_with_what_their_images_are(void **cmocka_state)
           "{\"name\":\"t\",\"mountPath\":\"/t\",\"readOnly\":true}]}]");
     life.images = then;
     first = make(NULL, NULL, 5000);
-    assert_null(doc_lookup(&first, "containerStatuses.0.volumeMounts")); /* Nothing is mounted. */
+    assert_null(doc_lookup(
+        &first, "containerStatuses.0.volumeMounts.0.volumeStatus")); /* Nothing is mounted. */
     run(0);
     first = make(NULL, NULL, 5000);
     assert_text(&first, "containerStatuses.0.volumeMounts.0.mountPath", "/m");

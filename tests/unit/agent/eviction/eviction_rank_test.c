@@ -97,3 +97,22 @@ TEST_WITH(a_disk_without_files_is_not_called_full, setup, teardown)
     assert_string_equal(
         message, "The node was low on resource: inodes. Threshold quantity: 5k, available: 7. ");
 }
+
+TEST_WITH(a_shortage_of_inodes_evicts_the_pod_with_most_files, setup, teardown)
+{
+    add(2000000000, "", &(struct runtime_use){.inodes = 9000});
+    assert_int_equal(eviction_rank_choose_by_inodes(pods, count), -1);
+    add(0, "", &(struct runtime_use){.disk = 900 * MI, .inodes = 5});
+    add(0, "", &(struct runtime_use){.inodes = 1});
+    add(1, "", &(struct runtime_use){.inodes = 9000});
+    uses[2].volume_inodes = 500;
+    assert_int_equal(eviction_rank_choose_by_inodes(pods, count), 2);
+}
+
+TEST_WITH(memory_that_an_exited_container_left_in_a_tmpfs_counts, setup, teardown)
+{
+    add(0, "", &(struct runtime_use){.memory = 20 * MI});
+    add(0, "", &(struct runtime_use){.memory = MI});
+    uses[1].memory = 300 * MI;
+    assert_int_equal(eviction_rank_choose(PRESSURE_MEMORY, pods, count), 1);
+}

@@ -8,7 +8,8 @@
 static const struct host_load plenty = {.memory = {.size = 4 * GI, .free = 2 * GI},
     .disk = {.size = 100 * GI, .free = 50 * GI},
     .inodes = {.size = 1000, .free = 500},
-    .pids = {.size = 1000, .free = 900}};
+    .pids = {.size = 1000, .free = 900},
+    .soft.transition_ms = 10000};
 
 TEST(pressure_starts_at_once_and_clears_after_a_delay)
 {
@@ -92,4 +93,19 @@ TEST(a_soft_threshold_evicts_after_an_unbroken_grace_period)
     assert_int_equal(pressure_disk_target(&load), 0);
     load.soft.thresholds.disk = (struct host_threshold){.is_set = true, .amount = 60 * GI};
     assert_true(pressure_disk_target(&load) > (uint64_t)(60 * GI));
+}
+
+TEST(a_separate_image_disk_is_pruned_without_evictions)
+{
+    struct pressure pressure = {0};
+    struct host_load load = plenty;
+
+    load.image_disk = (struct host_room){.size = 200 * GI, .free = GI};
+    assert_true(pressure_update(&pressure, &load, 1));
+    assert_true(pressure.is_short[PRESSURE_DISK]);
+    assert_int_equal(pressure.needs[PRESSURE_DISK], PRESSURE_NEEDS_NOTHING);
+    assert_int_equal(pressure_disk_target(&load), 40 * GI);
+    load.image_disk.free = 100 * GI;
+    load.disk.free = 0;
+    assert_int_equal(pressure_disk_target(&load), 0);
 }

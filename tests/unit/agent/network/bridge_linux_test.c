@@ -306,7 +306,7 @@ static void a_restart_finds_the_pods_that_were_set_up(void **cmocka_state)
     assert_int_equal(rig->error.code, ERR_UNAVAILABLE);
     assert_int_equal(bridge_rig_list(rig), 2);
     bridge_rig_configure(rig, "10.244.2.0/24");
-    assert_int_equal(rig->error.code, ERR_CONFLICT);
+    assert_int_equal(rig->error.code, ERR_STALE);
     bridge_rig_configure(rig, "10.244.1.0/24");
     assert_string_equal(rig->error.text, "");
     bridge_rig_start(rig, FIRST, NULL);

@@ -92,7 +92,7 @@ TEST(orphans_are_removed_completely)
     struct orphans *orphans;
 
     assert_int_equal(
-        orphans_create(&runtime, &network, &volumes, on_listed, NULL, &orphans), ERR_OK);
+        orphans_create(NULL, &runtime, &network, &volumes, on_listed, NULL, &orphans), ERR_OK);
     node.on_container(node.data, &(struct runtime_status){.pod_uid = "a", .id = "1"});
     node.on_container(node.data, NULL);
     node.on_network(node.data, &(struct network_status){.pod_uid = "b"});

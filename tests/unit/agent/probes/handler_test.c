@@ -25,6 +25,8 @@ static struct arena arena;
 static struct list commands;
 static struct tls_context *tls;
 static int ended;
+static bool is_hook;
+static const struct doc *variables;
 static enum err result;
 static char text[HANDLER_TEXT_MAX];
 
@@ -67,6 +69,8 @@ static void run(const char *json, struct runtime *runtime, uint64_t timeout_ms)
     struct handler_options options = {.env = world.env,
         .runtime = runtime,
         .doc = &doc,
+        .is_hook = is_hook,
+        .variables = variables,
         .container_id = "c1",
         .address = "127.0.0.1",
         .commands = &commands,
@@ -430,11 +434,49 @@ static void what_cannot_be_done_is_told(void **cmocka_state)
 {
     (void)cmocka_state;
     run("{\"httpGet\":{\"port\":\"web\"}}", NULL, 20000);
-    assert_int_equal(result, ERR_INVALID);
+    assert_int_equal(result, ERR_CANCELED);
     run("{}", NULL, 20000);
     assert_string_equal(text, "the handler has no action");
     run("{\"sleep\":{\"seconds\":0}}", NULL, 20000);
     assert_int_equal(result, ERR_OK);
+}
+
+static void any_response_satisfies_a_hook(void **cmocka_state)
+{
+    static const char *const missing[] = {"HTTP/1.1 404 No\r\n\r\n"};
+
+    (void)cmocka_state;
+    is_hook = true;
+    (void)play(missing, "\"path\":\"/\"");
+    is_hook = false;
+    assert_int_equal(result, ERR_OK);
+}
+
+static int compare_command(void *data, const struct runtime_exec *exec, struct runtime_exec_io *io)
+{
+    (void)data;
+    (void)io;
+    return strcmp(exec->command[0], is_hook ? "$(A)$(B)$$" : "1$(B)$") != 0;
+}
+
+static void variables_are_expanded_in_probes_only(void **cmocka_state)
+{
+    struct runtime_paper *paper = runtime_paper_create();
+    struct runtime *runtime = runtime_paper_open(paper, world.env);
+    struct doc list = wire_vector_json("[{\"name\":\"A\",\"value\":\"1\"}]", &arena);
+
+    (void)cmocka_state;
+    paper_container_run(runtime, &world);
+    runtime_paper_on_exec(paper, compare_command, NULL);
+    variables = &list;
+    for (int i = 0; i < 2; i++) {
+        is_hook = i == 0;
+        run("{\"exec\":{\"command\":[\"$(A)$(B)$$\"]}}", runtime, 20000);
+        assert_int_equal(result, ERR_OK);
+    }
+    variables = NULL;
+    runtime->ops->destroy(runtime);
+    runtime_paper_destroy(&paper);
 }
 
 int main(void)
@@ -450,6 +492,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_command_that_cannot_be_started_says_nothing_of_the_container, setup, teardown),
         cmocka_unit_test_setup_teardown(what_cannot_be_done_is_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(any_response_satisfies_a_hook, setup, teardown),
+        cmocka_unit_test_setup_teardown(variables_are_expanded_in_probes_only, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -25,7 +25,7 @@ static void on_probed(void *data, bool is_success, bool is_decided, const char *
 {
     (void)data;
     assert_false(is_success);
-    assert_string_equal(text, "the probe's port is not known");
+    assert_string_equal(text, "the handler has no action");
     probed++;
     decided = is_decided ? probed : 0;
 }
@@ -42,7 +42,7 @@ static void a_threshold_is_reached_by_as_many_in_a_row(void **cmocka_state)
     posix_world_init(&world);
     arena_init(&arena, 1 << 16);
     list_init(&commands);
-    doc = wire_vector_json("{\"grpc\":{},\"periodSeconds\":1,\"failureThreshold\":2}", &arena);
+    doc = wire_vector_json("{\"periodSeconds\":1,\"failureThreshold\":2}", &arena);
     assert_int_equal(prober_create(&(struct prober_options){.env = world.env,
                                        .doc = &doc,
                                        .container_id = "c1",
@@ -138,7 +138,7 @@ static void looks_between_two_periods_do_not_count_as_failures(void **cmocka_sta
     posix_world_init(&world);
     arena_init(&arena, 1 << 16);
     list_init(&commands);
-    doc = wire_vector_json("{\"grpc\":{},\"periodSeconds\":20,\"failureThreshold\":2}", &arena);
+    doc = wire_vector_json("{\"periodSeconds\":20,\"failureThreshold\":2}", &arena);
     assert_int_equal(prober_create(&(struct prober_options){.env = world.env,
                                        .doc = &doc,
                                        .container_id = "c1",

@@ -53,9 +53,10 @@ static void words_are_text_of_bounded_size(void **cmocka_state)
     for (int i = 0; i < 3000; i++) {
         fputs("\xc3\xa4", file);
     }
+    fputs("last", file);
     fclose(file);
     last_words_read(dir, words);
-    assert_int_equal(strlen(words), 4096);
+    assert_string_equal(words + 4092, "last");
 }
 
 static void of_long_output_the_end_is_shown(void **cmocka_state)

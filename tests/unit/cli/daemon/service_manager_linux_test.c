@@ -8,7 +8,29 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/env_sim.h"
 #include "unit/unit.h"
+
+static void expect_watchdog_messages(int file)
+{
+    struct env_timer *timer = NULL;
+    struct env_sim *sim;
+
+    assert_int_equal(env_sim_create(1, &sim), ERR_OK);
+    assert_int_equal(setenv("WATCHDOG_USEC", "1000000", 1), 0);
+    assert_int_equal(
+        service_manager_start_watchdog(env_sim_host_env(env_sim_host_create(sim, "n1")), &timer),
+        ERR_OK);
+    env_sim_run_until(sim, env_sim_now_ns(sim) + ENV_SIM_SECOND);
+    for (int i = 0; i < 2; i++) {
+        char got[32] = "";
+
+        assert_true(recv(file, got, sizeof got - 1, MSG_DONTWAIT) > 0);
+        assert_string_equal(got, "WATCHDOG=1");
+    }
+    env_timer_destroy(&timer);
+    env_sim_destroy(&sim);
+}
 
 TEST(the_service_manager_is_notified)
 {
@@ -27,6 +49,7 @@ TEST(the_service_manager_is_notified)
     service_manager_tell("READY=1");
     assert_int_equal(recv(file, got, sizeof got - 1, MSG_DONTWAIT), 7);
     assert_string_equal(got, "READY=1");
+    expect_watchdog_messages(file);
     close(file);
 }
 
