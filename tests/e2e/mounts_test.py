@@ -218,13 +218,16 @@ def the_container_sees_what_it_does_on_a_kubelet(here):
         {"name": "later", "emptyDir": {}}]
     mounts = [{"name": name, "mountPath": "/" + name} for name in ("map", "secret", "memory")]
     mounts.append({"name": "secret", "mountPath": "/map/d/over", "subPath": "key"})
-    pod(here, "view", volumes, volumeMounts=mounts, resources=limits, workingDir="/w/$(A)",
+    script = "trap 'touch /memory/stopping' TERM; until grep end /secret/key; do sleep 1; done"
+    pod(here, "view", volumes, script, volumeMounts=mounts, resources=limits, workingDir="/w/$(A)",
         env=[{"name": "A", "value": "a"}],
         securityContext={"readOnlyRootFilesystem": True, "capabilities": {
             "add": ["ALL", "CHOWN", "NET_RAW"], "drop": ["ALL", "NET_RAW"]}},
         spec={"securityContext": {"fsGroup": 77}, "initContainers": [{
             "name": "init", "image": image, "command": ["sh", "-c", "echo 500 >" + port],
             "resources": limits, "securityContext": {"privileged": True}}]})
+    pod(here, "host", [], "echo name=$(cat /etc/hostname); " + WAITING, spec={"hostNetwork": True})
+    pod(here, "relative", [], workingDir="tmp", spec={"restartPolicy": "Never"})
     pod(here, "nul", [], envFrom=[{"secretRef": {"name": "view"}}])
     pod(here, "whole", volumes, env=[{"name": "A", "value": ""}],
         volumeMounts=[{"name": "later", "mountPath": "/v", "subPathExpr": "$(A)"}])
@@ -236,10 +239,13 @@ def the_container_sees_what_it_does_on_a_kubelet(here):
     expect("grep -c -e ' /memory .*size=65536k' -e ' /etc/.* ro,' /proc/mounts", "3")
     here.await_output("describe", "pod", "nul", expect="nul contains a NUL byte")
     here.await_output("describe", "pod", "whole", expect="missing value for A")
+    here.await_output("describe", "pod", "relative", expect="StartError")
+    here.k("wait", "--for=condition=Ready", "pod/host", WAIT, expect="met")
+    here.await_output("logs", "host", expect="name=node1")
 
     here.k("patch", "configmap/view", "-p", '{"data": {"key": "new"}}')
     expect("cat /map/d/x /map/d/over", "newone")
-    here.k("delete", "configmap/view", "pod/nul", "pod/whole", expect="deleted")
+    here.k("delete", "configmap/view", "pod/nul", "pod/whole", "pod/host", "pod/relative")
     restart_agent(here)
     here.k("patch", "secret/view", "-p", '{"stringData": {"key": "two"}}')
     here.k("patch", "pod/view", "--subresource=ephemeralcontainers", "-p", json.dumps({"spec": {
@@ -248,7 +254,13 @@ def the_container_sees_what_it_does_on_a_kubelet(here):
     here.await_output("get", "pod/view", "-o", "jsonpath={.status.ephemeralContainerStatuses}",
                       expect="Completed")
     expect("cat /map/d/x /secret/key", "newtwo")
-    here.k("delete", "pod/view", "secret/view", expect="deleted")
+
+    here.k("delete", "pod/view", "--grace-period=3600", "--wait=false", expect="deleted")
+    expect("ls /memory", "stopping")
+    here.k("patch", "secret/view", "-p", '{"stringData": {"key": "end"}}')
+    here.until(lambda: "view" not in here.k("get", "pods", "-o", "name", tells=False),
+               "the terminating pod has seen the update")
+    here.k("delete", "secret/view", expect="deleted")
 
 
 def the_node_leaves_attaching_to_the_controller(here):
