@@ -22,7 +22,7 @@ REGISTRY = ROUTER + ":5000"
 
 FLAGS = ["--node-label", "topology.kubernetes.io/zone=a", "--node-label", "disk=ssd",
          "--node-taint", "team=db:PreferNoSchedule", "--node-external-ip", "192.0.2.7",
-         "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi", "--pod-max-pids", "321",
+         "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi",
          "--eviction-hard", "memory.available<200Mi", "--cloud-provider", "external"]
 
 REGISTRIES = """
@@ -118,6 +118,7 @@ def node_is_as_its_flags_say(here):
 
 
 def pods_have_a_pid_limit(here):
+    here.restart_agents("--pod-max-pids", "321")
     here.start_pod("limited", 1, image="offline.example/web:1", imagePullPolicy="Never")
     here.until(lambda: here.get("pod", "limited")["status"]["phase"] == "Running", "the pod runs")
     below = "%s/*/%s/pids.max" % (here.cgroup, here.get("pod", "limited")["metadata"]["uid"])
