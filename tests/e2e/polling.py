@@ -7,7 +7,7 @@ PAUSE_MIN_S = 0.005
 PAUSE_MAX_S = 1.0
 
 
-def attempts(timeout_s: float, pause=time.sleep):
+def attempts(timeout_s: float, pause=time.sleep, pause_min_s: float = PAUSE_MIN_S):
     """Yield once per attempt; the last one starts after `timeout_s` seconds.
 
     The pause between attempts is a quarter of the time spent so far, and at least as long as the
@@ -17,7 +17,7 @@ def attempts(timeout_s: float, pause=time.sleep):
     while (elapsed := time.monotonic() - start) < timeout_s:
         yield
         attempt_s = time.monotonic() - start - elapsed
-        pause(min(max(elapsed / 4, attempt_s, PAUSE_MIN_S), PAUSE_MAX_S))
+        pause(min(max(elapsed / 4, attempt_s, pause_min_s), PAUSE_MAX_S))
     yield
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The differential test against kube-apiserver. Exit code 77: no root or no micromamba.
+# The differential tests against Kubernetes. Exit code 77: no root or no micromamba.
 if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread" OR NOT TARGET reckon)
     return()
 endif()
@@ -22,6 +22,24 @@ add_test(NAME twin/sequences COMMAND ${Python3_EXECUTABLE} -B
     ${CMAKE_CURRENT_SOURCE_DIR}/sequences_test.py $<TARGET_FILE:reckon> $<TARGET_FILE:move_state>)
 set_tests_properties(twin/sequences PROPERTIES LABELS programs ${waits} TIMEOUT 1800
     SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+
+function(node_test name script)
+    add_test(NAME twin/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon> ${ARGN})
+    set_tests_properties(twin/${name} PROPERTIES LABELS programs ${cluster_load} TIMEOUT 3600
+        SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+endfunction()
+
+node_test(pods pods_test.py)
+node_test(node-faults node_faults_test.py --bystanders 0
+    --rounds idle:restart update:power-cut idle:hung-mount idle:deleted-sources)
+if(RECKON_LONG)
+    node_test(pods-long pods_test.py --seed 2 --pods 150)
+    node_test(pods-manifests pods_test.py --manifests)
+    foreach(seed RANGE 1 3)
+        node_test(node-faults-${seed} node_faults_test.py --seed ${seed})
+    endforeach()
+endif()
 
 add_test(NAME twin/docs COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py)
 set_tests_properties(twin/docs PROPERTIES LABELS docs ${computes})

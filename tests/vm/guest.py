@@ -23,7 +23,7 @@ class Guest:
                       "address add 192.168.90.1/24 dev lan"):
             subprocess.run(["ip", *words.split()], check=True)
 
-    def boot(self):
+    def boot(self, *flags):
         """QEMU exits when the guest reboots."""
         self.qemu = subprocess.Popen([
             "qemu-system-x86_64", "-accel", "tcg", "-m", "2048", "-nodefaults", "-no-reboot",
@@ -32,7 +32,7 @@ class Guest:
             "-drive", "file=%s/disk,format=raw,if=virtio" % self.work, "-device", "virtio-rng-pci",
             "-nic", "tap,ifname=lan,script=no,downscript=no,model=virtio-net-pci",
             "-chardev", "file,id=console,append=on,path=%s/console.log" % self.work,
-            "-serial", "chardev:console"], stdin=subprocess.DEVNULL)
+            "-serial", "chardev:console", *flags], stdin=subprocess.DEVNULL)
         self.until(lambda: self.ssh("true").returncode == 0,
                    "the guest's SSH server; see %s/console.log" % self.work)
 
@@ -44,14 +44,16 @@ class Guest:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 raise AssertionError("QEMU exited with code %d" % self.qemu.wait(timeout=2))
 
-    def ssh(self, command, data=b""):
+    def ssh_command(self, command):
         options = {"BatchMode": "yes", "IdentitiesOnly": "yes", "LogLevel": "ERROR",
                    "StrictHostKeyChecking": "accept-new", "ConnectTimeout": 30,
                    "UserKnownHostsFile": self.work / "known_hosts", "ServerAliveInterval": 60}
-        return subprocess.run(
-            ["ssh", "-F", "none", "-i", self.image / "key",
-             *("-o%s=%s" % option for option in options.items()), "root@" + ADDRESS, command],
-            input=data, capture_output=True, check=False, timeout=TIMEOUT_S)
+        return ["ssh", "-F", "none", "-i", self.image / "key",
+                *("-o%s=%s" % option for option in options.items()), "root@" + ADDRESS, command]
+
+    def ssh(self, command, data=b""):
+        return subprocess.run(self.ssh_command(command), input=data, capture_output=True,
+                              check=False, timeout=TIMEOUT_S)
 
     def run(self, command, data=b""):
         """The output of a shell script that must succeed."""

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+# The intended differences between the nodes, in the format of ../intended.yaml. `match` has regular
+# expressions for lines "FACT | KUBELET | AGENT", in which "-" is an absent fact.
+# An entry with `version` comes from the peer's age, and has no row in the manual.
+- case: The `lastState` of a container that has finished or is being deleted
+  reckon: Kept
+  reason: The kubelet loses it when it removes the earlier container
+  match:
+  - '^status\..+\.lastState\.terminated\.\w+ \| - \|'
+- case: The reason of the conditions `Ready` and `ContainersReady`, if a pod ends before all its containers have run
+  reckon: '`PodFailed` instead of `ContainersNotReady`'
+  reason: The conditions follow the final phase
+  match:
+  - '^status\.conditions\.\w*Ready\.reason \| ContainersNotReady \| PodFailed$'
+- case: The status of a container that has not been created
+  reckon: Already has `resources` and `allocatedResources`, and `imageID` after the pull
+  reason: The status is the agent's record of the allocation; there is no checkpoint file
+  match:
+  - '^status\.\S+ \(not created\)\.(allocatedResources|resources|imageID)\S* \| - \|'
+- case: The status of a pod that the node rejects
+  reckon: Also has the usual conditions and addresses
+  reason: Clients see `Ready=False`, as for any other failed pod
+  match:
+  - '^rejected\.(conditions|hostIP|podIP)\S* \| - \|'
+- case: An HTTP hook without `host`, in a pod with `hostNetwork`
+  reckon: Runs; on the kubelet it fails
+  reason: The hook uses the pod's address, as a probe does
+  match: [] # The test sets `host`.
+- case: The size of a volume with Secrets or tokens
+  reckon: 16 MiB instead of the pod's memory limit
+  reason: Only the agent writes to it, and a tiny limit then causes no mount error
+  match:
+  - ' size \S+ \(secret\) \| \d+k \| 16384k$'
+- case: '`downwardAPI` volumes, and `projected` ones without Secrets or tokens'
+  reckon: Are on disk; the kubelet uses tmpfs
+  reason: They hold nothing secret, and each tmpfs costs memory
+  match:
+  - ' mount \S+ \(public\) \| tmpfs (.*) \| ext4 \1$'
+  - ' size \S+ \(public\) \| \d+k \| -$'
+- version: containerd 1.6 does not report a container's user
+  match:
+  - '^status\.\S+\.user\.linux\.\S+ \| - \|'
+- version: The kubelet 1.34 keeps the quotes of a value in an env file
+  match:
+  - "env FROM_FILE \\| 'value' \\| value$"
+- version: The kubelet 1.34 lacks the action RestartAllContainers
+  match:
+  - '^status\.conditions\.AllContainersRestarting\.\w+ \| - \|'
+- version: The kubelet 1.34 sends no event ResizeStarted for a resize that fits at once
+  match:
+  - '^event pod ResizeStarted \| - \|'
+- version: The kubelet 1.34 does not report the resources of the whole pod
+  match:
+  - '^(status|rejected)\.(allocatedResources|resources)\.\S+ \| - \|'

@@ -1,0 +1,98 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Run the same pods on a kubelet with containerd and on reckon's agent, and compare them.
+
+A difference is printed as: STEP FACT | KUBELET | AGENT. It fails the test unless
+pods/intended.yaml lists it, or it is gone when the pod runs again.
+"""
+
+import argparse
+import concurrent.futures
+import itertools
+import json
+import re
+import sys
+
+from tests.e2e.server_group import expect
+from tests.programs import harness
+from tests.twin.pods import coverage, inputs, lab, runner, steps
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("reckon")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--pods", type=int, default=13, help="number of generated pods")
+    parser.add_argument("--manifests", action="store_true",
+                        help="run the pod templates of ../shared/manifests instead")
+    parser.add_argument("--only", default="", metavar="REGEX", help="select cases by name")
+    parser.add_argument("--replay", type=json.loads, metavar="JSON", help="run a printed case")
+    parser.add_argument("--jobs", type=int, default=5, help="pods per node at a time")
+    parser.add_argument("--patience", type=float, default=12, metavar="SECONDS",
+                        help="how long a difference must last; doubled with each attempt")
+    parser.add_argument("--attempts", type=int, default=3)
+    parser.add_argument("--shrink", type=int, default=1, metavar="COUNT",
+                        help="how many failed cases to shrink")
+    return parser.parse_args()
+
+
+def select_cases(cluster, options):
+    if options.replay:
+        return [options.replay]
+    if options.manifests:
+        return list(inputs.templates(harness.shared("manifests")))
+    schemas = cluster.api.get("/openapi/v3/api/v1")["components"]["schemas"]
+    parts = {name: inputs.part_of(name) for name in inputs.FEATURES}
+    known, used = coverage.fields(schemas, list(parts.values()))
+    expect(known == used, "features.yaml or coverage.py has %s" % sorted(known - used))
+    for name, part in parts.items():
+        reason = runner.refusal(cluster, {"change": "none", "parts": {name: part}})
+        expect(not reason, "the feature %s is valid: %s" % (name, reason))
+    cases = list(itertools.islice(inputs.generated(
+        options.seed, steps.CHANGES, lambda case: not runner.refusal(cluster, case)), options.pods))
+    used = coverage.fields(schemas, [inputs.spec_of(case["parts"]) for case in cases])[1]
+    print("seed %d: the pods set %d of %d fields" % (options.seed, len(used), len(known)))
+    return cases
+
+
+def check(nodes, case, options):
+    """The differences that all attempts have."""
+    lasting = None
+    for attempt in range(options.attempts):
+        found = runner.run(nodes, case, options.patience * 2 ** attempt)
+        lasting = [key for key in found if lasting is None or key in lasting]
+        heading = "%s, attempt %d: " % (case["name"], attempt + 1)
+        heading += "differs" if found else "same"
+        if found and not options.manifests:
+            heading += " (%s)" % " ".join(case["parts"])
+        print("\n    ".join([heading, *found.values()]) + "\n", end="")
+        if not lasting:
+            break
+    return lasting
+
+
+def main():
+    options = parse_options()
+    lab.enter()
+    with lab.Lab() as cluster:
+        cluster.begin(options.reckon)
+        nodes = cluster.add(lab.Kubelet, lab.Agent)
+        cases = [one for one in select_cases(cluster, options)
+                 if re.search(options.only, one["name"])]
+        refused = {one["name"]: why for one in cases if (why := runner.refusal(cluster, one))}
+        expect(cases and not refused, "there are cases, and all are valid: %s" % refused)
+        pool = concurrent.futures.ThreadPoolExecutor(options.jobs)
+        cluster.callback(pool.shutdown, wait=False, cancel_futures=True)
+        results = pool.map(lambda case: check(nodes, case, options), cases)
+        failed = [(case, found[0]) for case, found in zip(cases, results) if found]
+        print("%d of %d pods differ" % (len(failed), len(cases)),
+              *(case["name"] for case, _ in failed))
+        for case, fact in failed[:options.shrink]:
+            print("the smallest case for '%s':\n%s" % (
+                fact, json.dumps(runner.shrink_case(nodes, case, fact, options.patience))))
+        cluster.expect_no_sanitizer_reports()
+    sys.exit(bool(failed))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,72 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Run a node test of tests/twin in the virtual machine, which has cgroup v2.
+
+    tests/vm/twin.py pods|node_faults RECKON [OPTION ...]
+
+The guest gets this machine's kubelet, containerd, CNI plugins and BusyBox.
+"""
+
+import os
+import pathlib
+import shlex
+import subprocess
+import sys
+import tempfile
+
+import yaml
+
+from tests.kubeadm.machines import CONTAINERD, TOP
+from tests.programs import conda, harness
+from tests.twin.pods import lab
+from tests.vm.guest import Guest
+from tools import sample_images
+
+IMAGE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "vm")
+# systemd would take the controllers that no unit uses away from the root cgroup.
+LAUNCH = """cd /opt/reckon; modprobe -a loop fuse overlay
+    export RECKON_CACHE=/opt RECKON_KUBERNETES=/opt RECKON_PATIENCE=900
+    exec systemd-run --quiet --scope --property Delegate=yes --property TasksMax=infinity """
+
+
+def pack(reckon, folder):
+    """Write a file system with the programs. A disk is much faster than SSH under emulation."""
+    sources = {"bin/reckon": reckon, "bin/kubelet": conda.install("kubernetes") / "bin/kubelet",
+               "bin/busybox": sample_images.busybox(), "unpacked/containerd/usr/bin": CONTAINERD,
+               "reckon/yaml": os.path.dirname(yaml.__file__), "cni": "/usr/lib/cni",
+               **{"reckon/" + name: TOP / name for name in ("tests", "tools", "packaging")}}
+    if (harness.SHARED / "manifests").exists():
+        sources["shared/manifests"] = harness.SHARED / "manifests"
+    for name, source in sources.items():
+        target = folder / "files" / name
+        target.parent.mkdir(parents=True, exist_ok=True)
+        subprocess.run(["cp", "-rH", source, target], check=True)
+    subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", folder / "files", folder / "programs",
+                    "2G"], check=True, stdout=subprocess.DEVNULL)
+    return folder / "programs"
+
+
+def main():
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    test, reckon, *options = sys.argv[1:]
+    if "RECKON_INSIDE" not in os.environ:
+        subprocess.run([TOP / "tools/install", "run", "vm"], check=True)
+        if not (IMAGE / "disk").exists():
+            subprocess.run([TOP / "tests/vm/image", IMAGE], check=True)
+    lab.enter()
+    with tempfile.TemporaryDirectory(prefix="reckon-vm-") as folder:
+        guest = Guest(IMAGE, folder)
+        try:
+            guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work))
+            guest.run("mount /dev/vdb /opt; ln -s /opt/cni /usr/lib/cni; "
+                      "ln -s /opt/bin/busybox /usr/local/bin/busybox")
+            sys.exit(subprocess.call(guest.ssh_command(LAUNCH + shlex.join([
+                "env", "TMPDIR=/var/tmp", "tests/twin/%s_test.py" % test, "/opt/bin/reckon",
+                *options])), stdin=subprocess.DEVNULL))
+        finally:
+            guest.cut_power()
+
+
+if __name__ == "__main__":
+    main()
