@@ -21,8 +21,10 @@ static struct pod_worker *next_active(const struct pod_worker *worker, uint32_t 
     struct pod_worker *other;
 
     while ((other = next_pod(worker, cursor)) != NULL) {
-        if (other != worker && other->life.stage <= POD_STOPPING && !other->life.is_over &&
-            !other->life.is_vanished && !other->copy->spec.is_finished) {
+        bool awaits_labels = other->life.stage == POD_NEW && other->has_awaited_labels;
+
+        if (other != worker && !awaits_labels && other->life.stage <= POD_STOPPING &&
+            !other->life.is_over && !other->life.is_vanished && !other->copy->spec.is_finished) {
             return other;
         }
     }
@@ -130,9 +132,6 @@ void pod_worker_admit(struct pod_worker *worker)
     struct pod_input input = {.text = message};
 
     input.reason = pod_admission_check(worker->shared.gate, spec, message);
-    if (input.reason == NULL && is_new(worker)) {
-        input.reason = check_fit(worker, message);
-    }
     if (input.reason == NULL && is_new(worker) &&
         !pod_admission_matches_node(worker->shared.gate, spec)) {
         /* The watch may deliver a new label later than the pod that needs it. */
@@ -144,6 +143,9 @@ void pod_worker_admit(struct pod_worker *worker)
         input.reason = "NodeAffinity";
         input.text =
             "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector";
+    }
+    if (input.reason == NULL && is_new(worker)) {
+        input.reason = check_fit(worker, message);
     }
     if (input.reason == NULL && has_port_conflict(worker)) {
         input.reason = "NodePorts";

@@ -579,6 +579,7 @@ static void a_stored_pod_with_too_many_containers_fails_and_can_be_deleted(void 
     await_gone(POD);
 }
 
+#define ALL_CPUS "\"resources\":{\"requests\":{\"cpu\":\"2\"}}"
 #define OTHER "/api/v1/namespaces/one/pods/q"
 #define WEB_WITH(fields)                                                                           \
     "\"containers\":[{\"name\":\"web\",\"image\":\"127.0.0.1/web:1\"," fields "}]"
@@ -651,9 +652,9 @@ static void a_preempted_pod_fails_only_when_it_has_stopped(void **cmocka_state)
 static void pods_for_other_nodes_are_rejected(void **cmocka_state)
 {
     (void)cmocka_state;
-    make_pod("p", "\"nodeSelector\":{\"disk\":\"ssd\"}," WEB);
+    make_pod("p", "\"nodeSelector\":{\"disk\":\"ssd\"}," WEB_WITH(ALL_CPUS));
     make_pod("q", "\"securityContext\":{\"appArmorProfile\":{\"type\":\"RuntimeDefault\"}}," WEB);
-    make_pod("r", "\"nodeSelector\":{\"kubernetes.io/hostname\":\"n1\"}," WEB);
+    make_pod("r", "\"nodeSelector\":{\"kubernetes.io/hostname\":\"n1\"}," WEB_WITH(ALL_CPUS));
     await_text(POD, "status.reason", "NodeAffinity");
     await_text(OTHER, "status.reason", "AppArmor");
     await_text("/api/v1/namespaces/one/pods/r", "status.phase", "Running");
@@ -738,6 +739,15 @@ static void a_container_that_never_ran_is_terminated_with_its_pod(void **cmocka_
     await_text(POD, "status.containerStatuses.0.state.terminated.reason", "ContainerStatusUnknown");
 }
 
+static void a_relative_message_path_starts_at_the_root(void **cmocka_state)
+{
+    (void)cmocka_state;
+    make_pod("p", WEB_WITH("\"terminationMessagePath\":\"log\""));
+    await_text(POD, "status.phase", "Running");
+    assert_string_equal(
+        runtime_paper_container(rig.paper, uid_of_pod(), "web")->asked.message_path, "/log");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -785,6 +795,8 @@ int main(void)
             an_orphan_gets_its_stop_signal_and_loses_its_logs, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_container_that_never_ran_is_terminated_with_its_pod, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_relative_message_path_starts_at_the_root, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "support/runtime_paper.h"
 #include "support/volumes_paper.h"
 #include "support/wire_vector.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 #define GI (INT64_C(1) << 30)
@@ -152,6 +153,13 @@ static void site_init(struct site *site)
         ERR_OK);
 }
 
+static void site_close(struct site *site)
+{
+    site->shared.runtime->ops->destroy(site->shared.runtime);
+    site->network->network.ops->destroy(&site->network->network);
+    site->volumes->volumes.ops->destroy(&site->volumes->volumes);
+}
+
 static void site_deinit(struct site *site)
 {
     for (int i = 0; i < PODS; i++) {
@@ -211,9 +219,30 @@ TEST(a_stuck_pod_does_not_block_other_evictions)
     assert_int_equal(count_evicted(), 1);
     site_run_for(&site, 40);
     assert_int_equal(count_evicted(), 2);
-    site.shared.runtime->ops->destroy(site.shared.runtime);
-    site.network->network.ops->destroy(&site.network->network);
-    site.volumes->volumes.ops->destroy(&site.volumes->volumes);
+    site_close(&site);
     eviction_manager_destroy(&eviction_manager);
+    site_deinit(&site);
+}
+
+TEST(a_critical_pod_may_exceed_its_storage_limit)
+{
+    struct site site;
+
+    site_init(&site);
+    site.volumes->bytes = 2 << 20;
+    for (int i = 0; i < PODS; i++) {
+        const struct doc *pod =
+            yaml_doc("{metadata: {uid: u%d, name: p, namespace: one}, "
+                     "spec: {priority: %d, containers: [{name: c, image: web}], "
+                     "volumes: [{name: e, emptyDir: {sizeLimit: 1Mi}}]}}",
+                i, i * 2000000000);
+
+        assert_int_equal(pod_worker_create(&site.shared, pod, &workers[i]), ERR_OK);
+        pod_worker_start(workers[i], false);
+    }
+    site_run_for(&site, 30);
+    assert_non_null(pod_worker_life(workers[0])->end_reason);
+    assert_null(pod_worker_life(workers[1])->end_reason);
+    site_close(&site);
     site_deinit(&site);
 }

@@ -105,6 +105,10 @@ TEST(orphans_are_removed_completely)
     assert_int_equal(node.lists, 1);
     assert_true(orphans_has(orphans, bytes_of_string("b")));
     assert_false(orphans_has(orphans, bytes_of_string("c")));
+    orphans_release_addresses(orphans); /* As for a new podCIDR: the volumes stay. */
+    assert_string_equal(node.removed, "sandbox b;network b;");
+    assert_true(orphans_has(orphans, bytes_of_string("b")));
+    node.removed[0] = '\0';
     orphans_clean(orphans, is_known, known);
     assert_string_equal(node.removed, "sandbox b;network b;volumes b;");
     assert_true(orphans_are_gone(orphans));
