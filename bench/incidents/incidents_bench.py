@@ -6,12 +6,18 @@
 The cluster is that of the history benchmark, with 1,000,000 entries (--quick: 100,000). Ten
 incidents are spread over the log, and every answer must name their causes.
 --data keeps the cluster there, for the next run.
+
+These flags measure the server's CPU time in another case instead:
+  --scenarios DIR  the query of all namespaces on the log of a whole run of tests/outages. If DIR
+                   does not exist, such a run creates it, which needs root
+  --pods N         dry runs that break something in a cluster with N pods
 """
 
 import argparse
 import json
 import os
 import random
+import subprocess
 import sys
 import tempfile
 import time
@@ -19,9 +25,11 @@ from typing import Dict, List
 
 from bench.history import busy_cluster
 from bench.history.busy_cluster import world
+from bench.incidents import incidents_cpu
 
 RECKON = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release",
                       "reckon")
+SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "..", "tests", "outages", "run.py")
 INCIDENTS = 10
 GRACE_S = 11  # A shorter period without a node is not an incident.
 
@@ -79,21 +87,37 @@ def measure(api: world.Api, count: int) -> Dict[str, List[float]]:
         "all namespaces": [time_of(api, INCIDENTS) for _ in range(count)]}
 
 
+def run_cases(options: argparse.Namespace, folder: str) -> Dict[str, List[float]]:
+    if options.scenarios:
+        if not os.path.exists(options.scenarios):
+            subprocess.run([SCENARIOS, options.reckon, "--set", "regression",
+                            "--keep-log", options.scenarios], check=False)
+        return incidents_cpu.measure_scenarios(options.reckon, folder, options.scenarios)
+    if options.pods:
+        return incidents_cpu.measure_dry_runs(options.reckon, folder, options.pods)
+    with busy_cluster.BusyCluster(options.reckon, options.data or folder) as cluster:
+        fill(cluster, options.entries or (100000 if options.quick else 1000000))
+        cluster.settle()
+        print("%d entries" % cluster.stat()["lastIndex"])
+        return measure(world.Api(cluster), 5 if options.quick else 20)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--entries", type=int)
     parser.add_argument("--data")
+    parser.add_argument("--scenarios", metavar="DIR")
+    parser.add_argument("--pods", type=int)
+    parser.add_argument("--reckon", default=RECKON)
     parser.add_argument("--out", required=True)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
-            busy_cluster.BusyCluster(RECKON, options.data or folder) as cluster, \
             open(options.out, "w", encoding="utf-8") as out:
-        fill(cluster, options.entries or (100000 if options.quick else 1000000))
-        cluster.settle()
-        print("%d entries\n%-32s %8s %8s" % (cluster.stat()["lastIndex"], "ms", "p50", "max"))
-        for case, times in measure(world.Api(cluster), 5 if options.quick else 20).items():
+        results = run_cases(options, folder)
+        print("%-32s %8s %8s" % ("ms", "p50", "max"))
+        for case, times in results.items():
             figures = {"p50": sorted(times)[len(times) // 2], "max": max(times)}
             print("%-32s %8.1f %8.1f" % (case, figures["p50"], figures["max"]))
             for metric, value in figures.items():

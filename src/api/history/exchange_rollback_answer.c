@@ -171,9 +171,8 @@ static void show_breakage(
     const struct breakage *breakage = rollback->breakage;
     struct doc list = doc_array();
 
-    for (const struct breakage_finding *finding = breakage != NULL ? breakage_findings(breakage)
-                                                                   : NULL;
-         finding != NULL; finding = finding->next) {
+    for (const struct breakage_finding *finding = breakage_findings(breakage); finding != NULL;
+         finding = finding->next) {
         struct doc item = doc_object();
         struct object_key key;
 

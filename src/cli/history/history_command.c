@@ -120,7 +120,11 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
     if (arguments->period != NULL) {
         question->from = history_command_since(arguments->period, &query_run->arena);
     }
+    if (arguments->failing_since != NULL) {
+        question->failing = history_command_since(arguments->failing_since, &query_run->arena);
+    }
     query_run->is_usage =
+        history_command_check_time(question->failing, &query_run->error) != ERR_OK ||
         history_command_check_time(question->from, &query_run->error) != ERR_OK ||
         history_command_check_time(question->to, &query_run->error) != ERR_OK ||
         (arguments->at != NULL && history_command_check_time(

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "cli/history/incident_logs.h"
 #include "history/incidents/incidents.h"
 #include "history/replay/impersonation.h"
 #include "schema/field/field.h"
@@ -149,6 +150,11 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
             command_of(writing, text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
                                     TEXT_OF(tree_text(tree_at(item, "workload"), "namespace")),
                                     TEXT_OF(tree_text(item, "id"))));
+        if (writing->arguments->failing_since != NULL) {
+            command = text_format(arena, "%.*s %.*s --failing-since %.*s", TEXT_OF(command),
+                TEXT_OF(incidents_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
+                TEXT_OF(tree_text(tree_at(item, "start"), "time")));
+        }
         add_line(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
     }
 }
@@ -168,7 +174,7 @@ static void write_source(
     }
 }
 
-/* Print the probe's error, and the last log lines that differ. */
+/* Print the probe's error, the headline of a stack trace, and the last log lines that differ. */
 static void write_messages(struct history_printer *writing, const struct doc *item)
 {
     const struct doc *log = tree_at(item, "log"), *lines = tree_at(log, "lines");
@@ -178,8 +184,11 @@ static void write_messages(struct history_printer *writing, const struct doc *it
     if (text_next(&probe, '\n', &line)) {
         add_line(writing, "probe:", line);
     }
-    for (uint32_t i = tree_count(lines); i-- > 0 && shown.count < LOG_LINES_MAX;) {
-        if (lines->elements[i].type == DOC_STRING && !tree_has(&shown, &lines->elements[i])) {
+    for (uint32_t i = tree_count(lines); i-- > 0;) {
+        if (lines->elements[i].type == DOC_STRING &&
+            (shown.count < LOG_LINES_MAX ||
+                incident_logs_is_headline(doc_bytes(&lines->elements[i]))) &&
+            !tree_has(&shown, &lines->elements[i])) {
             tree_append(&writing->tree, &shown, lines->elements[i]);
         }
     }
@@ -304,6 +313,11 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
         text_table_format(&writing->table, "No incidents since %.*s.",
             TEXT_OF(tree_text(tree_at(answer, "from"), "time")));
         text_table_end_line(&writing->table);
+        add_line(writing, "checked:",
+            bytes_of_string("the status of workloads, and the paths through Services and routes"));
+        add_line(writing, "note:",
+            bytes_of_string("for errors or slow responses, run reckon incidents TYPE/NAME "
+                            "--failing-since TIME"));
     }
     if (tree_is_true(answer, "more")) {
         (void)fprintf(stderr, "Older incidents exist: use --last N to list more.\n");
@@ -312,6 +326,12 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
 
 enum exit_code run_incidents(const struct arguments *arguments)
 {
+    if (arguments->failing_since != NULL &&
+        (arguments->operands_count == 0 || strchr(arguments->operands[0], '/') == NULL)) {
+        (void)fputs(
+            "reckon incidents: --failing-since requires TYPE/NAME, such as service/web\n", stderr);
+        return EXIT_CODE_USAGE;
+    }
     if (arguments->undo != NULL) {
         return history_command_undo(arguments);
     }

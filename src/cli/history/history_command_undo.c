@@ -463,6 +463,11 @@ static enum err undo_incident(struct undoing *undoing)
     }
     undoing->before = tree_int(tree_at(&answer, "to"), "revision");
     err = undo_cause(undoing);
+    if (err == ERR_OK && !arguments->dry_run && arguments->failing_since != NULL) {
+        print_line(stdout, "",
+            bytes_of_string("No status shows this failure: check that your alert ends."));
+        return ERR_OK;
+    }
     return err != ERR_OK || arguments->dry_run ? err : await_recovery(undoing);
 }
 

@@ -8,7 +8,7 @@
 #include "history/incidents/word_set.h"
 #include "schema/field/field.h"
 
-enum { LINES = 10, LINE_SIZE_MAX = 500, LOG_SIZE_MAX = 1 << 20 };
+enum { LINES = 10, LINES_READ = 200, LINE_SIZE_MAX = 500, LOG_SIZE_MAX = 8 << 20 };
 
 static const char *escape(struct tree *tree, struct bytes text)
 {
@@ -24,28 +24,19 @@ static struct doc read_lines(
     const struct kubectl_call *call, struct tree *tree, const struct doc *log)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
-    struct bytes line,
-        path = text_format(tree->arena,
-            "/api/v1/namespaces/%s/pods/%s/log?container=%s&tailLines=%d&previous=%s",
-            escape(tree, tree_text(log, "namespace")), escape(tree, tree_text(log, "pod")),
-            escape(tree, tree_text(log, "container")), LINES,
-            tree_is_true(log, "previous") ? "true" : "false");
+    struct bytes path = text_format(tree->arena,
+        "/api/v1/namespaces/%s/pods/%s/log?container=%s&tailLines=%d&previous=%s",
+        escape(tree, tree_text(log, "namespace")), escape(tree, tree_text(log, "pod")),
+        escape(tree, tree_text(log, "container")), LINES_READ,
+        tree_is_true(log, "previous") ? "true" : "false");
     const char *const words[] = {
         "get", "--request-timeout=10s", "--raw", (const char *)path.base, NULL};
-    struct doc lines = doc_array();
     struct error error = {0};
 
     if (kubectl_call_read(call, words, &text, &error) != ERR_OK) {
         return doc_null();
     }
-    for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &line);) {
-        line.size = utf8_valid_size(
-            bytes_of(line.base, line.size < LINE_SIZE_MAX ? line.size : LINE_SIZE_MAX));
-        if (line.size > 0) {
-            tree_append(tree, &lines, tree_copy_text(tree, line));
-        }
-    }
-    return lines;
+    return incident_logs_excerpt(tree, buffer_bytes(&text));
 }
 
 struct doc incident_logs_read(struct kubectl_call call, struct tree *tree, const struct doc *answer)
@@ -98,4 +89,41 @@ void incident_logs_attach(struct tree *tree, const struct doc *logs, struct doc 
             tree_set(tree, log, "unreadable", doc_bool(true));
         }
     }
+}
+
+bool incident_logs_is_headline(struct bytes line)
+{
+    return text_begins(line, "panic: ") || text_begins(line, "fatal error: ") ||
+           text_begins(line, "Exception in thread ") || text_begins(line, "Caused by: ");
+}
+
+static struct doc copy_line(struct tree *tree, struct bytes line)
+{
+    uint8_t text[LINE_SIZE_MAX];
+    size_t size =
+        utf8_valid_size(bytes_of(line.base, line.size < sizeof text ? line.size : sizeof text));
+
+    for (size_t i = 0; i < size; i++) {
+        text[i] = line.base[i] == '\t' ? ' ' : line.base[i];
+    }
+    return size == 0 ? doc_text("") : tree_copy_text(tree, bytes_of(text, size));
+}
+
+struct doc incident_logs_excerpt(struct tree *tree, struct bytes log)
+{
+    struct doc lines = doc_array();
+    const uint8_t *headline = NULL;
+    struct bytes line;
+    size_t left = 0;
+
+    for (struct bytes rest = log; text_next(&rest, '\n', &line);) {
+        left += line.size > 0;
+        headline = incident_logs_is_headline(line) ? line.base : headline;
+    }
+    while (text_next(&log, '\n', &line)) {
+        if (line.size > 0 && (left-- <= LINES || line.base == headline)) {
+            tree_append(tree, &lines, copy_line(tree, line));
+        }
+    }
+    return lines;
 }

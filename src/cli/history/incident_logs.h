@@ -25,4 +25,11 @@ struct bytes incident_logs_encode(const struct doc *logs, struct arena *arena);
 /* Add "lines" or "unreadable" to the member "log" of the answer's items. */
 void incident_logs_attach(struct tree *tree, const struct doc *logs, struct doc *answer);
 
+/* Whether the line states the error above a stack trace, as Go's "panic:" does. */
+bool incident_logs_is_headline(struct bytes line);
+
+/* The last ten lines of a log, after the last headline if that is earlier. Tabs become spaces.
+ * page/log_words.js chooses the same. */
+struct doc incident_logs_excerpt(struct tree *tree, struct bytes log);
+
 #endif

@@ -361,7 +361,7 @@ bool breakage_step(struct breakage *breakage)
 
 const struct breakage_finding *breakage_findings(const struct breakage *breakage)
 {
-    return breakage->first;
+    return breakage != NULL ? breakage->first : NULL;
 }
 
 bool breakage_is_complete(const struct breakage *breakage)

@@ -53,7 +53,7 @@ void breakage_destroy(struct breakage **breakage);
 /* Check one object. Returns whether there is more to do. */
 bool breakage_step(struct breakage *breakage);
 
-/* The first of the findings so far; NULL if there is none. */
+/* The first of the findings so far; NULL if there is none, or `breakage` is NULL. */
 const struct breakage_finding *breakage_findings(const struct breakage *breakage);
 
 /* Whether all objects were checked, and no limit was reached. */

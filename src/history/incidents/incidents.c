@@ -3,7 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "history/incidents/incidents_impl.h"
+#include "history/incidents/incidents_paths.h"
 #include "history/rollback/rollback_health.h"
 #include "state/object_peek.h"
 
@@ -94,6 +94,7 @@ enum err incidents_find(const struct history_query *history_query,
         return tree->err;
     }
     incidents_collect(&search);
+    incidents_scan_paths(&search);
     if (tree->err == ERR_TOO_MANY) {
         return error_set(error, ERR_TOO_MANY,
             "more than %u objects were unhealthy: choose a namespace or a shorter period",

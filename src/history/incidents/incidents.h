@@ -26,6 +26,7 @@ struct incidents_request {
     struct past_point from;
     struct past_point to; /* Its time is the end of the period, not that of the last entry. */
     uint32_t count_max;   /* Older incidents are listed only if they have not ended. */
+    uint64_t failing_ms;  /* Since when the user says that `scope.key` has been failing; or 0. */
     bool lists_workloads;
     bool lists_health;        /* List workloads, and why each has not finished its rollout. */
     struct bytes logs;        /* "KEY:WORDS,...": container logs, encoded as in word_set.h. */

@@ -71,6 +71,7 @@ struct incident_analysis {
     bool has_log;          /* `words` includes the container's log. */
     struct word_set words; /* Those of all messages about the failure. */
     struct bytes probe;    /* The error of the last failed probe. */
+    struct bytes sandbox;  /* Why the node could not create the pod's sandbox. */
     struct bytes program;  /* The command lines of the pod. */
     struct incident_user *users;
     struct doc calls;         /* The edges of the call graph, as in the result. */
@@ -146,6 +147,9 @@ void incidents_record_gap(struct incident_analysis *analysis, const char *senten
 struct incident_analysis incidents_begin(struct incident_search *search, struct incident *incident);
 void incidents_end(struct incident_analysis *analysis);
 
+/* When a container of the pod last started; 0: none has. */
+uint64_t incidents_find_start(const struct object *pod, struct arena *arena);
+
 /* Find the failing pod and the baseline. */
 void incidents_gather(struct incident_analysis *analysis);
 
@@ -182,6 +186,9 @@ struct incident_references {
 };
 
 void incidents_find_references(struct incident_references *references);
+
+/* incidents_config.c: whether the reference covers the field at `path`. */
+bool incidents_uses_key(const struct incident_reference *reference, struct bytes path);
 
 struct incident_call {
     struct bytes service; /* The Service's encoded key. */
@@ -234,6 +241,9 @@ void incidents_examine_capacity(struct incident_analysis *analysis);
 void incidents_examine_callees(struct incident_analysis *analysis);
 void incidents_examine_nodes(struct incident_analysis *analysis);
 void incidents_examine_nearby(struct incident_analysis *analysis);
+
+/* incidents_callees.c: add the pod of `analysis` to `top->users`. */
+void incidents_add_user(struct incident_analysis *top, const struct incident_analysis *analysis);
 
 /* incidents_admission.c: examine the labels that make an admission rule apply to the namespace. */
 void incidents_examine_opt_in(

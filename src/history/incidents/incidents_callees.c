@@ -157,7 +157,7 @@ static void follow_call(struct traversal *traversal, struct incident_analysis *a
     }
 }
 
-static void add_user(struct incident_analysis *top, const struct incident_analysis *analysis)
+void incidents_add_user(struct incident_analysis *top, const struct incident_analysis *analysis)
 {
     struct incident_user *user = arena_alloc(&top->arena, sizeof *user);
     struct bytes spec = object_peek_value(analysis->pod, "spec", NULL);
@@ -179,7 +179,7 @@ static void follow_calls(struct traversal *traversal, struct incident_analysis *
 {
     struct incident_calls calls;
 
-    add_user(traversal->top, analysis);
+    incidents_add_user(traversal->top, analysis);
     incidents_find_calls(analysis, &calls);
     for (uint32_t i = 0; i < calls.count; i++) {
         if (!is_own_name(analysis, &calls.items[i])) {

@@ -43,6 +43,7 @@ struct incident_candidate {
     int score;
 
     uint64_t revision, index, time_ms;
+    uint64_t loaded_ms;   /* When a restart made the change take effect; 0: at `time_ms`. */
     uint64_t first, last; /* The revisions that an undo must cover. */
     uint64_t proven;      /* Changes up to this revision are known to be harmless. */
     struct bytes key;
@@ -51,6 +52,7 @@ struct incident_candidate {
     /* Key of a workload whose pods keep the bad value even after `rollback --restart`. */
     struct bytes reader;
     struct bytes written; /* Key of the object that a controller changed as a result; or empty. */
+    struct doc rivals;    /* The keys of equally likely changes that no pod has worked with. */
     struct doc item;      /* As in the history query; null: the user may not see it. */
     const char *relation; /* Completes "it concerns ..." in the explanation. */
     bool needs_restart;   /* Running pods must restart to see the restored value. */

@@ -189,7 +189,14 @@ static void weigh_field(struct incident_dependency *dependency, const struct pas
         weight = WEIGHT_RELATED;
     }
     if (analysis->caller != NULL) {
-        weight = weight > WEIGHT_PLAUSIBLE ? WEIGHT_PLAUSIBLE : weight;
+        /* A callee's closed path is known, but not that the caller depends on it. */
+        enum incident_weight most =
+            dependency->is_evaluated &&
+                    (weight == WEIGHT_CERTAIN || analysis->distance == DISTANCE_OWN)
+                ? WEIGHT_SPECIFIC
+                : WEIGHT_PLAUSIBLE;
+
+        weight = weight > most ? most : weight;
         candidate.distance += (int)analysis->distance;
         candidate.relation = analysis->distance == DISTANCE_CALLEE
                                  ? "a workload that it calls, or the configuration of one"

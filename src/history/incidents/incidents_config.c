@@ -37,7 +37,7 @@ static struct bytes data_key(struct bytes path)
     return bytes_of(path.base + at, path.size - at);
 }
 
-static bool uses_key(const struct incident_reference *reference, struct bytes path)
+bool incidents_uses_key(const struct incident_reference *reference, struct bytes path)
 {
     struct bytes key = data_key(path), wanted = reference->key;
 
@@ -84,7 +84,7 @@ static enum incident_weight weigh_use(struct incident_dependency *dependency,
         field == NULL ? change->after == NULL : field->after == NULL && reference->key.size > 0;
     bool is_loaded = change->header->time_ms / 1000 <= analysis->started_ms / 1000;
 
-    if (field != NULL && !uses_key(reference, field->path)) {
+    if (field != NULL && !incidents_uses_key(reference, field->path)) {
         return WEIGHT_NONE;
     }
     if (field != NULL) {
@@ -252,6 +252,11 @@ static enum incident_weight weigh_account(struct incident_dependency *dependency
     if (field != NULL) {
         return is_pull && text_begins(field->path, "imagePullSecrets") ? WEIGHT_SPECIFIC
                                                                        : WEIGHT_NONE;
+    }
+    /* A pod that was admitted after the deletion has the token of a restored account. */
+    if (dependency->analysis->pod != NULL &&
+        object_created_revision(dependency->analysis->pod) > change->revision) {
+        return WEIGHT_NONE;
     }
     return change->after == NULL && !is_pull
                ? incidents_weigh_timing(dependency->analysis, change, true)

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "history/incidents/incidents_paths.h"
 #include "state/object_peek.h"
 
 enum {
@@ -354,6 +355,7 @@ static void diagnose_service(struct incident_search *search, struct incident *in
     bool is_outlasted = behind != NULL && outlasts(search, incident, behind);
     const struct incident *origin = is_outlasted ? NULL : follow(&analysis, incident, behind);
 
+    incidents_examine_break(&analysis);
     if (origin != NULL && prefers_workload(&analysis, origin)) {
         incident->diagnosis->through = behind;
     } else if (is_outlasted && incidents_best(&analysis) < WEIGHT_SPECIFIC) {
@@ -370,6 +372,46 @@ static void diagnose_service(struct incident_search *search, struct incident *in
     incidents_conclude(&analysis, incident->diagnosis);
 }
 
+/* -- Failures that no status shows ------------------------------------------------------------- */
+
+/* An incident on the path that began about when the user's symptom did, and explains it better than
+ * the best candidate; or NULL. */
+static struct incident *find_visible(struct incident_analysis *analysis)
+{
+    const struct incident *own = analysis->incident;
+    enum incident_weight best = incidents_best(analysis);
+
+    for (uint32_t i = 0; best < WEIGHT_SPECIFIC && i < analysis->callees.count; i++) {
+        struct incident *other =
+            find_overlap(analysis->search, doc_key(&analysis->callees.members[i]), own);
+        const struct incident *origin =
+            other != NULL && !other->is_dropped && other->previous != 0 &&
+                    other->start.time_ms <= own->start.time_ms + DETECTION_MS &&
+                    other->start.time_ms + BACK_OFF_MS >= own->start.time_ms
+                ? follow(analysis, own, other)
+                : NULL;
+
+        if (origin != NULL && (best <= WEIGHT_RELATED ||
+                                  origin->diagnosis->cause.score > analysis->candidates[0].score)) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+static void diagnose_path(struct incident_search *search, struct incident *incident)
+{
+    AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, incident);
+
+    if (incident->report.symptom == SYMPTOM_REPORTED) {
+        incidents_examine_reported(&analysis);
+        incident->diagnosis->through = find_visible(&analysis);
+    } else {
+        incidents_examine_break(&analysis);
+    }
+    incidents_conclude(&analysis, incident->diagnosis);
+}
+
 struct incident *incidents_diagnose(struct incident_search *search, struct incident *incident)
 {
     if (incident->diagnosis != NULL) {
@@ -382,6 +424,9 @@ struct incident *incidents_diagnose(struct incident_search *search, struct incid
     search->depth++;
     if (incident->report.symptom == SYMPTOM_NO_ENDPOINTS) {
         diagnose_service(search, incident);
+    } else if (incident->report.symptom == SYMPTOM_BROKEN_PATH ||
+               incident->report.symptom == SYMPTOM_REPORTED) {
+        diagnose_path(search, incident);
     } else {
         diagnose_workload(search, incident);
     }

@@ -269,8 +269,7 @@ static void read_failure(struct evidence *evidence)
     }
 }
 
-/* When a container of the pod last started; 0: none has. */
-static uint64_t find_start(const struct object *pod, struct arena *arena)
+uint64_t incidents_find_start(const struct object *pod, struct arena *arena)
 {
     static const char *const lists[] = {"containerStatuses", "initContainerStatuses"};
     uint64_t latest_ms = 0;
@@ -338,7 +337,7 @@ static void read_spec(struct incident_analysis *analysis, const struct object *w
     analysis->spec = spec != NULL ? *spec : doc_object();
     analysis->labels = labels != NULL ? *labels : doc_object();
     analysis->program = read_program(analysis);
-    analysis->started_ms = find_start(analysis->pod, &analysis->arena);
+    analysis->started_ms = incidents_find_start(analysis->pod, &analysis->arena);
 }
 
 /* -- The baseline ------------------------------------------------------------------------------ */
@@ -358,7 +357,9 @@ static uint64_t proven_since(
     pod_facts_read(pod, &info);
     evidence->analysis->was_ready |=
         info.is_ready && started_ms > 0 && seen_ms >= started_ms + READY_MS;
-    return text_is(object_peek_text(pod, "status", "phase"), "Succeeded") ||
+    /* A server that exits with 0 when it is stopped has the phase Succeeded too. */
+    return (text_is(object_peek_text(pod, "status", "phase"), "Succeeded") &&
+               !text_is(object_peek_text(pod, "spec", "restartPolicy"), "Always")) ||
                    (info.is_ready && seen_ms >= started_ms + evidence->proof_ms)
                ? started_ms
                : 0;
@@ -608,7 +609,7 @@ void incidents_gather_other(struct incident_analysis *analysis, struct incident_
         analysis->baseline = (struct incident_baseline){.is_known = true,
             .has_same_template = bytes_are_equal(
                 incidents_template(object, arena), incidents_template(former, arena)),
-            .started_ms = find_start(former, arena),
+            .started_ms = incidents_find_start(former, arena),
             .created = object_created_revision(former),
             .first_created = object_created_revision(former),
             .revision = object_revision(former),

@@ -70,6 +70,9 @@ static struct doc explain_nothing(struct incident_analysis *analysis)
             analysis->seen.revision)) {
         return tree_format(tree, "no change explains this: node %.*s is not ready", TEXT_OF(node));
     }
+    if (analysis->sandbox.size > 0) {
+        return doc_text("no change explains this: the node cannot create the pod's sandbox");
+    }
     if (analysis->incident->onset.revision <= analysis->search->oldest.revision) {
         return doc_text("no change explains this: it began before the retained history");
     }
@@ -77,9 +80,10 @@ static struct doc explain_nothing(struct incident_analysis *analysis)
 }
 
 /* Extend the revision range to undo, so that it covers the object's other candidate changes that
- * affect the same field or are equally likely. */
+ * affect the same field or are equally likely. Note the other objects that are as likely. */
 static void widen(const struct incident_analysis *analysis, struct incident_candidate *cause)
 {
+    cause->rivals = doc_array();
     for (uint32_t i = 1; i < analysis->count; i++) {
         const struct incident_candidate *other = &analysis->candidates[i];
 
@@ -90,6 +94,10 @@ static void widen(const struct incident_analysis *analysis, struct incident_cand
             cause->first = other->first < cause->first ? other->first : cause->first;
             cause->last = other->last > cause->last ? other->last : cause->last;
             cause->needs_restart |= other->needs_restart;
+        } else if (analysis->failed_ms == 0 && cause->mention < MENTION_VALUE &&
+                   other->distance == DISTANCE_OWN && other->risk >= RISK_MEDIUM &&
+                   incidents_is_equally_likely(cause, other)) {
+            tree_append(&analysis->search->tree, &cause->rivals, doc_string(other->key));
         }
     }
 }
@@ -137,7 +145,7 @@ static void record_gaps(struct incident_analysis *analysis)
 {
     struct incident_search *search = analysis->search;
 
-    if (incidents_is_running(analysis)) {
+    if (incidents_is_running(analysis) || analysis->report.symptom == SYMPTOM_REPORTED) {
         incidents_record_gap(analysis,
             analysis->has_log
                 ? "the contents of volumes, and systems outside the cluster"

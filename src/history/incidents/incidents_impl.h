@@ -46,6 +46,7 @@ struct incident {
     /* The interval is too short, or was merged into another incident. */
     bool is_dropped;
     bool is_grouped;                      /* The incident has been added to an outage. */
+    const struct incident_break *path;    /* The change that broke its path; NULL: none did. */
     struct incident *older;               /* The next interval of the same workload. */
     struct incident_diagnosis *diagnosis; /* NULL until it is analysed. */
 };

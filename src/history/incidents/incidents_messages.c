@@ -71,6 +71,10 @@ static void read_warning(struct incident_analysis *analysis)
     word_set_add(&analysis->words, GET_TEXT(&newest, Event.message));
     if (TEXT_IS(&newest, Event.reason, "Unhealthy")) {
         analysis->probe = incidents_copy_text(search, GET_TEXT(&newest, Event.message));
+    } else if (TEXT_IS(&newest, Event.reason, "FailedCreatePodSandBox") &&
+               incidents_is_waiting(analysis)) {
+        analysis->sandbox = incidents_copy_text(search, GET_TEXT(&newest, Event.message));
+        analysis->incident->report.message = analysis->sandbox;
     }
 }
 

@@ -23,6 +23,7 @@ struct sweep {
     uint64_t after;
     uint64_t healthy;   /* The workload became healthy after the changes up to this revision. */
     struct place place; /* Of the object that is being examined. */
+    bool is_own;        /* That object is the workload or its autoscaler. */
     uint32_t objects;
 };
 
@@ -217,16 +218,22 @@ static struct place place_of(const struct sweep *sweep, struct bytes key)
 
 /* -- Risk -------------------------------------------------------------------------------------- */
 
-/* More replicas load what a workload calls. Fewer matter to its callers and to a quorum. */
+/* More replicas load what a workload calls. Fewer matter to its callers, to a quorum, and to the
+ * pods that get their load. */
 static void rate_scaling(struct incident_dependency *dependency, const struct past_change *change,
     const struct diff_field *field)
 {
     const struct incident_analysis *analysis = dependency->analysis;
+    const struct sweep *sweep = dependency->data;
     int64_t before = field->before->integer, after = field->after->integer;
     uint64_t delay_ms = incidents_delay_ms(analysis, change->header->time_ms);
 
-    if (bytes_are_equal(change->key, analysis->holder) &&
-        (delay_ms <= INCIDENTS_PROMPT_MS || (analysis->failed_ms == 0 && after > before))) {
+    if (after <= before / 2 && delay_ms <= INCIDENTS_SYNC_MS && analysis->failed_ms != 0 &&
+        sweep->is_own) {
+        dependency->candidate.distance = DISTANCE_PEER;
+        dependency->risk = RISK_HIGH;
+    } else if (bytes_are_equal(change->key, analysis->holder) &&
+               (delay_ms <= INCIDENTS_PROMPT_MS || (analysis->failed_ms == 0 && after > before))) {
         dependency->candidate.distance = DISTANCE_PEER;
     } else if (after == 0 || (after < before && doc_get(&analysis->callees, change->key) != NULL)) {
         dependency->risk = RISK_HIGH;
@@ -268,7 +275,9 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     bool is_tested = change->revision <= sweep->healthy;
 
     if (!author_is_user(change->header) || query_deletion_ends(change) ||
-        (change->before == NULL && (is_tested || !analysis->baseline.is_known)) ||
+        (change->before == NULL &&
+            (is_tested ||
+                !(analysis->baseline.is_known || analysis->report.symptom == SYMPTOM_REPORTED))) ||
         (analysis->failed_ms != 0 && change->header->time_ms > analysis->failed_ms)) {
         return WEIGHT_NONE;
     }
@@ -347,7 +356,12 @@ static bool on_key(void *data, struct bytes key)
         return true;
     }
     subject = subject_of(sweep, key);
-    sweep->place = subject.base != key.base && bytes_are_equal(subject, analysis->holder)
+    if (analysis->report.symptom == SYMPTOM_REPORTED &&
+        doc_get(&analysis->callees, subject) != NULL) {
+        return true; /* incidents_reported.c has examined it. */
+    }
+    sweep->is_own = bytes_are_equal(subject, analysis->holder);
+    sweep->place = subject.base != key.base && sweep->is_own
                        ? (struct place){DISTANCE_PEER, "its autoscaler"}
                        : place_of(sweep, subject);
     if (sweep->place.distance == DISTANCE_UNRELATED) {

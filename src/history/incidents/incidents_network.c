@@ -160,6 +160,10 @@ static enum incident_weight weigh_closure(struct incident_dependency *dependency
     dependency->risk = is_recent ? RISK_SEVERE + 1 : RISK_LOW + 1;
     dependency->risk -= field != NULL && !symptom_mentions(field->path, "labels") &&
                         !symptom_mentions(field->path, "port");
+    if (analysis->failed_ms == 0 && !analysis->is_repeated && is_recent &&
+        trial->call->is_address && !analysis->has_ready_pod && analysis->baseline.is_known) {
+        return WEIGHT_SPECIFIC;
+    }
     if (analysis->failed_ms == 0 || analysis->is_repeated ||
         time_ms + INCIDENTS_SYNC_MS < analysis->failed_ms) {
         return WEIGHT_PLAUSIBLE;

@@ -5,6 +5,8 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/timestamp.h"
+#include "history/incidents/incidents_paths.h"
+#include "schema/field/field.h"
 
 enum { EDGES_MAX = 256 };
 
@@ -57,6 +59,10 @@ static bool precedes(const struct member *a, const struct member *b)
 {
     const struct incident *left = a->incident, *right = b->incident;
 
+    if ((left->report.symptom == SYMPTOM_BROKEN_PATH) !=
+        (right->report.symptom == SYMPTOM_BROKEN_PATH)) {
+        return right->report.symptom == SYMPTOM_BROKEN_PATH;
+    }
     if (a->distance != b->distance) {
         return a->distance < b->distance;
     }
@@ -65,7 +71,8 @@ static bool precedes(const struct member *a, const struct member *b)
     }
     return (left->end.revision == 0) != (right->end.revision == 0)
                ? left->end.revision == 0
-               : left->start.revision < right->start.revision;
+               : left->start.revision < right->start.revision ||
+                     (left->path != NULL && left->start.revision == right->start.revision);
 }
 
 static void add_member(
@@ -289,18 +296,39 @@ static struct doc describe(struct incident_search *search, const struct outage *
     return item;
 }
 
+/* The limits of a query are spent on its ongoing incidents first. Returns their number. */
+static size_t diagnose_ongoing(struct incident_search *search)
+{
+    size_t count, analysed = 0;
+    struct incident **list = incidents_list(search, &count);
+
+    for (size_t i = 0; i < count && analysed < INCIDENTS_MAX && search->tree.err == ERR_OK; i++) {
+        if (list[i]->end.revision == 0 && !list[i]->is_dropped && list[i]->diagnosis == NULL &&
+            is_in_scope(search, list[i])) {
+            (void)incidents_diagnose(search, list[i]);
+            analysed++;
+        }
+    }
+    return analysed;
+}
+
 void incidents_report(struct incident_search *search, struct doc *answer)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
     const struct incidents_request *request = search->request;
     AUTO(map_deinit) struct map outages = {0};
-    size_t count, analysed = 0;
+    size_t count, analysed;
     struct incident **list = incidents_list(search, &count);
-    struct doc items = doc_array();
+    struct incident *reported = request->failing_ms != 0 ? incidents_make_reported(search) : NULL;
+    struct doc items = doc_array(), ended = doc_array();
     struct bytes identity;
     void *outage;
 
     map_init(&outages, seed, MAP_COUNT_MAX);
+    if (reported != NULL) {
+        add_chain(search, &outages, reported);
+    }
+    analysed = diagnose_ongoing(search);
     for (size_t i = 0; i < count && search->tree.err == ERR_OK; i++) {
         struct incident *incident = list[i];
         bool has_ended = incident->end.revision != 0;
@@ -320,7 +348,12 @@ void incidents_report(struct incident_search *search, struct doc *answer)
     }
     for (uint32_t at = 0;
          search->tree.err == ERR_OK && map_next(&outages, &at, &identity, &outage);) {
-        tree_append(&search->tree, &items, describe(search, outage));
+        struct doc item = describe(search, outage);
+
+        tree_append(&search->tree, tree_at(&item, "end") != NULL ? &ended : &items, item);
+    }
+    FOR_EACH (item, &ended) {
+        tree_append(&search->tree, &items, *item);
     }
     tree_set(&search->tree, answer, "items", items);
 }

@@ -22,7 +22,8 @@ struct review {
     struct incident_analysis *analysis;
     struct bytes groups[GROUPS];
     struct rbac_user user;
-    struct object_map objects; /* Roles and bindings; loaded on first use. */
+    struct object_map objects;  /* Roles and bindings; loaded on first use. */
+    struct object_map partners; /* For a deletion: `objects` with what was deleted after it. */
     struct rbac *now;
     struct rbac_action denials[DENIALS_MAX]; /* The account's denied requests in the audit log. */
     uint32_t denials_count, evaluations;
@@ -35,6 +36,7 @@ static void review_deinit(struct review *review)
 {
     rbac_destroy(&review->now);
     object_map_deinit(&review->objects);
+    object_map_deinit(&review->partners);
 }
 
 /* Compile the RBAC rules. If `key` is not empty, replace that object with `version` first. Returns
@@ -47,7 +49,7 @@ static struct rbac *compile(
     struct rbac *rbac = rbac_create();
     enum err err;
 
-    object_map_ref(&review->objects, &objects);
+    object_map_ref(review->partners.count > 0 ? &review->partners : &review->objects, &objects);
     if (key.size > 0) {
         incidents_put(&objects, key, version);
     }
@@ -160,6 +162,27 @@ static bool may_grant(const struct review *review, const struct past_change *cha
            memmem(subjects.base, subjects.size, namespace.base, namespace.size) != NULL;
 }
 
+/* If a role and its binding were both deleted, restoring one alone would show no effect. */
+static void restore_partners(struct review *review, const struct past_change *change)
+{
+    struct incident_analysis *analysis = review->analysis;
+    struct bytes namespace = incidents_parts(change->key).namespace;
+
+    object_map_deinit(&review->partners);
+    if (change->after != NULL ||
+        (namespace.size > 0 && !bytes_are_equal(namespace, analysis->namespace))) {
+        return;
+    }
+    object_map_ref(&review->objects, &review->partners);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if (kinds[i] != incidents_kind(change->key) &&
+            builtin_kind(kinds[i])->is_namespaced == (namespace.size > 0)) {
+            incidents_load(analysis->search, kinds[i], namespace,
+                incidents_before_entry(analysis->search, change->revision), &review->partners);
+        }
+    }
+}
+
 static bool has_revoked(struct incident_dependency *dependency, const struct past_change *change)
 {
     struct review *review = dependency->data;
@@ -178,6 +201,7 @@ static bool has_revoked(struct incident_dependency *dependency, const struct pas
     if (review->now == NULL) {
         prepare(review);
     }
+    restore_partners(review, change);
     before = compile(review, change->key, change->before, &analysis->search->scratch);
     after = compile(review, change->key, change->after, &analysis->search->scratch);
     if (review->now == NULL || before == NULL || after == NULL) {
@@ -198,8 +222,9 @@ static bool has_revoked(struct incident_dependency *dependency, const struct pas
     }
     lost = find_lost(review, incidents_parts(change->key).namespace, before, after);
     review->is_denied = false;
-    review->is_mentioned = incidents_may_read(analysis->search, change->key, change->revision) &&
-                           is_mentioned(analysis, &lost);
+    review->is_mentioned =
+        incidents_may_read(analysis->search, change->key, change->revision) &&
+        (analysis->incident->report.symptom == SYMPTOM_REPORTED || is_mentioned(analysis, &lost));
     dependency->candidate.effect =
         bytes_of_string("with this change, its service account has lost permissions");
     return lost.count > 0;

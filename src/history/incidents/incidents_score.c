@@ -12,6 +12,8 @@ enum {
     SOON = 3,
     LATE = -4,
     LATE_MS = 600000,
+    REPORTED_MS = 8000,
+    REACTION_MS = 15000, /* A change this long into a failure is an attempt to repair it. */
 
     BLAME_MIN = 44,
     LIKELY_MIN = 56,
@@ -41,6 +43,17 @@ static int score_time(const struct incident_analysis *analysis, uint64_t time_ms
 {
     uint64_t delay_ms = incidents_delay_ms(analysis, time_ms);
 
+    /* With no pod as evidence, time counts for more: two points each time that the delay doubles.
+     */
+    if (analysis->report.symptom == SYMPTOM_REPORTED) {
+        int score = PROMPT + 2;
+
+        for (uint64_t limit_ms = REPORTED_MS; delay_ms > limit_ms && score > 2 * LATE;
+             limit_ms *= 2) {
+            score -= 2;
+        }
+        return score;
+    }
     if (delay_ms <= INCIDENTS_PROMPT_MS && analysis->failed_ms != 0) {
         return PROMPT;
     }
@@ -61,7 +74,11 @@ int incidents_score(
                 PER_HOP * candidate->distance;
 
     if (is_circumstantial(analysis, candidate)) {
-        score += (is_related ? 0 : score_time(analysis, candidate->time_ms)) - PER_REPEAT * repeats;
+        score +=
+            (is_related ? 0
+                        : score_time(analysis, candidate->loaded_ms != 0 ? candidate->loaded_ms
+                                                                         : candidate->time_ms)) -
+            PER_REPEAT * repeats;
     }
     return candidate->weight == WEIGHT_NONE || score < 0 ? 0 : score;
 }
@@ -72,6 +89,8 @@ struct repetition {
     int risk; /* That of the candidate's own values; 0 until the walk has reached it. */
     int risks[4 * REPEATS_MAX];
     uint32_t count, changes;
+    uint64_t healthy; /* The pod was ready from this revision on. */
+    bool is_survived; /* The field has had another change since then. */
 };
 
 static enum err on_change(void *data, const struct past_change *change)
@@ -88,6 +107,8 @@ static enum err on_change(void *data, const struct past_change *change)
         const struct diff_field *field = &diff.fields[i];
 
         if (bytes_are_equal(field->path, repetition->candidate->field)) {
+            repetition->is_survived |= change->revision != repetition->candidate->revision &&
+                                       change->revision > repetition->healthy;
             *(change->revision == repetition->candidate->revision
                     ? &repetition->risk
                     : &repetition->risks[repetition->count++]) =
@@ -106,7 +127,9 @@ static void count_repeats(
     const struct incident_analysis *analysis, struct incident_candidate *candidate)
 {
     struct incident_search *search = analysis->search;
-    struct repetition repetition = {.search = search, .candidate = candidate};
+    struct repetition repetition = {.search = search,
+        .candidate = candidate,
+        .healthy = analysis->baseline.is_known ? incidents_healthy_start(analysis) : UINT64_MAX};
 
     incidents_walk(search,
         (struct past_walk){.scope.key = candidate->key,
@@ -119,10 +142,39 @@ static void count_repeats(
     for (uint32_t i = 0; i < repetition.count; i++) {
         candidate->repeats += repetition.risks[i] >= repetition.risk;
     }
+    /* Time alone does not blame an ordinary setting that has changed under the running pod before.
+     */
+    if (repetition.is_survived && candidate->distance == DISTANCE_OWN &&
+        candidate->risk <= RISK_MEDIUM && candidate->mention == 0) {
+        candidate->weight = WEIGHT_RELATED;
+    }
+}
+
+/* Whether the workload was already failing at the change, and has not worked since. */
+static bool is_repair(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate)
+{
+    enum { INTERVALS_MAX = 64 };
+    const struct incident *other =
+        map_get(&analysis->search->workloads, analysis->incident->workload);
+
+    if (candidate->weight != WEIGHT_PLAUSIBLE || candidate->mention == MENTION_VALUE ||
+        analysis->has_ready_pod || !analysis->baseline.is_known ||
+        !bytes_are_equal(candidate->key, analysis->holder)) {
+        return false;
+    }
+    for (int i = 0; other != NULL && i < INTERVALS_MAX; other = other->older, i++) {
+        if (other->start.revision > analysis->baseline.revision &&
+            other->start.time_ms + REACTION_MS < candidate->time_ms) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void incidents_rate(const struct incident_analysis *analysis, struct incident_candidate *candidate)
 {
+    candidate->distance += is_repair(analysis, candidate) ? DISTANCE_PEER : 0;
     if (candidate->field.size > 0 && candidate->mention < MENTION_VALUE &&
         is_circumstantial(analysis, candidate) &&
         incidents_score(analysis, candidate) >= BLAME_MIN) {

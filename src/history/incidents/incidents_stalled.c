@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "state/object_peek.h"
 
-enum { STALLED_MAX = 100 };
+enum { STALLED_MAX = 100, REPLACEMENT_MS = 10000 };
 
 static bool lacks_pod(const struct object *deployment)
 {
@@ -18,21 +18,25 @@ static bool lacks_pod(const struct object *deployment)
            object_peek_int(deployment, "status", "replicas");
 }
 
+/* Walks back to the last change of the ready pods. A restart that only replaces the unready pod is
+ * no progress. */
 static enum err on_change(void *data, const struct past_change *change)
 {
-    static const char *const counts[] = {"replicas", "updatedReplicas", "readyReplicas"};
     struct incident *interval = data;
 
-    interval->start = interval->onset =
-        (struct incident_time){change->revision, change->header->time_ms};
-    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
-        if (change->before == NULL || change->after == NULL ||
-            object_peek_int(change->before, "status", counts[i]) !=
-                object_peek_int(change->after, "status", counts[i])) {
-            return ERR_CANCELED;
-        }
+    if (change->after == NULL) {
+        return ERR_CANCELED;
     }
-    return ERR_OK;
+    if (lacks_pod(change->after)) {
+        interval->start = interval->onset =
+            (struct incident_time){change->revision, change->header->time_ms};
+    } else if (change->header->time_ms + REPLACEMENT_MS < interval->start.time_ms) {
+        return ERR_CANCELED;
+    }
+    return change->before == NULL || object_peek_int(change->before, "status", "readyReplicas") !=
+                                         object_peek_int(change->after, "status", "readyReplicas")
+               ? ERR_CANCELED
+               : ERR_OK;
 }
 
 static void add_interval(struct incident_search *search, const struct object *deployment)

@@ -275,6 +275,14 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     bool is_pod = dependency->kind == KIND_POD;
 
     (void)change;
+    /* The sandbox precedes the containers, and its network is the node's business. */
+    if (analysis->sandbox.size > 0 &&
+        (field == NULL ? symptom_mentions(analysis->sandbox, "CNI") ||
+                             symptom_mentions(analysis->sandbox, "network")
+                       : symptom_mentions(field->path, "].image") ||
+                             symptom_mentions(field->path, "].env"))) {
+        return WEIGHT_NONE;
+    }
     if (field == NULL && analysis->was_ready && !is_placement_failure(analysis)) {
         return WEIGHT_NONE;
     }

@@ -405,11 +405,41 @@ static bool step_back(
     return step.best.revision != 0;
 }
 
+struct deletion {
+    struct incident_search *search;
+    struct incident_candidate *cause;
+};
+
+/* A deletion that waited for finalizers is the work of whoever began it. */
+static enum err on_deletion(void *data, const struct past_change *change)
+{
+    const struct deletion *deletion = data;
+    struct incident_candidate found = *deletion->cause;
+
+    if (change->before != NULL &&
+        object_peek_has(change->before, "metadata", "deletionTimestamp")) {
+        return ERR_OK;
+    }
+    if (query_deletion_begins(change) && change->revision < found.revision) {
+        found.first = found.revision = change->revision;
+        incidents_keep(deletion->search, &found, change);
+        *deletion->cause = found.item.type == DOC_OBJECT ? found : *deletion->cause;
+    }
+    return ERR_CANCELED;
+}
+
 void incidents_trace(struct incident_search *search, struct incident_candidate *cause)
 {
     struct doc effects = doc_array();
     struct bytes written = cause->key;
 
+    if (cause->is_deletion) {
+        incidents_walk(search, (struct past_walk){.scope.key = cause->key,
+                                   .to = cause->revision,
+                                   .is_newest_first = true,
+                                   .on_change = on_deletion,
+                                   .data = &(struct deletion){search, cause}});
+    }
     for (int i = 0; i < STEPS_MAX; i++) {
         if (!step_back(search, cause, &effects)) {
             break;

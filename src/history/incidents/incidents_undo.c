@@ -198,8 +198,8 @@ static int compare_keys(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* Also restore what the release changed in failing callers, because the outage hides whether those
- * changes work. */
+/* Also restore what the release changed in the failing pod and its callers, because the outage
+ * hides whether those changes work. */
 static bool is_untested(const struct undo *undo, struct bytes key)
 {
     const struct doc wanted = doc_string(key);
@@ -209,7 +209,7 @@ static bool is_untested(const struct undo *undo, struct bytes key)
             return true;
         }
     }
-    return false;
+    return tree_has(&undo->cause->rivals, &wanted);
 }
 
 /* Select the cause, plus the whole release if `is_whole`, or else its deleted and untested
@@ -342,7 +342,8 @@ static struct doc plan_restart(
     const struct object *pod;
 
     /* A callee is still serving, so use a rolling restart instead of deleting its pods. */
-    if (!bytes_are_equal(reader, origin->workload) &&
+    if ((!bytes_are_equal(reader, origin->workload) ||
+            origin->report.symptom == SYMPTOM_REPORTED) &&
         (kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET || kind == KIND_DAEMON_SET)) {
         return tree_format(&search->tree, "kubectl rollout restart %s/%.*s -n %.*s",
             builtin_kind(kind)->singular, TEXT_OF(incidents_parts(reader).name),

@@ -16,6 +16,8 @@ const char *symptom_name(enum symptom symptom)
         [SYMPTOM_UNAVAILABLE] = "Unavailable",
         [SYMPTOM_ROLLOUT_STUCK] = "RolloutStuck",
         [SYMPTOM_NO_ENDPOINTS] = "NoEndpoints",
+        [SYMPTOM_BROKEN_PATH] = "BrokenPath",
+        [SYMPTOM_REPORTED] = "Reported",
         [SYMPTOM_JOB_FAILED] = "JobFailed",
         [SYMPTOM_CREATE_FAILED] = "CreateFailed",
         [SYMPTOM_UNSCHEDULABLE] = "Unschedulable",

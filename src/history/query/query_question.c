@@ -29,8 +29,8 @@ const struct query_question_field query_question_fields[] = {PARAMETER(type), PA
     PARAMETER(namespace), PARAMETER(from), PARAMETER(to), PARAMETER(user), PARAMETER(session),
     PARAMETER(limit), PARAMETER(all), PARAMETER(secrets), PARAMETER(patch), PARAMETER(workloads),
     {"verb", offsetof(struct query_question, permission)}, PARAMETER(subresource), PARAMETER(image),
-    PARAMETER(except), PARAMETER(logs), {"continue", offsetof(struct query_question, page)},
-    {NULL, 0}};
+    PARAMETER(except), PARAMETER(logs), {"failingSince", offsetof(struct query_question, failing)},
+    {"continue", offsetof(struct query_question, page)}, {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -243,6 +243,25 @@ static enum err find_point(const struct history_query *history_query, struct byt
     return ERR_OK;
 }
 
+static enum err read_failure(struct bytes text, const struct history_query *history_query,
+    uint64_t now_ms, struct incidents_request *request, struct error *error)
+{
+    struct past_point point = {0};
+    uint64_t revision;
+    enum err err = find_revision(history_query, text, now_ms, &revision, error);
+
+    if (err != ERR_OK || text.size == 0) {
+        return err;
+    }
+    if (request->scope.key.size == 0 || request->namespace.size == 0) {
+        return error_set(error, ERR_INVALID,
+            "failingSince requires a Service, workload, Ingress or route as TYPE/NAME");
+    }
+    err = find_point(history_query, text, "", now_ms, &point);
+    request->failing_ms = point.time_ms;
+    return err;
+}
+
 static enum err run_incidents(const struct query_question *question,
     const struct history_query *history_query, const struct query_subject *subject, uint64_t now_ms,
     struct arena *arena, struct doc *out_result, struct error *error)
@@ -256,6 +275,9 @@ static enum err run_incidents(const struct query_question *question,
         .state = history_query->has_state && question->to.size == 0 ? history_query->types : NULL};
     enum err err = read_limit(question, &request.count_max, error);
 
+    if (err == ERR_OK) {
+        err = read_failure(question->failing, history_query, now_ms, &request, error);
+    }
     if (err == ERR_OK) {
         err = find_point(history_query, question->from, "-24h", now_ms, &request.from);
         err = err == ERR_GONE ? past_oldest(log, &request.from) : err;

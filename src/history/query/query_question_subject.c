@@ -57,14 +57,15 @@ static enum err find_namespace(const struct history_query *history_query, struct
 static bool has_incidents(const struct schema_kind *kind)
 {
     static const enum builtin kinds[] = {KIND_DEPLOYMENT, KIND_STATEFUL_SET, KIND_DAEMON_SET,
-        KIND_JOB, KIND_SERVICE, KIND_POD, KIND_REPLICA_SET, KIND_REPLICATION_CONTROLLER};
+        KIND_JOB, KIND_SERVICE, KIND_POD, KIND_REPLICA_SET, KIND_REPLICATION_CONTROLLER,
+        KIND_INGRESS};
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (kind->builtin == kinds[i]) {
             return true;
         }
     }
-    return false;
+    return strcmp(kind->group, "gateway.networking.k8s.io") == 0;
 }
 
 enum err query_question_check_subject(const struct history_query *history_query,

@@ -140,7 +140,8 @@ def faults_are_named(cluster):
             ("deployment/web PodRefused restart", manifest("v1", "Namespace", "shop", labels={
                 "pod-security.kubernetes.io/enforce": "restricted"})),
             ("deployment/web PodUnschedulable restart", node(unschedulable=True)),
-            ("deployment/api PodUnschedulable now", edit("deployment/api", POD + "nodeName", "n2"))):
+            ("deployment/api PodUnschedulable now",
+             edit("deployment/api", POD + "nodeName", "n2"))):
         has("\n".join(findings(cluster, *changes)), expected)
 
 
@@ -156,7 +157,8 @@ def harmless_changes_are_silent(cluster):
              edit("service/api", "spec.ports.0.targetPort", "web")],
             [edit("deployment/api", MAIN + "env", [secret_key("login", "renamed")]), RENAMED_KEY],
             [edit("configmap/web", "data.TRACES_URL", "http://collector:4317")],
-            [policy("api", "Ingress", {"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]})],
+            [policy("api", "Ingress",
+                    {"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]})],
             [policy("idle", "Ingress")], [quota(pods="50")], [ingress("cart", "/cart")],
             [SECURE, certificate(cluster, "*.example.org")], [issued],
             [node(taints=[{"key": "batch", "effect": "PreferNoSchedule"}])]):

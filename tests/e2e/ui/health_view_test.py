@@ -114,7 +114,7 @@ def the_plan_rolls_it_back(here, view):
     view.wait_for("Done, in one entry")
     view.press("Escape")
     here.k("rollout", "status", DEPLOYMENT)
-    view.wait_for("Nothing is broken")
+    view.wait_for("No ongoing incidents")
     wait_in(view, ".row", "Recovered")
     view.wait("return document.querySelector('.row .bar:not(.ongoing)')")
     view.wait("return document.querySelector('.side .condition.good')")
@@ -200,7 +200,7 @@ def a_user_of_one_namespace_gets_updates(here, program, view):
     with Page(program, save(here, "bob.json", config)) as page:
         view.open(page.url)
         view.wait_for("enter it above")
-        expect_not(view.text(), "Nothing is broken")
+        expect_not(view.text(), "No ongoing incidents")
         view.run("location.hash = '#/health?namespace=default&q=w000'")
         view.wait_for("w000 deployment")
         here.k("delete", "deployment/w000")

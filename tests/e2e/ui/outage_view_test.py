@@ -127,7 +127,7 @@ def undoing_the_release_ends_the_outage(app, view):
     app.cluster.run("sh", "-c", text_of(view, "dialog pre"))  # Deletes the broken pod.
     view.press("Escape")
     app.require(True, "the application did not recover", stable_s=0)
-    view.wait_for("Nothing is broken")
+    view.wait_for("No ongoing incidents")
 
 
 def a_link_outlasts_the_outage(view, link):
@@ -137,6 +137,13 @@ def a_link_outlasts_the_outage(view, link):
     wait_in(view, ".events", "Unhealthy")
     load(view, link.replace("api", "absent"))
     wait_in(view, ".side", "Incident not found")
+
+
+def an_alert_links_to_the_changes_near_its_service(app, view, url):
+    app.kubectl("patch", "service/web", "-p", '{"spec":{"sessionAffinity":"ClientIP"}}')
+    load(view, f"{url}#/health?namespace={app.namespace}&failing=service/web&failingSince=0s")
+    wait_in(view, ".side", "Reported as failing")
+    wait_in(view, ".side", "sessionAffinity")
 
 
 def main():
@@ -163,6 +170,7 @@ def main():
             load(view, f"{page.url}#/health?incident={outage}")
             undoing_the_release_ends_the_outage(app, view)
             a_link_outlasts_the_outage(view, link)
+            an_alert_links_to_the_changes_near_its_service(app, view, page.url)
     return 0
 
 

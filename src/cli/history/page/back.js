@@ -65,7 +65,7 @@ function summarize({ changes, consequences, incomplete, omitted, refused, restar
 }
 
 // The response to a dry run.
-export function drawPlan({ changes, consequences = [], incomplete, manifests, omitted, refused, restarts, to, time: when }) {
+export function drawPlan({ breakage = [], changes, consequences = [], incomplete, manifests, omitted, refused, restarts, to, time: when }) {
   const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
 
   if (changes.length === 0) {
@@ -78,6 +78,8 @@ export function drawPlan({ changes, consequences = [], incomplete, manifests, om
     incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences."),
     h("ul", {}, changes.map(drawChange)),
     listed,
+    breakage.map((one) => h("p", { class: "removed" },
+      `${one.kind}/${one.name} would break ${one.when === "now" ? "now" : "at its next restart"}: ${one.why}`)),
     omitted > 0 && h("p", { class: "quiet" }, `… and ${omitted} more.`),
     manifests && [h("p", {}, "A mirror changes nothing. Apply these manifests to the source cluster:"), copyable(manifests)],
   ];

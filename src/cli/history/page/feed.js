@@ -116,8 +116,9 @@ async function readOptional(path, previous, signal) {
 export class Feed {
   // range(): the times to load; the end is Infinity for a live view.
   // onupdate(): the data has changed, or `error` has.
-  constructor(namespace, range, onupdate) {
-    Object.assign(this, { namespace, range, onupdate });
+  // report: the {type, name, failingSince} of a failure that the user reports, if any.
+  constructor(namespace, range, onupdate, report) {
+    Object.assign(this, { namespace, range, onupdate, report });
     this.canceller = new AbortController();
     this.changes = new ChangeRange(namespace);
     this.logs = new LogWords();
@@ -130,14 +131,23 @@ export class Feed {
     this.poll();
   }
 
+  // The outage of the reported failure, in a list; an empty list if there is none.
+  async readReported(signal) {
+    const { report, namespace } = this;
+
+    return report ? (await ask(record("incidents", { namespace, ...report }), { signal })).items.slice(0, 1) : [];
+  }
+
   async readIncidents(from, signal) {
     const since = Math.min(from, serverNow() - DAY_MS);
     const query = () => ask(record("incidents",
       { namespace: this.namespace, from: timestamp(since), limit: INCIDENTS_MAX, workloads: "true", logs: this.logs.parameter }), { signal });
     const first = await query();
     const answer = !this.mirror.server && await this.logs.update(first.items) ? await query() : first;
+    const reported = await this.readReported(signal);
 
-    this.incidents = answer.items.flatMap(splitOutage);
+    this.reportedId = reported[0]?.id;
+    this.incidents = [...reported.filter(({ id }) => !answer.items.some((one) => one.id === id)), ...answer.items].flatMap(splitOutage);
     this.workloads = answer.workloads ?? [];
     this.isCut = answer.more === true;
     this.since = since;

@@ -47,6 +47,16 @@ function rangeText([from, to]) {
 // `since` makes the page load the incident even if it is older than the default period.
 const rememberIncident = (incident) => remember({ incident: incident?.id, since: incident?.outageFrom });
 
+// An alert's link has `failing=TYPE/NAME`, and `failingSince`: a time, Unix seconds, or such as "10m".
+function reportOf({ failing, failingSince: given }) {
+  const failingSince = given || "0s";
+  const [type, name] = failing?.split("/") ?? [];
+  const date = new Date(Math.floor(Number(failingSince)) * 1000);
+  const since = date.getTime() > 0 ? date.toISOString().replace(".000", "") : failingSince.replace(/^\d\w*[smhd]$/, "-$&");
+
+  return failing && { type, name, failingSince: since };
+}
+
 class Health {
   constructor(view, way) {
     this.way = way;
@@ -68,7 +78,7 @@ class Health {
     this.content = h("div", { class: "pane", hidden: true }, this.summary, this.deadlines, this.makeRangeBar(), this.timeline.element,
       h("p", { class: "status legend" }, this.counts, LEGEND.map(([name, label]) => h("span", { class: "key" }, h("i", { class: name }), label))));
     put(view, this.makeFilters(), this.notice, this.source, this.state, h("div", { class: "panes health" }, this.content, this.side));
-    this.feed = new Feed(way.namespace, () => this.wantedRange(), () => this.update());
+    this.feed = new Feed(way.namespace, () => this.wantedRange(), () => this.update(), reportOf(way));
     this.clock = setInterval(() => this.tick(), 1000);
   }
 
@@ -87,7 +97,7 @@ class Health {
       field("q", { type: "search", placeholder: "Search workloads", "aria-label": "Search workloads", "aria-keyshortcuts": "/", oninput: search }),
       field("namespace", {
         placeholder: "All namespaces", "aria-label": "Namespace", list: "namespaces",
-        onchange: ({ target }) => change({ namespace: target.value.trim(), incident: "", since: "" }),
+        onchange: ({ target }) => change({ namespace: target.value.trim(), incident: "", since: "", failing: "", failingSince: "" }),
       }),
       this.namespaces, bookkeepingBox(this.way));
   }
@@ -330,7 +340,8 @@ class Health {
   // Opens the incident in the URL or, if that has no range or search either, the first outage.
   openInitial() {
     const { feed, way } = this;
-    const incident = way.incident ? feed.findIncident(way.incident) : !this.isMoved && !way.q && groupByCause(feed.incidents)[0]?.[0];
+    const id = feed.reportedId ?? way.incident;
+    const incident = id ? feed.findIncident(id) : !way.failing && !this.isMoved && !way.q && groupByCause(feed.incidents)[0]?.[0];
 
     if (incident) {
       this.showPanel({ incident });
@@ -338,7 +349,7 @@ class Health {
       if (!this.isMoved) {
         this.zoomTo(incident);
       }
-    } else if (way.incident) {
+    } else if (way.incident || way.failing) {
       this.showMissing();
     }
   }

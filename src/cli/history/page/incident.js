@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One incident: its symptom, the change that caused it, and the plan that undoes that change.
 
-import { ask } from "./api.js";
+import { ask, serverNow } from "./api.js";
 import { drawPlan, openBack } from "./back.js";
 import { changeList, panelHeader } from "./details.js";
 import { h, put } from "./dom.js";
@@ -14,6 +14,7 @@ const SYMPTOMS = {
   Unavailable: "Replicas unavailable", CrashLoop: "Crash loop", ImagePull: "Image pull failure",
   ConfigError: "Configuration error", Unschedulable: "Unschedulable", OutOfMemory: "Out of memory",
   CreateFailed: "Cannot create pods", RolloutStuck: "Rollout stuck", JobFailed: "Job failed", NoEndpoints: "No endpoints",
+  BrokenPath: "Broken path", Reported: "Reported as failing",
 };
 
 const EVIDENCE = { recorded: "Recorded cause", dependency: "Dependency", evaluated: "Evaluated before and after the change" };
@@ -92,7 +93,8 @@ function drawMembers(members, open) {
 
 // Draws a shareable link to the incident, without the access token. The link selects the workload's
 // namespace, so that it works for users who can read only that namespace.
-function drawShareLink({ id, outageFrom, workload: { namespace } }) {
+function drawShareLink({ id, outageFrom, symptom, start, workload: { type, name, namespace } }) {
+  const subject = symptom === "Reported" ? { failing: `${type}/${name}`, failingSince: start.time } : { incident: id, since: outageFrom };
   const copy = async (event) => {
     const { target } = event;
 
@@ -105,7 +107,7 @@ function drawShareLink({ id, outageFrom, workload: { namespace } }) {
     }
   };
 
-  return h("a", { class: "share", href: address("health", { namespace, incident: id, since: outageFrom }), onclick: copy }, "Copy link");
+  return h("a", { class: "share", href: address("health", { namespace, ...subject }), onclick: copy }, "Copy link");
 }
 
 // members: all incidents of the same outage, with the root first.
@@ -151,7 +153,8 @@ export function lanePanel({ object, incidents, changes }, actions) {
   return [
     panelHeader(objectCell(object), actions.close),
     h("p", { class: "links" }, h("a", { href: address("object", { type, name, namespace }) }, "Versions"),
-      h("a", { href: address("object", { type, name, namespace, tab: "blame" }) }, "Who set what")),
+      h("a", { href: address("object", { type, name, namespace, tab: "blame" }) }, "Who set what"),
+      h("a", { href: address("health", { namespace, failing: `${type}/${name}`, failingSince: Math.floor(serverNow() / 1000) }) }, "Failing? Rank the changes")),
     h("h3", {}, "Incidents"),
     incidents.length === 0 ? h("p", { class: "quiet" }, "None in this period.") : h("div", { class: "items" },
       incidents.map((incident) => h("button", { type: "button", onclick: () => actions.open({ incident }) },

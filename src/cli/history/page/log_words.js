@@ -6,6 +6,8 @@ import { pathOf, request } from "./api.js";
 
 const LOGS_MAX = 8;
 const LINES = 10;
+const LINES_READ = 200;
+const HEADLINE = /^(panic: |fatal error: |Exception in thread |Caused by: )/;
 const LINE_LENGTH_MAX = 500;
 const WORDS_MAX = 256;
 const FRESH_MS = 30000;
@@ -21,15 +23,23 @@ export function encode(text) {
     .slice(0, WORDS_MAX).map((number) => number.toString(16).padStart(8, "0")).join("");
 }
 
+// The last lines, and the one that states the error above a stack trace.
+function excerpt(text) {
+  const lines = text.split("\n").filter(Boolean);
+  const headline = lines.findLastIndex((line) => HEADLINE.test(line));
+
+  return lines.filter((_, at) => at === headline || at >= lines.length - LINES).join("\n");
+}
+
 // Undefined if the log cannot be read. The incident then lists it as not examined.
 async function read({ key, namespace, pod, container, previous }) {
-  const query = new URLSearchParams({ container, previous, tailLines: LINES });
+  const query = new URLSearchParams({ container, previous, tailLines: LINES_READ });
 
   try {
     const path = await pathOf({ resource: "pods", namespace, name: pod });
     const response = await request(`${path}/log?${query}`, { signal: AbortSignal.timeout(TIMEOUT_MS), accept: "*/*" });
 
-    return `${key}:${encode(await response.text())}`;
+    return `${key}:${encode(excerpt(await response.text()))}`;
   } catch {
     return undefined;
   }

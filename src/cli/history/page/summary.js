@@ -33,7 +33,7 @@ function drawHeadline(lanes, incidents, scope) {
   const existing = lanes.filter((lane) => !isService(lane.object) && (lane.ongoing || !lane.isDeleted));
   const unhealthy = existing.filter((lane) => lane.ongoing).length;
   const services = lanes.filter((lane) => lane.ongoing).length - unhealthy;
-  const unreachable = `${count(services, "Service")} ${services === 1 ? "has" : "have"} no endpoints`;
+  const unreachable = `${count(services, "Service")} ${services === 1 ? "is" : "are"} failing`;
   const last = incidents.reduce((latest, one) => (latest?.to >= one.to ? latest : one), undefined);
 
   if (unhealthy > 0) {
@@ -47,9 +47,10 @@ function drawHeadline(lanes, incidents, scope) {
   if (lanes.length === 0) {
     return h("h2", { class: "condition gone" }, `No workloads${scope}`);
   }
-  return h("h2", { class: "condition good" }, `Nothing is broken${scope}`, h("span", { class: "quiet" },
+  return h("h2", { class: "condition good" }, `No ongoing incidents${scope}`, h("span", { class: "quiet" },
     existing.length > 0 && ` ${count(existing.length, "healthy workload")}.`,
-    last && [" The last incident ended at ", time(last.end.time), "."]));
+    last && [" The last incident ended at ", time(last.end.time), "."],
+    " This covers status and network paths. For errors or slow responses, select a workload."));
 }
 
 // open({incident}): the user has chosen one.

@@ -137,9 +137,11 @@ export function sentence(item) {
   ];
 }
 
-// For narrow places: only the end of each path, and images without their registry.
+// For narrow places: only the end of each path, from the name of its variable, port, limit or probe
+// on, and images without their registry.
 function shorten(field) {
-  const path = /(?:^|\.)([^.[\]]+(?:\[[^\]]*\])*)$/.exec(field.path)?.[1] ?? field.path;
+  const named = /\.(?:env\[([^\]]*)\](?:\.value$)?(.*)|((?:ports\[|limits\.|requests\.|\w+Probe\.).*))/.exec(field.path);
+  const path = named ? named[3] ?? named[1] + named[2] : /(?:^|\.)([^.[\]]+(?:\[[^\]]*\])*)$/.exec(field.path)?.[1] ?? field.path;
   const [before, after] = [field.before, field.after].map((text) => /^(.*\/)([^/]+)$/.exec(text));
 
   return path === "image" && before && before[1] === after?.[1] ? { path, before: before[2], after: after[2] } : { ...field, path };

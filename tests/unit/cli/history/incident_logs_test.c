@@ -16,3 +16,13 @@ TEST(only_hashes_are_sent_and_the_lines_are_added_to_the_answer)
     yaml_doc_assert(
         answer, "items: [{log: {key: a, lines: [foobar]}}, {log: {key: b, unreadable: true}}, {}]");
 }
+
+TEST(an_excerpt_keeps_the_line_above_a_long_stack_trace)
+{
+    struct tree tree = {.arena = yaml_doc_arena()};
+    struct doc lines = incident_logs_excerpt(
+        &tree, bytes_of_string("started\npanic: nil map\n\nz\na\nb\nc\nd\ne\nf\ng\nh\ni\n\tj\n"));
+
+    assert_true(
+        doc_is_equal(&lines, yaml_doc("['panic: nil map', a, b, c, d, e, f, g, h, i, ' j']")));
+}

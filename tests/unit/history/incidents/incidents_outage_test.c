@@ -1,223 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/incidents/incidents.h"
 
-#include "base/auto.h"
-#include "base/doc_json.h"
-#include "base/doc_msgpack.h"
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "history/incidents/word_set.h"
-#include "history/query/query_question.h"
 #include "history/replay/log_index.h"
-#include "schema/builtin.h"
-#include "support/history_rig.h"
-#include "support/yaml_doc.h"
-#include "unit/unit.h"
-
-/* shop/web calls data/db. The tests write what controllers and kubelets would, as in a mirror. */
-static struct history_rig past;
-
-struct app {
-    const char *namespace, *name;
-    const char *container; /* Further fields of its container. */
-    const char *injected;  /* Container fields that only its pods have. */
-    int generation, pod;
-    char started[TIMESTAMP_SIZE + 1];
-};
-
-static struct app web, db;
-
-#define FORMAT(...) ((const char *)text_format(yaml_doc_arena(), __VA_ARGS__).base)
-#define CALLS_DB "env: [{name: DB, value: 'db.data:80'}]"
-#define TEMPLATE                                                                                   \
-    "{serviceAccountName: app, containers: [{name: main, image: app, ports: [{containerPort: "     \
-    "8080}], envFrom: [{configMapRef: {name: settings}}, {secretRef: {name: login}}], %s%s}]"
-
-static void wait_s(uint64_t seconds)
-{
-    past.time_ms += 1000 * seconds;
-}
-
-/* NULL deletes the object. Returns the revision. */
-static uint64_t put_key(struct object_key key, const char *yaml)
-{
-    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
-    struct operation operation;
-
-    assert_true(yaml == NULL ||
-                doc_msgpack_encode(yaml_doc("%s", yaml), DOC_WALK_CANONICAL, &body) == ERR_OK);
-    operation = yaml == NULL ? operation_delete("", ANY_REVISION)
-                             : operation_put("", ANY_REVISION, buffer_bytes(&body));
-    operation.key = key;
-    wait_s(1);
-    assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
-    return past.revision_next - 1;
-}
-
-static uint64_t put(enum builtin kind, const char *namespace, const char *name, const char *yaml)
-{
-    return put_key(object_key_of(builtin_kind(kind)->stored_group, builtin_kind(kind)->plural,
-                       namespace, name),
-        yaml);
-}
-
-static uint64_t put_deployment(const struct app *app, const char *status)
-{
-    return put(KIND_DEPLOYMENT, app->namespace, app->name,
-        FORMAT("{metadata: {generation: %d}, spec: {replicas: 1, template: {metadata: {labels: "
-               "{app: %s}}, "
-               "spec: " TEMPLATE "}}}, status: {%s}}",
-            app->generation, app->name, app->container, "", status));
-}
-
-static uint64_t put_service(const struct app *app, int port)
-{
-    return put(KIND_SERVICE, app->namespace, app->name,
-        FORMAT("spec: {selector: {app: %s}, ports: [{port: 80, protocol: TCP, targetPort: %d}]}",
-            app->name, port));
-}
-
-static void put_pod(const struct app *app, const char *status)
-{
-    (void)put(KIND_POD, app->namespace, FORMAT("%s-p%d", app->name, app->pod),
-        status == NULL
-            ? NULL
-            : FORMAT("{metadata: {labels: {app: %s, pod-template-hash: h%d}, ownerReferences: "
-                     "[{apiVersion: apps/v1, kind: ReplicaSet, name: %s-h%d, controller: true, "
-                     "uid: 00000000-0000-4000-8000-000000000001}]}, spec: " TEMPLATE
-                     ", nodeName: n1}, status: {%s}}",
-                  app->name, app->generation, app->name, app->generation, app->container,
-                  app->injected, status));
-}
-
-static void set_ready(const struct app *app, bool is_ready)
-{
-    put_pod(app, FORMAT("phase: Running, conditions: [{type: Ready, status: '%s'}], "
-                        "containerStatuses: [{name: main, state: {running: {startedAt: '%s'}}}]",
-                     is_ready ? "True" : "False", app->started));
-    (void)put(KIND_ENDPOINTS, app->namespace, app->name,
-        is_ready
-            ? FORMAT("subsets: [{addresses: [{targetRef: {name: %s-p%d}}]}]", app->name, app->pod)
-            : "{}");
-    (void)put_deployment(app, is_ready ? ""
-                                       : "conditions: [{type: Available, status: 'False', reason: "
-                                         "MinimumReplicasUnavailable}]");
-}
-
-static void replace_pod(struct app *app, bool is_ready)
-{
-    if (app->pod > 0) {
-        put_pod(app, NULL);
-    }
-    app->pod++;
-    timestamp_write(past.time_ms + 1000, app->started);
-    set_ready(app, is_ready);
-}
-
-static uint64_t deploy(struct app *app, const char *container)
-{
-    app->generation++;
-    app->container = container;
-    return put_deployment(app, "");
-}
-
-static void run(struct app *app, const char *container)
-{
-    (void)deploy(app, container);
-    replace_pod(app, true);
-    wait_s(600);
-}
-
-static uint64_t put_settings(const struct app *app, const char *data)
-{
-    return put(KIND_CONFIG_MAP, app->namespace, "settings", FORMAT("data: {%s}", data));
-}
-
-static uint64_t deny_ingress(const char *name, const char *app)
-{
-    return put(KIND_NETWORK_POLICY, "data", name,
-        FORMAT("spec: {podSelector: {matchLabels: {app: %s}}, policyTypes: [Ingress]}", app));
-}
-
-static int setup(void **cmocka_state)
-{
-    struct app *apps[] = {&db, &web};
-
-    (void)cmocka_state;
-    history_rig_init(&past);
-    past.time_ms = UINT64_C(1800000000000);
-    web = (struct app){"shop", "web", CALLS_DB, ""};
-    db = (struct app){"data", "db", "args: [serve]", ""};
-    for (size_t i = 0; i < 2; i++) {
-        (void)put(KIND_NAMESPACE, "", apps[i]->namespace, "{}");
-        (void)put_settings(apps[i], "MODE: fast");
-        (void)put_service(apps[i], 8080);
-        run(apps[i], apps[i]->container);
-    }
-    return 0;
-}
-
-static int teardown(void **cmocka_state)
-{
-    (void)cmocka_state;
-    history_rig_deinit(&past);
-    return 0;
-}
-
-static bool is_in_shop(void *data, const struct past_change *change)
-{
-    (void)data;
-    return memmem(change->key.base, change->key.size, "shop", strlen("shop")) != NULL;
-}
-
-static const struct doc *ask(struct query_question question, bool is_tenant)
-{
-    const struct history_query query = {
-        .log = &past.log, .is_allowed = is_tenant ? is_in_shop : NULL};
-    struct doc *answer = yaml_doc("{}");
-    struct error error = {0};
-
-    wait_s(150);
-    assert_int_equal(
-        query_question_run(&question, &query, past.time_ms, yaml_doc_arena(), answer, &error),
-        ERR_OK);
-    return answer;
-}
-
-static const char *json_of(const struct doc *doc)
-{
-    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
-
-    assert_int_equal(doc_json_encode(doc, DOC_JSON_COMPACT, &text), ERR_OK);
-    return FORMAT("%.*s", TEXT_OF(buffer_bytes(&text)));
-}
-
-/* There is one ongoing outage, and it blames the change at `revision`; 0: none. */
-static const struct doc *expect(const char *namespace, uint64_t revision)
-{
-    const struct doc *answer = ask(
-        (struct query_question){.verb = QUERY_INCIDENTS, .namespace = bytes_of_string(namespace)},
-        false);
-    const struct doc *items = tree_at(answer, "items"), *item = NULL;
-    uint32_t ongoing = 0;
-
-    for (uint32_t i = 0; i < tree_count(items); i++) {
-        if (tree_at(&items->elements[i], "end") == NULL) {
-            item = &items->elements[i];
-            ongoing++;
-        }
-    }
-    if (ongoing != 1 || (uint64_t)tree_int(tree_at(item, "cause.who"), "revision") != revision) {
-        fail_msg("expected revision %d: %s", (int)revision, json_of(answer));
-    }
-    return item;
-}
-
-static void expect_text(const struct doc *item, const char *path, const char *part)
-{
-    assert_non_null(tree_at(item, path));
-    yaml_doc_assert_text(json_of(tree_at(item, path)), part);
-}
+#include "unit/history/incidents/incidents_rig.h"
 
 static uint64_t break_db(void)
 {
@@ -726,4 +512,105 @@ TEST_WITH(a_name_that_never_existed_is_reported, setup, teardown)
     question.verb = QUERY_HISTORY;
     question.name = bytes_of_string("wbe");
     expect_text(ask(question, false), "unknown", "deployment/wbe");
+}
+
+/* -- Misleading evidence ----------------------------------------------------------------------- */
+
+TEST_WITH(a_pod_that_only_exits_cleanly_has_not_worked, setup, teardown)
+{
+    uint64_t change = deploy(&db, "args: [typo]");
+
+    replace_pod(&db, false);
+    wait_s(20);
+    (void)deploy(&db, "args: [typo], resources: {limits: {memory: 1Gi}}");
+    db.generation--;
+    put_pod(&db, FORMAT("phase: Succeeded, containerStatuses: [{name: main, state: {terminated: "
+                        "{startedAt: '%s'}}}]",
+                     db.started));
+    db.generation++;
+    replace_pod(&db, false);
+    (void)expect("data", change);
+}
+
+TEST_WITH(a_restart_does_not_hide_a_stalled_rollout, setup, teardown)
+{
+    uint64_t change = deploy(&web, CALLS_DB ", readinessProbe: {httpGet: {path: /typo}}");
+    const struct doc *answer;
+
+    web.pod++;
+    put_pod(&web, "phase: Running");
+    (void)put_deployment(&web, "replicas: 2, readyReplicas: 1");
+    wait_s(200);
+    (void)put_deployment(&web, "replicas: 1, readyReplicas: 1");
+    (void)put_deployment(&web, "replicas: 2, readyReplicas: 1");
+    answer = ask(
+        (struct query_question){.verb = QUERY_INCIDENTS, .to = bytes_of_string("-140s")}, false);
+    assert_int_equal(tree_int(tree_at(answer, "items.0.cause.who"), "revision"), change);
+}
+
+TEST_WITH(a_foreground_deletion_is_blamed_on_who_began_it, setup, teardown)
+{
+    uint64_t change = put(KIND_CONFIG_MAP, "data", "settings",
+        "{metadata: {deletionTimestamp: '2027-01-15T08:00:00Z'}, data: {MODE: fast}}");
+
+    (void)put(KIND_CONFIG_MAP, "data", "settings", NULL);
+    db.pod++;
+    put_pod(&db, "containerStatuses: [{name: main, state: {waiting: {reason: "
+                 "CreateContainerConfigError}}}]");
+    expect_text(expect("data", change), "cause.undo.command", "configmap/settings");
+}
+
+TEST_WITH(a_failed_cni_plugin_is_not_the_fault_of_a_new_workload, setup, teardown)
+{
+    struct app blog = {"shop", "blog", "args: [serve]", ""};
+
+    (void)put_deployment(&blog,
+        "conditions: [{type: Available, status: 'False', reason: MinimumReplicasUnavailable}]");
+    put_pod(&blog, "phase: Pending");
+    (void)put(KIND_EVENT, "shop", "blog-p0.1",
+        "{type: Warning, reason: FailedCreatePodSandBox, message: the CNI plugin failed}");
+    expect_text(expect("shop", 0), "message", "CNI plugin");
+}
+
+TEST_WITH(a_missing_role_outranks_a_restored_account, setup, teardown)
+{
+    uint64_t change;
+
+    (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", "{}");
+    grant("shop", "app", "get");
+    run(&web, "args: [watch, configmaps]");
+    change = put(KIND_ROLE, "shop", "app", NULL);
+    (void)put(KIND_ROLE_BINDING, "shop", "app", NULL);
+    (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", NULL);
+    (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", "{}");
+    replace_pod(&web, false);
+    (void)expect("shop", change);
+}
+
+TEST_WITH(a_lower_limit_of_its_autoscaler_is_a_cause, setup, teardown)
+{
+    static const char scaler[] =
+        "spec: {scaleTargetRef: {kind: Deployment, name: db}, maxReplicas: %d}";
+    uint64_t change;
+
+    (void)put(KIND_HORIZONTAL_POD_AUTOSCALER, "data", "db", FORMAT(scaler, 2));
+    wait_s(3600);
+    change = put(KIND_HORIZONTAL_POD_AUTOSCALER, "data", "db", FORMAT(scaler, 1));
+    set_ready(&db, false);
+    (void)expect("data", change);
+}
+
+TEST_WITH(the_undo_covers_both_suspects_of_a_release, setup, teardown)
+{
+    const char *user = past.user;
+    uint64_t change;
+
+    (void)put(KIND_SECRET, "data", "login", "data: {KEY: bGl2ZQ==}");
+    run(&db, db.container);
+    past.user = "helm";
+    (void)put_settings(&db, "MODE: test");
+    change = put(KIND_SECRET, "data", "login", "data: {KEY: dGVzdA==}");
+    past.user = user;
+    replace_pod(&db, false);
+    expect_text(expect("data", change), "cause.undo.command", "configmap/settings secret/login");
 }

@@ -328,7 +328,7 @@ TEST_WITH(the_limit_never_hides_an_ongoing_incident, setup, teardown)
     answer = ask_as(&(struct history_query){.log = &past.log},
         (struct query_question){.limit = bytes_of_string("1")});
     assert_int_equal(tree_count(tree_at(answer, "items")), 2);
-    assert_true(text_is(tree_text(&tree_at(answer, "items")->elements[1], "pod"), "first"));
+    assert_true(text_is(tree_text(&tree_at(answer, "items")->elements[0], "pod"), "first"));
     assert_true(tree_is_true(answer, "more"));
 }
 
