@@ -177,14 +177,7 @@ static void print_consequences(const struct plan_print *print, const struct doc 
     }
 }
 
-void plan_print(const struct plan_print *print, const struct doc *answer)
-{
-    print_table(print, tree_at(answer, "changes"), row_of_change);
-    print_consequences(print, answer);
-    plan_print_breakage(print, answer, stdout);
-}
-
-void plan_print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file)
+static void print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file)
 {
     const struct plan_print qualified = {.arena = print->arena, .has_namespaces = true};
 
@@ -198,6 +191,26 @@ void plan_print_breakage(const struct plan_print *print, const struct doc *answe
             false);
         (void)fputs("\n", file);
     }
+}
+
+void plan_print(const struct plan_print *print, const struct doc *answer)
+{
+    print_table(print, tree_at(answer, "changes"), row_of_change);
+    print_consequences(print, answer);
+    print_breakage(print, answer, stdout);
+}
+
+void plan_print_warnings(const struct doc *answer, struct arena *arena)
+{
+    FOR_EACH (one, tree_at(answer, "consequences")) {
+        shown_text_print(stderr,
+            text_format(arena, "Consequence: %.*s %.*s/%.*s %.*s",
+                TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, arena)),
+                TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why"))),
+            false);
+        (void)fprintf(stderr, "\n");
+    }
+    print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }
 
 enum err plan_print_check_breakage(const struct doc *answer, struct error *error)

@@ -7,8 +7,6 @@
 #ifndef CLI_HISTORY_PLAN_PRINT_H
 #define CLI_HISTORY_PLAN_PRINT_H
 
-#include <stdio.h>
-
 #include "base/doc.h"
 #include "base/error.h"
 
@@ -22,8 +20,8 @@ struct plan_print {
 /* Print the changes and their consequences as tables. */
 void plan_print(const struct plan_print *print, const struct doc *answer);
 
-/* Print a line for each object that a dry run would break. plan_print() includes them. */
-void plan_print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file);
+/* Print only the consequences and what would break, to standard error. */
+void plan_print_warnings(const struct doc *answer, struct arena *arena);
 
 /* For --fail-on-breakage: ERR_CONFLICT unless the response shows that nothing would break. */
 MUST_USE enum err plan_print_check_breakage(const struct doc *answer, struct error *error);

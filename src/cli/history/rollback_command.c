@@ -401,15 +401,7 @@ static void print_manifests(struct rollback *rollback, const struct doc *answer)
     struct bytes manifests = tree_text(answer, "manifests");
 
     shown_text_print(stdout, manifests, true);
-    FOR_EACH (one, tree_at(answer, "consequences")) {
-        shown_text_print(stderr,
-            text_format(&rollback->arena, "Consequence: %.*s %.*s/%.*s %.*s",
-                TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, &rollback->arena)),
-                TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why"))),
-            false);
-        fprintf(stderr, "\n");
-    }
-    plan_print_breakage(&(struct plan_print){.arena = &rollback->arena}, answer, stderr);
+    plan_print_warnings(answer, &rollback->arena);
     source_rollback_warn(answer);
     if (manifests.size == 0) {
         fprintf(stderr, "Nothing to roll back.\n");

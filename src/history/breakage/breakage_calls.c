@@ -204,7 +204,10 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
     bool is_readdressed;
 
     find_calls(&calls);
-    if (calls.count > 0) {
+    if (breakage->request.before == NULL || state == earlier.state) {
+        earlier.count = calls.count;
+        memcpy(earlier.items, calls.items, calls.count * sizeof calls.items[0]);
+    } else if (calls.count > 0) {
         earlier.workload = breakage_workload(earlier.state, breakage->subject);
         find_calls(&earlier);
     }

@@ -34,6 +34,7 @@ struct change_cache {
     /* Maps each object key and each resource key prefix to a buffer of the matching changes in
      * `all`. */
     struct map lists;
+    bool has_namespaces; /* The cache has several namespaces, and `lists` has their names too. */
     /* Array of struct object_map: the state before every STATE_INTERVAL-th change. */
     struct buffer states;
     struct object_map latest;
@@ -140,6 +141,9 @@ static enum err add_to_indexes(struct change_cache *cache, struct past_change *k
     if (err == ERR_OK) {
         err = add_to_list(cache, resource, kept);
     }
+    if (err == ERR_OK && cache->has_namespaces && past_scope_namespace(&parts).size > 0) {
+        err = add_to_list(cache, past_scope_namespace(&parts), kept);
+    }
     if (err != ERR_OK || !cache->options.has_states) {
         return err;
     }
@@ -213,6 +217,7 @@ enum err change_cache_create(
         return ERR_NO_MEMORY;
     }
     cache->options = *options;
+    cache->has_namespaces = options->scope.namespace.size == 0;
     cache->all.size_max = cache->states.size_max = cache->arena.size_max = options->size_max;
     map_init(&cache->lists, seed, MAP_COUNT_MAX);
     err = options->has_states ? read_first_state(cache) : ERR_OK;
@@ -270,7 +275,7 @@ size_t change_cache_size(const struct change_cache *cache)
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* Return the most specific cached list that covers `scope`: the changes of one object, those of one
- * resource, or all changes. */
+ * resource or namespace, or all changes. */
 static struct past_change **find_list(
     const struct change_cache *cache, const struct past_scope *scope, size_t *out_count)
 {
@@ -278,7 +283,14 @@ static struct past_change **find_list(
     struct bytes name = scope->key;
 
     if (name.size == 0) {
+        const struct buffer *resource, *namespace;
+
         past_scope_common(scope, &parts, &name);
+        resource = name.size == 0 ? &cache->all : map_get(&cache->lists, name);
+        namespace = parts.namespace.size == 0 ? NULL : map_get(&cache->lists, parts.namespace);
+        if (resource != NULL && namespace != NULL && namespace->size < resource->size) {
+            name = parts.namespace;
+        }
     }
     return changes_of(
         name.size == 0 || scope->also != NULL ? &cache->all : map_get(&cache->lists, name),

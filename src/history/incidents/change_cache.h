@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The changes of one namespace or resource during a period, replayed once and indexed in memory.
+ * The changes of a namespace, a resource or the cluster during a period, replayed once and indexed
+ * in memory.
  *
  * Owner    create/destroy. The log must outlive the cache.
  * Thread   one. A walk's callback may read from the same cache.

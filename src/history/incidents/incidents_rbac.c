@@ -73,8 +73,9 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct doc record;
 
     if (entry->is_purged || body.size <= ENTRY_SALT_SIZE ||
+        entry_header_kind(entry->entry.header) != COMMAND_ACCESS ||
         entry_header_decode(entry->entry.header, &header) != ERR_OK ||
-        header.kind != COMMAND_ACCESS || !bytes_are_equal(header.actor.user, review->user.name)) {
+        !bytes_are_equal(header.actor.user, review->user.name)) {
         return ERR_OK;
     }
     pack_reader_init(&reader, bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE));

@@ -3,7 +3,8 @@
  * Reads of the log, with caches. The newest entries have no log index yet, so each read would scan
  * them all, and the analysis of an ongoing incident makes hundreds of reads. The tail is therefore
  * replayed once for each namespace, or cluster-wide resource, that is read often. If many workloads
- * of a namespace are analysed, the whole period is replayed once, and all its states are kept.
+ * of a namespace are analysed, the whole period is replayed once, and all its states are kept. A
+ * query that reads many namespaces, or a short log, does that for the whole cluster if it fits.
  */
 #include "history/incidents/incidents_impl.h"
 
@@ -16,6 +17,12 @@ enum {
     PERIOD_READS_MIN = 64,  /* The minimum number of reads before the whole period is cached. */
     ENTRIES_PER_READ = 512, /* Replaying this many entries costs about as much as one read. */
     PERIOD_ENTRIES_MAX = 1 << 20,
+    /* Limits for caching the whole cluster. Its items are the entries and the objects. */
+    CLUSTER_READS_MIN = 6,
+    CLUSTER_ITEMS_PER_READ = 128,
+    SMALL_ITEMS_PER_READ = 2048, /* Much of a short log has no index, so reads cost more. */
+    CLUSTER_ITEMS_MAX = 1 << 17,
+    SMALL_CLUSTER_ITEMS_MAX = 2 * LOG_INDEX_ENTRIES, /* For a query of one namespace. */
     CACHED_SIZE_MAX = 128 << 20,
     CACHED_SHARE = 4 /* The caches take at most this part of the memory budget. */
 };
@@ -42,9 +49,10 @@ struct incident_tail {
     struct past_point points_start;
     struct buffer points; /* Array of struct past_point, one per entry with operations. */
     bool has_points;
-    bool has_clock_step; /* The clock went back, so `points` is not sorted by time. */
-    struct map buckets;  /* Keyed by namespace or resource. */
-    size_t size;         /* Total bytes of the cached objects. */
+    bool has_clock_step;   /* The clock went back, so `points` is not sorted by time. */
+    struct bucket cluster; /* Once it has a cache, the other buckets are not used. */
+    struct map buckets;    /* Keyed by namespace or resource. */
+    size_t size;           /* Total bytes of the cached objects. */
 };
 
 /* -- Points in time ---------------------------------------------------------------------------- */
@@ -251,7 +259,10 @@ static void fill(struct incident_search *search, struct bucket *bucket,
         .data = &filling};
     struct object_key_range range;
 
-    if (parts->namespace.size == 0 &&
+    if (bucket == &tail->cluster && search->request->namespace.size > 0) {
+        options.size_max /= CACHED_SHARE; /* Many such queries may run at once. */
+    }
+    if (parts->namespace.size == 0 && parts->resource.size > 0 &&
         object_key_range_of(parts->group, parts->resource, parts->namespace, &range) == ERR_OK) {
         options.scope.range = &range;
     }
@@ -266,6 +277,23 @@ static void fill(struct incident_search *search, struct bucket *bucket,
     }
 }
 
+/* Count a read, and return whether the whole cluster is cached. */
+static bool caches_cluster(struct incident_search *search)
+{
+    const struct incidents_request *request = search->request;
+    struct incident_tail *tail = search->tail;
+    uint64_t items = request->to.index - tail->period_start.index +
+                     (request->state != NULL ? view_stat(request->state)->count : 0);
+
+    if (items <= (request->namespace.size == 0 ? CLUSTER_ITEMS_MAX : SMALL_CLUSTER_ITEMS_MAX) &&
+        ++tail->cluster.reads == CLUSTER_READS_MIN + items / (items <= SMALL_CLUSTER_ITEMS_MAX
+                                                                     ? SMALL_ITEMS_PER_READ
+                                                                     : CLUSTER_ITEMS_PER_READ)) {
+        fill(search, &tail->cluster, &(struct object_key){0}, true);
+    }
+    return tail->cluster.period != NULL;
+}
+
 /* Count a read of `scope`, and fill its bucket's caches once it has been read often enough. Returns
  * the bucket, or NULL if the read cannot be cached. */
 static const struct bucket *find_bucket(
@@ -277,6 +305,9 @@ static const struct bucket *find_bucket(
     struct bytes name = bucket_name(scope, &parts);
     struct bucket *bucket;
 
+    if (revision <= search->request->to.revision && caches_cluster(search)) {
+        return &tail->cluster;
+    }
     if (name.size == 0 || revision > search->request->to.revision) {
         return NULL;
     }
@@ -331,6 +362,8 @@ void incidents_tail_deinit(struct incident_search *search)
         change_cache_destroy(&bucket->period);
         object_map_deinit(&bucket->pods);
     }
+    change_cache_destroy(&tail->cluster.period);
+    object_map_deinit(&tail->cluster.pods);
     map_deinit(&tail->buckets);
     buffer_deinit(&tail->points);
 }
@@ -406,7 +439,9 @@ void incidents_walk(struct incident_search *search, struct past_walk walk)
 void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
     const struct view *state, struct bytes namespace, struct bytes workload)
 {
-    const struct bucket *bucket = map_get(&search->tail->buckets, namespace);
+    const struct bucket *bucket = search->tail->cluster.period != NULL
+                                      ? &search->tail->cluster
+                                      : map_get(&search->tail->buckets, namespace);
 
     pods->state = state;
     pods->is_indexed = bucket != NULL && bucket->period != NULL && workload.size > 0 &&

@@ -346,7 +346,10 @@ static enum err visit_target(struct causal_chain *chain)
         walk.scope.key = object_key_bytes_of(&lookup.key);
         walk.after = lookup.revision - 1;
         walk.to = lookup.revision + lookup.operations - 1;
-        err = past_changes(chain->history_query->log, &walk);
+        if (chain->cache != NULL) {
+            chain->cache->walk(chain->cache->data, &walk);
+        }
+        err = chain->is_found ? ERR_OK : past_changes(chain->history_query->log, &walk);
     }
     if (chain->is_found) {
         return ERR_OK;

@@ -144,11 +144,12 @@ static enum err find_incidents(struct past_job *job, const struct past_log *log)
     const struct incident_monitor_options *options = &monitor->options;
     const struct query_question question = {
         .verb = QUERY_INCIDENTS, .from = bytes_of_string(PERIOD), .limit = bytes_of_string("100")};
-    struct secret_reader reader;
+    struct secret_reader reader = {0};
     const struct history_query query = {.log = log,
         .types = monitor->view,
         .has_state = true,
         .open = secret_reader_open,
+        .decrypter = seal_keys_decrypter(&reader.keys),
         .decrypt = secret_reader_decrypt,
         .data = &reader};
     struct doc result;

@@ -198,6 +198,18 @@ def a_mirror_checks_a_change_and_writes_nothing(cluster):
         expect(mirror.find("/api/v1/namespaces/shop/services/new") is None, "nothing is written")
 
 
+def a_reported_failure_is_undone(cluster):
+    cluster.apply([edit("service/web", "spec.ports.0.targetPort", "typo")], "-n", "shop")
+    cluster.apply([config_map("dashboards", title="Shop")], "-n", "shop")
+    words = "incidents", "ingress/web", "-n", "shop", "--failing-since", "0s"
+    item = json.loads(cluster.cli(*words, "-o", "json"))["items"][0]
+    has(item["explanation"], "port typo")
+    has(cluster.cli(*words, "--undo", item["id"]), "check that your alert ends")
+    ports = cluster.call("GET", "/api/v1/namespaces/shop/services/web")["spec"]["ports"]
+    expect(ports[0]["targetPort"] == "http", ports)
+
+
 if __name__ == "__main__":
     main(1, [install, faults_are_named, harmless_changes_are_silent, the_flag_sets_the_exit_code,
-             findings_name_only_what_the_user_may_get, a_mirror_checks_a_change_and_writes_nothing])
+             findings_name_only_what_the_user_may_get, a_mirror_checks_a_change_and_writes_nothing,
+             a_reported_failure_is_undone])

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A log with two applications, for the tests of the incidents query.
+ *
+ * Owner    each test file that includes this has its own copy.
  */
 #ifndef UNIT_HISTORY_INCIDENTS_INCIDENTS_RIG_H
 #define UNIT_HISTORY_INCIDENTS_INCIDENTS_RIG_H
