@@ -226,6 +226,22 @@ static const char *taints_of(const struct arguments *arguments, char *storage, s
     return arguments->cloud_provider != NULL ? storage : given;
 }
 
+static struct kubelet_flags kubelet_flags_of(const struct arguments *arguments, const char *taints)
+{
+    return (struct kubelet_flags){.labels = arguments->node_label.text,
+        .taints = taints,
+        .external_ips = arguments->node_external_ip.text,
+        .system_reserved = arguments->system_reserved.text,
+        .kube_reserved = arguments->kube_reserved.text,
+        .eviction_hard = arguments->eviction_hard.text,
+        .eviction_pressure_transition_period = arguments->eviction_pressure_transition_period,
+        .eviction_soft = arguments->eviction_soft.text,
+        .eviction_soft_grace_period = arguments->eviction_soft_grace_period.text,
+        .eviction_max_pod_grace_s = arguments->eviction_max_pod_grace_period,
+        .pod_max_pids = (int64_t)arguments->pod_max_pids,
+        .max_pods = (int64_t)arguments->max_pods};
+}
+
 enum exit_code run_agent(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -246,18 +262,7 @@ enum exit_code run_agent(const struct arguments *arguments)
         .leaves_services = arguments->disable_kube_proxy,
         .leaves_policies = arguments->disable_network_policy,
         .insecure_registries = arguments->insecure_registry,
-        .kubelet = {.labels = arguments->node_label.text,
-            .taints = taints_of(arguments, taints, sizeof taints),
-            .external_ips = arguments->node_external_ip.text,
-            .system_reserved = arguments->system_reserved.text,
-            .kube_reserved = arguments->kube_reserved.text,
-            .eviction_hard = arguments->eviction_hard.text,
-            .eviction_pressure_transition_period = arguments->eviction_pressure_transition_period,
-            .eviction_soft = arguments->eviction_soft.text,
-            .eviction_soft_grace_period = arguments->eviction_soft_grace_period.text,
-            .eviction_max_pod_grace_s = arguments->eviction_max_pod_grace_period,
-            .pod_max_pids = (int64_t)arguments->pod_max_pids,
-            .max_pods = (int64_t)arguments->max_pods},
+        .kubelet = kubelet_flags_of(arguments, taints_of(arguments, taints, sizeof taints)),
         .images = {.registries = arguments->private_registry,
             .skips_upstream = arguments->disable_default_registry_endpoint,
             .provider_config = arguments->image_credential_provider_config,

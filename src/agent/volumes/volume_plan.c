@@ -10,6 +10,7 @@
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
 #include "schema/quantity.h"
+#include "schema/resize/pod_size.h"
 
 #define MODE_DEFAULT 0644
 #define TOKEN_SECONDS_DEFAULT 3600
@@ -348,7 +349,8 @@ static uint64_t lower_limit(uint64_t limit, int64_t other)
 
 uint64_t volume_plan_memory_size(const struct doc *pod, const struct volume_plan *plan)
 {
-    struct pod_resources limit = pod_resources_of_pod(GET(pod, Pod.spec), "limits", "memory");
+    struct pod_resources limit =
+        pod_resources_of_pod(GET(pod, Pod.spec), "limits", pod_size_name(POD_SIZE_MEMORY));
     uint64_t size = lower_limit(plan->size_max, limit.is_whole ? quantity_units(&limit.amount) : 0);
 
     return lower_limit(size, plan->host != NULL ? host_facts_allocatable_memory(plan->host) : 0);
