@@ -748,55 +748,41 @@ static void a_relative_message_path_starts_at_the_root(void **cmocka_state)
         runtime_paper_container(rig.paper, uid_of_pod(), "web")->asked.message_path, "/log");
 }
 
+#define WITH_AGENT(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_shutdown_stops_pods_and_fails_those_that_do_not_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_node_is_registered_and_ready, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_ways_to_other_nodes_are_followed, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_pod_runs_and_goes_when_it_is_deleted, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_node_short_of_memory_lets_pods_go, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_condition_that_somebody_else_has_changed_is_set_right, setup, teardown),
-        cmocka_unit_test_setup_teardown(an_image_that_is_missing_is_told, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_container_that_ends_is_started_again, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_pod_that_is_not_restarted_succeeds, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_starting_agent_does_not_report_an_empty_node, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_new_agent_finds_what_runs, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_left_of_unknown_pods_is_removed, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            an_agent_that_restarts_changes_nothing_of_its_pods, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            init_containers_run_again_after_the_node_has_restarted, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_container_that_restarts_gets_its_files_as_they_are_now, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_container_restarts_with_the_files_that_are_there, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            files_that_grow_old_while_a_pod_begins_are_made_anew, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_pod_is_ready_soon_after_its_program_is, setup, teardown),
-        cmocka_unit_test_setup_teardown(init_containers_run_one_after_the_other, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_stored_pod_with_too_many_containers_fails_and_can_be_deleted, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_result_outlasts_an_outage_and_a_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_pod_whose_records_are_lost_does_not_run_again, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_preempted_pod_fails_only_when_it_has_stopped, setup, teardown),
-        cmocka_unit_test_setup_teardown(pods_for_other_nodes_are_rejected, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_container_restarts_with_its_secret_while_the_api_is_away, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_broken_runtime_makes_the_node_not_ready, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            disk_pressure_removes_the_logs_of_finished_pods, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            an_orphan_gets_its_stop_signal_and_loses_its_logs, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_container_that_never_ran_is_terminated_with_its_pod, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_relative_message_path_starts_at_the_root, setup, teardown),
+        WITH_AGENT(a_shutdown_stops_pods_and_fails_those_that_do_not_restart),
+        WITH_AGENT(the_node_is_registered_and_ready),
+        WITH_AGENT(the_ways_to_other_nodes_are_followed),
+        WITH_AGENT(a_pod_runs_and_goes_when_it_is_deleted),
+        WITH_AGENT(a_node_short_of_memory_lets_pods_go),
+        WITH_AGENT(a_condition_that_somebody_else_has_changed_is_set_right),
+        WITH_AGENT(an_image_that_is_missing_is_told),
+        WITH_AGENT(a_container_that_ends_is_started_again),
+        WITH_AGENT(a_pod_that_is_not_restarted_succeeds),
+        WITH_AGENT(a_starting_agent_does_not_report_an_empty_node),
+        WITH_AGENT(a_new_agent_finds_what_runs),
+        WITH_AGENT(what_is_left_of_unknown_pods_is_removed),
+        WITH_AGENT(an_agent_that_restarts_changes_nothing_of_its_pods),
+        WITH_AGENT(init_containers_run_again_after_the_node_has_restarted),
+        WITH_AGENT(a_container_that_restarts_gets_its_files_as_they_are_now),
+        WITH_AGENT(a_container_restarts_with_the_files_that_are_there),
+        WITH_AGENT(files_that_grow_old_while_a_pod_begins_are_made_anew),
+        WITH_AGENT(a_pod_is_ready_soon_after_its_program_is),
+        WITH_AGENT(init_containers_run_one_after_the_other),
+        WITH_AGENT(a_stored_pod_with_too_many_containers_fails_and_can_be_deleted),
+        WITH_AGENT(a_result_outlasts_an_outage_and_a_restart),
+        WITH_AGENT(a_pod_whose_records_are_lost_does_not_run_again),
+        WITH_AGENT(a_preempted_pod_fails_only_when_it_has_stopped),
+        WITH_AGENT(pods_for_other_nodes_are_rejected),
+        WITH_AGENT(a_container_restarts_with_its_secret_while_the_api_is_away),
+        WITH_AGENT(a_broken_runtime_makes_the_node_not_ready),
+        WITH_AGENT(disk_pressure_removes_the_logs_of_finished_pods),
+        WITH_AGENT(an_orphan_gets_its_stop_signal_and_loses_its_logs),
+        WITH_AGENT(a_container_that_never_ran_is_terminated_with_its_pod),
+        WITH_AGENT(a_relative_message_path_starts_at_the_root),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Drives one pod's state machine in a test, and inspects the actions of its last step.
+ *
+ * Owner    the test, from begin() to end().
  */
 #ifndef UNIT_AGENT_POD_LIFE_STEPS_H
 #define UNIT_AGENT_POD_LIFE_STEPS_H
