@@ -23,12 +23,13 @@ class Guest:
                       "address add 192.168.90.1/24 dev lan"):
             subprocess.run(["ip", *words.split()], check=True)
 
-    def boot(self, *flags):
-        """QEMU exits when the guest reboots."""
+    def boot(self, *flags, masked=()):
+        """QEMU exits when the guest reboots. The units in `masked` do not start."""
         self.qemu = subprocess.Popen([
             "qemu-system-x86_64", "-accel", "tcg", "-m", "2048", "-nodefaults", "-no-reboot",
             "-display", "none", "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
-            "-append", "root=/dev/vda ro console=ttyS0 mitigations=off",
+            "-append", "root=/dev/vda ro console=ttyS0 mitigations=off"
+            + "".join(" systemd.mask=" + unit for unit in masked),
             "-drive", "file=%s/disk,format=raw,if=virtio" % self.work, "-device", "virtio-rng-pci",
             "-nic", "tap,ifname=lan,script=no,downscript=no,model=virtio-net-pci",
             "-chardev", "file,id=console,append=on,path=%s/console.log" % self.work,

@@ -58,7 +58,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-vm-") as folder:
         guest = Guest(IMAGE, folder)
         try:
-            guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work))
+            guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work),
+                       "-smp", "2", masked=["apparmor.service", "ufw.service"])
             guest.run("mount /dev/vdb /opt; ln -s /opt/cni /usr/lib/cni; "
                       "ln -s /opt/bin/busybox /usr/local/bin/busybox")
             sys.exit(subprocess.call(guest.ssh_command(LAUNCH + shlex.join([

@@ -145,7 +145,7 @@ def collect(instance):
     for path in instance.out.glob("*.report"):
         found += [("%s: %s" % (path.stem, key), value)
                   for key, value in report_facts(instance, path)]
-    text = "\0".join("%s\1%s" % pair for pair in found).replace("\n", "~")
+    text = "\0".join("%s\1%s" % pair for pair in found).translate({10: r"\n", 13: r"\r"})
     for pattern, name in (
             (instance.pod["metadata"]["uid"], "UID"), (instance.namespace, "NAMESPACE"),
             (r"(?<!-)" + instance.node.name, "NODE"),

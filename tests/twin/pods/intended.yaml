@@ -26,6 +26,11 @@
   reckon: Runs; on the kubelet it fails
   reason: The hook uses the pod's address, as a probe does
   match: [] # The test sets `host`.
+- case: The log of a container with `tty`, also as its termination message
+  reckon: Lines end in CR LF; containerd removes the CR
+  reason: conmon logs the terminal's output unchanged
+  match:
+  - 'terminated\.message \| (.*)\\n \| \1\\r\\n$'
 - case: The size of a volume with Secrets or tokens
   reckon: 16 MiB instead of the pod's memory limit
   reason: Only the agent writes to it, and a tiny limit then causes no mount error
