@@ -41,7 +41,7 @@ class Server:
         while self.cost_of(lambda: time.sleep(1)) > 30:
             pass
 
-    def apply(self, items: List[Dict[str, Any]], **options: object) -> str:
+    def apply(self, items: List[Dict[str, Any]], **options: Any) -> str:
         code, text = self.client.request("POST", "/record/apply", {"items": items, **options})
         if code != 200:
             raise SystemExit(text)
@@ -74,7 +74,7 @@ def service(name: str, port: int) -> Dict[str, Any]:
 
 
 def application(name: str) -> List[Dict[str, Any]]:
-    workload = {"apiVersion": "apps/v1", "kind": "Deployment", **busy_cluster.deployment(name)}
+    workload = manifest("Deployment", name, apiVersion="apps/v1", **busy_cluster.deployment(name))
     workload["spec"]["replicas"] = REPLICAS
     return [workload, service(name, 80), manifest("ConfigMap", name, data={"URL": "http://app-0"})]
 

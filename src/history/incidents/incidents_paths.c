@@ -12,8 +12,9 @@ enum {
     GRACE_MS = 30000, /* A release may break a path until its last object is applied. */
     WORKED_MS = 5000, /* A path must have existed this long to count as having worked. */
     LOOK_BACK_MS = 24 * 3600 * 1000,
-    REVERTS_MAX = 128, /* For one path. */
-    EVALUATIONS_MAX = 4096
+    REVERTS_MAX = 128,      /* For one path. */
+    EVALUATIONS_MAX = 4096, /* For one query. In a large namespace, each counts as several. */
+    PODS_PER_EVALUATION = 128
 };
 
 /* The change that broke a path. */
@@ -142,6 +143,16 @@ static bool is_doubtful(const struct reversal *reversal, const struct past_chang
                incidents_revision_at(reversal->search, change->header->time_ms - WORKED_MS);
 }
 
+static uint32_t cost_of(const struct reversal *reversal)
+{
+    const struct object_key_range pods =
+        incidents_range(KIND_POD, incidents_parts(reversal->suspect->subject).namespace);
+    uint64_t count = object_map_rank(&reversal->earlier, object_key_bytes_of(&pods.end)) -
+                     object_map_rank(&reversal->earlier, object_key_bytes_of(&pods.begin));
+
+    return (uint32_t)(1 + count / PODS_PER_EVALUATION);
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct reversal *reversal = data;
@@ -153,9 +164,10 @@ static enum err on_change(void *data, const struct past_change *change)
     if (!incidents_affects_traffic(change)) {
         return ERR_OK;
     }
-    if (reversal->reverts++ == REVERTS_MAX || reversal->evaluations++ >= EVALUATIONS_MAX) {
+    if (reversal->reverts++ == REVERTS_MAX || reversal->evaluations >= EVALUATIONS_MAX) {
         return ERR_CANCELED;
     }
+    reversal->evaluations += cost_of(reversal);
     incidents_put(&reversal->earlier, change->key, change->before);
     earlier = incidents_view_of(&reversal->earlier);
     breakage = incidents_evaluate(
