@@ -34,7 +34,8 @@ def pack(reckon, folder):
     sources = {"bin/reckon": reckon, "bin/kubelet": conda.install("kubernetes") / "bin/kubelet",
                "bin/busybox": sample_images.busybox(), "unpacked/containerd/usr/bin": CONTAINERD,
                "reckon/yaml": os.path.dirname(yaml.__file__), "cni": "/usr/lib/cni",
-               **{"reckon/" + name: TOP / name for name in ("tests", "tools", "packaging")}}
+               **{"reckon/" + name: TOP / name
+                  for name in ("docs/examples", "packaging", "tests", "tools")}}
     if (harness.SHARED / "manifests").exists():
         sources["shared/manifests"] = harness.SHARED / "manifests"
     for name, source in sources.items():
