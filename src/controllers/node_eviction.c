@@ -8,7 +8,6 @@
  * outage of the control plane, the node could not report that it is back.
  */
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/pick.h"
 #include "base/text.h"
@@ -117,7 +116,8 @@ static int64_t end_of(const struct doc *taints, const struct doc *pod, int64_t f
         }
         seconds = endurance(&taint, tolerations);
         if (seconds > 0) {
-            since = MAX(MAX(since, first_seen), arrival_of(pod));
+            since = first_seen > since ? first_seen : since;
+            since = arrival_of(pod) > since ? arrival_of(pod) : since;
         }
         if (seconds != NEVER && since + seconds < end) {
             end = since + seconds;

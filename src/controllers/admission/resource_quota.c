@@ -65,7 +65,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor resource_quota_reactor = {.name = "resourcequota-controller",
-    .version = 1,
+    .version = 2,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -10,7 +10,6 @@
  * that the node is off (Kubernetes, "Node Shutdowns").
  */
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/auto.h"
 #include "base/pack.h"
@@ -473,12 +472,14 @@ static uint64_t force_detach_in_ms(const struct pass *pass)
 
     if (pass->doc.type != DOC_NULL) {
         uint64_t since_ms = since > 0 ? (uint64_t)since * MS_PER_S : 0;
+        uint64_t unready_ms;
 
         if (since == 0) {
             return UINT64_MAX;
         }
         /* Clamp to 0, because the timestamp may come from a clock that is ahead of ours. */
-        silent_ms = MIN(silent_ms, MAX(pass->input->now_ms, since_ms) - since_ms);
+        unready_ms = pass->input->now_ms > since_ms ? pass->input->now_ms - since_ms : 0;
+        silent_ms = unready_ms < silent_ms ? unready_ms : silent_ms;
     }
     return silent_ms >= FORCED_MS ? 0 : FORCED_MS - silent_ms;
 }
