@@ -397,6 +397,16 @@ static void drive_all(struct step *step)
     }
 }
 
+/* An earlier agent may have stopped the container for the deadline, so its exit is no result. */
+static bool has_exited_late(const struct step *step, const struct container_end *end)
+{
+    uint64_t deadline_ms =
+        step->life->began_wall_ms + (uint64_t)step->spec->active_deadline_s * 1000;
+
+    return step->spec->active_deadline_s > 0 && end->finished_ms >= deadline_ms &&
+           step->input->wall_ms >= deadline_ms;
+}
+
 /* Whether the pod has come to its end by itself. */
 static bool is_over(struct step *step)
 {
@@ -417,7 +427,7 @@ static bool is_over(struct step *step)
             }
             continue;
         }
-        if (!has_ended) {
+        if (!has_ended || has_exited_late(step, &container->end)) {
             return false;
         }
         has_failed = has_failed || container->end.exit_code != 0;

@@ -69,26 +69,40 @@ static const char *check_fit(const struct pod_worker *worker, char out_message[P
                : reason;
 }
 
-/* No pod is preempted for resources that a terminating pod is about to free. */
-static struct pod_worker *choose_victim(const struct pod_worker *worker)
+/* A victim of one QoS class, for what neither terminating pods nor lower classes can free. */
+static struct pod_worker *choose_in_class(const struct pod_worker *worker, int qos)
 {
     struct pod_worker *other, *victim = NULL;
     struct pod_fit fit;
 
     pod_fit_init(&fit, worker->shared.host, &worker->copy->spec);
     for (uint32_t cursor = 0; (other = next_active(worker, &cursor)) != NULL;) {
-        if (!other->copy->spec.is_deleted) {
-            pod_fit_add(&fit, &other->copy->spec);
+        const struct pod_spec *spec = &other->copy->spec;
+
+        if (!spec->is_deleted &&
+            (pod_fit_class(spec) >= qos || !pod_fit_may_preempt(&worker->copy->spec, spec))) {
+            pod_fit_add(&fit, spec);
         }
     }
     for (uint32_t cursor = 0; (other = next_active(worker, &cursor)) != NULL;) {
         const struct pod_spec *spec = &other->copy->spec;
 
-        if (!spec->is_deleted && !other->life.is_deleted &&
+        if (!spec->is_deleted && !other->life.is_deleted && pod_fit_class(spec) == qos &&
             pod_fit_may_preempt(&worker->copy->spec, spec) &&
             pod_fit_is_better_victim(&fit, spec, victim == NULL ? NULL : &victim->copy->spec)) {
             victim = other;
         }
+    }
+    return victim;
+}
+
+/* Unavoidable victims of a higher class come first, because they may spare those of a lower one. */
+static struct pod_worker *choose_victim(const struct pod_worker *worker)
+{
+    struct pod_worker *victim = NULL;
+
+    for (int qos = POD_FIT_CLASSES - 1; qos >= 0 && victim == NULL; qos--) {
+        victim = choose_in_class(worker, qos);
     }
     return victim;
 }

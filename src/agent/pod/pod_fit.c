@@ -89,7 +89,7 @@ static int64_t relief_of(const struct pod_fit *fit, const struct pod_spec *spec)
     return relief;
 }
 
-static int class_of(const struct pod_spec *spec)
+int pod_fit_class(const struct pod_spec *spec)
 {
     const char *name = pod_resources_class(GET(spec->pod, Pod.spec));
 
@@ -103,9 +103,6 @@ bool pod_fit_is_better_victim(
 
     if (relief == 0 || chosen == NULL) {
         return relief > 0;
-    }
-    if (class_of(other) != class_of(chosen)) {
-        return class_of(other) < class_of(chosen);
     }
     if (relief != relief_of(fit, chosen)) {
         return relief > relief_of(fit, chosen);

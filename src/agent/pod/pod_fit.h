@@ -11,6 +11,8 @@
 #include "agent/host/host_facts.h"
 #include "agent/pod_life.h"
 
+#define POD_FIT_CLASSES 3
+
 enum pod_fit_resource {
     POD_FIT_PODS,
     POD_FIT_CPU,
@@ -37,8 +39,11 @@ const char *pod_fit_check(const struct pod_fit *fit, char out_message[POD_MESSAG
 /* Only critical pods preempt, and only pods of a lower priority. */
 bool pod_fit_may_preempt(const struct pod_spec *spec, const struct pod_spec *other);
 
+/* The pod's QoS class: 0 for BestEffort, 1 for Burstable, 2 for Guaranteed. */
+int pod_fit_class(const struct pod_spec *spec);
+
 /* Whether to preempt `other` rather than `chosen`, which may be NULL. A pod must free something
- * that is missing. The order is: lower QoS class, less left missing, smaller requests. */
+ * that is missing. The order is: less left missing, smaller requests. */
 bool pod_fit_is_better_victim(
     const struct pod_fit *fit, const struct pod_spec *other, const struct pod_spec *chosen);
 

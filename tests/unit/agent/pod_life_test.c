@@ -693,6 +693,23 @@ static void a_deadline_counts_from_the_start_time_also_without_volumes(void **cm
     end();
 }
 
+static void an_exit_found_after_a_restart_counts_only_before_the_deadline(void **cmocka_state)
+{
+    (void)cmocka_state;
+    for (uint64_t is_late = 0; is_late <= 1; is_late++) {
+        begin("\"restartPolicy\":\"Never\",\"activeDeadlineSeconds\":10," ONE
+              "},\"status\":{\"startTime\":\"2023-11-14T22:13:00Z\"");
+        step((struct pod_input){.kind = POD_INPUT_FOUND,
+            .id = "id",
+            .is_exited = true,
+            .finished_ms = 1699999989000 + is_late * 2000});
+        wait_for(0);
+        assert_true(life.is_over);
+        assert_int_equal(life.is_failed, is_late);
+        end();
+    }
+}
+
 static void a_failed_liveness_probe_is_a_failure_whatever_the_exit_code(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -762,6 +779,7 @@ int main(void)
         cmocka_unit_test(a_post_start_hook_holds_later_containers),
         cmocka_unit_test(a_late_stop_signal_is_followed_by_two_seconds),
         cmocka_unit_test(a_deadline_counts_from_the_start_time_also_without_volumes),
+        cmocka_unit_test(an_exit_found_after_a_restart_counts_only_before_the_deadline),
         cmocka_unit_test(a_failed_liveness_probe_is_a_failure_whatever_the_exit_code),
         cmocka_unit_test(an_invalid_image_name_fails_the_inspection),
         cmocka_unit_test(a_stopped_sidecar_leaves_the_pod_initialized),

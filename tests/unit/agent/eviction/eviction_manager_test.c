@@ -246,3 +246,40 @@ TEST(a_critical_pod_may_exceed_its_storage_limit)
     site_close(&site);
     site_deinit(&site);
 }
+
+/* Which of a Burstable pod with 1 CPU and a Guaranteed pod with 3 make room on a node with 4. */
+static void expect_preemption(int cpus, bool of_burstable, bool of_guaranteed)
+{
+    static const struct host_facts host = {.cpu_millis = 4000, .memory = 4 * GI, .pods = 110};
+    struct pod_worker *critical;
+    struct site site;
+
+    site_init(&site);
+    site.shared.host = &host;
+    site.shared.next_worker = next_worker;
+    for (int i = 0; i <= PODS; i++) {
+        struct pod_worker **worker = i < PODS ? &workers[i] : &critical;
+        const struct doc *pod =
+            yaml_doc("{metadata: {uid: u%d, name: p, namespace: one}, "
+                     "spec: {priority: %d, containers: [{name: c, image: web, resources: "
+                     "{requests: {cpu: '%d', memory: 1Gi}, limits: {cpu: '%d', memory: 1Gi}}}]}}",
+                i, i < PODS ? 0 : 2000000000, i < PODS ? 1 + 2 * i : cpus, i == 1 ? 3 : 4);
+
+        assert_int_equal(pod_worker_create(&site.shared, pod, worker), ERR_OK);
+        pod_worker_start(*worker, false);
+        site_run_for(&site, 5);
+    }
+    assert_int_equal(pod_worker_life(critical)->stage, POD_RUNNING);
+    assert_int_equal(pod_worker_life(workers[0])->is_disrupted, of_burstable);
+    assert_int_equal(pod_worker_life(workers[1])->is_disrupted, of_guaranteed);
+    site_close(&site);
+    pod_worker_destroy(&critical);
+    site_deinit(&site);
+}
+
+TEST(a_critical_pod_preempts_no_more_pods_than_it_needs)
+{
+    expect_preemption(1, true, false);
+    expect_preemption(2, false, true);
+    expect_preemption(4, true, true);
+}

@@ -34,7 +34,7 @@ TEST(storage_and_the_number_of_pods_are_checked)
     assert_string_equal(pod_fit_check(&fit, message), "OutOfpods");
 }
 
-TEST(the_smallest_sufficient_pod_of_the_lowest_class_is_preempted)
+TEST(the_smallest_sufficient_pod_is_preempted)
 {
     const struct pod_spec *enough = pod("requests: {cpu: '1'}");
     struct pod_fit fit;
@@ -44,6 +44,4 @@ TEST(the_smallest_sufficient_pod_of_the_lowest_class_is_preempted)
     assert_false(pod_fit_is_better_victim(&fit, pod(""), NULL));
     assert_true(pod_fit_is_better_victim(&fit, enough, pod("requests: {cpu: 500m}")));
     assert_true(pod_fit_is_better_victim(&fit, enough, pod("requests: {cpu: '2'}")));
-    assert_true(pod_fit_is_better_victim(&fit, pod("requests: {cpu: 1m}"),
-        pod("requests: {cpu: '1', memory: '1'}, limits: {cpu: '1', memory: '1'}")));
 }
