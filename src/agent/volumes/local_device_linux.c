@@ -110,7 +110,8 @@ enum err local_device_mount(const struct local_device *device, struct error *err
     return err;
 }
 
-enum err local_device_expand(const struct local_device *device, int64_t size, struct error *error)
+enum err local_device_expand(
+    const struct local_device *device, int64_t old_size, int64_t size, struct error *error)
 {
     AUTO(folder_close) int file = open(device->path, O_RDONLY | O_CLOEXEC);
     off_t available = file < 0 ? -1 : lseek(file, 0, SEEK_END);
@@ -129,7 +130,7 @@ enum err local_device_expand(const struct local_device *device, int64_t size, st
     if (node.st_rdev != root.st_dev) {
         return error_set(error, ERR_CONFLICT, "%.200s is not the mounted device", device->path);
     }
-    if (available < size) {
+    if (available >= old_size && available < size) {
         return error_set(error, ERR_CONFLICT, "cannot expand to %lld bytes: %.200s has only %lld",
             (long long)size, device->path, (long long)available);
     }

@@ -29,8 +29,8 @@ MUST_USE enum err local_device_mount(const struct local_device *device, struct e
 
 /* Expand the mounted file system to fill the device. Fails with ERR_CONFLICT if the device has
  * fewer than `size` bytes, and with ERR_UNSUPPORTED for file systems other than ext3, ext4 and XFS.
- */
+ * If the device does not even have `old_size` bytes, the sizes are nominal and not checked. */
 MUST_USE enum err local_device_expand(
-    const struct local_device *device, int64_t size, struct error *error);
+    const struct local_device *device, int64_t old_size, int64_t size, struct error *error);
 
 #endif

@@ -100,7 +100,7 @@ static int set_group_recursively(const char *path, gid_t group)
     size_t failures = 0;
     int cause = 0;
 
-    snprintf(start, sizeof start, "%s", path);
+    snprintf(start, sizeof start, "%s/.", path); /* `path` may be a link, or end with a slash. */
     walk = root < 0 ? NULL : fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
     while (walk != NULL && (entry = fts_read(walk)) != NULL) {
         const char *name = entry->fts_path + strlen(start);
@@ -197,28 +197,35 @@ static int stop_of(const struct volume_mount *mount)
     return mount->way.stop != NULL ? mount->way.stop->file : -1;
 }
 
+/* A restarted agent takes a mounted volume as complete, so the fsGroup is applied at a staging
+ * path. Only the final mount is read-only: another pod may write to the file system. */
 static enum err mount_device(
     const struct volume_mount *mount, const char *path, struct arena *arena, struct error *error)
 {
     const struct local_device device = {.path = path,
-        .target = mount->path,
+        .target = (const char *)text_format(arena, "%s.staging", mount->path).base,
         .type = volume_text(mount->source, "local.fsType", arena),
         .options = options_of(mount, "defaults", arena),
         .may_format = !mount->is_read_only,
         .stop = stop_of(mount)};
-    enum err err = device.options == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory")
-                                          : local_device_mount(&device, error);
+    enum err err;
 
+    if (device.target == NULL || device.options == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    err = volume_disk_folder(device.target, 0750, VOLUME_NO_GROUP, error);
+    if (err == ERR_OK && !volume_disk_is_mount(device.target)) {
+        err = local_device_mount(&device, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
-    /* Only this mount is read-only: another pod may write to the file system. */
-    err = mount->is_read_only && remount_read_only(mount->path) != 0
-              ? fail(error, mount->path)
-              : apply_fs_group(mount, mount->path, error);
-    if (err != ERR_OK) {
-        (void)umount2(mount->path, MNT_DETACH);
+    err = apply_fs_group(mount, device.target, error);
+    if (err == ERR_OK) {
+        err = bind(mount, device.target, error);
     }
+    (void)umount2(device.target, MNT_DETACH);
+    (void)rmdir(device.target);
     return err;
 }
 
@@ -228,19 +235,19 @@ enum err volume_mount_expand_local(
     const struct local_device device = {.path = volume_text(mount->source, "local.path", arena),
         .target = mount->path,
         .stop = stop_of(mount)};
+    int64_t old_size = volume_storage(GET(mount->claim, PersistentVolumeClaim.status.capacity));
     int64_t size = volume_storage(GET(mount->source, PersistentVolumeSpec.capacity));
     struct stat about;
     enum err err = ERR_OK;
 
-    if (device.path == NULL || mount->is_read_only ||
-        size <= volume_storage(GET(mount->claim, PersistentVolumeClaim.status.capacity))) {
+    if (device.path == NULL || mount->is_read_only || size <= old_size) {
         return ERR_OK;
     }
     if (stat(device.path, &about) != 0) {
         return fail(error, device.path);
     }
     if (S_ISBLK(about.st_mode) && !volume_is_device(mount->source)) {
-        err = local_device_expand(&device, size, error);
+        err = local_device_expand(&device, old_size, size, error);
     }
     *out_has_grown = err == ERR_OK;
     return err;

@@ -9,6 +9,10 @@
 
 #include "agent/runtime/command_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
+#include "agent/volumes/volume_mount_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "support/wire_vector.h"
 #include "unit/unit.h"
 
 static char dir[64], path[80], target[80];
@@ -80,6 +84,49 @@ TEST_WITH(one_byte_of_data_prevents_formatting, set_up, tear_down)
     assert_true(shell("cmp device before"));
 }
 
+static struct doc volume_of_size(const char *size, struct arena *arena)
+{
+    struct bytes json = text_format(
+        arena, "{\"local\":{\"path\":\"%s\"},\"capacity\":{\"storage\":\"%s\"}}", path, size);
+
+    return wire_vector_json((const char *)json.base, arena);
+}
+
+TEST_WITH(an_interrupted_mount_still_gets_its_fs_group, set_up, tear_down)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct doc source;
+
+    attach();
+    source = volume_of_size("16Mi", &arena);
+    assert_true(shell("mkfs.ext4 -q device; mkdir a.staging; mount device a.staging"));
+    assert_int_equal(
+        volume_mount(
+            &(struct volume_mount){.source = &source, .path = target, .group = 77}, &arena, &error),
+        ERR_OK);
+    assert_true(shell("[ $(stat -c %g a/lost+found) = 77 ]; [ ! -e a.staging ]"));
+    target[strlen(target) - 1] = 'b';
+    assert_int_equal(
+        volume_mount(
+            &(struct volume_mount){.source = &source, .path = target, .is_read_only = true}, &arena,
+            &error),
+        ERR_OK);
+    assert_true(shell("touch a/file; [ -e b/file ]; ! touch b/file"));
+}
+
+static enum err expand(const char *old_size, const char *size)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct bytes json =
+        text_format(&arena, "{\"status\":{\"capacity\":{\"storage\":\"%s\"}}}", old_size);
+    struct doc source = volume_of_size(size, &arena);
+    struct doc claim = wire_vector_json((const char *)json.base, &arena);
+    const struct volume_mount volume = {.source = &source, .claim = &claim, .path = target};
+    bool has_grown = false;
+
+    return volume_mount_expand_local(&volume, &arena, &has_grown, &error);
+}
+
 /* XFS, because expanding a mounted ext4 needs CAP_SYS_RESOURCE, which containers often lack. */
 TEST_WITH(a_file_system_grows_with_its_device, set_up, tear_down)
 {
@@ -91,8 +138,12 @@ TEST_WITH(a_file_system_grows_with_its_device, set_up, tear_down)
     assert_true(shell("truncate -s 300M image; losetup -c $(readlink device)"));
     device.type = "xfs";
     assert_int_equal(local_device_mount(&device, &error), ERR_OK);
-    assert_int_equal(local_device_expand(&device, 600 << 20, &error), ERR_CONFLICT);
+    assert_int_equal(expand("300Mi", "600Mi"), ERR_CONFLICT);
     assert_true(shell("truncate -s 600M image; losetup -c $(readlink device)"));
-    assert_int_equal(local_device_expand(&device, 600 << 20, &error), ERR_OK);
+    assert_int_equal(expand("300Mi", "600Mi"), ERR_OK);
     assert_true(shell("[ $(df -m --output=size a | tail -1) -gt 500 ]"));
+    /* A capacity that never was the device's size, as in Kubernetes' own test. */
+    assert_true(shell("truncate -s 900M image; losetup -c $(readlink device)"));
+    assert_int_equal(expand("2Gi", "3Gi"), ERR_OK);
+    assert_true(shell("[ $(df -m --output=size a | tail -1) -gt 800 ]"));
 }

@@ -113,6 +113,24 @@ TEST_WITH(files_get_the_fs_group_of_the_pod, set_up, tear_down)
     assert_int_equal(about.st_gid, 5);
 }
 
+TEST_WITH(the_fs_group_is_applied_if_the_path_is_a_link, set_up, tear_down)
+{
+    struct doc source;
+    struct volume_mount mount = {.source = &source, .group = 77};
+    struct stat about;
+    char spec[128];
+
+    (void)snprintf(spec, sizeof spec, "{\"local\":{\"path\":\"%s/link\"}}", dir);
+    source = wire_vector_json(spec, &arena);
+    assert_int_equal(mkdir(at("real"), 0700), 0);
+    assert_int_equal(mkdir(at("real/data"), 0700), 0);
+    assert_int_equal(symlink("real", at("link")), 0);
+    mount.path = at("a");
+    assert_int_equal(volume_mount(&mount, &arena, &error), ERR_OK);
+    assert_int_equal(stat(at("a/data"), &about), 0);
+    assert_int_equal(about.st_gid, 77);
+}
+
 TEST_WITH(a_read_only_volume_cannot_be_written, set_up, tear_down)
 {
     assert_int_equal(mount_at("a", OWN, true), ERR_OK);
