@@ -18,9 +18,10 @@ WORKLOADS_PER_NAMESPACE = 30
 
 class Server:
     def __init__(self, reckon: str, data: str, address: str = "127.0.0.1:0") -> None:
+        # The scheduler would keep retrying the pods, which have no nodes here.
         self.process = daemon.start(
-            [reckon, "server", "--data", data, "--listen", address, "--api", "127.0.0.1:0"],
-            data + ".log")
+            [reckon, "server", "--data", data, "--listen", address, "--api", "127.0.0.1:0",
+             "--disable-controllers", "default-scheduler"], data + ".log")
         with open(data + "/api-address", encoding="utf-8") as file:
             port = int(file.read().rpartition(":")[2])
         self.client = https.Client(port, https.admin_context(data))

@@ -350,6 +350,10 @@ bool breakage_step(struct breakage *breakage)
         breakage->is_done = true;
         return false;
     }
+    if (resources[breakage->resource - 1].check == check_workload &&
+        breakage_has_workload_owner(object)) {
+        return true;
+    }
     breakage->subject = object_key_encoded(object);
     if (breakage->request.subject.size > 0
             ? bytes_are_equal(breakage->request.subject, breakage->subject)

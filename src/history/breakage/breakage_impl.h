@@ -99,6 +99,9 @@ void breakage_seek(
 
 /* NULL if the object is not a workload, or has and wants no pods. */
 const struct breakage_workload *breakage_workload(struct breakage_state *state, struct bytes key);
+
+/* Whether a built-in controller owns the object, which is then checked through its owner. */
+bool breakage_has_workload_owner(const struct object *object);
 const struct breakage_list *breakage_workloads(
     struct breakage_state *state, struct bytes namespace);
 

@@ -163,14 +163,20 @@ static struct breakage_namespace *load_namespace(struct breakage_state *state, s
     return namespace;
 }
 
-static bool is_active(struct breakage_state *state, const struct object *object, enum builtin kind)
+bool breakage_has_workload_owner(const struct object *object)
 {
     static const char *const builtin[] = {"apps/v1", "batch/v1", "v1", NULL};
     struct object_owner owner;
+
+    return object_peek_controller(object, &owner) && schema_list_has(builtin, owner.version) &&
+           !text_is(owner.kind, "Node");
+}
+
+static bool is_active(struct breakage_state *state, const struct object *object, enum builtin kind)
+{
     struct doc suspend;
 
-    if (object_peek_controller(object, &owner) && schema_list_has(builtin, owner.version) &&
-        !text_is(owner.kind, "Node")) {
+    if (breakage_has_workload_owner(object)) {
         return false;
     }
     if (kind == KIND_POD) {

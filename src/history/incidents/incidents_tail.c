@@ -284,11 +284,13 @@ static bool caches_cluster(struct incident_search *search)
     struct incident_tail *tail = search->tail;
     uint64_t items = request->to.index - tail->period_start.index +
                      (request->state != NULL ? view_stat(request->state)->count : 0);
+    bool is_small = items <= SMALL_CLUSTER_ITEMS_MAX, is_all = request->namespace.size == 0;
+    uint64_t reads =
+        CLUSTER_READS_MIN + items / (is_small ? SMALL_ITEMS_PER_READ : CLUSTER_ITEMS_PER_READ);
 
-    if (items <= (request->namespace.size == 0 ? CLUSTER_ITEMS_MAX : SMALL_CLUSTER_ITEMS_MAX) &&
-        ++tail->cluster.reads == CLUSTER_READS_MIN + items / (items <= SMALL_CLUSTER_ITEMS_MAX
-                                                                     ? SMALL_ITEMS_PER_READ
-                                                                     : CLUSTER_ITEMS_PER_READ)) {
+    /* The first read of all namespaces already replays most of a short log. */
+    if ((is_small || (is_all && items <= CLUSTER_ITEMS_MAX)) &&
+        ++tail->cluster.reads == (is_small && is_all ? 1 : reads)) {
         fill(search, &tail->cluster, &(struct object_key){0}, true);
     }
     return tail->cluster.period != NULL;
