@@ -80,11 +80,12 @@ static struct doc waiting(struct writer *writer, uint32_t i)
     const struct pod_life_container *container = &writer->life->containers[i];
     struct tree *tree = writer->tree;
     const char *usual = has_init(writer->spec) ? "PodInitializing" : "ContainerCreating";
+    bool has_reason = container->waiting_reason != NULL &&
+                      !(writer->life->is_deleted && writer->life->stage > POD_STOPPING);
     struct doc doc = doc_object();
 
-    tree_set(tree, &doc, "reason",
-        doc_text(container->waiting_reason != NULL ? container->waiting_reason : usual));
-    if (container->waiting_reason != NULL && container->waiting_message[0] != '\0') {
+    tree_set(tree, &doc, "reason", doc_text(has_reason ? container->waiting_reason : usual));
+    if (has_reason && container->waiting_message[0] != '\0') {
         tree_set(tree, &doc, "message", message_of(container->waiting_message));
     }
     return doc;
@@ -385,6 +386,23 @@ static void add_condition(struct writer *writer, struct doc *list, const char *t
     tree_append(tree, list, doc);
 }
 
+/* As on the kubelet, a stopped sidecar counts as incomplete if no main container ever ran. */
+static bool have_sidecars_stopped_early(const struct writer *writer)
+{
+    bool has_sidecar = false;
+
+    for (uint32_t i = 0; i < writer->spec->count; i++) {
+        const struct pod_life_container *container = &writer->life->containers[i];
+
+        if (!writer->spec->containers[i].is_init &&
+            (container->end.is_set || container->last.is_set)) {
+            return false;
+        }
+        has_sidecar |= writer->spec->containers[i].is_sidecar;
+    }
+    return has_sidecar && writer->life->stage > POD_STOPPING;
+}
+
 /* "containers with unready status: [a b]", of init containers "with incomplete status". */
 static struct doc name_unready(struct writer *writer, bool is_init)
 {
@@ -393,7 +411,8 @@ static struct doc name_unready(struct writer *writer, bool is_init)
 
     for (uint32_t i = 0; i < writer->spec->count; i++) {
         const struct pod_spec_container *spec = &writer->spec->containers[i];
-        bool is_missing = is_init ? !pod_life_is_done(writer->spec, writer->life, i)
+        bool is_missing = is_init ? !pod_life_is_done(writer->spec, writer->life, i) ||
+                                        (spec->is_sidecar && have_sidecars_stopped_early(writer))
                                   : !writer->life->containers[i].is_ready;
         if (spec->is_init == is_init && !spec->is_ephemeral && is_missing &&
             size + spec->name.size + 2 < sizeof text) {
@@ -474,7 +493,8 @@ static struct doc conditions(struct writer *writer, const char *phase)
 {
     const struct doc *before = tree_at(writer->before, "conditions");
     bool is_over = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
-    bool is_initialized = pod_life_is_initialized(writer->life, writer->spec);
+    bool is_initialized =
+        pod_life_is_initialized(writer->life, writer->spec) && !have_sidecars_stopped_early(writer);
     bool is_ready = are_ready(writer) && is_initialized && !is_over &&
                     !writer->life->is_shutting_down && writer->life->end_reason == NULL;
     bool is_disrupted = writer->life->is_disrupted && is_over;
