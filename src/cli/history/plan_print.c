@@ -222,6 +222,10 @@ enum err plan_print_check_breakage(const struct doc *answer, struct error *error
         return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %u finding%s", findings->count,
             findings->count == 1 ? "" : "s");
     }
+    if (tree_int(answer, "refused") > 0) {
+        return error_set(error, ERR_CONFLICT,
+            "--fail-on-breakage: a plan with refused changes cannot be checked");
+    }
     if (findings == NULL || tree_is_true(answer, "incomplete")) {
         return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %s",
             findings == NULL ? "the server is too old to check for breakage"

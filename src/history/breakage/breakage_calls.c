@@ -13,7 +13,8 @@ struct calls {
     struct breakage_state *state;
     const struct breakage_workload *workload;
     struct bytes source;
-    bool is_fixed; /* A container reads the source only when it starts. */
+    bool is_fixed;              /* A container reads the source only when it starts. */
+    const struct doc *settings; /* The variables (an array) or keys (an object) being scanned. */
     size_t scanned;
     struct breakage_call items[CALLS_MAX];
     uint32_t count;
@@ -43,6 +44,49 @@ static bool ends_with_any(struct bytes name, const char *const *words)
     return false;
 }
 
+/* Whether the names are a pair such as DB_HOST and DB_PORT. */
+static bool is_port_of(struct bytes host, struct bytes port)
+{
+    return host.size == port.size && ends_with_any(host, (const char *const[]){"host", NULL}) &&
+           ends_with_any(port, (const char *const[]){"port", NULL}) &&
+           memcmp(host.base, port.base, host.size - strlen("host")) == 0;
+}
+
+static bool is_backend(struct breakage_state *state, struct bytes service)
+{
+    for (const struct breakage_list *list = breakage_backends(state, breakage_get(state, service));
+         list != NULL; list = list->next) {
+        if (bytes_are_equal(object_key_encoded(list->workload->object), state->breakage->subject)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The port in the setting beside the host's setting `name`; 0 if there is none. */
+static uint16_t find_port(const struct calls *calls, struct bytes name, struct bytes service)
+{
+    enum { SETTINGS_MAX = 512 };
+    struct breakage *breakage = calls->state->breakage;
+    const struct doc *settings = calls->settings;
+    struct bytes text = BREAKAGE_NO_TEXT;
+    uint64_t port;
+
+    for (uint32_t i = 0; i < tree_count(settings) && i < SETTINGS_MAX; i++) {
+        if (settings->type == DOC_OBJECT && is_port_of(name, doc_key(&settings->members[i]))) {
+            text = doc_bytes(&settings->members[i].value);
+        } else if (settings->type == DOC_ARRAY &&
+                   is_port_of(name, GET_TEXT(&settings->elements[i], EnvVar.name))) {
+            text = GET_TEXT(&settings->elements[i], EnvVar.value);
+        }
+    }
+    /* Beside a program's own name is the port on which it listens, not that of its Service. */
+    return text_read_uint(text, &port) && port <= UINT16_MAX &&
+                   !is_backend(&breakage->before, service) && !is_backend(&breakage->after, service)
+               ? (uint16_t)port
+               : 0;
+}
+
 static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
 {
     static const char *const hosts[] = {"host", "hostname", "addr", "address", "server", "servers",
@@ -64,6 +108,9 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
                 ends_with_any(name, hosts))) {
             call.service =
                 breakage_resolve(calls->state, calls->workload->pod.namespace->name, mention.host);
+        }
+        if (call.service.size > 0 && call.port == 0 && mention.host.size == line.size) {
+            call.port = find_port(calls, name, call.service);
         }
         if (call.service.size > 0 && !has_call(calls, &call)) {
             calls->items[calls->count++] = call;
@@ -95,6 +142,7 @@ static void scan_containers(struct calls *calls, const struct doc *containers)
         const struct doc *lists[] = {
             GET(container, Container.command), GET(container, Container.args)};
 
+        calls->settings = GET(container, Container.env);
         FOR_EACH (variable, GET_LIST(container, Container.env)) {
             scan(calls, GET_TEXT(variable, EnvVar.name), GET_TEXT(variable, EnvVar.value));
         }
@@ -122,6 +170,7 @@ static void scan_config(struct calls *calls)
             values = breakage_values(calls->state, key);
         }
         calls->source = key;
+        calls->settings = reference->key.size == 0 ? &values : NULL;
         calls->is_fixed = !reference->is_live;
         for (uint32_t j = 0; j < tree_count(&values); j++) {
             struct bytes name = doc_key(&values.members[j]);
@@ -133,6 +182,7 @@ static void scan_config(struct calls *calls)
         }
     }
     calls->is_fixed = false;
+    calls->settings = NULL;
 }
 
 /* Scan the DNS lookups that node agents reported for the pods' present controller. */
@@ -186,6 +236,35 @@ static bool has_lost_address(const struct calls *earlier, const struct calls *ca
     return false;
 }
 
+/* Whether the change leaves the pods running. Reloader restarts those that ask for it. */
+static bool keeps_pods(
+    const struct breakage_workload *before, const struct breakage_workload *after)
+{
+    return before != NULL && after->kind != KIND_CRON_JOB && after->kind != KIND_JOB &&
+           doc_is_equal(&before->template, &after->template) &&
+           !symptom_mentions(object_body(after->object), "reloader.stakater.com/");
+}
+
+/* Running pods still use an address that the change replaces in a ConfigMap or Secret. */
+static void check_stale_calls(const struct calls *earlier, const struct calls *calls)
+{
+    bool has_new = false;
+
+    for (uint32_t i = 0; i < calls->count; i++) {
+        has_new |= calls->items[i].is_latent && !has_call(earlier, &calls->items[i]);
+    }
+    for (uint32_t i = 0; has_new && i < earlier->count; i++) {
+        struct breakage_call call = earlier->items[i];
+
+        if (call.is_latent && !has_call(calls, &call) &&
+            breakage_existed(calls->state, call.service)) {
+            call.caller = calls->workload;
+            call.is_latent = false;
+            breakage_check_call(calls->state, call);
+        }
+    }
+}
+
 /* Policies do not apply to the DNS server that is built into the agents. */
 static bool has_dns_pods(struct breakage_state *state)
 {
@@ -214,6 +293,8 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
     is_readdressed = has_lost_address(&earlier, &calls);
     if (!is_readdressed) {
         scan_lookups(&calls);
+    } else if (!breakage->request.is_traffic_only && keeps_pods(earlier.workload, workload)) {
+        check_stale_calls(&earlier, &calls);
     }
     for (uint32_t i = 0; i < calls.count; i++) {
         struct breakage_call call = calls.items[i];

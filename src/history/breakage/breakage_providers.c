@@ -10,24 +10,37 @@ static bool requests(struct breakage_state *state, const struct object *custom, 
         "writeConnectionSecretToRef.name", "template.metadata.name"};
     const struct object_key own = incidents_parts(object_key_encoded(custom));
     const struct doc name = doc_string(incidents_parts(key).name);
+    const bool is_secret = incidents_kind(key) == KIND_SECRET;
     struct doc spec = breakage_peek(state, custom, "spec", NULL);
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (tree_at(&spec, paths[i]) != NULL) {
-            return doc_is_equal(tree_at(&spec, paths[i]), &name);
+            return is_secret && doc_is_equal(tree_at(&spec, paths[i]), &name);
         }
     }
     FOR_EACH (item, tree_at(&spec, "secretObjects")) {
-        if (bytes_are_equal(tree_text(item, "secretName"), doc_bytes(&name))) {
+        if (is_secret && bytes_are_equal(tree_text(item, "secretName"), doc_bytes(&name))) {
             return true;
         }
     }
     if (symptom_mentions(own.resource, "secret") || text_is(own.resource, "bundles")) {
-        return bytes_are_equal(own.name, doc_bytes(&name));
+        return (is_secret || text_is(own.resource, "bundles")) &&
+               bytes_are_equal(own.name, doc_bytes(&name));
     }
     /* Operators name what they create after its owner. */
     return !breakage_existed(state, object_key_encoded(custom)) && !breakage_existed(state, key) &&
            change_risk_has_word(doc_bytes(&name), own.name);
+}
+
+/* Whether the resource is a common one that creates nothing for pods to use. */
+static bool is_passive(struct object_key where)
+{
+    static const char *const groups[] = {BREAKAGE_GATEWAY_GROUP, "networking.istio.io",
+        "security.istio.io", "traefik.io", "cilium.io", "keda.sh", "autoscaling.k8s.io", NULL};
+    static const char *const resources[] = {"servicemonitors", "podmonitors", "prometheusrules",
+        "secretstores", "clustersecretstores", NULL};
+
+    return schema_list_has(groups, where.group) || schema_list_has(resources, where.resource);
 }
 
 static bool is_requested(struct breakage_state *state, struct bytes key)
@@ -45,14 +58,33 @@ static bool is_requested(struct breakage_state *state, struct bytes key)
             where.namespace = incidents_parts(key).namespace;
         }
         breakage_seek(&cursor, state->view, where);
-        while (!text_is(where.group, BREAKAGE_GATEWAY_GROUP) &&
-               (custom = incidents_next(&cursor)) != NULL) {
+        while (!is_passive(where) && (custom = incidents_next(&cursor)) != NULL) {
             if (requests(state, custom, key)) {
                 return true;
             }
         }
     }
     return false;
+}
+
+static bool names_certificate(
+    struct breakage_state *state, const struct object *object, struct bytes name)
+{
+    struct arena_mark mark = arena_mark(&state->breakage->scratch);
+    struct doc certificates = breakage_peek(state, object, "spec", "tls");
+    struct doc notes = breakage_peek(state, object, "metadata", "annotations");
+    const struct doc wanted = doc_string(name);
+    bool is_named = false;
+
+    FOR_EACH (tls, &certificates) {
+        is_named |= bytes_are_equal(GET_TEXT(tls, IngressTLS.secretName), name);
+    }
+    for (uint32_t i = 0; notes.type == DOC_OBJECT && i < notes.count; i++) {
+        is_named |= symptom_mentions(doc_key(&notes.members[i]), "serving-cert-secret-name") &&
+                    doc_is_equal(&notes.members[i].value, &wanted);
+    }
+    arena_release(&state->breakage->scratch, mark);
+    return is_named;
 }
 
 /* Whether an annotation of an Ingress or Service has a certificate issued into the Secret. */
@@ -69,7 +101,8 @@ static bool is_issued(struct breakage_state *state, enum builtin kind, struct ob
         if ((symptom_mentions(notes, "cert-manager.io/") || symptom_mentions(notes, "tls-acme") ||
                 symptom_mentions(notes, "serving-cert-secret-name")) &&
             body.size > 0 &&
-            memmem(body.base, body.size, secret.name.base, secret.name.size) != NULL) {
+            memmem(body.base, body.size, secret.name.base, secret.name.size) != NULL &&
+            names_certificate(state, object, secret.name)) {
             return true;
         }
     }

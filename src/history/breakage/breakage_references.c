@@ -90,6 +90,8 @@ static void check_config(struct breakage_state *state, const struct breakage_wor
     struct incident_references references = {.spec = &workload->pod.spec};
 
     incidents_find_references(&references);
+    state->breakage->is_cut |=
+        references.count == sizeof references.items / sizeof references.items[0];
     for (uint32_t i = 0; i < references.count; i++) {
         const struct incident_reference *reference = &references.items[i];
         struct bytes key =
@@ -225,6 +227,9 @@ void breakage_check_references(
     check_pull_secrets(state, workload);
     check_claims(state, workload);
     FOR_EACH (container, GET_LIST(&workload->pod.spec, PodSpec.containers)) {
+        check_probes(state, container);
+    }
+    FOR_EACH (container, GET_LIST(&workload->pod.spec, PodSpec.initContainers)) {
         check_probes(state, container);
     }
     if (is_removed(state, peers)) {

@@ -111,10 +111,20 @@ static bool is_canary(const struct object *ingress)
     return symptom_mentions(object_peek_value(ingress, "metadata", "annotations"), "/canary");
 }
 
+static struct bytes class_of(struct breakage_state *state, const struct object *ingress)
+{
+    struct bytes name = object_peek_text(ingress, "spec", "ingressClassName");
+    struct doc notes =
+        breakage_peek(state, name.size > 0 ? NULL : ingress, "metadata", "annotations");
+    const struct doc *legacy = doc_get(&notes, bytes_of_string("kubernetes.io/ingress.class"));
+
+    return legacy != NULL && legacy->type == DOC_STRING ? doc_bytes(legacy) : name;
+}
+
 static void check_host(
     struct breakage_state *state, const struct object *ingress, const struct doc *rule)
 {
-    struct bytes host = GET_TEXT(rule, IngressRule.host);
+    struct bytes host = GET_TEXT(rule, IngressRule.host), class_name = class_of(state, ingress);
     struct incident_cursor cursor;
     const struct object *other;
 
@@ -126,8 +136,7 @@ static void check_host(
 
         if (other == ingress || memmem(body.base, body.size, host.base, host.size) == NULL ||
             is_canary(other) || !breakage_existed(state, key) ||
-            !bytes_are_equal(object_peek_text(ingress, "spec", "ingressClassName"),
-                object_peek_text(other, "spec", "ingressClassName"))) {
+            !bytes_are_equal(class_name, class_of(state, other))) {
             continue;
         }
         is_foreign = !bytes_are_equal(incidents_parts(key).namespace, namespace_of(state, NULL));

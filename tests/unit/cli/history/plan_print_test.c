@@ -45,3 +45,16 @@ TEST(a_custom_kind_with_a_built_in_name_has_its_group)
     assert_true(text_is(plan_print_type(custom, yaml_doc_arena()), "job.example.com"));
     assert_true(text_is(plan_print_type(built_in, yaml_doc_arena()), "job"));
 }
+
+TEST(only_a_complete_check_for_breakage_passes)
+{
+    static const char *const unchecked[] = {
+        "{}", "{breakage: [], incomplete: true}", "{breakage: [], mirror: true, refused: 1}"};
+    struct error error = {0};
+
+    assert_int_equal(plan_print_check_breakage(yaml_doc("breakage: []"), &error), ERR_OK);
+    for (size_t i = 0; i < sizeof unchecked / sizeof unchecked[0]; i++) {
+        assert_int_equal(
+            plan_print_check_breakage(yaml_doc("%s", unchecked[i]), &error), ERR_CONFLICT);
+    }
+}

@@ -156,3 +156,96 @@ TEST_WITH(egress_rules_must_allow_dns_if_pods_serve_it, setup, teardown)
     put("", "services", "kube-system", "kube-dns", "spec: {selector: {app: dns}}");
     assert_string_equal(first_check(), "ClosedDNS");
 }
+
+/* -- Charts give most of their objects the same name ------------------------------------------- */
+
+#define MAIN(fields) WEB("containers: [{name: main, image: app, " fields "}]")
+
+static void define(const char *name)
+{
+    put("apiextensions.k8s.io", "customresourcedefinitions", "", name, "spec: {scope: Namespaced}");
+}
+
+TEST_WITH(an_ingress_provides_only_the_secret_of_its_certificate, setup, teardown)
+{
+    put("networking.k8s.io", "ingresses", "shop", "web",
+        "{metadata: {annotations: {cert-manager.io/issuer: ca}}, spec: {tls: [{secretName: "
+        "web-tls}]}}");
+    begin_change();
+    put("apps", "deployments", "shop", "web", MAIN("envFrom: [{secretRef: {name: web-tls}}]"));
+    assert_string_equal(first_check(), "");
+    put("apps", "deployments", "shop", "web", MAIN("envFrom: [{secretRef: {name: web}}]"));
+    assert_string_equal(first_check(), "MissingObject");
+}
+
+TEST_WITH(an_external_secret_provides_no_config_map, setup, teardown)
+{
+    define("externalsecrets.external-secrets.io");
+    begin_change();
+    put("external-secrets.io", "externalsecrets", "shop", "web", "spec: {target: {name: web}}");
+    put("apps", "deployments", "shop", "web", MAIN("envFrom: [{configMapRef: {name: web}}]"));
+    assert_string_equal(first_check(), "MissingObject");
+}
+
+TEST_WITH(a_service_monitor_provides_nothing, setup, teardown)
+{
+    define("servicemonitors.monitoring.coreos.com");
+    begin_change();
+    put("monitoring.coreos.com", "servicemonitors", "shop", "web", "{}");
+    put("apps", "deployments", "shop", "web", MAIN("envFrom: [{secretRef: {name: web}}]"));
+    assert_string_equal(first_check(), "MissingObject");
+}
+
+/* -- Addresses --------------------------------------------------------------------------------- */
+
+TEST_WITH(a_port_may_have_a_variable_of_its_own, setup, teardown)
+{
+    put("", "pods", "shop", "tool",
+        "spec: {containers: [{env: [{name: WEB_HOST, value: web}, {name: WEB_PORT, value: "
+        "'80'}]}]}");
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        MAIN("env: [{name: HOST, value: web}, {name: PORT, value: '8080'}]"));
+    assert_string_equal(first_check(), "");
+    put("", "services", "shop", "web",
+        "spec: {selector: {app: web}, ports: [{port: 8080, targetPort: 8080}]}");
+    assert_string_equal(first_check(), "ClosedPath");
+}
+
+TEST_WITH(running_pods_keep_the_address_that_they_started_with, setup, teardown)
+{
+    put("", "pods", "shop", "db", "metadata: {labels: {app: db}}");
+    put("", "services", "shop", "db", "spec: {selector: {app: db}, ports: [{port: 80}]}");
+    put("", "configmaps", "shop", "web", "data: {DB_HOST: db, DB_PORT: '80'}");
+    put("apps", "deployments", "shop", "web", MAIN("envFrom: [{configMapRef: {name: web}}]"));
+    begin_change();
+    put("", "services", "shop", "db", "spec: {selector: {app: db}, ports: [{port: 81}]}");
+    put("", "configmaps", "shop", "web", "data: {DB_HOST: db, DB_PORT: '81'}");
+    assert_string_equal(first_check(), "ClosedPath");
+    put("apps", "deployments", "shop", "web",
+        MAIN("envFrom: [{configMapRef: {name: web}}], args: [restarted]"));
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(ingresses_of_different_classes_may_share_a_host, setup, teardown)
+{
+#define INGRESS(class)                                                                             \
+    "{metadata: {annotations: {kubernetes.io/ingress.class: " class "}}, spec: {rules: [{host: "   \
+                                                                    "a.example.org, http: "        \
+                                                                    "{paths: [{path: /}]}}]}}"
+    put("networking.k8s.io", "ingresses", "blog", "web", INGRESS("public"));
+    begin_change();
+    put("networking.k8s.io", "ingresses", "shop", "web", INGRESS("private"));
+    assert_string_equal(first_check(), "");
+    put("networking.k8s.io", "ingresses", "shop", "web", INGRESS("public"));
+    assert_string_equal(first_check(), "HostConflict");
+}
+
+TEST_WITH(the_probe_of_a_sidecar_needs_its_port, setup, teardown)
+{
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        WEB("containers: [{name: main, image: app}], initContainers: [{name: proxy, image: app, "
+            "restartPolicy: Always, startupProbe: {tcpSocket: {port: admin}}}]"));
+    assert_string_equal(first_check(), "MissingPort");
+}

@@ -614,3 +614,26 @@ TEST_WITH(the_undo_covers_both_suspects_of_a_release, setup, teardown)
     replace_pod(&db, false);
     expect_text(expect("data", change), "cause.undo.command", "configmap/settings secret/login");
 }
+
+TEST_WITH(an_edit_like_one_that_the_pod_survived_is_not_blamed, setup, teardown)
+{
+    (void)put(KIND_CONFIG_MAP, "data", "wording", "data: {title: Shop}");
+    run(&db, "volumeMounts: [{name: wording, mountPath: /wording}]");
+    (void)put(KIND_CONFIG_MAP, "data", "wording", "data: {title: Shop, offer: '133'}");
+    wait_s(30);
+    (void)put(KIND_CONFIG_MAP, "data", "wording", "data: {title: Shop, offer: '829'}");
+    wait_s(10);
+    set_ready(&db, false);
+    (void)expect("data", 0);
+}
+
+TEST_WITH(a_partial_fix_is_not_blamed, setup, teardown)
+{
+    uint64_t change = put_settings(&db, "MODE: fsat");
+
+    replace_pod(&db, false);
+    wait_s(60);
+    (void)deploy(&db, "args: [serve, --retry]");
+    replace_pod(&db, false);
+    (void)expect("data", change);
+}

@@ -35,7 +35,8 @@ static struct app web, db;
 #define CALLS_DB "env: [{name: DB, value: 'db.data:80'}]"
 #define TEMPLATE                                                                                   \
     "{serviceAccountName: app, containers: [{name: main, image: app, ports: [{containerPort: "     \
-    "8080}], envFrom: [{configMapRef: {name: settings}}, {secretRef: {name: login}}], %s%s}]"
+    "8080}], envFrom: [{configMapRef: {name: settings}}, {secretRef: {name: login}}], %s%s}], "    \
+    "volumes: [{name: wording, configMap: {name: wording}}]"
 
 static inline void wait_s(uint64_t seconds)
 {
