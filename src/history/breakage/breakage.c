@@ -273,8 +273,9 @@ static const struct object *next_subject(struct breakage *breakage)
 static void init_maps(struct breakage *breakage)
 {
     struct map *const maps[] = {&breakage->touched, &breakage->evictions, &breakage->stuck,
-        &breakage->before.namespaces, &breakage->before.workloads, &breakage->before.labels,
-        &breakage->after.namespaces, &breakage->after.workloads, &breakage->after.labels};
+        &breakage->pod_labels, &breakage->before.namespaces, &breakage->before.workloads,
+        &breakage->before.labels, &breakage->after.namespaces, &breakage->after.workloads,
+        &breakage->after.labels};
     uint8_t seed[SIPHASH_KEY_SIZE];
 
     /* The digest covers random UIDs, so users cannot predict it. */
@@ -332,6 +333,7 @@ void breakage_destroy(struct breakage **pointer)
     map_deinit(&breakage->touched);
     map_deinit(&breakage->evictions);
     map_deinit(&breakage->stuck);
+    map_deinit(&breakage->pod_labels);
     arena_deinit(&breakage->scratch);
     arena_deinit(&breakage->arena);
     free(breakage);

@@ -34,6 +34,7 @@ struct breakage_namespace {
     struct bytes address; /* That of any pod in it, for policies with IP blocks. */
     const struct breakage_list *workloads;
     bool has_workloads; /* `workloads` has been loaded. */
+    uint32_t pod_scans; /* How often its pods were searched for a selector. */
 };
 
 /* A state with its decoded objects, which are loaded on first use. */
@@ -52,14 +53,15 @@ struct breakage {
     struct breakage_request request;
     struct breakage_state before, after;
     struct arena arena;
-    struct tree tree;     /* Allocates in `arena`, and keeps the first error. */
-    struct arena scratch; /* Reset for each subject. */
-    struct map touched;   /* Maps a namespace, or "/" for the cluster, to its changed aspects. */
-    unsigned aspects;     /* Those that changed anywhere. */
-    struct map evictions; /* Maps a workload's key to a finding. */
-    struct map stuck;     /* Maps a workload's key to a consequence of `request.simulated`. */
-    bool lacks_secrets;   /* The state is that of a mirror which does not record Secrets. */
-    bool is_cut;          /* Some check reached a limit. */
+    struct tree tree;      /* Allocates in `arena`, and keeps the first error. */
+    struct arena scratch;  /* Reset for each subject. */
+    struct map touched;    /* Maps a namespace, or "/" for the cluster, to its changed aspects. */
+    unsigned aspects;      /* Those that changed anywhere. */
+    struct map evictions;  /* Maps a workload's key to a finding. */
+    struct map stuck;      /* Maps a workload's key to a consequence of `request.simulated`. */
+    struct map pod_labels; /* The set of "NAMESPACE KEY=VALUE" of the earlier state's pods. */
+    bool lacks_secrets;    /* The state is that of a mirror which does not record Secrets. */
+    bool is_cut;           /* Some check reached a limit. */
 
     uint32_t resource; /* The number of resources whose objects have been listed. */
     struct incident_cursor cursor;

@@ -291,6 +291,50 @@ const struct breakage_list *breakage_workloads(struct breakage_state *state, str
     return loaded->workloads;
 }
 
+static void index_pod_labels(struct breakage *breakage, struct bytes namespace)
+{
+    struct incident_cursor cursor;
+    const struct object *pod;
+
+    incidents_seek(&cursor, view_map(breakage->before.view), KIND_POD, namespace);
+    while ((pod = incidents_next(&cursor)) != NULL) {
+        struct arena_mark mark = arena_mark(&breakage->scratch);
+        struct doc labels = symptom_peek(pod, "metadata", "labels", &breakage->scratch);
+
+        for (uint32_t i = 0; labels.type == DOC_OBJECT && i < labels.count; i++) {
+            struct bytes name = label_name(namespace, &labels.members[i], &breakage->scratch);
+
+            if (map_get(&breakage->pod_labels, name) == NULL) {
+                breakage_put(
+                    breakage, &breakage->pod_labels, breakage_keep(breakage, name), breakage);
+            }
+        }
+        arena_release(&breakage->scratch, mark);
+    }
+}
+
+/* False if no pod has one of the labels. The index pays only if many Services have no workload. */
+static bool may_match_pod(
+    struct breakage *breakage, struct bytes namespace, const struct doc *labels)
+{
+    enum { UNINDEXED_SCANS = 8 };
+    struct breakage_namespace *loaded = load_namespace(&breakage->after, namespace);
+
+    if (loaded == NULL || ++loaded->pod_scans < UNINDEXED_SCANS) {
+        return true;
+    }
+    if (loaded->pod_scans == UNINDEXED_SCANS) {
+        index_pod_labels(breakage, namespace);
+    }
+    for (uint32_t i = 0; i < labels->count; i++) {
+        if (map_get(&breakage->pod_labels,
+                label_name(namespace, &labels->members[i], &breakage->scratch)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Controllers and operators give pods labels that their template lacks, such as role=primary. */
 static const struct breakage_list *select_by_pod(
     struct breakage_state *state, struct bytes namespace, const struct label_selector *selector)
@@ -345,7 +389,9 @@ const struct breakage_list *breakage_backends(
             selected = prepend(scratch, fewest->workload, selected);
         }
     }
-    return selected != NULL ? selected : select_by_pod(state, namespace, &selector);
+    return selected != NULL || !may_match_pod(state->breakage, namespace, &labels)
+               ? selected
+               : select_by_pod(state, namespace, &selector);
 }
 
 /* -- Findings ---------------------------------------------------------------------------------- */

@@ -249,3 +249,19 @@ TEST_WITH(the_probe_of_a_sidecar_needs_its_port, setup, teardown)
             "restartPolicy: Always, startupProbe: {tcpSocket: {port: admin}}}]"));
     assert_string_equal(first_check(), "MissingPort");
 }
+
+TEST_WITH(a_label_that_only_a_pod_has_is_found_among_many_idle_services, setup, teardown)
+{
+    for (char name[] = "a"; name[0] < 'u'; name[0]++) {
+        put("", "services", "shop", name, "spec: {selector: {app: idle}}");
+    }
+    put("apps", "statefulsets", "shop", "db", MAIN("args: [serve]"));
+    put("", "pods", "shop", "db-0",
+        "metadata: {labels: {role: primary}, ownerReferences: [{apiVersion: apps/v1, kind: "
+        "StatefulSet, name: db, controller: true, uid: 00000000-0000-4000-8000-000000000001}]}");
+    begin_change();
+    put("", "services", "shop", "web", "spec: {selector: {role: primary}}");
+    assert_string_equal(first_check(), "");
+    put("", "services", "shop", "web", "spec: {selector: {role: master}}");
+    assert_string_equal(first_check(), "NoBackend");
+}
