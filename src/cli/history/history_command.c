@@ -398,6 +398,11 @@ static enum err run_query(
     if (err != ERR_OK) {
         return err;
     }
+    if (query_run->question.failing.size > 0 && !tree_is_true(&answer, "reported")) {
+        return error_set(&query_run->error, ERR_NOT_FOUND,
+            "--failing-since: the object did not exist then, you may not read it, or the server is "
+            "too old");
+    }
     if (is_live && is_format(query_run->arguments, "plan")) {
         err = add_cluster_id(query_run, &answer);
     }

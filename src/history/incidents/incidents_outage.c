@@ -326,6 +326,7 @@ void incidents_report(struct incident_search *search, struct doc *answer)
 
     map_init(&outages, seed, MAP_COUNT_MAX);
     if (reported != NULL) {
+        tree_set(&search->tree, answer, "reported", doc_bool(true));
         add_chain(search, &outages, reported);
     }
     analysed = diagnose_ongoing(search);
