@@ -633,7 +633,11 @@ TEST_WITH(a_partial_fix_is_not_blamed, setup, teardown)
 
     replace_pod(&db, false);
     wait_s(60);
-    (void)deploy(&db, "args: [serve, --retry]");
-    replace_pod(&db, false);
+    (void)deploy(&db, "args: [serve, --retry], command: [other]");
+    put_pod(&db, NULL);
+    wait_s(90);
+    db.pod++;
+    timestamp_write(past.time_ms + 1000, db.started);
+    set_ready(&db, false);
     (void)expect("data", change);
 }
