@@ -73,7 +73,8 @@ postStart | preStop)
         finish 0
     fi
     while :; do
-        if [ -e "$own.order" ] && mv "$own.order" "$own.taken"; then
+        # On a terminal, mv without -f asks a non-root user before it replaces the last order.
+        if [ -e "$own.order" ] && mv -f "$own.order" "$own.taken"; then
             . "$own.taken"
         fi
         read -r newest <"$own.run"
