@@ -614,7 +614,8 @@ static void set_hooks(struct agent *agent)
         .on_mount_found = attachments_restore,
         .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
         .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
-        .driver_data = agent->csi_node};
+        .driver_data = agent->csi_node,
+        .recorder = agent->recorder};
 }
 
 enum err agent_create(const struct agent_options *options, struct agent **out_agent)

@@ -104,6 +104,7 @@ def a_disk_is_formatted_and_shared(here, device):
     for name, group in (("first", 1000), ("second", 2000)):
         user(name, group)
         expect_group(name, 1000)
+    here.await_output("describe", "pod", "second", expect="Warning +AlreadyMountedVolume")
     here.k("delete", "pod/first", "pod/second", "pvc/disk", "pv/disk", expect="deleted")
 
     claim_disk(here, device, "Filesystem", "ReadWriteOncePod")

@@ -138,6 +138,7 @@ static enum err apply_fs_group(
     }
     if (mount->is_shared) {
         if (about.st_gid != (gid_t)mount->group) {
+            *mount->out_is_group_skipped = true;
             trace(TRACE_WARNING, "agent", "fsGroup %lld is not applied to %s: another pod uses it",
                 (long long)mount->group, path);
         }

@@ -34,6 +34,7 @@ struct volume_mount {
     int64_t group;      /* The fsGroup for node-local volume types, or VOLUME_NO_GROUP. */
     bool is_shared;     /* Another pod has mounted this `local` volume: fsGroup is not applied. */
     bool is_group_kept; /* fsGroupChangePolicy is OnRootMismatch. */
+    bool *out_is_group_skipped; /* Required with `is_shared`: set if the group differs. */
 };
 
 /* Whether the specification of a PersistentVolume says that it is a block device. */

@@ -52,6 +52,7 @@ struct volume_part {
     bool is_elsewhere;        /* The node affinity of the volume excludes this node. */
     bool is_behind;           /* The volume has grown since this node has had it. */
     bool has_grown;           /* The driver has given the claim's volume more room. */
+    bool is_group_skipped;    /* The volume keeps another pod's group instead of the fsGroup. */
 };
 
 struct volume_plan {

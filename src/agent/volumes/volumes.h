@@ -72,6 +72,8 @@ struct volumes_ask {
 typedef void (*volumes_answer_fn)(
     void *answer_data, const struct error *error, const struct doc *doc);
 
+struct event_recorder;
+
 struct volumes_source {
     const struct host_facts *host; /* For limits that are not set; NULL: nothing is known. */
     const struct doc *node;        /* The Node, for the affinity of volumes; NULL: unknown. */
@@ -90,6 +92,7 @@ struct volumes_source {
      * NULL: nobody wants to know. */
     void (*on_grown)(void *driver_data, const struct doc *claim, const struct doc *patch);
     void *driver_data;
+    struct event_recorder *recorder; /* For warnings about pods. May be NULL. */
 };
 
 /* -- What the agent asks ----------------------------------------------------------------------- */

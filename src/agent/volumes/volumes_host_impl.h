@@ -188,7 +188,7 @@ bool volumes_host_finds(const struct volumes_host *host, const struct doc *volum
 /* The call has a part of the volume's driver. */
 void volumes_host_add(struct volumes_call *call, const struct csi_kept *volume);
 
-/* Remember the volumes of drivers that the call has mounted, and tell of those that have grown. */
+/* Remember the driver volumes that the call has mounted. Report expansions and skipped fsGroups. */
 void volumes_host_keep_driven(struct volumes_call *call);
 
 /* What is remembered of a pod's volume; NULL: nothing. */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/event_recorder.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 
@@ -200,6 +201,17 @@ static void keep_one(struct volumes_call *call, const struct volume_plan *plan)
     list_push_back(&host->driven, &driven->link);
 }
 
+static void warn_group_skipped(const struct volumes_call *call, const struct volume_plan *plan)
+{
+    char message[256];
+
+    snprintf(message, sizeof message,
+        "fsGroup is not applied to volume \"%.63s\": another pod has mounted it with another group",
+        plan->name);
+    event_recorder_warn(call->host->volumes.source.recorder, (struct event_about){.kind = "Pod"},
+        &call->pod, "AlreadyMountedVolume", message);
+}
+
 void volumes_host_keep_driven(struct volumes_call *call)
 {
     const struct volumes_source *source = &call->host->volumes.source;
@@ -213,6 +225,9 @@ void volumes_host_keep_driven(struct volumes_call *call)
             (part->csi != NULL ||
                 text_begins(GET_TEXT(part->answer, PersistentVolume.spec.local.path), "/"))) {
             keep_one(call, plan);
+        }
+        if (part != NULL && part->is_group_skipped) {
+            warn_group_skipped(call, plan);
         }
         if (part != NULL && part->has_grown && source->on_grown != NULL) {
             const struct csi_plan local = {.volume = part->answer};

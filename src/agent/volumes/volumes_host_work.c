@@ -105,6 +105,7 @@ static enum err mount_persistent(struct volumes_call *call, const struct volume_
             return volume_mount_expand_local(
                 &mount, &call->arena, &plan->parts[0].has_grown, error);
         }
+        mount.out_is_group_skipped = &plan->parts[0].is_group_skipped;
         mount.is_shared = mount.group != VOLUME_NO_GROUP &&
                           volume_users_is_shared(call->host->dir, call->pod_uid,
                               GET_TEXT(part->answer, PersistentVolume.metadata.name));
