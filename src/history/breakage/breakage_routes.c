@@ -215,6 +215,68 @@ void breakage_check_ingress(struct breakage_state *state, const struct object *i
 
 /* -- The Gateway API --------------------------------------------------------------------------- */
 
+/* Whether a ReferenceGrant's `spec` lets the subject refer to `target`, a Service or Secret. */
+static bool grants(const struct doc *spec, struct object_key subject, struct object_key target)
+{
+    const char *from_kind = text_is(subject.resource, "gateways")     ? "Gateway"
+                            : text_is(subject.resource, "grpcroutes") ? "GRPCRoute"
+                                                                      : "HTTPRoute";
+    const char *to_kind = text_is(target.resource, "secrets") ? "Secret" : "Service";
+    bool has_subject = false, has_target = false;
+
+    FOR_EACH (from, tree_at(spec, "from")) {
+        has_subject |=
+            has_kind(from, from_kind) && bytes_are_equal(tree_text(from, "group"), subject.group) &&
+            bytes_are_equal(GET_TEXT(from, ObjectReference.namespace), subject.namespace);
+    }
+    FOR_EACH (to, tree_at(spec, "to")) {
+        struct bytes name = GET_TEXT(to, ObjectReference.name);
+
+        has_target |= has_kind(to, to_kind) && tree_text(to, "group").size == 0 &&
+                      (name.size == 0 || bytes_are_equal(name, target.name));
+    }
+    return has_subject && has_target;
+}
+
+/* The key of a ReferenceGrant that lets the subject refer to `target`; empty if there is none. */
+static struct bytes find_grant(struct breakage_state *state, struct object_key target)
+{
+    struct object_key where = object_key_of(BREAKAGE_GATEWAY_GROUP, "referencegrants", "", "");
+    struct incident_cursor cursor;
+    const struct object *grant;
+
+    where.namespace = target.namespace;
+    breakage_seek(&cursor, state->view, where);
+    while ((grant = incidents_next(&cursor)) != NULL) {
+        struct bytes key = object_key_encoded(grant);
+        struct doc spec = breakage_peek(state, breakage_get(state, key), "spec", NULL);
+
+        if (grants(&spec, incidents_parts(state->breakage->subject), target)) {
+            return key;
+        }
+    }
+    return BREAKAGE_NO_TEXT;
+}
+
+/* A controller may not enforce grants, so one counts only if the earlier state had it. */
+static void check_grant(struct breakage_state *state, struct bytes key)
+{
+    struct object_key target = incidents_parts(key);
+    struct bytes grant;
+
+    if (breakage_get(state, key) == NULL ||
+        bytes_are_equal(target.namespace, namespace_of(state, NULL))) {
+        return;
+    }
+    grant = find_grant(&state->breakage->before, target);
+    if (grant.size > 0 && find_grant(state, target).size == 0) {
+        breakage_report(state,
+            (struct breakage_finding){.check = "MissingGrant", .target = key, .evidence = {grant}},
+            "%s no longer allows its reference to %s", breakage_name(state, grant),
+            breakage_name(state, key));
+    }
+}
+
 static void check_parent(struct breakage_state *state, const struct doc *parent)
 {
     struct object_key parts = object_key_of(BREAKAGE_GATEWAY_GROUP, "gateways", "", "");
@@ -251,6 +313,7 @@ void breakage_check_route(struct breakage_state *state, const struct object *rou
             if (has_kind(backend, "Service") &&
                 (tree_at(backend, "weight") == NULL || tree_int(backend, "weight") > 0)) {
                 check_reference(state, backend);
+                check_grant(state, key_of(state, KIND_SERVICE, backend));
             }
         }
     }
@@ -264,16 +327,18 @@ void breakage_check_route(struct breakage_state *state, const struct object *rou
 void breakage_check_gateway(struct breakage_state *state, const struct object *gateway)
 {
     struct doc listeners = breakage_peek(state, gateway, "spec", "listeners");
+    bool is_issued =
+        symptom_mentions(object_peek_value(gateway, "metadata", "annotations"), "cert-manager.io/");
 
-    if (symptom_mentions(
-            object_peek_value(gateway, "metadata", "annotations"), "cert-manager.io/")) {
-        return;
-    }
     FOR_EACH (listener, &listeners) {
         const struct doc *references = tree_at(tree_at(listener, "tls"), "certificateRefs");
 
         FOR_EACH (reference, references) {
-            if (has_kind(reference, "Secret")) {
+            if (!has_kind(reference, "Secret")) {
+                continue;
+            }
+            check_grant(state, key_of(state, KIND_SECRET, reference));
+            if (!is_issued) {
                 check_certificate(state, key_of(state, KIND_SECRET, reference),
                     tree_count(references) == 1 ? tree_text(listener, "hostname")
                                                 : BREAKAGE_NO_TEXT);

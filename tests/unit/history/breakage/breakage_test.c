@@ -136,6 +136,38 @@ TEST_WITH(a_route_needs_the_backends_that_have_a_weight, setup, teardown)
     assert_string_equal(first_check(), "ClosedPath");
 }
 
+#define GRANT(kind, to)                                                                            \
+    "spec: {from: [{group: " GATEWAY ", kind: " kind ", namespace: blog}], to: [{" to "}]}"
+
+TEST_WITH(a_route_into_another_namespace_needs_one_grant, setup, teardown)
+{
+    put(GATEWAY, "httproutes", "blog", "web",
+        "spec: {rules: [{backendRefs: [{name: web, namespace: shop, port: 80}]}]}");
+    put(GATEWAY, "referencegrants", "shop", "old", GRANT("HTTPRoute", "kind: Service"));
+    begin_change();
+    put(GATEWAY, "referencegrants", "shop", "old",
+        "metadata: {deletionTimestamp: '2026-01-02T03:04:05Z'}\n" GRANT(
+            "HTTPRoute", "kind: Service"));
+    assert_string_equal(first_check(), "MissingGrant");
+    put(GATEWAY, "referencegrants", "shop", "new", GRANT("GRPCRoute", "kind: Service"));
+    assert_string_equal(first_check(), "MissingGrant");
+    put(GATEWAY, "referencegrants", "shop", "new", GRANT("HTTPRoute", "kind: Service, name: web"));
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_gateway_needs_the_grant_for_its_certificate, setup, teardown)
+{
+    put("", "secrets", "shop", "tls", "{}");
+    put(GATEWAY, "gateways", "blog", "edge",
+        "spec: {listeners: [{tls: {certificateRefs: [{name: tls, namespace: shop}]}}]}");
+    put(GATEWAY, "referencegrants", "shop", "edge", GRANT("Gateway", "kind: Secret"));
+    begin_change();
+    put(GATEWAY, "referencegrants", "shop", "edge", GRANT("Gateway", "kind: Secret, name: tls"));
+    assert_string_equal(first_check(), "");
+    put(GATEWAY, "referencegrants", "shop", "edge", GRANT("Gateway", "kind: Secret, name: other"));
+    assert_string_equal(first_check(), "MissingGrant");
+}
+
 TEST_WITH(a_call_follows_an_alias_into_another_namespace, setup, teardown)
 {
     put("", "services", "blog", "shop",
