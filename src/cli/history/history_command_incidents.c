@@ -319,6 +319,10 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
             bytes_of_string("for errors or slow responses, run reckon incidents TYPE/NAME "
                             "--failing-since TIME"));
     }
+    if (tree_is_true(answer, "incomplete")) {
+        (void)fprintf(
+            stderr, "The search for broken paths reached its limit, so some may be missing.\n");
+    }
     if (tree_is_true(answer, "more")) {
         (void)fprintf(stderr, "Older incidents exist: use --last N to list more.\n");
     }

@@ -94,7 +94,9 @@ enum err incidents_find(const struct history_query *history_query,
         return tree->err;
     }
     incidents_collect(&search);
-    incidents_scan_paths(&search);
+    if (!incidents_scan_paths(&search)) {
+        tree_set(tree, &answer, "incomplete", doc_bool(true));
+    }
     if (tree->err == ERR_TOO_MANY) {
         return error_set(error, ERR_TOO_MANY,
             "more than %u objects were unhealthy: choose a namespace or a shorter period",

@@ -269,7 +269,7 @@ static void add_incident(
     }
 }
 
-void incidents_scan_paths(struct incident_search *search)
+bool incidents_scan_paths(struct incident_search *search)
 {
     const struct incidents_request *request = search->request;
     AUTO(view_release)
@@ -312,6 +312,8 @@ void incidents_scan_paths(struct incident_search *search)
             listed = suspect->subject;
         }
     }
+    return reversal.evaluations < EVALUATIONS_MAX &&
+           (suspects == NULL || breakage_is_complete(suspects));
 }
 
 static enum incident_weight weigh(struct incident_dependency *dependency,

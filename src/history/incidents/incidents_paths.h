@@ -23,8 +23,9 @@ bool incidents_affects_traffic(const struct past_change *change);
 /* The risk of a field in a change that closed a path: high for those that can have done it. */
 int incidents_traffic_risk(const struct diff_field *field);
 
-/* Add an incident for each path that worked, and is broken at the end of the period. */
-void incidents_scan_paths(struct incident_search *search);
+/* Add an incident for each path that worked, and is broken at the end of the period. Returns false
+ * if a limit ended the search. */
+bool incidents_scan_paths(struct incident_search *search);
 
 /* If the incident has such a path, make a candidate of the change that broke it. */
 void incidents_examine_break(struct incident_analysis *analysis);

@@ -36,6 +36,18 @@ TEST_WITH(a_path_that_never_worked_is_no_incident, setup, teardown)
     assert_int_equal(count_incidents(false), 0);
 }
 
+TEST_WITH(a_search_that_reaches_its_limit_says_so, setup, teardown)
+{
+    const struct query_question question = {.verb = QUERY_INCIDENTS};
+
+    assert_false(tree_is_true(ask(question, false), "incomplete"));
+    for (int i = 0; i < 100; i++) {
+        (void)put(KIND_INGRESS, "shop", FORMAT("site-%d", i),
+            "spec: {defaultBackend: {service: {name: web, port: {number: 81}}}}");
+    }
+    assert_true(tree_is_true(ask(question, false), "incomplete"));
+}
+
 /* The answer for a failure of service/web that began `age_s` before the last write. */
 static const struct doc *report(int age_s, bool is_tenant)
 {
