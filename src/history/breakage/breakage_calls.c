@@ -7,7 +7,7 @@
 
 #include "history/incidents/host_scan.h"
 
-enum { CALLS_MAX = 128, SCANNED_MAX = 256 << 10, EVENTS_MAX = 256 };
+enum { CALLS_MAX = 128, SCANNED_MAX = 256 << 10, EVENTS_MAX = 256, SETTINGS_MAX = 512 };
 
 struct calls {
     struct breakage_state *state;
@@ -63,10 +63,28 @@ static bool is_backend(struct breakage_state *state, struct bytes service)
     return false;
 }
 
+/* The variable in `env` that overrides the key `name` of `envFrom`, or NULL. */
+static const struct doc *find_override(const struct calls *calls, struct bytes name)
+{
+    uint32_t count = 0;
+
+    FOR_EACH (container, GET_LIST(&calls->workload->pod.spec, PodSpec.containers)) {
+        FOR_EACH (variable, GET_LIST(container, Container.env)) {
+            if (calls->settings == NULL || !calls->is_fixed || count++ == SETTINGS_MAX) {
+                return NULL;
+            }
+            if (bytes_are_equal(GET_TEXT(variable, EnvVar.name), name) &&
+                HAS(container, Container.envFrom)) {
+                return variable;
+            }
+        }
+    }
+    return NULL;
+}
+
 /* The port in the setting beside the host's setting `name`; 0 if there is none. */
 static uint16_t find_port(const struct calls *calls, struct bytes name, struct bytes service)
 {
-    enum { SETTINGS_MAX = 512 };
     struct breakage *breakage = calls->state->breakage;
     const struct doc *settings = calls->settings;
     struct bytes text = BREAKAGE_NO_TEXT;
@@ -74,7 +92,10 @@ static uint16_t find_port(const struct calls *calls, struct bytes name, struct b
 
     for (uint32_t i = 0; i < tree_count(settings) && i < SETTINGS_MAX; i++) {
         if (settings->type == DOC_OBJECT && is_port_of(name, doc_key(&settings->members[i]))) {
-            text = doc_bytes(&settings->members[i].value);
+            const struct doc *variable = find_override(calls, doc_key(&settings->members[i]));
+
+            text = variable != NULL ? GET_TEXT(variable, EnvVar.value)
+                                    : doc_bytes(&settings->members[i].value);
         } else if (settings->type == DOC_ARRAY &&
                    is_port_of(name, GET_TEXT(&settings->elements[i], EnvVar.name))) {
             text = GET_TEXT(&settings->elements[i], EnvVar.value);
@@ -174,10 +195,14 @@ static void scan_config(struct calls *calls)
         calls->is_fixed = !reference->is_live;
         for (uint32_t j = 0; j < tree_count(&values); j++) {
             struct bytes name = doc_key(&values.members[j]);
+            uint32_t count = calls->count;
 
             if (reference->key.size == 0 || bytes_are_equal(reference->key, name)) {
                 scan(calls, reference->alias.size > 0 ? reference->alias : name,
                     doc_bytes(&values.members[j].value));
+            }
+            if (calls->count > count && find_override(calls, name) != NULL) {
+                calls->count = count;
             }
         }
     }

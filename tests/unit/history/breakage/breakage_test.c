@@ -297,3 +297,19 @@ TEST_WITH(a_label_that_only_a_pod_has_is_found_among_many_idle_services, setup, 
     put("", "services", "shop", "web", "spec: {selector: {role: master}}");
     assert_string_equal(first_check(), "NoBackend");
 }
+
+TEST_WITH(a_variable_overrides_an_address_from_a_config_map, setup, teardown)
+{
+#define WITH(variable) MAIN("envFrom: [{configMapRef: {name: web}}], env: [{" variable "}]")
+    put("", "pods", "shop", "db", "metadata: {labels: {app: db}}");
+    put("", "services", "shop", "db", "spec: {selector: {app: db}, ports: [{port: 80}]}");
+    put("", "configmaps", "shop", "web", "data: {DB_HOST: db, DB_PORT: '80'}");
+    put("apps", "deployments", "shop", "web", WITH("name: OTHER"));
+    begin_change();
+    put("", "services", "shop", "db", "spec: {selector: {app: db}, ports: [{port: 81}]}");
+    assert_string_equal(first_check(), "ClosedPath");
+    put("apps", "deployments", "shop", "web", WITH("name: DB_PORT, value: '81'"));
+    assert_string_equal(first_check(), "");
+    put("apps", "deployments", "shop", "web", WITH("name: DB_HOST, value: 192.0.2.1"));
+    assert_string_equal(first_check(), "");
+}
