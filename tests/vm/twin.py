@@ -23,8 +23,10 @@ from tests.vm.guest import Guest
 from tools import sample_images
 
 IMAGE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "vm")
-# systemd would take the controllers that no unit uses away from the root cgroup.
+# systemd would take the controllers that no unit uses away from the root cgroup. It does not
+# manage hugetlb, without which the kubelet exits.
 LAUNCH = """cd /opt/reckon; modprobe -a loop fuse overlay
+    echo +hugetlb >/sys/fs/cgroup/cgroup.subtree_control
     export RECKON_CACHE=/opt RECKON_KUBERNETES=/opt RECKON_PATIENCE=900
     exec systemd-run --quiet --scope --property Delegate=yes --property TasksMax=infinity """
 
