@@ -161,9 +161,15 @@ class Node:
         return self.lab.api.ask("GET", "/api/v1/nodes/" + self.name, codes=[200, 404])
 
     def is_ready(self):
+        """An agent soon reports that it cannot reach a kubelet's pods, which no test needs."""
         node = self.read()
-        return "spec" in node and not node["spec"].get("taints") and ["Ready"] == [
-            one["type"] for one in node["status"].get("conditions", []) if one["status"] == "True"]
+        marks = {one["key"] for one in node.get("spec", {}).get("taints", [])}
+        if "spec" in node:
+            marks |= {one["type"] for one in node["status"].get("conditions", [])
+                      if one["status"] == "True"}
+        if any(one.kind == "kubelet" for one in self.lab.nodes):
+            marks -= {"NetworkUnavailable", "node.kubernetes.io/network-unavailable"}
+        return marks == {"Ready"}
 
     def log(self):
         return (self.machine.own / "var/log" / (self.kind + ".log")).read_text(errors="replace")
