@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "sim/cluster/realm_incidents.h"
 
 enum { USER_MS = 1500, SETTLE_MS = 5000, NODE_MS = 400 };
@@ -23,6 +24,19 @@ uint64_t realm_chance(struct realm *realm, uint64_t bound)
     return env_sim_random(realm->plane->sim, bound);
 }
 
+static void note_deleted_node(struct realm *realm, const struct change *change)
+{
+    struct object_key key;
+
+    if (change->after != NULL || object_key_decode(change_key(change), &key) != ERR_OK ||
+        !text_is(key.resource, "nodes")) {
+        return;
+    }
+    for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
+        realm->nodes[i].is_deleted |= text_is(key.name, realm->nodes[i].name);
+    }
+}
+
 static void check(void *data, const struct view *view, const struct change_list *changes)
 {
     struct realm *realm = data;
@@ -30,6 +44,9 @@ static void check(void *data, const struct view *view, const struct change_list 
     realm->last_entry_ms = realm->plane == NULL ? 0 : realm_now_ms(realm);
     if (realm->plane != NULL && realm->incidents == NULL) {
         realm_check(realm, view, changes);
+        for (uint32_t i = 0; i < changes->count; i++) {
+            note_deleted_node(realm, &changes->items[i]);
+        }
     }
 }
 

@@ -51,7 +51,8 @@ struct realm_node {
     struct network_paper *network;
     struct volumes_paper *volumes;
     struct agent *agent;
-    bool is_harmed; /* The node is down or partitioned. */
+    bool is_harmed;  /* The node is down or partitioned. */
+    bool is_deleted; /* Its Node was deleted, and the agent has not been restarted since. */
     uint64_t heals_ms;
 };
 

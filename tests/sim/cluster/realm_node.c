@@ -151,6 +151,17 @@ static void heal(struct realm_node *node)
     node->is_harmed = false;
 }
 
+/* Like a kubelet, an agent registers a deleted Node only when it starts. */
+static void register_again(struct realm_node *node)
+{
+    node->is_deleted = false;
+    if (node->agent != NULL) {
+        env_sim_host_crash(node->host, ENV_SIM_KILLED);
+        close_agent(node);
+    }
+    heal(node);
+}
+
 static void harm(struct realm_node *node)
 {
     struct realm *realm = node->realm;
@@ -192,7 +203,9 @@ void realm_node_act(struct realm_node *node)
 {
     struct realm *realm = node->realm;
 
-    if (node->is_harmed && (realm->is_calm || realm_now_ms(realm) >= node->heals_ms)) {
+    if (node->is_deleted) {
+        register_again(node);
+    } else if (node->is_harmed && (realm->is_calm || realm_now_ms(realm) >= node->heals_ms)) {
         heal(node);
     } else if (!realm->is_calm && !node->is_harmed && realm_chance(realm, 400) == 0) {
         harm(node);
