@@ -6,25 +6,6 @@
 
 enum { PREFIX = 32 };
 
-/* State for a scan of the interface's addresses. */
-struct addresses {
-    uint32_t link;
-    struct ip wanted;
-    bool has_others;
-};
-
-/* Ignores other families, because the kernel adds IPv6 addresses automatically. */
-static void on_address(void *data, uint32_t link, const struct ip *address, uint8_t prefix)
-{
-    struct addresses *addresses = data;
-
-    (void)prefix;
-    if (link == addresses->link && address->size == addresses->wanted.size) {
-        addresses->has_others =
-            addresses->has_others || ip_compare(address, &addresses->wanted) != 0;
-    }
-}
-
 /* Uses a bridge without ports, because not every kernel supports dummy interfaces. */
 static enum err add_link(struct rtnetlink *rtnetlink, uint32_t *out_link, struct error *error)
 {
@@ -33,40 +14,22 @@ static enum err add_link(struct rtnetlink *rtnetlink, uint32_t *out_link, struct
     return err == ERR_OK ? rtnetlink_find(rtnetlink, DNS_LINK, out_link, error) : err;
 }
 
-/* Find the existing link. ERR_NOT_FOUND: there is none, or it was removed because the cluster DNS
- * address changed. */
-static enum err reuse_link(
-    struct rtnetlink *rtnetlink, struct addresses *addresses, struct error *error)
-{
-    enum err err = rtnetlink_find(rtnetlink, DNS_LINK, &addresses->link, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_list_addresses(rtnetlink, on_address, addresses, error);
-    if (err != ERR_OK || !addresses->has_others) {
-        return err;
-    }
-    err = rtnetlink_remove(rtnetlink, addresses->link, error);
-    return err == ERR_OK ? ERR_NOT_FOUND : err;
-}
-
 static enum err set(struct rtnetlink *rtnetlink, const struct ip *address, struct error *error)
 {
-    struct addresses addresses = {.wanted = *address};
-    enum err err = reuse_link(rtnetlink, &addresses, error);
+    uint32_t link = 0;
+    enum err err = rtnetlink_reuse(rtnetlink, DNS_LINK, address, &link, error);
 
     if (err == ERR_NOT_FOUND) {
-        err = add_link(rtnetlink, &addresses.link, error);
+        err = add_link(rtnetlink, &link, error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    err = rtnetlink_add_address(rtnetlink, addresses.link, address, PREFIX, error);
+    err = rtnetlink_add_address(rtnetlink, link, address, PREFIX, error);
     if (err != ERR_OK) {
         return err;
     }
-    return rtnetlink_set_up(rtnetlink, addresses.link, error);
+    return rtnetlink_set_up(rtnetlink, link, error);
 }
 
 enum err dns_link_linux_set(const char *address, struct error *error)

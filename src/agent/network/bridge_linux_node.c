@@ -193,38 +193,20 @@ static bool is_bridge_right(const struct bridge *bridge, const struct bridge_sna
            (own6.size == 0 || bridge_snapshot_holder(snapshot, &own6) == link->index);
 }
 
-struct address_search {
-    uint32_t link;
-    struct ip own;
-    bool has_other;
-};
-
-static void on_address_listed(void *data, uint32_t link, const struct ip *address, uint8_t prefix)
-{
-    struct address_search *search = data;
-
-    (void)prefix;
-    if (link == search->link && address->size == IP_V4_SIZE &&
-        ip_compare(address, &search->own) != 0) {
-        search->has_other = true;
-    }
-}
-
 /* A bridge with the address of an earlier podCIDR would hide the node that has that range now. */
 static enum err create_link(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
 {
-    struct address_search search = {.own = ip_of_v4(address_pool_gateway(&bridge->pool))};
-    struct error ignored;
-    enum err err = ERR_OK;
+    if (!bridge->is_configured && list_is_empty(&bridge->pods)) {
+        const struct ip gateway = ip_of_v4(address_pool_gateway(&bridge->pool));
+        struct error failure = {0};
+        uint32_t link;
+        enum err err = rtnetlink_reuse(rtnetlink, bridge->bridge_name, &gateway, &link, &failure);
 
-    if (!bridge->is_configured && list_is_empty(&bridge->pods) &&
-        rtnetlink_find(rtnetlink, bridge->bridge_name, &search.link, &ignored) == ERR_OK) {
-        err = rtnetlink_list_addresses(rtnetlink, on_address_listed, &search, error);
+        if (err != ERR_OK && err != ERR_NOT_FOUND) {
+            return error_set(error, err, "%s", failure.text);
+        }
     }
-    if (err == ERR_OK && search.has_other) {
-        err = rtnetlink_remove(rtnetlink, search.link, error);
-    }
-    return err == ERR_OK ? rtnetlink_add_bridge(rtnetlink, bridge->bridge_name, error) : err;
+    return rtnetlink_add_bridge(rtnetlink, bridge->bridge_name, error);
 }
 
 static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)

@@ -702,3 +702,39 @@ enum err rtnetlink_list_routes(
     err = rtnetlink_ask_list(&ask, rtnetlink, on_route_message, &listing);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "listing routes: %s", err_text(err));
 }
+
+struct address_search {
+    uint32_t link;
+    const struct ip *wanted;
+    bool has_other;
+};
+
+/* Ignores other families, because the kernel adds IPv6 addresses automatically. */
+static void note_other_address(void *data, uint32_t link, const struct ip *address, uint8_t prefix)
+{
+    struct address_search *search = data;
+
+    (void)prefix;
+    if (link == search->link && address->size == search->wanted->size &&
+        ip_compare(address, search->wanted) != 0) {
+        search->has_other = true;
+    }
+}
+
+enum err rtnetlink_reuse(struct rtnetlink *rtnetlink, const char *name, const struct ip *address,
+    uint32_t *out_link, struct error *error)
+{
+    struct address_search search = {.wanted = address};
+    enum err err = rtnetlink_find(rtnetlink, name, &search.link, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_link = search.link;
+    err = rtnetlink_list_addresses(rtnetlink, note_other_address, &search, error);
+    if (err != ERR_OK || !search.has_other) {
+        return err;
+    }
+    err = rtnetlink_remove(rtnetlink, search.link, error);
+    return err == ERR_OK ? ERR_NOT_FOUND : err;
+}

@@ -149,6 +149,11 @@ MUST_USE enum err rtnetlink_list_addresses(
 MUST_USE enum err rtnetlink_list_routes(
     struct rtnetlink *rtnetlink, rtnetlink_route_fn on_route, void *data, struct error *error);
 
+/* Find a link, and remove it if it has another address of that family. ERR_NOT_FOUND: there is
+ * none, or it was removed. */
+MUST_USE enum err rtnetlink_reuse(struct rtnetlink *rtnetlink, const char *name,
+    const struct ip *address, uint32_t *out_link, struct error *error);
+
 /* -- VXLAN (rtnetlink_linux_vxlan.c) ----------------------------------------------------------- */
 
 struct rtnetlink_vxlan {
