@@ -30,7 +30,7 @@ add_custom_command(OUTPUT ${generated}/d3.js
     COMMAND ${CMAKE_COMMAND} -E cat ${d3_scripts} > ${generated}/d3.js
     DEPENDS ${d3_scripts} VERBATIM)
 
-file(GLOB page_parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/cli/history/page/*)
+file(GLOB page_parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/ui/page/*)
 list(APPEND page_parts ${generated}/d3.js)
 set(page_files ${generated}/page_files.c)
 add_custom_command(OUTPUT ${page_files}

@@ -10,7 +10,7 @@ TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 
 
 def main() -> None:
-    lines = ["/* Made by tools/page_files.py. */", '#include "cli/history/page_file.h"', ""]
+    lines = ["/* Made by tools/page_files.py. */", '#include "ui/page_file.h"', ""]
     table = ["const struct page_file page_files[] = {"]
     for number, name in enumerate(sorted(sys.argv[2:])):
         path = pathlib.Path(name)

@@ -10,9 +10,9 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "cli/arguments.h"
-#include "cli/history/browse_http.h"
 #include "cli/history/kubectl_proxy.h"
-#include "cli/history/team/browse_team.h"
+#include "ui/team/ui_team.h"
+#include "ui/ui_http.h"
 
 struct ui {
     struct env *env;

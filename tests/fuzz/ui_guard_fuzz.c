@@ -2,8 +2,8 @@
 /* A browser's request to the web UI: nothing reaches the API without the token. */
 #include "base/auto.h"
 #include "base/check.h"
-#include "cli/history/browse_guard.h"
-#include "cli/history/team/browse_team.h"
+#include "ui/team/ui_team.h"
+#include "ui/ui_guard.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 

@@ -2,16 +2,16 @@
 /*
  * Internal declarations of the multi-user web UI.
  *
- * Owner    browse_team.c; only the files browse_team*.c include this.
+ * Owner    ui_team.c; only the files browse_team*.c include this.
  * Thread   loop thread.
  */
-#ifndef CLI_HISTORY_TEAM_BROWSE_TEAM_IMPL_H
-#define CLI_HISTORY_TEAM_BROWSE_TEAM_IMPL_H
+#ifndef UI_TEAM_UI_TEAM_IMPL_H
+#define UI_TEAM_UI_TEAM_IMPL_H
 
 #include "api/client/api_connection.h"
 #include "api/http/url.h"
-#include "cli/history/team/browse_team.h"
 #include "server/oidc/oidc_fetch.h"
+#include "ui/team/ui_team.h"
 
 #define TEAM_SECRET_SIZE 64 /* Hexadecimal digits of a session ID or a login's secret. */
 #define TEAM_ARENA_MAX (32u << 20)
@@ -80,7 +80,7 @@ static inline void team_reply(
     env_timer_start(call->timer, 0, 0);
 }
 
-/* -- browse_team_provider.c -------------------------------------------------------------------- */
+/* -- ui_team_provider.c -------------------------------------------------------------------- */
 
 /* Percent-encode `text` for a URL or form. */
 struct bytes team_escape(struct arena *arena, struct bytes text);
@@ -95,7 +95,7 @@ struct team_tokens *team_tokens_request(struct browse_team *team, struct env_wor
 
 void team_tokens_destroy(struct team_tokens **tokens);
 
-/* -- browse_team_session.c --------------------------------------------------------------------- */
+/* -- ui_team_session.c --------------------------------------------------------------------- */
 
 void team_make_secret(struct browse_team *team, char out_secret[TEAM_SECRET_SIZE + 1]);
 
@@ -128,7 +128,7 @@ void team_session_end(struct team_session *session);
 /* End expired sessions and renew the tokens of others; `data` is the team. */
 void team_sessions_maintain(void *data);
 
-/* -- browse_team_login.c ----------------------------------------------------------------------- */
+/* -- ui_team_login.c ----------------------------------------------------------------------- */
 
 void team_login_begin(struct browse_team_call *call, const struct url *url);
 void team_login_finish(

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to the OpenID Connect provider: discovery and the token endpoint. */
-#include "cli/history/team/browse_team_impl.h"
+#include "ui/team/ui_team_impl.h"
 
 #include <stdlib.h>
 

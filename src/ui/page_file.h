@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The static files of the web UI (`reckon browse`). Their sources are in src/cli/history/page, and
+ * The static files of the web UI (`reckon browse`). Their sources are in src/ui/page, and
  * they are embedded in the binary.
  */
-#ifndef CLI_HISTORY_PAGE_FILE_H
-#define CLI_HISTORY_PAGE_FILE_H
+#ifndef UI_PAGE_FILE_H
+#define UI_PAGE_FILE_H
 
 #include "base/bytes.h"
 

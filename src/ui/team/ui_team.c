@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/team/browse_team_impl.h"
+#include "ui/team/ui_team_impl.h"
 
 #include <stdlib.h>
 

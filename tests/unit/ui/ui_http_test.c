@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/browse_http.h"
+#include "ui/ui_http.h"
 
 #include <stdio.h>
 #include <stdlib.h>

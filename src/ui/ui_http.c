@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/browse_http.h"
+#include "ui/ui_http.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,9 +7,9 @@
 #include "api/http/http_body.h"
 #include "api/http/http_reason.h"
 #include "base/text.h"
-#include "cli/history/browse_guard.h"
-#include "cli/history/page_file.h"
-#include "cli/history/team/browse_team.h"
+#include "ui/page_file.h"
+#include "ui/team/ui_team.h"
+#include "ui/ui_guard.h"
 
 enum { HEAD_MAX = 1024, ARENA_MAX = 1 << 20, RESPONSE_MAX = 65 << 20 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Dispatches a browser's request, and forwards those for the API with the user's ID token. */
-#include "cli/history/team/browse_team_impl.h"
+#include "ui/team/ui_team_impl.h"
 
 #include <stdlib.h>
 

@@ -12,8 +12,8 @@
  *          is held in memory, up to API_CONNECTION_BODY_MAX bytes.
  * Promise  no token reaches the browser or the disk.
  */
-#ifndef CLI_HISTORY_TEAM_BROWSE_TEAM_H
-#define CLI_HISTORY_TEAM_BROWSE_TEAM_H
+#ifndef UI_TEAM_UI_TEAM_H
+#define UI_TEAM_UI_TEAM_H
 
 #include "api/http/http_head.h"
 #include "base/env.h"

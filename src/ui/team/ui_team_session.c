@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions of signed-in users. A session ends when the cluster refuses its ID token, or when that
  * expires and cannot be refreshed. */
-#include "cli/history/team/browse_team_impl.h"
+#include "ui/team/ui_team_impl.h"
 
 #include <openssl/crypto.h>
 #include <stdlib.h>

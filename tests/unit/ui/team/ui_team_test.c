@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* tests/programs/team_ui_test.py signs in with a real provider. */
-#include "cli/history/team/browse_team.h"
+#include "ui/team/ui_team.h"
 
 #include "base/text.h"
 #include "unit/unit.h"

@@ -5,7 +5,7 @@
  * The server stores nothing for a login that is under way. A cookie holds a random secret and the
  * address to return to. The secret is the code verifier, and state and nonce are hashes of it.
  */
-#include "cli/history/team/browse_team_impl.h"
+#include "ui/team/ui_team_impl.h"
 
 #include "base/auto.h"
 #include "base/base64.h"

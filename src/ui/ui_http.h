@@ -14,8 +14,8 @@
  * BROWSE_HTTP_BODY_MAX bytes that must arrive within BROWSE_HTTP_TIMEOUT_MS. The next piece of a
  * response is read only after the browser has received the previous one.
  */
-#ifndef CLI_HISTORY_BROWSE_HTTP_H
-#define CLI_HISTORY_BROWSE_HTTP_H
+#ifndef UI_UI_HTTP_H
+#define UI_UI_HTTP_H
 
 #include "base/env.h"
 

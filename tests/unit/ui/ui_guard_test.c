@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/browse_guard.h"
+#include "ui/ui_guard.h"
 
 #include <stdio.h>
 

@@ -9,14 +9,14 @@
  * `reckon browse` prints. The page stores the token and sends it with each request. A cookie would
  * be sent to every loopback port, where other programs may listen.
  *
- * For a team, the origin is the public URL, and team/browse_team.h checks the session instead of a
+ * For a team, the origin is the public URL, and team/ui_team.h checks the session instead of a
  * token.
  *
  * Owner    strings are borrowed.
  * Thread   any: pure functions.
  */
-#ifndef CLI_HISTORY_BROWSE_GUARD_H
-#define CLI_HISTORY_BROWSE_GUARD_H
+#ifndef UI_UI_GUARD_H
+#define UI_UI_GUARD_H
 
 #include "api/http/http_head.h"
 #include "api/http/url.h"
