@@ -147,7 +147,7 @@ def confirm_data_loss(here, view):
     here.kubectl("wait", "-n", "new", "pvc/data", "--for=jsonpath={.status.phase}=Bound",
                  "--timeout=%ds" % TIMEOUT_S)
     view.run("""
-        const { openBack } = await import("/back.js");
+        const { openBack } = await import("/rollback_dialog.js");
         openBack("new", { to: arguments[0], objects: [{ resource: "namespaces", name: "new" }] });
         """, then)
     view.wait_for("volume data is deleted with its data")
@@ -204,7 +204,7 @@ def see_an_account(here, view):
 
 def check_lines(view):
     lines = view.run("""
-        const { compare } = await import("/compare.js");
+        const { compare } = await import("/side_by_side.js");
         return compare(...arguments).map(({ before, after }) => [before ?? null, after ?? null]);
         """, *VERSIONS)
     if [tuple(line) for line in lines] != BESIDE:

@@ -3,11 +3,11 @@
 
 import { keepToken, session } from "./api.js";
 import { show as changes } from "./changes.js";
-import { show as cluster } from "./cluster.js";
+import { show as cluster } from "./past_cluster.js";
 import { show as health } from "./health.js";
 import { show as object } from "./object.js";
 import { showSignIn, showUser } from "./session.js";
-import { read } from "./way.js";
+import { read } from "./router.js";
 
 const views = { health, changes, cluster, object };
 const place = document.getElementById("view");

@@ -3,10 +3,10 @@
 
 import { ask, record } from "./api.js";
 import { h, put } from "./dom.js";
-import { List, columns } from "./list.js";
-import { fill } from "./state.js";
-import { actorCell, time, value } from "./words.js";
-import { address } from "./way.js";
+import { List, columns } from "./virtual_list.js";
+import { fill } from "./placeholders.js";
+import { actorCell, time, value } from "./format.js";
+import { address } from "./router.js";
 
 function draw({ path, value: set, who, secret }) {
   return [

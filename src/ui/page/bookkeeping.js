@@ -2,7 +2,7 @@
 // Bookkeeping: objects that the cluster writes for its own use. The views hide them by default.
 
 import { h } from "./dom.js";
-import { change } from "./way.js";
+import { change } from "./router.js";
 
 const RESOURCES = new Set(["networking.k8s.io/ipaddresses"]);
 

@@ -3,12 +3,12 @@
 
 import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
 import { h, put } from "./dom.js";
-import { List, columns } from "./list.js";
-import { Past } from "./past.js";
-import { details } from "./details.js";
-import { empty, failed } from "./state.js";
-import { actor, actorCell, count, nameOf, objectCell, sentence, time } from "./words.js";
-import { change } from "./way.js";
+import { List, columns } from "./virtual_list.js";
+import { Past } from "./change_pager.js";
+import { details } from "./change_details.js";
+import { empty, failed } from "./placeholders.js";
+import { actor, actorCell, count, nameOf, objectCell, sentence, time } from "./format.js";
+import { change } from "./router.js";
 
 const TYPING_MS = 200;
 const NEWER_MS = 5000;

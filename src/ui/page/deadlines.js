@@ -4,7 +4,7 @@
 
 import { ask } from "./api.js";
 import { h, put } from "./dom.js";
-import { count, countdown, time } from "./words.js";
+import { count, countdown, time } from "./format.js";
 
 const STOPPED_MS = 24 * 3600 * 1000; // How long a refused rollback is shown.
 const OBJECTS_SHOWN = 3;

@@ -4,10 +4,10 @@
 
 import { ask, pathOf, request, serverNow } from "./api.js";
 import { h, put } from "./dom.js";
-import { keyOf, onsetOf } from "./feed.js";
-import { drawGraph, revealCurrent } from "./graph.js";
-import { fill } from "./state.js";
-import { clock, time } from "./words.js";
+import { keyOf, onsetOf } from "./health_feed.js";
+import { drawGraph, revealCurrent } from "./call_graph.js";
+import { fill } from "./placeholders.js";
+import { clock, time } from "./format.js";
 
 const LINES_MAX = 30;
 const LINE_LENGTH_MAX = 2000;

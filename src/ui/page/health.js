@@ -4,19 +4,19 @@
 import { serverNow } from "./api.js";
 import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
 import { drawDeadline, openDeadlines } from "./deadlines.js";
-import { changeList, details, panelHeader } from "./details.js";
+import { changeList, details, panelHeader } from "./change_details.js";
 import { Diagnostics } from "./diagnostics.js";
 import { h, put } from "./dom.js";
-import { Feed, keyOf, onsetOf } from "./feed.js";
+import { Feed, keyOf, onsetOf } from "./health_feed.js";
 import { incidentPanel, lanePanel, symptomOf } from "./incident.js";
 import { groupByCause, makeLanes } from "./lanes.js";
 import { drawMirror, gapsOf } from "./mirror.js";
-import { empty, failed } from "./state.js";
-import { drawSummary } from "./summary.js";
+import { empty, failed } from "./placeholders.js";
+import { drawSummary } from "./health_summary.js";
 import { Timeline } from "./timeline.js";
 import { Viewport } from "./viewport.js";
-import { clock, count, day, isService, updateClocks } from "./words.js";
-import { change, remember } from "./way.js";
+import { clock, count, day, isService, updateClocks } from "./format.js";
+import { change, remember } from "./router.js";
 
 const MINUTE = 60 * 1000;
 const HOUR = 60 * MINUTE;

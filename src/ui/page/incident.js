@@ -2,13 +2,13 @@
 // One incident: its symptom, the change that caused it, and the plan that undoes that change.
 
 import { ask, serverNow } from "./api.js";
-import { drawPlan, openBack } from "./back.js";
-import { changeList, panelHeader } from "./details.js";
+import { drawPlan, openBack } from "./rollback_dialog.js";
+import { changeList, panelHeader } from "./change_details.js";
 import { h, put } from "./dom.js";
-import { fieldTable } from "./fields.js";
-import { fill } from "./state.js";
-import { actor, age, authorSource, briefSentence, copyable, count, duration, factTable, nameOf, objectCell, time } from "./words.js";
-import { address } from "./way.js";
+import { fieldTable } from "./field_diff.js";
+import { fill } from "./placeholders.js";
+import { actor, age, authorSource, briefSentence, copyable, count, duration, factTable, nameOf, objectCell, time } from "./format.js";
+import { address } from "./router.js";
 
 const SYMPTOMS = {
   Unavailable: "Replicas unavailable", CrashLoop: "Crash loop", ImagePull: "Image pull failure",

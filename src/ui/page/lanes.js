@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sorts incidents and changes into one lane per workload.
 
-import { keyOf } from "./feed.js";
-import { nameOf } from "./words.js";
+import { keyOf } from "./health_feed.js";
+import { nameOf } from "./format.js";
 
 // Jobs and Services are many, and get a lane only if they had an incident.
 const ALWAYS = new Set(["deployments", "statefulsets", "daemonsets"]);

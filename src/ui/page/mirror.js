@@ -2,7 +2,7 @@
 // The status of a mirror (`reckon mirror`): its source, and what it has not seen.
 
 import { h } from "./dom.js";
-import { count, time } from "./words.js";
+import { count, time } from "./format.js";
 
 // Converts the mirror's recording gaps to the timeline's periods without data.
 export function gapsOf({ gaps = [] }) {

@@ -4,8 +4,8 @@
 import { h, put } from "./dom.js";
 import { versions } from "./versions.js";
 import { blame } from "./blame.js";
-import { why } from "./why.js";
-import { address } from "./way.js";
+import { why } from "./cause_chain.js";
+import { address } from "./router.js";
 
 const TABS = [
   { name: "versions", label: "Versions", show: versions },

@@ -4,8 +4,8 @@
 
 import { h, put } from "./dom.js";
 import { symptomOf } from "./incident.js";
-import { List } from "./list.js";
-import { actor, briefSentence, clock, count, day, duration, objectCell, time, workloadCell } from "./words.js";
+import { List } from "./virtual_list.js";
+import { actor, briefSentence, clock, count, day, duration, objectCell, time, workloadCell } from "./format.js";
 
 const TICK_PX = 110; // The minimum distance between axis labels.
 const MARK_PX = 28; // Changes within this distance share a mark.

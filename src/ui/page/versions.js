@@ -2,13 +2,13 @@
 // The versions of an object, and two of them side by side.
 
 import { ask, pathOf } from "./api.js";
-import { compare } from "./compare.js";
+import { compare } from "./side_by_side.js";
 import { h, put } from "./dom.js";
-import { fieldTable } from "./fields.js";
-import { List } from "./list.js";
-import { Past } from "./past.js";
-import { empty, failed, fill } from "./state.js";
-import { actor, actorCell, sentence, time } from "./words.js";
+import { fieldTable } from "./field_diff.js";
+import { List } from "./virtual_list.js";
+import { Past } from "./change_pager.js";
+import { empty, failed, fill } from "./placeholders.js";
+import { actor, actorCell, sentence, time } from "./format.js";
 
 const AROUND = 3; // Context lines around each changed line.
 

@@ -87,7 +87,7 @@ def the_graph_leads_to_the_callers(view):
 
 def a_cycle_of_calls_has_a_layout(view):
     positions = view.run("""
-        const { layOut } = await import("/graph.js");
+        const { layOut } = await import("/call_graph.js");
         const calls = ["ab", "bc", "ca", "cc", "ad"].map(
             ([from, to]) => ({ from: { name: from }, to: { name: to } }));
         return [...layOut(calls).values()].map(({ x, y }) => [x, y])""")

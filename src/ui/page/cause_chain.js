@@ -3,9 +3,9 @@
 
 import { ask, record } from "./api.js";
 import { h, put, s } from "./dom.js";
-import { fill } from "./state.js";
-import { actor, nameOf, sentence, time } from "./words.js";
-import { address } from "./way.js";
+import { fill } from "./placeholders.js";
+import { actor, nameOf, sentence, time } from "./format.js";
+import { address } from "./router.js";
 
 const HEIGHT = 76;
 const GAP = 28;

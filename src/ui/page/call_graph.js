@@ -2,9 +2,9 @@
 // The call graph of an outage, with callers to the left of what they call.
 
 import { h, s } from "./dom.js";
-import { keyOf } from "./feed.js";
-import { nameOf } from "./words.js";
-import { address } from "./way.js";
+import { keyOf } from "./health_feed.js";
+import { nameOf } from "./format.js";
+import { address } from "./router.js";
 
 const [WIDTH, HEIGHT, GAP_X, GAP_Y] = [106, 54, 24, 14];
 const SOURCES = {

@@ -3,7 +3,7 @@
 
 import { ask, oldestRevision, record, serverNow } from "./api.js";
 import { LogWords } from "./log_words.js";
-import { latestRevision } from "./past.js";
+import { latestRevision } from "./change_pager.js";
 
 const DAY_MS = 24 * 3600 * 1000; // Incidents are loaded from at least this far back.
 const POLL_MS = 1500;

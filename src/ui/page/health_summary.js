@@ -2,11 +2,11 @@
 // The top of the health view: whether anything is broken, and since which change.
 
 import { h } from "./dom.js";
-import { keyOf } from "./feed.js";
+import { keyOf } from "./health_feed.js";
 import { symptomOf } from "./incident.js";
 import { groupByCause } from "./lanes.js";
-import { columns } from "./list.js";
-import { actorCell, age, briefSentence, count, isService, nameOf, time, workloadCell } from "./words.js";
+import { columns } from "./virtual_list.js";
+import { actorCell, age, briefSentence, count, isService, nameOf, time, workloadCell } from "./format.js";
 
 const GROUPS_MAX = 50; // Further outages appear only in the timeline.
 

@@ -3,10 +3,10 @@
 
 import { ask } from "./api.js";
 import { h, put } from "./dom.js";
-import { fieldTable } from "./fields.js";
-import { fill } from "./state.js";
-import { copyable, count, time } from "./words.js";
-import { address } from "./way.js";
+import { fieldTable } from "./field_diff.js";
+import { fill } from "./placeholders.js";
+import { copyable, count, time } from "./format.js";
+import { address } from "./router.js";
 
 const OPTIONS = [
   { name: "keepNew", label: "Keep objects that were created since" },

@@ -2,7 +2,7 @@
 // Aligns two versions of an object as side-by-side YAML. Each field gets one row, even if only
 // one version has it.
 
-import { value } from "./words.js";
+import { value } from "./format.js";
 
 // Fields that are hidden because they are noise or shown elsewhere.
 const NOISE = new Set(["managedFields", "resourceVersion", "generation", "selfLink"]);

@@ -2,11 +2,11 @@
 // The details of one change: its author, command, reason and fields, and its rollback.
 
 import { ask, record } from "./api.js";
-import { openBack } from "./back.js";
+import { openBack } from "./rollback_dialog.js";
 import { h } from "./dom.js";
-import { fieldTable } from "./fields.js";
-import { actor, actorCell, authorSource, briefSentence, factTable, nameOf, objectCell, time } from "./words.js";
-import { address } from "./way.js";
+import { fieldTable } from "./field_diff.js";
+import { actor, actorCell, authorSource, briefSentence, factTable, nameOf, objectCell, time } from "./format.js";
+import { address } from "./router.js";
 
 const LISTED_MAX = 200;
 

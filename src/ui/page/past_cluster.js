@@ -2,15 +2,15 @@
 // Shows the cluster at a past point in time, and how it differs from the present.
 
 import { ask, oldestRevision, pathOf, record } from "./api.js";
-import { openBack } from "./back.js";
+import { openBack } from "./rollback_dialog.js";
 import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
-import { panelHeader } from "./details.js";
+import { panelHeader } from "./change_details.js";
 import { h, put } from "./dom.js";
-import { fieldTable } from "./fields.js";
-import { List, columns } from "./list.js";
-import { empty, failed, fill } from "./state.js";
-import { actorCell, count, nameOf, objectCell, sentence } from "./words.js";
-import { address, change } from "./way.js";
+import { fieldTable } from "./field_diff.js";
+import { List, columns } from "./virtual_list.js";
+import { empty, failed, fill } from "./placeholders.js";
+import { actorCell, count, nameOf, objectCell, sentence } from "./format.js";
+import { address, change } from "./router.js";
 
 const AGO = [["5 min", "-5m"], ["1 hour", "-1h"], ["1 day", "-1d"]];
 const KINDS = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The diff of a change: each field with its old and new value. Files are compared line by line.
 
-import { alignLines } from "./compare.js";
+import { alignLines } from "./side_by_side.js";
 import { h } from "./dom.js";
-import { value } from "./words.js";
+import { value } from "./format.js";
 
 const CONTEXT = 2; // Equal lines around each one that differs.
 
