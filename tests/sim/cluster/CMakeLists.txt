@@ -5,7 +5,7 @@ list(FILTER realm_sources EXCLUDE REGEX "(_test|_run)\\.c$")
 add_library(realm STATIC ${realm_sources})
 target_link_libraries(realm PUBLIC sim agent api controllers)
 
-add_executable(realm_run realm_run.c)
+add_executable(realm_run kube_sim_run.c)
 target_link_libraries(realm_run PRIVATE realm)
 
 add_executable(incidents_run incidents_run.c)

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Measures how often `reckon incidents` names the right change (realm_incidents.h). */
+/* Measures how often `reckon incidents` names the right change (incident_sim.h). */
 #include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sim/cluster/realm_incidents.h"
+#include "sim/cluster/incident_sim.h"
 
 enum { SCENARIOS_MAX = 64, RIGHT_PERCENT_MIN = 95, BLAMED_PERCENT_MAX = 1 };
 

@@ -15,7 +15,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "support/repeated.h"

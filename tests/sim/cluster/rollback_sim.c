@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sim/cluster/realm_rollback.h"
+#include "sim/cluster/rollback_sim.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

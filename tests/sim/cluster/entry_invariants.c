@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "base/uuid.h"
-#include "sim/cluster/realm_look.h"
-#include "sim/cluster/realm_rollback.h"
+#include "sim/cluster/cluster_queries.h"
+#include "sim/cluster/rollback_sim.h"
 
 /* -- Pod uniqueness ---------------------------------------------------------------------------- */
 

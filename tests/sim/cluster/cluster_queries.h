@@ -4,12 +4,12 @@
  *
  * Owner    the caller's storage; returned documents live until realm_look_deinit().
  */
-#ifndef SIM_CLUSTER_REALM_LOOK_H
-#define SIM_CLUSTER_REALM_LOOK_H
+#ifndef SIM_CLUSTER_CLUSTER_QUERIES_H
+#define SIM_CLUSTER_CLUSTER_QUERIES_H
 
 #include "controllers/pod_facts.h"
 #include "schema/tree.h"
-#include "sim/cluster/realm.h"
+#include "sim/cluster/kube_sim.h"
 
 struct realm_look {
     struct realm *realm;

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "schema/quantity.h"
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 #include "state/object_peek.h"
 
 static bool is_owned_by(const struct object *object, const struct object *owner)

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sim/cluster/realm.h"
+#include "sim/cluster/kube_sim.h"
 
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/text.h"
-#include "sim/cluster/realm_incidents.h"
+#include "sim/cluster/incident_sim.h"
 
 enum { USER_MS = 1500, SETTLE_MS = 5000, NODE_MS = 400 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The breaking changes of the incidents simulation, and the failures that no change causes. */
-#include "sim/cluster/realm_incidents.h"
+#include "sim/cluster/incident_sim.h"
 
 #include <stdio.h>
 

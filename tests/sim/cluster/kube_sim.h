@@ -5,14 +5,14 @@
  * create, edit and delete objects at random. All clients reach the API over the simulated network.
  *
  * A test calls realm_run() with faults, and then without them until realm_is_at_rest(). Invariants
- * are checked as each entry is applied (realm_check.c), and convergence is checked once the faults
- * have stopped (realm_rest.c).
+ * are checked as each entry is applied (entry_invariants.c), and convergence is checked once the
+ * faults have stopped (convergence.c).
  *
  * Owner    create/destroy.
  * Thread   one.
  */
-#ifndef SIM_CLUSTER_REALM_H
-#define SIM_CLUSTER_REALM_H
+#ifndef SIM_CLUSTER_KUBE_SIM_H
+#define SIM_CLUSTER_KUBE_SIM_H
 
 #include "agent/agent.h"
 #include "sim/sim_plane.h"
@@ -33,7 +33,7 @@ struct realm_options {
     uint32_t servers_count;
     uint32_t nodes_count;
     bool is_back;          /* Focus on rollbacks, and kill leaders during them. */
-    bool is_rollback;      /* Check the rollback property instead (realm_rollback.h). */
+    bool is_rollback;      /* Check the rollback property instead (rollback_sim.h). */
     uint64_t journal_size; /* See sim_plane_options. */
     bool is_verbose;
 };
@@ -137,7 +137,8 @@ bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const c
 /* Send one random user request. */
 void realm_user_act(struct realm *realm);
 
-/* Save the current state as the rollback target, or roll back to the saved one (realm_back.c). */
+/* Save the current state as the rollback target, or roll back to the saved one (rollback_client.c).
+ */
 void realm_back_act(struct realm *realm, struct view *view);
 void realm_back_end(struct realm *realm);
 

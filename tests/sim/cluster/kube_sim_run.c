@@ -8,8 +8,8 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/compression.h"
-#include "sim/cluster/realm.h"
-#include "sim/cluster/realm_rollback.h"
+#include "sim/cluster/kube_sim.h"
+#include "sim/cluster/rollback_sim.h"
 
 enum {
     TROUBLE_MS = 50000,

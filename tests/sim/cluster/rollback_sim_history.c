@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The random changes that the rollback property undoes. */
-#include "sim/cluster/realm_rollback.h"
+#include "sim/cluster/rollback_sim.h"
 
 #include <stdio.h>
 

@@ -12,10 +12,10 @@
  * Owner    realm_rollback_run().
  * Thread   one.
  */
-#ifndef SIM_CLUSTER_REALM_ROLLBACK_H
-#define SIM_CLUSTER_REALM_ROLLBACK_H
+#ifndef SIM_CLUSTER_ROLLBACK_SIM_H
+#define SIM_CLUSTER_ROLLBACK_SIM_H
 
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 
 #define REALM_ROLLBACK_VOLUMES_MAX 256
 #define REALM_ROLLBACK_JOBS_MAX 256
@@ -67,10 +67,10 @@ uint64_t realm_rollback_run(const struct realm_options *options, bool *out_is_we
 __attribute__((format(printf, 4, 5))) void realm_rollback_ask(
     struct realm_rollback *run, const char *method, const char *target, const char *format, ...);
 
-/* realm_rollback_history.c: one random change by a user or an administrator. */
+/* rollback_sim_history.c: one random change by a user or an administrator. */
 void realm_rollback_change(struct realm_rollback *run);
 
-/* realm_rollback_check.c: track an applied entry, and check the property after a rollback. */
+/* rollback_sim_check.c: track an applied entry, and check the property after a rollback. */
 void realm_rollback_observe(
     struct realm_rollback *run, struct realm_look *look, const struct change_list *changes);
 void realm_rollback_check(struct realm_rollback *run, const struct realm_rollback_case *test);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sim/cluster/realm_incidents.h"
+#include "sim/cluster/incident_sim.h"
 
 #include <inttypes.h>
 #include <signal.h>

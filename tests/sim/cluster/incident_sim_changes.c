@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The objects of the incidents simulation, and the changes that harm nothing. */
-#include "sim/cluster/realm_incidents.h"
+#include "sim/cluster/incident_sim.h"
 
 #include <stdarg.h>
 #include <stdio.h>

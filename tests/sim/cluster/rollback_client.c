@@ -14,7 +14,7 @@
 #include "history/replay/command_body.h"
 #include "history/rollback/rollback.h"
 #include "log/log_cursor.h"
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 #include "state/origin.h"
 
 enum { SCOPES = 6, TEXT_MAX = 1024, ARENA_MAX = 1 << 20, DEATH_MS = 100, LOG_MAX = 256 << 20 };

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 #include "state/object_peek.h"
 
 enum { STILL_MS = 20000, REVISIONS_MAX = 64 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/trace.h"
-#include "sim/cluster/realm_look.h"
+#include "sim/cluster/cluster_queries.h"
 
 enum {
     BODY_MAX = 4096,
@@ -400,7 +400,7 @@ static void act_on_node(struct realm *realm)
     }
 }
 
-/* Change one of the objects that realm_back.c rolls back. */
+/* Change one of the objects that rollback_client.c rolls back. */
 static void act_on_back(struct realm *realm, const struct view *view)
 {
     static const char *const resources[] = {"deployments", "poddisruptionbudgets", "services"};

@@ -10,10 +10,10 @@
  * Owner    realm_incidents_run().
  * Thread   one.
  */
-#ifndef SIM_CLUSTER_REALM_INCIDENTS_H
-#define SIM_CLUSTER_REALM_INCIDENTS_H
+#ifndef SIM_CLUSTER_INCIDENT_SIM_H
+#define SIM_CLUSTER_INCIDENT_SIM_H
 
-#include "sim/cluster/realm_rollback.h"
+#include "sim/cluster/rollback_sim.h"
 #include "support/dice.h"
 
 #define REALM_INCIDENTS_SHOP "/namespaces/shop/"
@@ -74,7 +74,7 @@ struct realm_incidents_result realm_incidents_run(
 /* Let the programs in the node's containers take a step. */
 void realm_incidents_act(struct realm_node *node);
 
-/* -- realm_incidents_changes.c ----------------------------------------------------------------- */
+/* -- incident_sim_changes.c ----------------------------------------------------------------- */
 
 /* Send a request that must succeed, unless it is a DELETE. In the body, ' stands for ". */
 __attribute__((format(printf, 4, 5))) void realm_incidents_ask(

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/cluster/realm.h"
+#include "sim/cluster/kube_sim.h"
 #include "support/network_paper.h"
 #include "support/volumes_paper.h"
 
