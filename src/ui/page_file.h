@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The static files of the web UI (`reckon browse`). Their sources are in src/ui/page, and
+ * The static files of the web UI (`reckon ui`). Their sources are in src/ui/page, and
  * they are embedded in the binary.
  */
 #ifndef UI_PAGE_FILE_H

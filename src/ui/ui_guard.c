@@ -22,7 +22,7 @@ static bool is_loopback(struct bytes host)
 /* Whether the request is same-origin. Browsers omit Origin when a page embeds a resource, so
  * Sec-Fetch-Site is checked too. Its value "same-site" is refused, as it includes other ports of
  * this host. */
-static bool is_same_origin(const struct browse_guard *guard, const struct http_head *head)
+static bool is_same_origin(const struct ui_guard *guard, const struct http_head *head)
 {
     struct bytes origin = http_head_value(head, "origin");
     struct bytes site = http_head_value(head, "sec-fetch-site");
@@ -40,12 +40,11 @@ static bool is_same_origin(const struct browse_guard *guard, const struct http_h
                                        host));
 }
 
-static bool has_token(const struct browse_guard *guard, const struct http_head *head)
+static bool has_token(const struct ui_guard *guard, const struct http_head *head)
 {
     struct bytes token = http_head_value(head, "x-reckon-token");
 
-    return token.size == BROWSE_TOKEN_SIZE &&
-           CRYPTO_memcmp(token.base, guard->token, token.size) == 0;
+    return token.size == UI_TOKEN_SIZE && CRYPTO_memcmp(token.base, guard->token, token.size) == 0;
 }
 
 /* -- Allowed requests -------------------------------------------------------------------------- */
@@ -115,9 +114,9 @@ static bool is_allowed(const struct http_head *head, const struct url *url)
            (route.subresource == NULL || is_pod_log(&route, url)) && route.verb != ROUTE_WATCH;
 }
 
-static struct browse_decision refuse(unsigned code, const char *reason)
+static struct ui_decision refuse(unsigned code, const char *reason)
 {
-    return (struct browse_decision){.what = BROWSE_REFUSED, .code = code, .reason = reason};
+    return (struct ui_decision){.what = UI_REFUSED, .code = code, .reason = reason};
 }
 
 static bool is_request(
@@ -126,8 +125,8 @@ static bool is_request(
     return text_is(head->method, method) && text_is(url->path, path);
 }
 
-struct browse_decision browse_guard_check(
-    const struct browse_guard *guard, const struct http_head *head, const struct url *url)
+struct ui_decision ui_guard_check(
+    const struct ui_guard *guard, const struct http_head *head, const struct url *url)
 {
     bool is_team = guard->team_origin != NULL;
     bool is_session_request = is_team && (is_request(head, url, "GET", "/auth/user") ||
@@ -136,13 +135,13 @@ struct browse_decision browse_guard_check(
     /* These are cross-site by design: users arrive from links and from the OIDC provider. */
     if (is_team && (is_request(head, url, "GET", "/auth/login") ||
                        is_request(head, url, "GET", "/auth/callback"))) {
-        return (struct browse_decision){.what = BROWSE_TEAM};
+        return (struct ui_decision){.what = UI_TEAM};
     }
     if (!is_team && !is_loopback(http_head_value(head, "host"))) {
         return refuse(403, "This page is served only to 127.0.0.1 and localhost.");
     }
     if (!is_api_path(url) && !is_session_request) {
-        return text_is(head->method, "GET") ? (struct browse_decision){.what = BROWSE_FILE}
+        return text_is(head->method, "GET") ? (struct ui_decision){.what = UI_FILE}
                                             : refuse(405, "Pages support only GET requests.");
     }
     if (!is_same_origin(guard, head) ||
@@ -153,7 +152,7 @@ struct browse_decision browse_guard_check(
         return refuse(401, "Open the URL that reckon ui printed: it contains the access token.");
     }
     return is_session_request || is_allowed(head, url)
-               ? (struct browse_decision){.what = is_team ? BROWSE_TEAM : BROWSE_API}
+               ? (struct ui_decision){.what = is_team ? UI_TEAM : UI_API}
                : refuse(
                      403, "reckon ui forwards only the requests that its page needs: use kubectl.");
 }

@@ -13,21 +13,21 @@
 
 enum { HEAD_MAX = 1024, ARENA_MAX = 1 << 20, RESPONSE_MAX = 65 << 20 };
 
-struct browse_http {
-    struct browse_http_options options;
+struct ui_http {
+    struct ui_http_options options;
     struct env_listener *listener;
-    struct browse_guard guard;
-    char url[BROWSE_HTTP_URL_MAX];
+    struct ui_guard guard;
+    char url[UI_HTTP_URL_MAX];
     struct list connections;
     uint32_t count;
 };
 
 /* A browser connection and, if its request is forwarded, the upstream connection. */
 struct connection {
-    struct browse_http *http;
+    struct ui_http *http;
     struct list link;
     struct env_stream *browser, *api;
-    struct browse_team_call *call;
+    struct ui_team_call *call;
     struct env_timer *timer;
     struct buffer input;     /* Received bytes that are not parsed yet. */
     struct buffer head_text; /* Storage for `head`; empty until all headers arrive. */
@@ -47,7 +47,7 @@ static void close_connection(struct connection *connection)
     if (connection->browser != NULL) {
         env_stream_destroy(&connection->browser);
         env_stream_destroy(&connection->api);
-        browse_team_call_destroy(&connection->call);
+        ui_team_call_destroy(&connection->call);
         env_timer_destroy(&connection->timer);
         list_remove(&connection->link);
         connection->http->count--;
@@ -91,7 +91,7 @@ static void send_response(struct connection *connection)
 }
 
 /* Send a complete response with the security headers, then close the connection. */
-static void send_reply(void *data, const struct browse_team_reply *reply)
+static void send_reply(void *data, const struct ui_team_reply *reply)
 {
     struct connection *connection = data;
     char head[HEAD_MAX];
@@ -112,15 +112,14 @@ static void send_reply(void *data, const struct browse_team_reply *reply)
         close_connection(connection);
         return;
     }
-    browse_team_call_destroy(&connection->call);
+    ui_team_call_destroy(&connection->call);
     send_response(connection);
 }
 
 static void respond(
     struct connection *connection, unsigned code, const char *type, struct bytes content)
 {
-    send_reply(
-        connection, &(struct browse_team_reply){.code = code, .type = type, .body = content});
+    send_reply(connection, &(struct ui_team_reply){.code = code, .type = type, .body = content});
 }
 
 /* Respond with a Kubernetes Status, which the UI already knows how to show. `message` is not
@@ -196,7 +195,7 @@ static enum err write_request(struct connection *connection)
 
 static void forward(struct connection *connection)
 {
-    struct browse_http *http = connection->http;
+    struct ui_http *http = connection->http;
     struct bytes part;
     enum err err = write_request(connection);
 
@@ -216,29 +215,29 @@ static void forward(struct connection *connection)
 
 static void serve(struct connection *connection)
 {
-    struct browse_decision decision;
+    struct ui_decision decision;
     struct arena arena = {.size_max = ARENA_MAX};
     struct url url;
 
     env_timer_stop(connection->timer);
     if (connection->http->options.team != NULL) {
-        env_timer_start(connection->timer, BROWSE_HTTP_TEAM_TIMEOUT_MS, 0);
+        env_timer_start(connection->timer, UI_HTTP_TEAM_TIMEOUT_MS, 0);
     }
     if (url_decode(connection->head.target, &arena, &url) != ERR_OK) {
         fail(connection, 400, "Invalid URL.");
         arena_deinit(&arena);
         return;
     }
-    decision = browse_guard_check(&connection->http->guard, &connection->head, &url);
-    if (decision.what == BROWSE_API) {
+    decision = ui_guard_check(&connection->http->guard, &connection->head, &url);
+    if (decision.what == UI_API) {
         forward(connection);
-    } else if (decision.what == BROWSE_TEAM) {
-        if (browse_team_serve(connection->http->options.team, &connection->head,
+    } else if (decision.what == UI_TEAM) {
+        if (ui_team_serve(connection->http->options.team, &connection->head,
                 buffer_bytes(&connection->text), send_reply, connection,
                 &connection->call) != ERR_OK) {
             fail(connection, 503, "Out of memory.");
         }
-    } else if (decision.what == BROWSE_FILE) {
+    } else if (decision.what == UI_FILE) {
         serve_file(connection, &url);
     } else {
         fail(connection, decision.code, decision.reason);
@@ -298,9 +297,9 @@ static void on_timer_expired(void *data)
 
 static void on_accepted(void *data, struct env_stream *stream)
 {
-    struct browse_http *http = data;
+    struct ui_http *http = data;
     uint32_t count_max =
-        http->options.team != NULL ? BROWSE_HTTP_TEAM_CONNECTIONS_MAX : BROWSE_HTTP_CONNECTIONS_MAX;
+        http->options.team != NULL ? UI_HTTP_TEAM_CONNECTIONS_MAX : UI_HTTP_CONNECTIONS_MAX;
     struct connection *connection = http->count < count_max ? calloc(1, sizeof *connection) : NULL;
 
     if (connection == NULL || env_timer_create(http->options.env, on_timer_expired, connection,
@@ -311,26 +310,26 @@ static void on_accepted(void *data, struct env_stream *stream)
     }
     connection->http = http;
     connection->browser = stream;
-    buffer_init(&connection->input, HTTP_HEAD_SIZE_MAX + BROWSE_HTTP_BODY_MAX);
+    buffer_init(&connection->input, HTTP_HEAD_SIZE_MAX + UI_HTTP_BODY_MAX);
     buffer_init(&connection->head_text, HTTP_HEAD_SIZE_MAX);
-    buffer_init(&connection->text, BROWSE_HTTP_BODY_MAX);
-    buffer_init(&connection->forwarded, HTTP_HEAD_SIZE_MAX + BROWSE_HTTP_BODY_MAX + HEAD_MAX);
+    buffer_init(&connection->text, UI_HTTP_BODY_MAX);
+    buffer_init(&connection->forwarded, HTTP_HEAD_SIZE_MAX + UI_HTTP_BODY_MAX + HEAD_MAX);
     buffer_init(&connection->response, RESPONSE_MAX);
     list_push_back(&http->connections, &connection->link);
     http->count++;
-    env_timer_start(connection->timer, BROWSE_HTTP_TIMEOUT_MS, 0);
+    env_timer_start(connection->timer, UI_HTTP_TIMEOUT_MS, 0);
     env_stream_read_start(stream, on_read, connection);
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-static void init_guard(struct browse_http *http)
+static void init_guard(struct ui_http *http)
 {
     const char *address = env_listener_address(http->listener);
-    uint8_t entropy[BROWSE_TOKEN_SIZE / 2];
+    uint8_t entropy[UI_TOKEN_SIZE / 2];
 
     if (http->options.team != NULL) {
-        http->guard.team_origin = browse_team_origin(http->options.team);
+        http->guard.team_origin = ui_team_origin(http->options.team);
         (void)snprintf(http->url, sizeof http->url, "http://%s", address);
         return;
     }
@@ -339,10 +338,10 @@ static void init_guard(struct browse_http *http)
     (void)snprintf(http->url, sizeof http->url, "http://%s/?token=%s", address, http->guard.token);
 }
 
-enum err browse_http_create(
-    const struct browse_http_options *options, struct browse_http **out_http, struct error *error)
+enum err ui_http_create(
+    const struct ui_http_options *options, struct ui_http **out_http, struct error *error)
 {
-    struct browse_http *http = calloc(1, sizeof *http);
+    struct ui_http *http = calloc(1, sizeof *http);
     enum err err;
 
     if (http == NULL) {
@@ -360,14 +359,14 @@ enum err browse_http_create(
     return ERR_OK;
 }
 
-const char *browse_http_url(const struct browse_http *http)
+const char *ui_http_url(const struct ui_http *http)
 {
     return http->url;
 }
 
-void browse_http_destroy(struct browse_http **pointer)
+void ui_http_destroy(struct ui_http **pointer)
 {
-    struct browse_http *http = *pointer;
+    struct ui_http *http = *pointer;
 
     *pointer = NULL;
     if (http == NULL) {

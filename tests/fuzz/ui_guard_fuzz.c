@@ -9,10 +9,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
-    static const struct browse_guard guard = {.token = "0123456789abcdef0123456789abcdef"};
+    static const struct ui_guard guard = {.token = "0123456789abcdef0123456789abcdef"};
     AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
     struct bytes text = bytes_of(base, http_head_size(bytes_of(base, size)));
-    struct browse_decision ruling;
+    struct ui_decision ruling;
     struct http_head head;
     struct url url;
 
@@ -20,11 +20,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
         url_decode(head.target, &arena, &url) != ERR_OK) {
         return 0;
     }
-    ruling = browse_guard_check(&guard, &head, &url);
-    CHECK(ruling.what != BROWSE_API || memmem(base, size, guard.token, BROWSE_TOKEN_SIZE) != NULL);
-    CHECK(ruling.what != BROWSE_REFUSED || (ruling.code >= 400 && ruling.reason != NULL));
-    ruling = browse_guard_check(&(struct browse_guard){.team_origin = "https://ui"}, &head, &url);
-    CHECK(ruling.what != BROWSE_API);
-    CHECK(browse_team_cookie(&head, "a").size < size);
+    ruling = ui_guard_check(&guard, &head, &url);
+    CHECK(ruling.what != UI_API || memmem(base, size, guard.token, UI_TOKEN_SIZE) != NULL);
+    CHECK(ruling.what != UI_REFUSED || (ruling.code >= 400 && ruling.reason != NULL));
+    ruling = ui_guard_check(&(struct ui_guard){.team_origin = "https://ui"}, &head, &url);
+    CHECK(ruling.what != UI_API);
+    CHECK(ui_team_cookie(&head, "a").size < size);
     return 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * retry_run RIGHT OTHER compares two logs of the same simulation (realm_run --log), the second from
- * a build with an injected bug. It prints the first entry that differs, the kind of difference, and
- * the first entry whose decision this build does not reproduce (0 for none).
+ * retry_run RIGHT OTHER compares two logs of the same simulation (kube_sim_run --log), the second
+ * from a build with an injected bug. It prints the first entry that differs, the kind of
+ * difference, and the first entry whose decision this build does not reproduce (0 for none).
  *
  * The kinds are:
  *   same      the logs are equal

@@ -60,7 +60,7 @@ def rewrite(path, places):
 
 
 def build(folder, work):
-    """Build realm_run with mutation switches. Return it and the lines that have a switch."""
+    """Build kube_sim_run with mutation switches. Return it and the lines that have a switch."""
     with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as file:
         known = [one for one in json.load(file)
                  if "/src/controllers/" in one["file"] and not OTHERS.search(one["file"])]
@@ -72,10 +72,10 @@ def build(folder, work):
         list(pool.map(lambda text, made: subprocess.run(
             ["cc", *flags, "-O1", "-w", "-x", "c", "-c", "-", "-o", made], input=text, text=True,
             check=True), texts, objects))
-    link = subprocess.run(["ninja", "-t", "commands", "realm_run"], cwd=folder, text=True,
+    link = subprocess.run(["ninja", "-t", "commands", "kube_sim_run"], cwd=folder, text=True,
                           stdout=subprocess.PIPE, check=True).stdout.splitlines()[-1]
-    program = os.path.join(work, "realm_run")
-    subprocess.run(re.sub(r"-o \S*realm_run", shlex.join([*objects, "-o", program]), link),
+    program = os.path.join(work, "kube_sim_run")
+    subprocess.run(re.sub(r"-o \S*kube_sim_run", shlex.join([*objects, "-o", program]), link),
                    shell=True, cwd=folder, check=True)
     return program, places
 

@@ -64,7 +64,7 @@ void history_rig_end_batch(struct history_rig *rig);
 /* Write entries up to the one at `index`, which change the object "filler". */
 void history_rig_fill(struct history_rig *rig, uint64_t index);
 
-/* Load a log written by realm_run --log into the archive, without applying it to the state. */
+/* Load a log written by kube_sim_run --log into the archive, without applying it to the state. */
 void history_rig_load(struct history_rig *rig, const char *path);
 
 /* Write a historical snapshot of the current state, whether or not one is due. */

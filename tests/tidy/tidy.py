@@ -58,8 +58,10 @@ MAY_INCLUDE = {
                 "controllers/volume/volume_claim", "controllers/volume/volume_trash"],
     "server": ["base", "schema", "cel", "security", "log", "state", "writer", "api", "controllers",
                "history"],
+    "ui": ["base", "schema", "api/client", "api/http", "api/route", "server/data_dir",
+           "server/oidc/oidc_fetch"],
     "cli": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",
-            "agent", "server", "history"],
+            "agent", "server", "history", "ui"],
 }
 
 PURE_MODULES = ["schema", "cel", "crd", "state", "writer", "controllers"]

@@ -18,8 +18,8 @@ struct ui {
     struct env *env;
     const struct arguments *arguments;
     struct kubectl_proxy *proxy;
-    struct browse_team *team;
-    struct browse_http *http;
+    struct ui_team *team;
+    struct ui_http *http;
     struct env_process *opener;
     bool is_stopping;   /* A signal arrived. Ctrl-C also stops kubectl, so its exit is expected. */
     struct error error; /* Set if the command stops because of a failure. */
@@ -39,7 +39,7 @@ static void on_opened(void *data, int exit_code, int signal)
 /* Open the UI in a browser if there is a graphical session. */
 static void open_browser(struct ui *ui)
 {
-    const char *args[] = {"xdg-open", browse_http_url(ui->http), NULL};
+    const char *args[] = {"xdg-open", ui_http_url(ui->http), NULL};
     const struct env_process_options options = {
         .path = args[0], .args = args, .stdio = {-1, -1, -1}};
     struct error ignored = {0};
@@ -61,15 +61,15 @@ static void on_ready(void *data)
 {
     struct ui *ui = data;
     char address[32];
-    const struct browse_http_options options = {
+    const struct ui_http_options options = {
         .env = ui->env, .address = address, .connect = on_connect, .data = ui};
 
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", (unsigned)ui->arguments->page_port);
-    if (browse_http_create(&options, &ui->http, &ui->error) != ERR_OK) {
+    if (ui_http_create(&options, &ui->http, &ui->error) != ERR_OK) {
         env_posix_stop(ui->env);
         return;
     }
-    printf("%s\nPress Ctrl-C to stop.\n", browse_http_url(ui->http));
+    printf("%s\nPress Ctrl-C to stop.\n", ui_http_url(ui->http));
     fflush(stdout);
     open_browser(ui);
 }
@@ -103,7 +103,7 @@ static const char *check_flags(const struct arguments *arguments)
 static enum err start_team(struct ui *ui)
 {
     const struct arguments *arguments = ui->arguments;
-    const struct browse_team_options options = {.env = ui->env,
+    const struct ui_team_options options = {.env = ui->env,
         .public_url = arguments->public_url,
         .server = arguments->url,
         .server_ca_file = arguments->ca,
@@ -112,18 +112,18 @@ static enum err start_team(struct ui *ui)
         .client_id = arguments->oidc_client_id,
         .client_secret_file = arguments->oidc_client_secret_file,
         .scopes = arguments_list(&arguments->oidc_scopes)};
-    enum err err = browse_team_create(&options, &ui->team, &ui->error);
-    const struct browse_http_options http = {
+    enum err err = ui_team_create(&options, &ui->team, &ui->error);
+    const struct ui_http_options http = {
         .env = ui->env, .address = arguments->listen, .team = ui->team};
 
     if (err != ERR_OK) {
         return err;
     }
-    err = browse_http_create(&http, &ui->http, &ui->error);
+    err = ui_http_create(&http, &ui->http, &ui->error);
     if (err != ERR_OK) {
         return err;
     }
-    printf("Serving %s at %s\n", browse_team_origin(ui->team), browse_http_url(ui->http));
+    printf("Serving %s at %s\n", ui_team_origin(ui->team), ui_http_url(ui->http));
     fflush(stdout);
     return ERR_OK;
 }
@@ -191,8 +191,8 @@ enum exit_code run_browse(const struct arguments *arguments)
     }
     ui.env = env;
     (void)run(&ui);
-    browse_http_destroy(&ui.http);
-    browse_team_destroy(&ui.team);
+    ui_http_destroy(&ui.http);
+    ui_team_destroy(&ui.team);
     env_process_destroy(&ui.opener);
     kubectl_proxy_destroy(&ui.proxy);
     if (ui.error.code != ERR_OK) {

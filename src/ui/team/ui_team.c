@@ -12,7 +12,7 @@ enum { FILE_SIZE_MAX = 4 << 20, MAINTENANCE_MS = 1000, HTTPS_PORT = 443 };
 
 /* Read an optional file, and strip its byte order mark and trailing white space. */
 static enum err read_file(
-    struct browse_team *team, const char *path, struct bytes *out_text, struct error *error)
+    struct ui_team *team, const char *path, struct bytes *out_text, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = FILE_SIZE_MAX};
     enum err err =
@@ -41,7 +41,7 @@ static bool split_origin(const char *text, struct webhook_url *out_url)
            out_url->fragment.size == 0;
 }
 
-static enum err set_origin(struct browse_team *team, struct error *error)
+static enum err set_origin(struct ui_team *team, struct error *error)
 {
     struct webhook_url url = {0};
     bool is_valid = split_origin(team->options.public_url, &url);
@@ -65,7 +65,7 @@ static enum err set_origin(struct browse_team *team, struct error *error)
     return ERR_OK;
 }
 
-static enum err set_api(struct browse_team *team, struct error *error)
+static enum err set_api(struct ui_team *team, struct error *error)
 {
     struct tls_options tls = {.accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS), .allows_tls12 = true};
     struct webhook_url url;
@@ -88,9 +88,9 @@ static enum err set_api(struct browse_team *team, struct error *error)
     return err;
 }
 
-static enum err start(struct browse_team *team, struct error *error)
+static enum err start(struct ui_team *team, struct error *error)
 {
-    const struct browse_team_options *options = &team->options;
+    const struct ui_team_options *options = &team->options;
 
     if (set_origin(team, error) != ERR_OK || set_api(team, error) != ERR_OK ||
         read_file(team, options->issuer_ca_file, &team->fetch.authority, error) != ERR_OK ||
@@ -112,10 +112,10 @@ static enum err start(struct browse_team *team, struct error *error)
     return ERR_OK;
 }
 
-enum err browse_team_create(
-    const struct browse_team_options *options, struct browse_team **out_team, struct error *error)
+enum err ui_team_create(
+    const struct ui_team_options *options, struct ui_team **out_team, struct error *error)
 {
-    struct browse_team *team = calloc(1, sizeof *team);
+    struct ui_team *team = calloc(1, sizeof *team);
     enum err err;
 
     CHECK(team != NULL);
@@ -124,16 +124,16 @@ enum err browse_team_create(
     list_init(&team->sessions);
     err = start(team, error);
     if (err != ERR_OK) {
-        browse_team_destroy(&team);
+        ui_team_destroy(&team);
         return err;
     }
     *out_team = team;
     return ERR_OK;
 }
 
-void browse_team_destroy(struct browse_team **pointer)
+void ui_team_destroy(struct ui_team **pointer)
 {
-    struct browse_team *team = *pointer;
+    struct ui_team *team = *pointer;
 
     *pointer = NULL;
     if (team == NULL) {
@@ -154,7 +154,7 @@ void browse_team_destroy(struct browse_team **pointer)
     free(team);
 }
 
-const char *browse_team_origin(const struct browse_team *team)
+const char *ui_team_origin(const struct ui_team *team)
 {
     return team->origin;
 }

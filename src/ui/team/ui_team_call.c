@@ -22,7 +22,7 @@ static struct bytes quote(struct arena *arena, struct bytes text)
                : bytes_of_string("\"\"");
 }
 
-static void fail(struct browse_team_call *call, unsigned code, const char *message)
+static void fail(struct ui_team_call *call, unsigned code, const char *message)
 {
     const struct bytes quoted = quote(&call->arena, bytes_of_string(message));
 
@@ -35,7 +35,7 @@ static void fail(struct browse_team_call *call, unsigned code, const char *messa
 
 static void on_api_ended(void *data, enum err result, const char *why, bool is_sent)
 {
-    struct browse_team_call *call = data;
+    struct ui_team_call *call = data;
     const unsigned code = api_connection_reply(call->connection)->code;
     struct bytes body = buffer_bytes(api_connection_body(call->connection));
     char date[TIMESTAMP_HTTP_SIZE + 1];
@@ -64,8 +64,8 @@ static void on_api_ended(void *data, enum err result, const char *why, bool is_s
 
 /* Forward the request to the API with the session's ID token. Accept is the only browser header
  * that is passed on. */
-static void forward(struct browse_team_call *call, const struct http_head *head, struct bytes line,
-    struct bytes body)
+static void forward(
+    struct ui_team_call *call, const struct http_head *head, struct bytes line, struct bytes body)
 {
     static const struct api_connection_hooks hooks = {
         .on_progress = team_ignore_progress, .on_ended = on_api_ended};
@@ -87,7 +87,7 @@ static void forward(struct browse_team_call *call, const struct http_head *head,
     }
 }
 
-static void dispatch(struct browse_team_call *call, const struct http_head *head, struct bytes body)
+static void dispatch(struct ui_team_call *call, const struct http_head *head, struct bytes body)
 {
     struct url url;
 
@@ -111,19 +111,18 @@ static void dispatch(struct browse_team_call *call, const struct http_head *head
 
 static void on_timer_expired(void *data)
 {
-    struct browse_team_call *call = data;
+    struct ui_team_call *call = data;
 
     call->on_replied(call->data, &call->reply);
 }
 
-enum err browse_team_serve(struct browse_team *team, const struct http_head *head,
-    struct bytes body, browse_team_replied_fn on_replied, void *data,
-    struct browse_team_call **out_call)
+enum err ui_team_serve(struct ui_team *team, const struct http_head *head, struct bytes body,
+    ui_team_replied_fn on_replied, void *data, struct ui_team_call **out_call)
 {
-    struct browse_team_call *call = malloc(sizeof *call);
+    struct ui_team_call *call = malloc(sizeof *call);
 
     CHECK(call != NULL);
-    *call = (struct browse_team_call){.team = team,
+    *call = (struct ui_team_call){.team = team,
         .arena.size_max = TEAM_ARENA_MAX,
         .reply.headers = bytes_of_string(""),
         .on_replied = on_replied,
@@ -137,9 +136,9 @@ enum err browse_team_serve(struct browse_team *team, const struct http_head *hea
     return ERR_OK;
 }
 
-void browse_team_call_destroy(struct browse_team_call **pointer)
+void ui_team_call_destroy(struct ui_team_call **pointer)
 {
-    struct browse_team_call *call = *pointer;
+    struct ui_team_call *call = *pointer;
 
     *pointer = NULL;
     if (call == NULL) {

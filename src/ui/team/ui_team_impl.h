@@ -2,7 +2,7 @@
 /*
  * Internal declarations of the multi-user web UI.
  *
- * Owner    ui_team.c; only the files browse_team*.c include this.
+ * Owner    ui_team.c; only the files ui_team*.c include this.
  * Thread   loop thread.
  */
 #ifndef UI_TEAM_UI_TEAM_IMPL_H
@@ -18,9 +18,9 @@
 #define TEAM_REVIEW_LINE "POST /apis/authentication.k8s.io/v1/selfsubjectreviews"
 #define TEAM_REVIEW "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}"
 
-struct browse_team {
+struct ui_team {
     /* Constant after creation, so the workers may read these. */
-    struct browse_team_options options;
+    struct ui_team_options options;
     struct arena arena;
     const char *origin, *api_address;
     const char *session_cookie, *login_cookie;
@@ -40,7 +40,7 @@ struct browse_team {
 /* A request to the provider's token endpoint, and its result. */
 struct team_tokens {
     struct env_job job;
-    struct browse_team *team;
+    struct ui_team *team;
     void *owner; /* The waiting call or session; NULL once it is destroyed. */
     struct arena arena;
     struct bytes form;
@@ -57,22 +57,22 @@ struct team_session {
     uint64_t created_ms, used_ms, renew_ms; /* Wall times. */
 };
 
-struct browse_team_call {
-    struct browse_team *team;
+struct ui_team_call {
+    struct ui_team *team;
     struct arena arena;
     struct env_timer *timer; /* Delivers the reply. */
-    struct browse_team_reply reply;
+    struct ui_team_reply reply;
     struct api_connection *connection;
     char session_id[TEAM_SECRET_SIZE + 1]; /* Of the session whose token was sent. */
     bool wants_user;
     struct team_tokens *tokens; /* The pending token request of a login. */
     struct bytes nonce, next;   /* The login's expected nonce and return URL. */
-    browse_team_replied_fn on_replied;
+    ui_team_replied_fn on_replied;
     void *data;
 };
 
 static inline void team_reply(
-    struct browse_team_call *call, unsigned code, const char *type, struct bytes body)
+    struct ui_team_call *call, unsigned code, const char *type, struct bytes body)
 {
     call->reply.code = code;
     call->reply.type = type;
@@ -86,26 +86,26 @@ static inline void team_reply(
 struct bytes team_escape(struct arena *arena, struct bytes text);
 
 /* Read the provider's endpoints. Blocks. */
-MUST_USE enum err team_discover(struct browse_team *team, struct error *error);
+MUST_USE enum err team_discover(struct ui_team *team, struct error *error);
 
 /* POST `form` to the token endpoint with the OAuth client's credentials. `on_done` takes ownership
  * of the returned struct. */
-struct team_tokens *team_tokens_request(struct browse_team *team, struct env_worker *worker,
+struct team_tokens *team_tokens_request(struct ui_team *team, struct env_worker *worker,
     struct bytes form, void *owner, void (*on_done)(struct env_job *job));
 
 void team_tokens_destroy(struct team_tokens **tokens);
 
 /* -- ui_team_session.c --------------------------------------------------------------------- */
 
-void team_make_secret(struct browse_team *team, char out_secret[TEAM_SECRET_SIZE + 1]);
+void team_make_secret(struct ui_team *team, char out_secret[TEAM_SECRET_SIZE + 1]);
 
 /* Create a session that takes ownership of the tokens. If the per-user or the global limit is
  * reached, the oldest session under that limit is ended. */
-struct team_session *team_session_create(struct browse_team *team, struct team_tokens **tokens);
+struct team_session *team_session_create(struct ui_team *team, struct team_tokens **tokens);
 
 /* The session with this ID, or that of the request's cookie; NULL if there is none. */
-struct team_session *team_session_get(struct browse_team *team, struct bytes id);
-struct team_session *team_session_find(struct browse_team *team, const struct http_head *head);
+struct team_session *team_session_get(struct ui_team *team, struct bytes id);
+struct team_session *team_session_find(struct ui_team *team, const struct http_head *head);
 
 /* A request to the API. `line` is "METHOD TARGET". */
 struct team_request {
@@ -130,9 +130,9 @@ void team_sessions_maintain(void *data);
 
 /* -- ui_team_login.c ----------------------------------------------------------------------- */
 
-void team_login_begin(struct browse_team_call *call, const struct url *url);
+void team_login_begin(struct ui_team_call *call, const struct url *url);
 void team_login_finish(
-    struct browse_team_call *call, const struct http_head *head, const struct url *url);
-void team_logout(struct browse_team_call *call, const struct http_head *head);
+    struct ui_team_call *call, const struct http_head *head, const struct url *url);
+void team_logout(struct ui_team_call *call, const struct http_head *head);
 
 #endif

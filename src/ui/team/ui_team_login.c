@@ -35,7 +35,7 @@ static struct bytes derive(struct arena *arena, const char *purpose, struct byte
 }
 
 static void set_cookie(
-    struct browse_team_call *call, const char *name, struct bytes value, uint64_t seconds)
+    struct ui_team_call *call, const char *name, struct bytes value, uint64_t seconds)
 {
     call->reply.headers = text_format(&call->arena,
         "%.*sSet-Cookie: %s=%.*s; Path=/; Max-Age=%llu; HttpOnly; SameSite=Lax%s\r\n",
@@ -43,14 +43,14 @@ static void set_cookie(
         call->team->is_secure ? "; Secure" : "");
 }
 
-static void redirect(struct browse_team_call *call, struct bytes url)
+static void redirect(struct ui_team_call *call, struct bytes url)
 {
     call->reply.headers = text_format(
         &call->arena, "%.*sLocation: %.*s\r\n", TEXT_OF(call->reply.headers), TEXT_OF(url));
     team_reply(call, 302, PLAIN_TEXT, bytes_of_string(""));
 }
 
-static void fail(struct browse_team_call *call, unsigned code, struct bytes why)
+static void fail(struct ui_team_call *call, unsigned code, struct bytes why)
 {
     team_reply(call, code, PLAIN_TEXT,
         text_format(&call->arena, "Sign-in failed: %.*s\nTry again at %s/\n", TEXT_OF(why),
@@ -65,13 +65,13 @@ static struct bytes path_or_root(struct bytes next)
                : bytes_of_string("/");
 }
 
-static struct bytes redirect_uri(struct browse_team_call *call)
+static struct bytes redirect_uri(struct ui_team_call *call)
 {
     return team_escape(
         &call->arena, text_format(&call->arena, "%s/auth/callback", call->team->origin));
 }
 
-static struct bytes scope_of(struct browse_team_call *call)
+static struct bytes scope_of(struct ui_team_call *call)
 {
     const char *given = call->team->options.scopes;
     struct bytes rest = bytes_of_string(given != NULL ? given : "email,profile"),
@@ -85,9 +85,9 @@ static struct bytes scope_of(struct browse_team_call *call)
     return team_escape(&call->arena, scope);
 }
 
-void team_login_begin(struct browse_team_call *call, const struct url *url)
+void team_login_begin(struct ui_team_call *call, const struct url *url)
 {
-    struct browse_team *team = call->team;
+    struct ui_team *team = call->team;
     struct arena *arena = &call->arena;
     const struct bytes endpoint = team->authorization_url,
                        next = encode(arena, path_or_root(url_parameter(url, "next")));
@@ -111,8 +111,8 @@ void team_login_begin(struct browse_team_call *call, const struct url *url)
 static void on_tokens_received(struct env_job *job)
 {
     AUTO(team_tokens_destroy) struct team_tokens *tokens = LIST_ITEM(job, struct team_tokens, job);
-    struct browse_team_call *call = tokens->owner;
-    struct browse_team *team = tokens->team;
+    struct ui_team_call *call = tokens->owner;
+    struct ui_team *team = tokens->team;
 
     team->logins_count--;
     if (call == NULL) {
@@ -129,17 +129,17 @@ static void on_tokens_received(struct env_job *job)
         return;
     }
     set_cookie(call, team->session_cookie, bytes_of_string(team_session_create(team, &tokens)->id),
-        BROWSE_TEAM_SESSION_MS / MS_PER_S);
+        UI_TEAM_SESSION_MS / MS_PER_S);
     redirect(call, call->next);
 }
 
 void team_login_finish(
-    struct browse_team_call *call, const struct http_head *head, const struct url *url)
+    struct ui_team_call *call, const struct http_head *head, const struct url *url)
 {
     AUTO(buffer_deinit) struct buffer next = {.size_max = 2 * (size_t)NEXT_MAX};
-    struct browse_team *team = call->team;
+    struct ui_team *team = call->team;
     struct arena *arena = &call->arena;
-    struct bytes rest = browse_team_cookie(head, team->login_cookie), secret, form;
+    struct bytes rest = ui_team_cookie(head, team->login_cookie), secret, form;
 
     if (!text_next(&rest, '.', &secret) || secret.size != TEAM_SECRET_SIZE ||
         base64_decode_url(rest, &next) != ERR_OK ||
@@ -171,7 +171,7 @@ void team_login_finish(
     call->tokens = team_tokens_request(team, team->logins, form, call, on_tokens_received);
 }
 
-void team_logout(struct browse_team_call *call, const struct http_head *head)
+void team_logout(struct ui_team_call *call, const struct http_head *head)
 {
     team_session_end(team_session_find(call->team, head));
     set_cookie(call, call->team->session_cookie, bytes_of_string(""), 0);

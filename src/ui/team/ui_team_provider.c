@@ -19,7 +19,7 @@ struct bytes team_escape(struct arena *arena, struct bytes text)
                : bytes_of_string("");
 }
 
-enum err team_discover(struct browse_team *team, struct error *error)
+enum err team_discover(struct ui_team *team, struct error *error)
 {
     const struct doc post = doc_text("client_secret_post"), basic = doc_text("client_secret_basic"),
                      *methods;
@@ -56,7 +56,7 @@ enum err team_discover(struct browse_team *team, struct error *error)
  * (OpenID Connect Core 1.0, 3.1.3.7). The API server checks it on every request. */
 static enum err read_tokens(struct team_tokens *tokens, const struct doc *response)
 {
-    const struct browse_team_options *options = &tokens->team->options;
+    const struct ui_team_options *options = &tokens->team->options;
     const struct doc client = doc_text(options->client_id), *audience;
     struct jws jws;
 
@@ -84,7 +84,7 @@ static enum err read_tokens(struct team_tokens *tokens, const struct doc *respon
 static void fetch_tokens(struct env_job *job)
 {
     struct team_tokens *tokens = LIST_ITEM(job, struct team_tokens, job);
-    struct browse_team *team = tokens->team;
+    struct ui_team *team = tokens->team;
     struct arena *arena = &tokens->arena;
     const struct bytes id = team_escape(arena, bytes_of_string(team->options.client_id)),
                        secret = team_escape(arena, team->client_secret);
@@ -102,7 +102,7 @@ static void fetch_tokens(struct env_job *job)
     }
 }
 
-struct team_tokens *team_tokens_request(struct browse_team *team, struct env_worker *worker,
+struct team_tokens *team_tokens_request(struct ui_team *team, struct env_worker *worker,
     struct bytes form, void *owner, void (*on_done)(struct env_job *job))
 {
     struct team_tokens *tokens = malloc(sizeof *tokens);

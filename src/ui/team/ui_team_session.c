@@ -16,7 +16,7 @@ enum {
     RETRY_MS = 10000
 };
 
-struct bytes browse_team_cookie(const struct http_head *head, const char *name)
+struct bytes ui_team_cookie(const struct http_head *head, const char *name)
 {
     for (unsigned i = 0; i < head->headers_count; i++) {
         struct bytes rest = head->headers[i].value, key, value;
@@ -30,7 +30,7 @@ struct bytes browse_team_cookie(const struct http_head *head, const char *name)
     return bytes_of(NULL, 0);
 }
 
-void team_make_secret(struct browse_team *team, char out_secret[TEAM_SECRET_SIZE + 1])
+void team_make_secret(struct ui_team *team, char out_secret[TEAM_SECRET_SIZE + 1])
 {
     uint8_t bytes[TEAM_SECRET_SIZE / 2];
 
@@ -48,7 +48,7 @@ static void set_tokens(struct team_session *session, struct team_tokens **tokens
         (env_wall_ms(session->tokens->team->options.env) + session->tokens->expiry_ms) / 2;
 }
 
-static void make_room(struct browse_team *team, struct bytes subject)
+static void make_room(struct ui_team *team, struct bytes subject)
 {
     unsigned count = 0, own = 0;
 
@@ -56,14 +56,14 @@ static void make_room(struct browse_team *team, struct bytes subject)
         struct team_session *session = LIST_ITEM(link, struct team_session, link);
 
         own += bytes_are_equal(session->tokens->subject, subject);
-        if (++count == BROWSE_TEAM_SESSIONS_MAX || own == USER_SESSIONS_MAX) {
+        if (++count == UI_TEAM_SESSIONS_MAX || own == USER_SESSIONS_MAX) {
             team_session_end(session);
             return;
         }
     }
 }
 
-struct team_session *team_session_create(struct browse_team *team, struct team_tokens **tokens)
+struct team_session *team_session_create(struct ui_team *team, struct team_tokens **tokens)
 {
     struct team_session *session = calloc(1, sizeof *session);
 
@@ -79,10 +79,10 @@ struct team_session *team_session_create(struct browse_team *team, struct team_t
 static bool is_expired(const struct team_session *session, uint64_t now_ms)
 {
     return now_ms >= session->tokens->expiry_ms ||
-           now_ms >= session->created_ms + BROWSE_TEAM_SESSION_MS;
+           now_ms >= session->created_ms + UI_TEAM_SESSION_MS;
 }
 
-struct team_session *team_session_get(struct browse_team *team, struct bytes id)
+struct team_session *team_session_get(struct ui_team *team, struct bytes id)
 {
     for (struct list *link = team->sessions.next;
          id.size == TEAM_SECRET_SIZE && link != &team->sessions; link = link->next) {
@@ -96,16 +96,16 @@ struct team_session *team_session_get(struct browse_team *team, struct bytes id)
     return NULL;
 }
 
-struct team_session *team_session_find(struct browse_team *team, const struct http_head *head)
+struct team_session *team_session_find(struct ui_team *team, const struct http_head *head)
 {
-    return team_session_get(team, browse_team_cookie(head, team->session_cookie));
+    return team_session_get(team, ui_team_cookie(head, team->session_cookie));
 }
 
 enum err team_session_ask(const struct team_session *session, const struct team_request *request,
     struct api_connection **out_connection, struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = TEAM_ARENA_MAX};
-    const struct browse_team *team = session->tokens->team;
+    const struct ui_team *team = session->tokens->team;
     const struct api_connection_options options = {.env = team->options.env,
         .tls = team->tls,
         .address = team->api_address,
@@ -175,7 +175,7 @@ static void on_tokens_renewed(struct env_job *job)
     set_tokens(session, &tokens);
 }
 
-static void renew(struct browse_team *team, struct team_session *session)
+static void renew(struct ui_team *team, struct team_session *session)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = TEAM_ARENA_MAX};
     const struct bytes token = team_escape(&arena, session->tokens->refresh_token);
@@ -188,7 +188,7 @@ static void renew(struct browse_team *team, struct team_session *session)
 static void on_token_checked(void *data, enum err result, const char *why, bool is_sent)
 {
     struct team_session *session = data;
-    struct browse_team *team = session->tokens->team;
+    struct ui_team *team = session->tokens->team;
     const unsigned code = result == ERR_OK ? api_connection_reply(session->check)->code : 0;
 
     (void)why, (void)is_sent;
@@ -221,7 +221,7 @@ static void check_token(struct team_session *session, uint64_t now_ms)
 
 void team_sessions_maintain(void *data)
 {
-    struct browse_team *team = data;
+    struct ui_team *team = data;
     const uint64_t now_ms = env_wall_ms(team->options.env);
 
     for (struct list *link = team->sessions.next; link != &team->sessions;) {

@@ -1,36 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 # Whole clusters, agents and users included, on virtual time.
-file(GLOB realm_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-list(FILTER realm_sources EXCLUDE REGEX "(_test|_run)\\.c$")
-add_library(realm STATIC ${realm_sources})
-target_link_libraries(realm PUBLIC sim agent api controllers)
+file(GLOB kube_sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+list(FILTER kube_sim_sources EXCLUDE REGEX "(_test|_run)\\.c$")
+add_library(kube_sim STATIC ${kube_sim_sources})
+target_link_libraries(kube_sim PUBLIC sim agent api controllers)
 
-add_executable(realm_run kube_sim_run.c)
-target_link_libraries(realm_run PRIVATE realm)
+add_executable(kube_sim_run kube_sim_run.c)
+target_link_libraries(kube_sim_run PRIVATE kube_sim)
 
 add_executable(incidents_run incidents_run.c)
-target_link_libraries(incidents_run PRIVATE realm)
+target_link_libraries(incidents_run PRIVATE kube_sim)
 
 add_executable(sim_limits limit_cases_test.c)
-target_link_libraries(sim_limits PRIVATE realm)
+target_link_libraries(sim_limits PRIVATE kube_sim)
 
 # Most seeds run in the release build, which is fast, and a few under the sanitizers.
 if(NOT RECKON_FUZZ)
     if(RECKON_CHECK)
-        set(realm_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/realm_run)
+        set(kube_sim_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/kube_sim_run)
         foreach(first 1 51 101 151)
             set(servers 1)
             if(first EQUAL 151)
                 set(servers 3)
             endif()
             add_test(NAME sim/cluster-${first}
-                COMMAND ${realm_program} --seed ${first} --count ${RECKON_SEEDS}
+                COMMAND ${kube_sim_program} --seed ${first} --count ${RECKON_SEEDS}
                     --servers ${servers})
             set_tests_properties(sim/cluster-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
         foreach(first 1 101)
             add_test(NAME sim/rollback-${first}
-                COMMAND ${realm_program} --rollback --nodes 2 --seed ${first} --count 100)
+                COMMAND ${kube_sim_program} --rollback --nodes 2 --seed ${first} --count 100)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
         # One seed for each kind of breaking change, and two for each failure without a cause.
@@ -45,9 +45,9 @@ if(NOT RECKON_FUZZ)
     add_test(NAME sim/cluster-limits-claims COMMAND sim_limits claims)
     set_tests_properties(sim/cluster-limits-claims
         PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
-    add_test(NAME sim/cluster-twice COMMAND realm_run --seed 901 --count 3 --twice)
+    add_test(NAME sim/cluster-twice COMMAND kube_sim_run --seed 901 --count 3 --twice)
     add_test(NAME sim/rollback-twice
-        COMMAND realm_run --rollback --nodes 2 --seed 901 --count 2 --twice)
+        COMMAND kube_sim_run --rollback --nodes 2 --seed 901 --count 2 --twice)
     set_tests_properties(sim/cluster-twice sim/rollback-twice
         PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
 endif()

@@ -13,18 +13,19 @@
 
 enum { ARENA_MAX = 64 << 20, TEXT_MAX = 512, FALL_MS = 2000 };
 
-void realm_look_init(struct realm_look *look, struct realm *realm, const struct view *view)
+void cluster_queries_init(
+    struct cluster_queries *look, struct kube_sim *kube, const struct view *view)
 {
-    *look = (struct realm_look){.realm = realm, .view = view};
+    *look = (struct cluster_queries){.kube = kube, .view = view};
     arena_init(&look->arena, ARENA_MAX);
 }
 
-void realm_look_deinit(struct realm_look *look)
+void cluster_queries_deinit(struct cluster_queries *look)
 {
     arena_deinit(&look->arena);
 }
 
-struct doc realm_read(struct realm_look *look, const struct object *object)
+struct doc kube_sim_read(struct cluster_queries *look, const struct object *object)
 {
     struct object_key key;
     struct doc doc;
@@ -34,7 +35,7 @@ struct doc realm_read(struct realm_look *look, const struct object *object)
     return doc;
 }
 
-bool realm_is_of(const struct object *object, const char *resource)
+bool kube_sim_is_of(const struct object *object, const char *resource)
 {
     struct object_key key;
 
@@ -42,7 +43,7 @@ bool realm_is_of(const struct object *object, const char *resource)
            text_is(key.resource, resource);
 }
 
-void realm_report(struct realm_look *look, const char *format, ...)
+void kube_sim_report(struct cluster_queries *look, const char *format, ...)
 {
     char text[TEXT_MAX];
     va_list arguments;
@@ -50,17 +51,17 @@ void realm_report(struct realm_look *look, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    oracle_report(look->realm->plane->oracle, "entry %llu: %s",
+    oracle_report(look->kube->plane->oracle, "entry %llu: %s",
         (unsigned long long)view_stat(look->view)->index, text);
 }
 
-struct bytes realm_label(const struct doc *doc, const char *key)
+struct bytes kube_sim_label(const struct doc *doc, const char *key)
 {
     return tree_text(tree_at(doc, "metadata.labels"), key);
 }
 
-const struct object *realm_controller(
-    struct realm_look *look, const struct doc *doc, struct bytes *out_kind)
+const struct object *kube_sim_controller(
+    struct cluster_queries *look, const struct doc *doc, struct bytes *out_kind)
 {
     const struct doc *references = tree_at(doc, "metadata.ownerReferences");
 
@@ -95,7 +96,7 @@ const struct object *realm_controller(
     return NULL;
 }
 
-bool realm_job_is(const struct doc *job, const char *condition)
+bool kube_sim_job_is(const struct doc *job, const char *condition)
 {
     const struct doc *conditions = tree_at(job, "status.conditions");
 
@@ -107,7 +108,7 @@ bool realm_job_is(const struct doc *job, const char *condition)
     return false;
 }
 
-struct bytes realm_node_of(const struct doc *pod)
+struct bytes kube_sim_node_of(const struct doc *pod)
 {
     const struct doc *fields =
         tree_at(pod, "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution."
@@ -117,37 +118,37 @@ struct bytes realm_node_of(const struct doc *pod)
     return node.size == 0 && fields != NULL ? doc_bytes(fields) : node;
 }
 
-int64_t realm_count_ready(struct realm_look *look, struct bytes name)
+int64_t kube_sim_count_ready(struct cluster_queries *look, struct bytes name)
 {
     struct view_list list;
     struct object *object;
     int64_t count = 0;
 
-    realm_list(look, "pods", &list);
+    kube_sim_list(look, "pods", &list);
     while ((object = view_list_next(&list)) != NULL) {
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
         if (facts.is_ready && pod_facts_is_active(&facts)) {
-            struct doc pod = realm_read(look, object);
+            struct doc pod = kube_sim_read(look, object);
 
-            count += bytes_are_equal(realm_label(&pod, "app"), name);
+            count += bytes_are_equal(kube_sim_label(&pod, "app"), name);
         }
     }
     return count;
 }
 
-struct object *realm_next_pod(struct index_walk *walk)
+struct object *kube_sim_next_pod(struct index_walk *walk)
 {
     struct object *object;
 
     do {
         object = index_walk_next(walk);
-    } while (object != NULL && !realm_is_of(object, "pods"));
+    } while (object != NULL && !kube_sim_is_of(object, "pods"));
     return object;
 }
 
-bool realm_is_serving(const struct object *pod)
+bool kube_sim_is_serving(const struct object *pod)
 {
     struct pod_facts facts;
 
@@ -163,7 +164,7 @@ static bool changes_a_workload(const struct change_list *changes)
 
     for (uint32_t i = 0; i < changes->count; i++) {
         for (size_t k = 0; k < sizeof resources / sizeof resources[0]; k++) {
-            if (realm_is_of(changes->items[i].after, resources[k])) {
+            if (kube_sim_is_of(changes->items[i].after, resources[k])) {
                 return true;
             }
         }
@@ -171,52 +172,52 @@ static bool changes_a_workload(const struct change_list *changes)
     return false;
 }
 
-void realm_note_falls(struct realm_look *look, const struct change_list *changes)
+void kube_sim_note_falls(struct cluster_queries *look, const struct change_list *changes)
 {
-    struct realm *realm = look->realm;
+    struct kube_sim *kube = look->kube;
 
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
         struct pod_facts facts;
         struct object_owner owner;
 
-        if (change->after == NULL || !realm_is_of(change->before, "pods") ||
-            !realm_is_serving(change->before) || realm_is_serving(change->after) ||
+        if (change->after == NULL || !kube_sim_is_of(change->before, "pods") ||
+            !kube_sim_is_serving(change->before) || kube_sim_is_serving(change->after) ||
             !object_peek_controller(change->after, &owner)) {
             continue;
         }
         pod_facts_read(change->after, &facts);
         if (!facts.is_terminating || !changes_a_workload(changes)) {
-            struct realm_fall *fall = &realm->falls[realm->falls_next++ % REALM_FALLS_MAX];
+            struct kube_sim_fall *fall = &kube->falls[kube->falls_next++ % KUBE_SIM_FALLS_MAX];
 
             memcpy(fall->owner, owner.uid, sizeof fall->owner);
-            fall->at_ms = realm_now_ms(realm);
+            fall->at_ms = kube_sim_now_ms(kube);
         }
     }
 }
 
-int64_t realm_count_fallen(struct realm_look *look, const struct object *owner)
+int64_t kube_sim_count_fallen(struct cluster_queries *look, const struct object *owner)
 {
-    const struct realm *realm = look->realm;
+    const struct kube_sim *kube = look->kube;
     int64_t count = 0;
 
-    for (uint32_t i = 0; i < REALM_FALLS_MAX; i++) {
-        const struct realm_fall *fall = &realm->falls[i];
+    for (uint32_t i = 0; i < KUBE_SIM_FALLS_MAX; i++) {
+        const struct kube_sim_fall *fall = &kube->falls[i];
 
-        count += fall->at_ms > 0 && fall->at_ms + FALL_MS > realm_now_ms(realm) &&
+        count += fall->at_ms > 0 && fall->at_ms + FALL_MS > kube_sim_now_ms(kube) &&
                  memcmp(fall->owner, object_uid(owner), sizeof fall->owner) == 0;
     }
     return count;
 }
 
-struct realm_counts realm_count(struct realm_look *look, const struct object *owner)
+struct kube_sim_counts kube_sim_count(struct cluster_queries *look, const struct object *owner)
 {
-    struct realm_counts counts = {0};
+    struct kube_sim_counts counts = {0};
     struct index_walk walk;
     struct object *object;
 
     view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(owner), OBJECT_UID_SIZE));
-    while ((object = realm_next_pod(&walk)) != NULL) {
+    while ((object = kube_sim_next_pod(&walk)) != NULL) {
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
@@ -242,12 +243,12 @@ static struct rolling_amount amount_of(const struct doc *value)
     return amount;
 }
 
-struct realm_rollout realm_rollout_of(
-    struct realm_look *look, const struct object *owner, const struct doc *deployment)
+struct kube_sim_rollout kube_sim_rollout_of(
+    struct cluster_queries *look, const struct object *owner, const struct doc *deployment)
 {
     const struct doc *strategy = tree_at(deployment, "spec.strategy");
     int64_t replicas = tree_int(tree_at(deployment, "spec"), "replicas");
-    struct realm_rollout rollout = {
+    struct kube_sim_rollout rollout = {
         .is_recreated = text_is(tree_text(strategy, "type"), "Recreate"), .most = replicas};
     struct index_walk walk;
     struct object *object;
@@ -262,10 +263,10 @@ struct realm_rollout realm_rollout_of(
     }
     view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(owner), OBJECT_UID_SIZE));
     while ((object = index_walk_next(&walk)) != NULL) {
-        struct doc set = realm_read(look, object);
-        struct realm_counts counts = realm_count(look, object);
+        struct doc set = kube_sim_read(look, object);
+        struct kube_sim_counts counts = kube_sim_count(look, object);
         int64_t wanted = tree_int(tree_at(&set, "spec"), "replicas");
-        int64_t ready = counts.ready + realm_count_fallen(look, object);
+        int64_t ready = counts.ready + kube_sim_count_fallen(look, object);
 
         rollout.wanted += wanted;
         rollout.left += ready < wanted ? ready : wanted;
@@ -273,7 +274,7 @@ struct realm_rollout realm_rollout_of(
     return rollout;
 }
 
-void realm_list(struct realm_look *look, const char *resource, struct view_list *out_list)
+void kube_sim_list(struct cluster_queries *look, const char *resource, struct view_list *out_list)
 {
     const struct schema_kind *kind = schema_kind_named(bytes_of_string(resource));
     struct object_key_range range;

@@ -14,7 +14,7 @@ enum { STILL_MS = 20000, REVISIONS_MAX = 64 };
 
 /* A convergence check; `reason` gets its first failure. */
 struct rest {
-    struct realm_look look;
+    struct cluster_queries look;
     char *reason;
     size_t size;
 };
@@ -32,7 +32,7 @@ __attribute__((format(printf, 2, 3))) static void miss(struct rest *rest, const 
 
 static void look_at_deployment(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *spec = tree_at(&doc, "spec"), *status = tree_at(&doc, "status");
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
     int64_t replicas = tree_int(spec, "replicas"), sets = 0, empty = 0;
@@ -49,7 +49,7 @@ static void look_at_deployment(struct rest *rest, const struct object *object)
     view_find(
         &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
     while ((set = index_walk_next(&walk)) != NULL) {
-        struct doc other = realm_read(&rest->look, set);
+        struct doc other = kube_sim_read(&rest->look, set);
 
         sets++;
         empty += tree_int(tree_at(&other, "spec"), "replicas") == 0;
@@ -62,8 +62,8 @@ static void look_at_deployment(struct rest *rest, const struct object *object)
 
 static void look_at_set(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
-    struct realm_counts counts = realm_count(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
+    struct kube_sim_counts counts = kube_sim_count(&rest->look, object);
     int64_t replicas = tree_int(tree_at(&doc, "spec"), "replicas");
 
     if (counts.active != replicas || counts.ready != replicas || counts.terminating > 0) {
@@ -76,12 +76,13 @@ static void look_at_set(struct rest *rest, const struct object *object)
 
 static void look_at_job(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *spec = tree_at(&doc, "spec"), *status = tree_at(&doc, "status");
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
-    struct realm_counts counts = realm_count(&rest->look, object);
+    struct kube_sim_counts counts = kube_sim_count(&rest->look, object);
     int64_t succeeded = tree_int(status, "succeeded"), completions = tree_int(spec, "completions");
-    bool is_complete = realm_job_is(&doc, "Complete"), is_failed = realm_job_is(&doc, "Failed");
+    bool is_complete = kube_sim_job_is(&doc, "Complete"),
+         is_failed = kube_sim_job_is(&doc, "Failed");
 
     if (counts.active > 0 || counts.terminating > 0) {
         miss(rest, "the Job %.*s has %" PRId64 " pods at work", TEXT_OF(name), counts.active);
@@ -98,7 +99,7 @@ static void look_at_job(struct rest *rest, const struct object *object)
 
 static void look_at_cron_job(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *spec = tree_at(&doc, "spec");
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
     int64_t most =
@@ -119,10 +120,10 @@ static void look_at_cron_job(struct rest *rest, const struct object *object)
 
 static void look_at_daemon_set(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *status = tree_at(&doc, "status");
-    int64_t nodes = rest->look.realm->options.nodes_count;
-    struct realm_counts counts = realm_count(&rest->look, object);
+    int64_t nodes = rest->look.kube->options.nodes_count;
+    struct kube_sim_counts counts = kube_sim_count(&rest->look, object);
 
     if (tree_int(status, "observedGeneration") !=
             tree_int(tree_at(&doc, "metadata"), "generation") ||
@@ -142,10 +143,10 @@ static void look_at_daemon_set(struct rest *rest, const struct object *object)
 
 static void look_at_stateful_set(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *spec = tree_at(&doc, "spec"), *status = tree_at(&doc, "status");
     const struct doc *strategy = tree_at(spec, "updateStrategy");
-    struct realm_counts counts = realm_count(&rest->look, object);
+    struct kube_sim_counts counts = kube_sim_count(&rest->look, object);
     int64_t replicas = tree_int(spec, "replicas");
     int64_t partition = tree_int(tree_at(strategy, "rollingUpdate"), "partition");
     int64_t updated = text_is(tree_text(strategy, "type"), "OnDelete") ? 0 : replicas - partition;
@@ -184,7 +185,7 @@ static void note(struct revisions *revisions, struct bytes name)
  * StatefulSet's currentRevision, which may be neither of those with OnDelete. */
 static void look_at_history(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     struct bytes last = tree_text(tree_at(&doc, "status"), "currentRevision");
     int64_t most = tree_int(tree_at(&doc, "spec"), "revisionHistoryLimit"), count = 0;
     struct revisions used = {.count = 0};
@@ -221,10 +222,10 @@ static void look_at_history(struct rest *rest, const struct object *object)
 
 static void look_at_budget(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *status = tree_at(&doc, "status");
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
-    int64_t ready = realm_count_ready(&rest->look, name);
+    int64_t ready = kube_sim_count_ready(&rest->look, name);
 
     if (tree_int(status, "currentHealthy") != ready ||
         tree_int(status, "observedGeneration") !=
@@ -237,16 +238,16 @@ static void look_at_budget(struct rest *rest, const struct object *object)
 /* A Service's EndpointSlices must have one endpoint per ready pod. */
 static void look_at_service(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     struct bytes name = tree_text(tree_at(&doc, "spec.selector"), "app");
-    int64_t ready = realm_count_ready(&rest->look, name), count = 0;
+    int64_t ready = kube_sim_count_ready(&rest->look, name), count = 0;
     struct index_walk walk;
     struct object *slice;
 
     view_find(
         &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
     while ((slice = index_walk_next(&walk)) != NULL) {
-        struct doc other = realm_read(&rest->look, slice);
+        struct doc other = kube_sim_read(&rest->look, slice);
 
         count += tree_count(tree_at(&other, "endpoints"));
     }
@@ -274,7 +275,7 @@ static bool has_pod(const struct rest *rest, const struct doc *claim)
  * being scheduled. */
 static void look_at_claim(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object), volume;
+    struct doc doc = kube_sim_read(&rest->look, object), volume;
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
     struct object_key key = {.resource = bytes_of_string("persistentvolumes"),
         .name = tree_text(tree_at(&doc, "spec"), "volumeName")};
@@ -286,7 +287,7 @@ static void look_at_claim(struct rest *rest, const struct object *object)
         }
         return;
     }
-    volume = realm_read(&rest->look, found);
+    volume = kube_sim_read(&rest->look, found);
     if (!text_is(tree_text(tree_at(&doc, "status"), "phase"), "Bound") ||
         !bytes_are_equal(tree_text(tree_at(&volume, "spec.claimRef"), "uid"),
             tree_text(tree_at(&doc, "metadata"), "uid"))) {
@@ -296,11 +297,11 @@ static void look_at_claim(struct rest *rest, const struct object *object)
 
 static void look_at_quota(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     struct view_list list;
     uint64_t used = 0, count = 0;
 
-    realm_list(&rest->look, "pods", &list);
+    kube_sim_list(&rest->look, "pods", &list);
     while ((object = view_list_next(&list)) != NULL) {
         struct pod_facts facts;
 
@@ -316,7 +317,7 @@ static void look_at_quota(struct rest *rest, const struct object *object)
 /* An autoscaled Deployment must be between minReplicas and maxReplicas, or at zero. */
 static void look_at_autoscaler(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object), deployment;
+    struct doc doc = kube_sim_read(&rest->look, object), deployment;
     const struct doc *spec = tree_at(&doc, "spec");
     struct object_key key = object_key_of("apps", "deployments", "default", "");
     int64_t replicas;
@@ -326,7 +327,7 @@ static void look_at_autoscaler(struct rest *rest, const struct object *object)
     if (object == NULL) {
         return;
     }
-    deployment = realm_read(&rest->look, object);
+    deployment = kube_sim_read(&rest->look, object);
     replicas = tree_int(tree_at(&deployment, "spec"), "replicas");
     if (replicas > 0 &&
         (replicas < tree_int(spec, "minReplicas") || replicas > tree_int(spec, "maxReplicas"))) {
@@ -337,11 +338,11 @@ static void look_at_autoscaler(struct rest *rest, const struct object *object)
 /* The object must not be terminating, and its controller, if any, must exist. */
 static void look_at_owned(struct rest *rest, const struct object *object)
 {
-    struct doc doc = realm_read(&rest->look, object);
+    struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *metadata = tree_at(&doc, "metadata");
     struct bytes kind;
 
-    if (realm_controller(&rest->look, &doc, &kind) == NULL && kind.size > 0) {
+    if (kube_sim_controller(&rest->look, &doc, &kind) == NULL && kind.size > 0) {
         miss(rest, "%.*s is left of a %.*s that is gone", TEXT_OF(tree_text(metadata, "name")),
             TEXT_OF(kind));
     }
@@ -375,28 +376,28 @@ static const struct {
     {"pods", look_at_owned},
 };
 
-bool realm_is_at_rest(struct realm *realm, char *out_reason, size_t size)
+bool kube_sim_has_converged(struct kube_sim *kube, char *out_reason, size_t size)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(kube->plane);
     struct rest rest = {.reason = out_reason, .size = size};
 
     out_reason[0] = '\0';
     if (view == NULL) {
         return false;
     }
-    realm_look_init(&rest.look, realm, view);
+    cluster_queries_init(&rest.look, kube, view);
     for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++) {
         struct view_list list;
         struct object *object;
 
-        realm_list(&rest.look, looks[i].resource, &list);
+        kube_sim_list(&rest.look, looks[i].resource, &list);
         while ((object = view_list_next(&list)) != NULL) {
             looks[i].look_at(&rest, object);
         }
     }
-    if (realm->last_entry_ms + STILL_MS > realm_now_ms(realm)) {
+    if (kube->last_entry_ms + STILL_MS > kube_sim_now_ms(kube)) {
         miss(&rest, "something is still being written");
     }
-    realm_look_deinit(&rest.look);
+    cluster_queries_deinit(&rest.look);
     return out_reason[0] == '\0';
 }

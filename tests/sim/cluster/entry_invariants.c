@@ -21,18 +21,18 @@ static bool has_surge(const struct doc *owner)
 /* Returns what must be unique among a controller's pods: the completion index, or the node. With
  * maxSurge, two revisions of a DaemonSet may share a node. */
 static struct bytes slot_of(
-    struct realm_look *look, const struct doc *pod, struct bytes kind, const struct doc *owner)
+    struct cluster_queries *look, const struct doc *pod, struct bytes kind, const struct doc *owner)
 {
     if (text_is(kind, "DaemonSet")) {
-        return text_format(&look->arena, "node %.*s %.*s", TEXT_OF(realm_node_of(pod)),
-            TEXT_OF(has_surge(owner) ? realm_label(pod, "controller-revision-hash")
+        return text_format(&look->arena, "node %.*s %.*s", TEXT_OF(kube_sim_node_of(pod)),
+            TEXT_OF(has_surge(owner) ? kube_sim_label(pod, "controller-revision-hash")
                                      : bytes_of(NULL, 0)));
     }
     return text_format(&look->arena, "index %.*s",
-        TEXT_OF(realm_label(pod, "batch.kubernetes.io/job-completion-index")));
+        TEXT_OF(kube_sim_label(pod, "batch.kubernetes.io/job-completion-index")));
 }
 
-static void check_slot(struct realm_look *look, const struct object *controller,
+static void check_slot(struct cluster_queries *look, const struct object *controller,
     const struct doc *owner, const struct doc *pod, struct bytes kind)
 {
     struct bytes slot = slot_of(look, pod, kind, owner);
@@ -43,23 +43,23 @@ static void check_slot(struct realm_look *look, const struct object *controller,
     int64_t count = 0;
 
     view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(controller), OBJECT_UID_SIZE));
-    while ((object = realm_next_pod(&walk)) != NULL) {
+    while ((object = kube_sim_next_pod(&walk)) != NULL) {
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
         if (pod_facts_is_active(&facts) || (is_held && facts.is_terminating)) {
-            struct doc other = realm_read(look, object);
+            struct doc other = kube_sim_read(look, object);
 
             count += bytes_are_equal(slot_of(look, &other, kind, owner), slot);
         }
     }
     if (count > 1) {
-        realm_report(look, "%" PRId64 " pods of %.*s have the %.*s", count,
+        kube_sim_report(look, "%" PRId64 " pods of %.*s have the %.*s", count,
             TEXT_OF(tree_text(tree_at(owner, "metadata"), "name")), TEXT_OF(slot));
     }
 }
 
-static void check_ordinal(struct realm_look *look, const struct doc *owner, struct bytes name)
+static void check_ordinal(struct cluster_queries *look, const struct doc *owner, struct bytes name)
 {
     const struct doc *spec = tree_at(owner, "spec");
     int64_t first = tree_int(tree_at(spec, "ordinals"), "start");
@@ -73,35 +73,35 @@ static void check_ordinal(struct realm_look *look, const struct doc *owner, stru
         }
     }
     if (ordinal < 0) {
-        realm_report(look, "the pod %.*s is none of those from %" PRId64 " to %" PRId64,
+        kube_sim_report(look, "the pod %.*s is none of those from %" PRId64 " to %" PRId64,
             TEXT_OF(name), first, end - 1);
     }
 }
 
 /* A StatefulSet's pod must not be removed while its container still runs. */
-static void check_gone_pod(struct realm_look *look, const struct object *object)
+static void check_gone_pod(struct cluster_queries *look, const struct object *object)
 {
-    struct doc pod = realm_read(look, object);
+    struct doc pod = kube_sim_read(look, object);
     char uid[UUID_TEXT_SIZE + 1];
 
     if (!text_is(tree_text(tree_at(&pod, "spec.containers.0"), "name"), "db")) {
         return;
     }
     snprintf(uid, sizeof uid, "%.*s", TEXT_OF(tree_text(tree_at(&pod, "metadata"), "uid")));
-    for (uint32_t i = 0; i < look->realm->options.nodes_count; i++) {
-        if (realm_node_runs(&look->realm->nodes[i], uid, "db")) {
-            realm_report(look, "the pod %.*s is gone and still runs on %s",
-                TEXT_OF(tree_text(tree_at(&pod, "metadata"), "name")), look->realm->nodes[i].name);
+    for (uint32_t i = 0; i < look->kube->options.nodes_count; i++) {
+        if (simulated_node_runs(&look->kube->nodes[i], uid, "db")) {
+            kube_sim_report(look, "the pod %.*s is gone and still runs on %s",
+                TEXT_OF(tree_text(tree_at(&pod, "metadata"), "name")), look->kube->nodes[i].name);
         }
     }
 }
 
 /* A CronJob with concurrencyPolicy Forbid has at most one active Job. */
-static void check_new_job(struct realm_look *look, const struct object *object)
+static void check_new_job(struct cluster_queries *look, const struct object *object)
 {
-    struct doc job = realm_read(look, object), owner;
+    struct doc job = kube_sim_read(look, object), owner;
     struct bytes kind;
-    const struct object *controller = realm_controller(look, &job, &kind);
+    const struct object *controller = kube_sim_controller(look, &job, &kind);
     struct index_walk walk;
     struct object *other;
     int count = 0;
@@ -109,37 +109,37 @@ static void check_new_job(struct realm_look *look, const struct object *object)
     if (controller == NULL) {
         return;
     }
-    owner = realm_read(look, controller);
+    owner = kube_sim_read(look, controller);
     view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(controller), OBJECT_UID_SIZE));
     while ((other = index_walk_next(&walk)) != NULL) {
-        struct doc doc = realm_read(look, other);
+        struct doc doc = kube_sim_read(look, other);
 
-        count += !realm_job_is(&doc, "Complete") && !realm_job_is(&doc, "Failed") &&
+        count += !kube_sim_job_is(&doc, "Complete") && !kube_sim_job_is(&doc, "Failed") &&
                  tree_at(&doc, "metadata.deletionTimestamp") == NULL;
     }
     if (count > 1 && text_is(tree_text(tree_at(&owner, "spec"), "concurrencyPolicy"), "Forbid")) {
-        realm_report(look, "%d Jobs of the CronJob %.*s are at work", count,
+        kube_sim_report(look, "%d Jobs of the CronJob %.*s are at work", count,
             TEXT_OF(tree_text(tree_at(&owner, "metadata"), "name")));
     }
 }
 
-static void check_new_pod(struct realm_look *look, const struct object *object)
+static void check_new_pod(struct cluster_queries *look, const struct object *object)
 {
-    struct doc pod = realm_read(look, object), owner;
+    struct doc pod = kube_sim_read(look, object), owner;
     struct bytes kind, name = tree_text(tree_at(&pod, "metadata"), "name");
-    const struct object *controller = realm_controller(look, &pod, &kind);
-    struct realm_counts counts;
+    const struct object *controller = kube_sim_controller(look, &pod, &kind);
+    struct kube_sim_counts counts;
     int64_t wanted = INT64_MAX;
 
     if (controller == NULL) {
         if (kind.size > 0) {
-            realm_report(
+            kube_sim_report(
                 look, "the pod %.*s is made for a %.*s that is gone", TEXT_OF(name), TEXT_OF(kind));
         }
         return;
     }
-    owner = realm_read(look, controller);
-    counts = realm_count(look, controller);
+    owner = kube_sim_read(look, controller);
+    counts = kube_sim_count(look, controller);
     if (text_is(kind, "ReplicaSet")) {
         wanted = tree_int(tree_at(&owner, "spec"), "replicas");
     } else if (text_is(kind, "Job")) {
@@ -153,7 +153,7 @@ static void check_new_pod(struct realm_look *look, const struct object *object)
         check_ordinal(look, &owner, name);
     }
     if (counts.active > wanted) {
-        realm_report(look, "the %.*s of %.*s has %" PRId64 " pods and wants %" PRId64,
+        kube_sim_report(look, "the %.*s of %.*s has %" PRId64 " pods and wants %" PRId64,
             TEXT_OF(kind), TEXT_OF(name), counts.active, wanted);
     }
 }
@@ -174,36 +174,36 @@ static bool is_scaled(const struct doc *set, const struct doc *deployment)
 
 /* When a ReplicaSet is scaled, its Deployment must respect maxSurge and maxUnavailable. Pods that
  * were already unready do not count as lost. */
-static void check_sized(struct realm_look *look, const struct change *change)
+static void check_sized(struct cluster_queries *look, const struct change *change)
 {
-    struct doc set = realm_read(look, change->after), before = {0}, deployment;
+    struct doc set = kube_sim_read(look, change->after), before = {0}, deployment;
     struct bytes kind, name;
-    const struct object *owner = realm_controller(look, &set, &kind);
+    const struct object *owner = kube_sim_controller(look, &set, &kind);
     int64_t now = tree_int(tree_at(&set, "spec"), "replicas"), was = 0;
-    struct realm_rollout rollout;
+    struct kube_sim_rollout rollout;
 
     if (change->before != NULL) {
-        before = realm_read(look, change->before);
+        before = kube_sim_read(look, change->before);
         was = tree_int(tree_at(&before, "spec"), "replicas");
     }
     if (owner == NULL || now == was) {
         return;
     }
-    deployment = realm_read(look, owner);
+    deployment = kube_sim_read(look, owner);
     name = tree_text(tree_at(&deployment, "metadata"), "name");
-    rollout = realm_rollout_of(look, owner, &deployment);
+    rollout = kube_sim_rollout_of(look, owner, &deployment);
     if (now > was && rollout.wanted > rollout.most) {
-        realm_report(look, "the ReplicaSets of %.*s want %" PRId64 " pods, at most %" PRId64,
+        kube_sim_report(look, "the ReplicaSets of %.*s want %" PRId64 " pods, at most %" PRId64,
             TEXT_OF(name), rollout.wanted, rollout.most);
     }
     if (now < was && !rollout.is_recreated && rollout.left < rollout.least &&
         !is_scaled(&before, &deployment)) {
-        struct realm_counts counts = realm_count(look, change->after);
+        struct kube_sim_counts counts = kube_sim_count(look, change->after);
         int64_t lost =
             (counts.ready < was ? counts.ready : was) - (counts.ready < now ? counts.ready : now);
 
         if (lost > 0) {
-            realm_report(look,
+            kube_sim_report(look,
                 "%.*s gives up %" PRId64 " ready pods and keeps %" PRId64 ", at least %" PRId64,
                 TEXT_OF(name), lost, rollout.left, rollout.least);
         }
@@ -212,16 +212,17 @@ static void check_sized(struct realm_look *look, const struct change *change)
 
 /* -- An entry ---------------------------------------------------------------------------------- */
 
-void realm_check(struct realm *realm, const struct view *view, const struct change_list *changes)
+void kube_sim_check(
+    struct kube_sim *kube, const struct view *view, const struct change_list *changes)
 {
-    struct realm_look look;
+    struct cluster_queries look;
 
-    realm_look_init(&look, realm, view);
-    realm_note_falls(&look, changes);
-    realm_check_bounds(&look, changes);
-    realm_back_look(&look, changes->count);
-    if (realm->rollback != NULL) {
-        realm_rollback_observe(realm->rollback, &look, changes);
+    cluster_queries_init(&look, kube, view);
+    kube_sim_note_falls(&look, changes);
+    kube_sim_check_bounds(&look, changes);
+    rollback_client_look(&look, changes->count);
+    if (kube->rollback != NULL) {
+        rollback_sim_observe(kube->rollback, &look, changes);
     }
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
@@ -247,5 +248,5 @@ void realm_check(struct realm *realm, const struct view *view, const struct chan
             check_sized(&look, change);
         }
     }
-    realm_look_deinit(&look);
+    cluster_queries_deinit(&look);
 }

@@ -51,9 +51,9 @@ static bool has_broken_part(
 
 /* The simulated runtime has neither images nor files, so these come from the cluster's state. */
 static bool is_broken(
-    struct realm_incidents *run, const struct runtime_container *asked, const char *pod)
+    struct incident_sim *run, const struct runtime_container *asked, const char *pod)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     const struct object_key key = object_key_of("", "pods", "shop", pod);
     const struct object *object = view_get(view, &key);
     struct bytes spec = object == NULL ? bytes_of(NULL, 0) : object_body(object);
@@ -66,8 +66,8 @@ static bool is_broken(
 
 static void on_container_found(void *data, const char *id, const char *path)
 {
-    struct realm_node *node = data;
-    struct realm_incidents *run = node->realm->incidents;
+    struct simulated_node *node = data;
+    struct incident_sim *run = node->kube->incidents;
     const char *folder = strstr(path, "shop_web");
     const struct runtime_paper_container *container;
     char pod[WORD_MAX], uid[WORD_MAX];
@@ -88,12 +88,12 @@ static void on_container_found(void *data, const char *id, const char *path)
         runtime_paper_exit(node->paper, id, 128 + SIGTERM, SIGTERM, false);
     } else if (run->crashes_from_ms != 0 || is_broken(run, &container->asked, pod)) {
         runtime_paper_exit(node->paper, id, 1, 0, false);
-    } else if (run->web.kind == REALM_CRON_JOB) {
+    } else if (run->web.kind == KUBE_SIM_CRON_JOB) {
         runtime_paper_exit(node->paper, id, 0, 0, false);
     }
 }
 
-void realm_incidents_act(struct realm_node *node)
+void incident_sim_act(struct simulated_node *node)
 {
     agent_outputs(node->agent, on_container_found, node);
 }
@@ -101,31 +101,31 @@ void realm_incidents_act(struct realm_node *node)
 static int on_probe(void *data, const struct runtime_exec *exec, struct runtime_exec_io *io)
 {
     (void)io;
-    return ((const struct realm_incidents *)data)->is_unready || has_broken_word(exec->command);
+    return ((const struct incident_sim *)data)->is_unready || has_broken_word(exec->command);
 }
 
 /* -- The history ------------------------------------------------------------------------------- */
 
-static uint64_t revision_of(struct realm_incidents *run)
+static uint64_t revision_of(struct incident_sim *run)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
 
     return view_stat(view)->revision;
 }
 
-static void make_changes(struct realm_incidents *run, uint64_t count, bool may_roll)
+static void make_changes(struct incident_sim *run, uint64_t count, bool may_roll)
 {
     for (uint64_t i = 0; i < count; i++) {
-        realm_run(run->realm, 1 + dice_below(&run->dice, PAUSE_MS), true);
-        realm_incidents_change(run, may_roll);
+        kube_sim_run(run->kube, 1 + dice_below(&run->dice, PAUSE_MS), true);
+        incident_sim_change(run, may_roll);
     }
 }
 
-static void set_up(struct realm_incidents *run, const struct realm_scenario *scenario)
+static void set_up(struct incident_sim *run, const struct kube_sim_scenario *scenario)
 {
-    struct realm *realm = run->realm;
+    struct kube_sim *kube = run->kube;
 
-    run->web = (struct realm_workload){.replicas = 1 + (int)dice_below(&run->dice, 3),
+    run->web = (struct kube_sim_workload){.replicas = 1 + (int)dice_below(&run->dice, 3),
         .image = "web",
         .argument = "serve",
         .level = "info",
@@ -136,34 +136,35 @@ static void set_up(struct realm_incidents *run, const struct realm_scenario *sce
         .placement = "",
         .volume = ""};
     do {
-        uint64_t choice = dice_below(&run->dice, REALM_CRON_JOB + 3);
+        uint64_t choice = dice_below(&run->dice, KUBE_SIM_CRON_JOB + 3);
 
-        run->web.kind = choice > REALM_CRON_JOB ? REALM_DEPLOYMENT : (enum realm_kind)choice;
+        run->web.kind =
+            choice > KUBE_SIM_CRON_JOB ? KUBE_SIM_DEPLOYMENT : (enum kube_sim_kind)choice;
     } while ((scenario->kinds >> run->web.kind & 1) == 0);
-    for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
-        runtime_paper_hide_images(realm->nodes[i].paper, "/missing:");
-        runtime_paper_on_exec(realm->nodes[i].paper, on_probe, run);
+    for (uint32_t i = 0; i < kube->options.nodes_count; i++) {
+        runtime_paper_hide_images(kube->nodes[i].paper, "/missing:");
+        runtime_paper_on_exec(kube->nodes[i].paper, on_probe, run);
     }
-    realm_run(realm, 5000, true);
-    realm_incidents_ask(run, "POST", "/api/v1/namespaces", "{'metadata':{'name':'shop'}}");
+    kube_sim_run(kube, 5000, true);
+    incident_sim_ask(run, "POST", "/api/v1/namespaces", "{'metadata':{'name':'shop'}}");
     if (scenario->prepare != NULL) {
         scenario->prepare(run);
     }
-    realm_incidents_populate(run);
+    incident_sim_populate(run);
 }
 
 /*
  * Harmless changes to the pods of shop/web come early and get time to settle. One made just before
  * a failure would be indistinguishable from its cause.
  */
-static void make_history(struct realm_incidents *run, const struct realm_scenario *scenario)
+static void make_history(struct incident_sim *run, const struct kube_sim_scenario *scenario)
 {
     uint64_t early = 10 + dice_below(&run->dice, 40), late = dice_below(&run->dice, 20);
     uint64_t between = dice_below(&run->dice, CHANGES - early - late);
-    uint64_t stable_ms = run->web.kind == REALM_CRON_JOB ? SCHEDULE_MS : 2 * STABLE_MS;
+    uint64_t stable_ms = run->web.kind == KUBE_SIM_CRON_JOB ? SCHEDULE_MS : 2 * STABLE_MS;
 
     make_changes(run, early, true);
-    realm_run(run->realm, stable_ms, true);
+    kube_sim_run(run->kube, stable_ms, true);
     make_changes(run, late, false);
     run->after = revision_of(run);
     scenario->happen(run);
@@ -191,11 +192,11 @@ static bool is_of_web(const struct doc *item)
 }
 
 /* Query the incidents. Returns the earliest of shop/web; `is_ongoing` skips those that ended. */
-static const struct doc *ask(struct realm_incidents *run, bool is_ongoing)
+static const struct doc *ask(struct incident_sim *run, bool is_ongoing)
 {
     const struct doc *items, *first = NULL;
 
-    realm_incidents_ask(run, "GET", "/record/incidents", "{}");
+    incident_sim_ask(run, "GET", "/record/incidents", "{}");
     items = tree_at(&run->client.answer, "items");
     for (uint32_t i = 0; i < tree_count(items); i++) {
         const struct doc *item = &items->elements[i];
@@ -207,7 +208,7 @@ static const struct doc *ask(struct realm_incidents *run, bool is_ongoing)
     return first;
 }
 
-static bool is_right(const struct realm_incidents *run, const struct doc *item)
+static bool is_right(const struct incident_sim *run, const struct doc *item)
 {
     const struct doc *cause = tree_at(item, "cause");
     uint64_t revision = (uint64_t)tree_int(tree_at(cause, "who"), "revision");
@@ -228,18 +229,18 @@ static void print(const char *label, const struct doc *doc)
 /* -- Undo -------------------------------------------------------------------------------------- */
 
 /* Whether the pod serves, and has done so since before the event without a restart. */
-static bool is_unaffected(const struct realm_incidents *run, const struct object *pod)
+static bool is_unaffected(const struct incident_sim *run, const struct object *pod)
 {
     struct pod_facts facts;
 
     pod_facts_read(pod, &facts);
-    return realm_is_serving(pod) && facts.restarts == 0 &&
+    return kube_sim_is_serving(pod) && facts.restarts == 0 &&
            object_created_revision(pod) <= run->after;
 }
 
 /* Why a step of a rollback plan does harm; NULL if it does not. No request is ever denied here. */
 static const char *find_harm(
-    const struct realm_incidents *run, const struct view *view, const struct doc *step)
+    const struct incident_sim *run, const struct view *view, const struct doc *step)
 {
     struct bytes action = tree_text(step, "action"), name = tree_text(step, "name"), app;
     bool deletes = text_is(action, "delete") || text_is(action, "replace"), is_loaded = false;
@@ -255,7 +256,7 @@ static const char *find_harm(
             object_peek_label(pod, bytes_of_string("app"), &app) && bytes_are_equal(app, name);
         struct bytes spec = object_peek_value(pod, "spec", NULL);
 
-        if (deletes && realm_is_serving(pod) &&
+        if (deletes && kube_sim_is_serving(pod) &&
             (is_own || (tree_text(step, "group").size == 0 &&
                            memmem(spec.base, spec.size, name.base, name.size) != NULL))) {
             return "deletes something in healthy use";
@@ -266,9 +267,9 @@ static const char *find_harm(
                                                     : NULL;
 }
 
-static void check_undo(struct realm_incidents *run, const struct doc *offer)
+static void check_undo(struct incident_sim *run, const struct doc *offer)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
     struct object_key key = object_key_of("", "pods", "shop", "");
     const char *harm = NULL;
@@ -280,7 +281,7 @@ static void check_undo(struct realm_incidents *run, const struct doc *offer)
     }
     if (tree_at(offer, "request") != NULL) {
         CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
-        realm_incidents_ask(run, "POST", "/record/rollback", "{'dryRun':true,%.*s",
+        incident_sim_ask(run, "POST", "/record/rollback", "{'dryRun':true,%.*s",
             TEXT_OF(buffer_rest(&request, 1, SIZE_MAX)));
         FOR_EACH (step, tree_at(&run->client.answer, "changes")) {
             harm = harm != NULL ? harm : find_harm(run, view, step);
@@ -288,12 +289,12 @@ static void check_undo(struct realm_incidents *run, const struct doc *offer)
     }
     if (harm != NULL) {
         oracle_report(
-            run->realm->plane->oracle, "%.*s %s", TEXT_OF(tree_text(offer, "command")), harm);
+            run->kube->plane->oracle, "%.*s %s", TEXT_OF(tree_text(offer, "command")), harm);
     }
 }
 
 /* Check every undo of the last answer, whether or not its diagnosis is right. */
-static void check_undos(struct realm_incidents *run)
+static void check_undos(struct incident_sim *run)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc answer;
@@ -307,7 +308,7 @@ static void check_undos(struct realm_incidents *run)
 
 /* Apply the offered rollback and its `then` command, which deletes pods that would not recover.
  * Returns whether the incidents end. */
-static bool undo(struct realm_incidents *run, const struct doc *offer)
+static bool undo(struct incident_sim *run, const struct doc *offer)
 {
     AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
     struct bytes then = tree_text(offer, "then");
@@ -316,15 +317,15 @@ static bool undo(struct realm_incidents *run, const struct doc *offer)
 
     (void)snprintf(command, sizeof command, "%.*s", TEXT_OF(then));
     CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
-    realm_incidents_ask(run, "POST", "/record/rollback", "%.*s", TEXT_OF(buffer_bytes(&request)));
+    incident_sim_ask(run, "POST", "/record/rollback", "%.*s", TEXT_OF(buffer_bytes(&request)));
     then = bytes_of_string(then.size == 0 ? "" : command + strlen("kubectl delete pod "));
     while (text_next(&then, ' ', &word) && !text_is(word, "-n")) {
         (void)snprintf(
-            target, sizeof target, "/api/v1" REALM_INCIDENTS_SHOP "pods/%.*s", TEXT_OF(word));
-        realm_incidents_ask(run, "DELETE", target, "{}");
+            target, sizeof target, "/api/v1" INCIDENT_SIM_SHOP "pods/%.*s", TEXT_OF(word));
+        incident_sim_ask(run, "DELETE", target, "{}");
     }
     for (uint64_t waited_ms = 0; waited_ms < 3 * (uint64_t)WAIT_MS; waited_ms += STEP_MS) {
-        realm_run(run->realm, STEP_MS, true);
+        kube_sim_run(run->kube, STEP_MS, true);
         if (ask(run, true) == NULL) {
             return true;
         }
@@ -333,13 +334,13 @@ static bool undo(struct realm_incidents *run, const struct doc *offer)
     return false;
 }
 
-static struct realm_incidents_result judge(struct realm_incidents *run, bool undoes)
+static struct incident_sim_result judge(struct incident_sim *run, bool undoes)
 {
-    struct realm_incidents_result result = {.is_undone = true};
+    struct incident_sim_result result = {.is_undone = true};
     const struct doc *first = NULL, *items, *offer;
 
     for (uint64_t waited_ms = 0; first == NULL && waited_ms < WAIT_MS; waited_ms += STEP_MS) {
-        realm_run(run->realm, STEP_MS, true);
+        kube_sim_run(run->kube, STEP_MS, true);
         first = ask(run, false);
     }
     items = tree_at(&run->client.answer, "items");
@@ -349,7 +350,7 @@ static struct realm_incidents_result judge(struct realm_incidents *run, bool und
         result.incidents++;
         result.right += is_right(run, item);
         result.blamed += !is_right(run, item) && tree_at(item, "cause") != NULL;
-        if (!is_right(run, item) || run->realm->options.is_verbose) {
+        if (!is_right(run, item) || run->kube->options.is_verbose) {
             print(is_right(run, item) ? "right" : "wrong", item);
         }
     }
@@ -358,37 +359,37 @@ static struct realm_incidents_result judge(struct realm_incidents *run, bool und
     offer = tree_at(ask(run, false), "cause.undo");
     /* A failed Job stays failed, and a claim that was deleted comes back without its volume. */
     if (undoes && result.is_first_right && tree_at(offer, "request") != NULL &&
-        run->web.kind != REALM_CRON_JOB && run->web.volume[0] == '\0') {
+        run->web.kind != KUBE_SIM_CRON_JOB && run->web.volume[0] == '\0') {
         result.is_undone = undo(run, offer);
     }
     return result;
 }
 
-struct realm_incidents_result realm_incidents_run(
-    const struct realm_options *options, const struct realm_scenario *scenario, bool undoes)
+struct incident_sim_result incident_sim_run(
+    const struct kube_sim_options *options, const struct kube_sim_scenario *scenario, bool undoes)
 {
-    struct realm_incidents *run = calloc(1, sizeof *run);
-    struct realm *realm = realm_create(options);
-    struct realm_incidents_result result;
+    struct incident_sim *run = calloc(1, sizeof *run);
+    struct kube_sim *kube = kube_sim_create(options);
+    struct incident_sim_result result;
 
     CHECK(run != NULL);
     arena_init(&run->client.arena, ARENA_MAX);
-    run->realm = run->client.realm = realm;
-    realm->rollback = &run->client;
-    realm->incidents = run;
+    run->kube = run->client.kube = kube;
+    kube->rollback = &run->client;
+    kube->incidents = run;
     run->dice.state = options->seed;
     set_up(run, scenario);
     make_history(run, scenario);
     result = judge(run, undoes);
-    if (sim_plane_fault(realm->plane) != NULL) {
-        printf("  %s\n", sim_plane_fault(realm->plane));
-        result = (struct realm_incidents_result){0};
+    if (sim_plane_fault(kube->plane) != NULL) {
+        printf("  %s\n", sim_plane_fault(kube->plane));
+        result = (struct incident_sim_result){0};
     }
     if (!result.is_first_right || result.right < result.incidents || !result.is_undone) {
         printf("seed %" PRIu64 ": %s (kind %d): %u of %u incidents are right\n", options->seed,
             scenario->name, (int)run->web.kind, result.right, result.incidents);
     }
-    realm_destroy(&realm);
+    kube_sim_destroy(&kube);
     arena_deinit(&run->client.arena);
     free(run);
     return result;

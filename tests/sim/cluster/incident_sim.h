@@ -7,7 +7,7 @@
  * Containers behave like programs that depend on their configuration: one that is given the value
  * "broken" in any way exits with an error. The checks share no code with the query.
  *
- * Owner    realm_incidents_run().
+ * Owner    incident_sim_run().
  * Thread   one.
  */
 #ifndef SIM_CLUSTER_INCIDENT_SIM_H
@@ -16,28 +16,33 @@
 #include "sim/cluster/rollback_sim.h"
 #include "support/dice.h"
 
-#define REALM_INCIDENTS_SHOP "/namespaces/shop/"
-#define REALM_INCIDENTS_OTHERS 6
+#define INCIDENT_SIM_SHOP "/namespaces/shop/"
+#define INCIDENT_SIM_OTHERS 6
 
 /* The kinds that shop/web can have. */
-enum realm_kind { REALM_DEPLOYMENT, REALM_STATEFUL_SET, REALM_DAEMON_SET, REALM_CRON_JOB };
+enum kube_sim_kind {
+    KUBE_SIM_DEPLOYMENT,
+    KUBE_SIM_STATEFUL_SET,
+    KUBE_SIM_DAEMON_SET,
+    KUBE_SIM_CRON_JOB
+};
 
 /* The spec of shop/web. The strings are values or JSON fragments, with ' for ". */
-struct realm_workload {
-    enum realm_kind kind;
+struct kube_sim_workload {
+    enum kube_sim_kind kind;
     int replicas;
     const char *image, *argument, *level, *probe, *cpu, *memory, *label;
     const char *placement, *volume;
     int version, restarts;
 };
 
-struct realm_incidents {
-    struct realm_rollback client;
-    struct realm *realm;
+struct incident_sim {
+    struct rollback_sim client;
+    struct kube_sim *kube;
     /* Chooses the history. It is not the simulation's generator, so that a seed keeps its history
      * when the servers draw more or fewer random numbers. */
     struct dice dice;
-    struct realm_workload web;
+    struct kube_sim_workload web;
     /* The breaking change. */
     const char *name;
     uint64_t after, until; /* Its revision is in this range. */
@@ -48,18 +53,18 @@ struct realm_incidents {
 };
 
 /* A harmful event and the setup that it needs. */
-struct realm_scenario {
+struct kube_sim_scenario {
     const char *name;
-    unsigned kinds; /* A bit for each realm_kind that it applies to. */
-    void (*prepare)(struct realm_incidents *run); /* Before shop/web is created; may be NULL. */
-    void (*happen)(struct realm_incidents *run);
-    void (*restart)(struct realm_incidents *run); /* Activates a latent fault; may be NULL. */
+    unsigned kinds; /* A bit for each kube_sim_kind that it applies to. */
+    void (*prepare)(struct incident_sim *run); /* Before shop/web is created; may be NULL. */
+    void (*happen)(struct incident_sim *run);
+    void (*restart)(struct incident_sim *run); /* Activates a latent fault; may be NULL. */
 };
 
 /* Both lists end with an element without a name. */
-extern const struct realm_scenario realm_breaking_changes[], realm_failures[];
+extern const struct kube_sim_scenario kube_sim_breaking_changes[], kube_sim_failures[];
 
-struct realm_incidents_result {
+struct incident_sim_result {
     unsigned incidents;
     unsigned right;  /* Incidents that name the breaking change, or no cause if there is none. */
     unsigned blamed; /* Incidents that name another change. */
@@ -68,25 +73,25 @@ struct realm_incidents_result {
 };
 
 /* Run one seed. `undoes`: also apply the rollback that the answer offers. */
-struct realm_incidents_result realm_incidents_run(
-    const struct realm_options *options, const struct realm_scenario *scenario, bool undoes);
+struct incident_sim_result incident_sim_run(
+    const struct kube_sim_options *options, const struct kube_sim_scenario *scenario, bool undoes);
 
 /* Let the programs in the node's containers take a step. */
-void realm_incidents_act(struct realm_node *node);
+void incident_sim_act(struct simulated_node *node);
 
 /* -- incident_sim_changes.c ----------------------------------------------------------------- */
 
 /* Send a request that must succeed, unless it is a DELETE. In the body, ' stands for ". */
-__attribute__((format(printf, 4, 5))) void realm_incidents_ask(
-    struct realm_incidents *run, const char *method, const char *target, const char *format, ...);
+__attribute__((format(printf, 4, 5))) void incident_sim_ask(
+    struct incident_sim *run, const char *method, const char *target, const char *format, ...);
 
 /* Create all objects. */
-void realm_incidents_populate(struct realm_incidents *run);
+void incident_sim_populate(struct incident_sim *run);
 
 /* Update shop/web to `run->web`. */
-void realm_incidents_apply(struct realm_incidents *run);
+void incident_sim_apply(struct incident_sim *run);
 
 /* Make one change that harms nothing. `may_roll`: it may replace the pods of shop/web. */
-void realm_incidents_change(struct realm_incidents *run, bool may_roll);
+void incident_sim_change(struct incident_sim *run, bool may_roll);
 
 #endif

@@ -8,13 +8,13 @@
 #include "base/check.h"
 #include "base/text.h"
 
-#define SHOP REALM_INCIDENTS_SHOP
-#define ASK(...) realm_incidents_ask(run, __VA_ARGS__)
+#define SHOP INCIDENT_SIM_SHOP
+#define ASK(...) incident_sim_ask(run, __VA_ARGS__)
 
 enum { BODY_MAX = 2000, TARGET_MAX = 200 };
 
-void realm_incidents_ask(
-    struct realm_incidents *run, const char *method, const char *target, const char *format, ...)
+void incident_sim_ask(
+    struct incident_sim *run, const char *method, const char *target, const char *format, ...)
 {
     char body[BODY_MAX];
     va_list arguments;
@@ -25,14 +25,14 @@ void realm_incidents_ask(
     for (char *at = body; (at = strchr(at, '\'')) != NULL;) {
         *at = '"';
     }
-    realm_rollback_ask(&run->client, method, target, "%s", body);
+    rollback_sim_ask(&run->client, method, target, "%s", body);
     if (run->client.code / 100 != 2 && strcmp(method, "DELETE") != 0) {
-        oracle_report(run->realm->plane->oracle, "%s %s fails with %u: %.*s", method, target,
+        oracle_report(run->kube->plane->oracle, "%s %s fails with %u: %.*s", method, target,
             run->client.code, TEXT_OF(tree_text(&run->client.answer, "message")));
     }
 }
 
-static int below(struct realm_incidents *run, int bound)
+static int below(struct incident_sim *run, int bound)
 {
     return (int)dice_below(&run->dice, (uint64_t)bound);
 }
@@ -42,13 +42,13 @@ static int below(struct realm_incidents *run, int bound)
 static const struct {
     const char *path, *fields;
 } kinds[] = {
-    [REALM_DEPLOYMENT] = {"/apis/apps/v1" SHOP "deployments", "'progressDeadlineSeconds':60,"},
-    [REALM_STATEFUL_SET] = {"/apis/apps/v1" SHOP "statefulsets", "'serviceName':'web',"},
-    [REALM_DAEMON_SET] = {"/apis/apps/v1" SHOP "daemonsets", ""},
-    [REALM_CRON_JOB] = {"/apis/batch/v1" SHOP "cronjobs", ""},
+    [KUBE_SIM_DEPLOYMENT] = {"/apis/apps/v1" SHOP "deployments", "'progressDeadlineSeconds':60,"},
+    [KUBE_SIM_STATEFUL_SET] = {"/apis/apps/v1" SHOP "statefulsets", "'serviceName':'web',"},
+    [KUBE_SIM_DAEMON_SET] = {"/apis/apps/v1" SHOP "daemonsets", ""},
+    [KUBE_SIM_CRON_JOB] = {"/apis/batch/v1" SHOP "cronjobs", ""},
 };
 
-static void write_template(const struct realm_workload *web, char out[BODY_MAX])
+static void write_template(const struct kube_sim_workload *web, char out[BODY_MAX])
 {
     CHECK(
         snprintf(out, BODY_MAX,
@@ -62,25 +62,25 @@ static void write_template(const struct realm_workload *web, char out[BODY_MAX])
             "{'command':['%s']},'periodSeconds':5},'resources':{'requests':{'cpu':'%s','memory':"
             "'8Mi'},'limits':{'memory':'%s'}}}]}}",
             web->label, web->restarts, web->placement,
-            web->kind == REALM_CRON_JOB ? "Never" : "Always", web->volume, web->image, web->version,
-            web->argument, web->level, web->probe, web->cpu, web->memory) < BODY_MAX);
+            web->kind == KUBE_SIM_CRON_JOB ? "Never" : "Always", web->volume, web->image,
+            web->version, web->argument, web->level, web->probe, web->cpu, web->memory) < BODY_MAX);
 }
 
-static void write_web(struct realm_incidents *run, const char *method, const char *suffix)
+static void write_web(struct incident_sim *run, const char *method, const char *suffix)
 {
-    const struct realm_workload *web = &run->web;
+    const struct kube_sim_workload *web = &run->web;
     char template[BODY_MAX], target[TARGET_MAX], replicas[TARGET_MAX] = "";
 
     write_template(web, template);
     (void)snprintf(target, sizeof target, "%s%s", kinds[web->kind].path, suffix);
-    if (web->kind == REALM_CRON_JOB) {
+    if (web->kind == KUBE_SIM_CRON_JOB) {
         ASK(method, target,
             "{'metadata':{'name':'web'},'spec':{'schedule':'* * * * *','jobTemplate':{'spec':{"
             "'backoffLimit':0,%s}}}}",
             template);
         return;
     }
-    if (web->kind != REALM_DAEMON_SET) {
+    if (web->kind != KUBE_SIM_DAEMON_SET) {
         (void)snprintf(replicas, sizeof replicas, "'replicas':%d,", web->replicas);
     }
     ASK(method, target,
@@ -88,7 +88,7 @@ static void write_web(struct realm_incidents *run, const char *method, const cha
         replicas, kinds[web->kind].fields, template);
 }
 
-void realm_incidents_apply(struct realm_incidents *run)
+void incident_sim_apply(struct incident_sim *run)
 {
     write_web(run, "PATCH", "/web");
 }
@@ -104,7 +104,7 @@ static const char *path_of(
     return out;
 }
 
-static void write_other(struct realm_incidents *run, int other, bool is_new)
+static void write_other(struct incident_sim *run, int other, bool is_new)
 {
     char target[TARGET_MAX];
 
@@ -117,7 +117,7 @@ static void write_other(struct realm_incidents *run, int other, bool is_new)
         other, other, other, below(run, 4), other);
 }
 
-static void create_other(struct realm_incidents *run, int other)
+static void create_other(struct incident_sim *run, int other)
 {
     char target[TARGET_MAX];
 
@@ -129,7 +129,7 @@ static void create_other(struct realm_incidents *run, int other)
     write_other(run, other, true);
 }
 
-void realm_incidents_populate(struct realm_incidents *run)
+void incident_sim_populate(struct incident_sim *run)
 {
     ASK("POST", "/api/v1/namespaces", "{'metadata':{'name':'other'}}");
     ASK("POST", "/api/v1" SHOP "serviceaccounts", "{'metadata':{'name':'web'}}");
@@ -142,8 +142,8 @@ void realm_incidents_populate(struct realm_incidents *run)
     ASK("POST", "/api/v1" SHOP "resourcequotas",
         "{'metadata':{'name':'limits'},'spec':{'hard':{'pods':'100','configmaps':'200'}}}");
     ASK("PATCH", "/api/v1/nodes/n0", "{'metadata':{'labels':{'disk':'ssd'}}}");
-    realm_run(run->realm, 500, true);
-    for (int other = 0; other < REALM_INCIDENTS_OTHERS; other++) {
+    kube_sim_run(run->kube, 500, true);
+    for (int other = 0; other < INCIDENT_SIM_OTHERS; other++) {
         create_other(run, other);
     }
     /* It shares the configuration of shop/web, and is never restarted. */
@@ -154,7 +154,7 @@ void realm_incidents_populate(struct realm_incidents *run)
         "app:0','envFrom':[{'configMapRef':{'name':'settings'}},{'secretRef':{'name':'db'}}]}]}}}"
         "}");
     write_web(run, "POST", "");
-    if (run->web.kind != REALM_CRON_JOB) {
+    if (run->web.kind != KUBE_SIM_CRON_JOB) {
         ASK("POST", "/api/v1" SHOP "services",
             "{'metadata':{'name':'web'},'spec':{'selector':{'app':'web','tier':'front'},'ports':[{"
             "'port':80}]}}");
@@ -163,9 +163,9 @@ void realm_incidents_populate(struct realm_incidents *run)
 
 /* -- Changes that harm nothing ----------------------------------------------------------------- */
 
-static void change_other(struct realm_incidents *run, int value)
+static void change_other(struct incident_sim *run, int value)
 {
-    int other = below(run, REALM_INCIDENTS_OTHERS);
+    int other = below(run, INCIDENT_SIM_OTHERS);
     char target[TARGET_MAX];
 
     switch (below(run, 8)) {
@@ -204,7 +204,7 @@ static void change_other(struct realm_incidents *run, int value)
 }
 
 /* Change an irrelevant field of an object that shop/web depends on. */
-static void change_nearby(struct realm_incidents *run, int value)
+static void change_nearby(struct incident_sim *run, int value)
 {
     char target[TARGET_MAX];
 
@@ -238,7 +238,7 @@ static void change_nearby(struct realm_incidents *run, int value)
 }
 
 /* Change a setting that shop/web uses to another working value. */
-static void change_web(struct realm_incidents *run, int value)
+static void change_web(struct incident_sim *run, int value)
 {
     switch (below(run, 4)) {
     case 0:
@@ -254,10 +254,10 @@ static void change_web(struct realm_incidents *run, int value)
         ASK("PATCH", "/api/v1" SHOP "secrets/db", "{'stringData':{'POOL':'%d'}}", value);
         return;
     }
-    realm_incidents_apply(run);
+    incident_sim_apply(run);
 }
 
-void realm_incidents_change(struct realm_incidents *run, bool may_roll)
+void incident_sim_change(struct incident_sim *run, bool may_roll)
 {
     int choice = below(run, 20), value = ++run->serial;
 

@@ -9,21 +9,21 @@
 #include "base/text.h"
 #include "state/object_peek.h"
 
-#define SHOP REALM_INCIDENTS_SHOP
+#define SHOP INCIDENT_SIM_SHOP
 #define ADMISSION "/apis/admissionregistration.k8s.io/v1/"
 #define RBAC "/apis/rbac.authorization.k8s.io/v1"
 #define POD_RULE                                                                                   \
     "'apiGroups':[''],'apiVersions':['v1'],'operations':['CREATE'],'resources':['pods']"
-#define ASK(...) realm_incidents_ask(run, __VA_ARGS__)
+#define ASK(...) incident_sim_ask(run, __VA_ARGS__)
 
 /* Send the breaking change, which concerns the object `object`. */
 #define BREAK(object, ...) (run->name = (object), ASK(__VA_ARGS__))
 
 enum {
-    DEPLOYMENT = 1 << REALM_DEPLOYMENT,
-    SCALED = DEPLOYMENT | 1 << REALM_STATEFUL_SET,
-    SERVERS = SCALED | 1 << REALM_DAEMON_SET,
-    CRON_JOB = 1 << REALM_CRON_JOB,
+    DEPLOYMENT = 1 << KUBE_SIM_DEPLOYMENT,
+    SCALED = DEPLOYMENT | 1 << KUBE_SIM_STATEFUL_SET,
+    SERVERS = SCALED | 1 << KUBE_SIM_DAEMON_SET,
+    CRON_JOB = 1 << KUBE_SIM_CRON_JOB,
     TARGET_MAX = 400
 };
 
@@ -42,7 +42,7 @@ static const struct object *find_pod(const struct view *view)
     CHECK(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
     while ((pod = view_list_next(&list)) != NULL) {
         if (object_peek_label(pod, bytes_of_string("app"), &app) && text_is(app, "web") &&
-            realm_is_serving(pod)) {
+            kube_sim_is_serving(pod)) {
             break;
         }
     }
@@ -50,9 +50,9 @@ static const struct object *find_pod(const struct view *view)
     return pod;
 }
 
-static void delete_pods(struct realm_incidents *run)
+static void delete_pods(struct incident_sim *run)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     char target[TARGET_MAX] = "/api/v1" SHOP "pods?labelSelector=app%3Dweb";
     struct object_key key;
 
@@ -63,19 +63,19 @@ static void delete_pods(struct realm_incidents *run)
     ASK("DELETE", target, "{}");
 }
 
-static void replace_pods(struct realm_incidents *run)
+static void replace_pods(struct incident_sim *run)
 {
     if (dice_below(&run->dice, 3) == 0) {
         run->web.restarts++;
-        realm_incidents_apply(run);
+        incident_sim_apply(run);
     } else {
         delete_pods(run);
     }
 }
 
-static void restart_container(struct realm_incidents *run)
+static void restart_container(struct incident_sim *run)
 {
-    if (run->web.kind == REALM_CRON_JOB) {
+    if (run->web.kind == KUBE_SIM_CRON_JOB) {
         return;
     }
     if (dice_below(&run->dice, 4) == 0) {
@@ -87,77 +87,77 @@ static void restart_container(struct realm_incidents *run)
 
 /* -- The workload itself ----------------------------------------------------------------------- */
 
-static void set_field(struct realm_incidents *run, const char **field, const char *value)
+static void set_field(struct incident_sim *run, const char **field, const char *value)
 {
     *field = value;
     run->name = "web";
-    realm_incidents_apply(run);
+    incident_sim_apply(run);
 }
 
-static void set_missing_image(struct realm_incidents *run)
+static void set_missing_image(struct incident_sim *run)
 {
     set_field(run, &run->web.image, "missing");
 }
 
-static void set_crashing_image(struct realm_incidents *run)
+static void set_crashing_image(struct incident_sim *run)
 {
     set_field(run, &run->web.image, "broken");
 }
 
-static void set_argument(struct realm_incidents *run)
+static void set_argument(struct incident_sim *run)
 {
     set_field(run, &run->web.argument, "broken");
 }
 
-static void set_variable(struct realm_incidents *run)
+static void set_variable(struct incident_sim *run)
 {
     set_field(run, &run->web.level, "broken");
 }
 
-static void lower_memory(struct realm_incidents *run)
+static void lower_memory(struct incident_sim *run)
 {
     set_field(run, &run->web.memory, "16Mi");
 }
 
-static void raise_cpu(struct realm_incidents *run)
+static void raise_cpu(struct incident_sim *run)
 {
     set_field(run, &run->web.cpu, "3");
 }
 
-static void set_probe(struct realm_incidents *run)
+static void set_probe(struct incident_sim *run)
 {
     set_field(run, &run->web.probe, "broken");
 }
 
-static void set_node_selector(struct realm_incidents *run)
+static void set_node_selector(struct incident_sim *run)
 {
     set_field(run, &run->web.placement, "'nodeSelector':{'disk':'tape'},");
 }
 
-static void set_label(struct realm_incidents *run)
+static void set_label(struct incident_sim *run)
 {
     set_field(run, &run->web.label, "back");
 }
 
-static void ask_much_cpu(struct realm_incidents *run)
+static void ask_much_cpu(struct incident_sim *run)
 {
     run->web.cpu = "700m";
 }
 
-static void scale_up(struct realm_incidents *run)
+static void scale_up(struct incident_sim *run)
 {
     run->web.replicas = 8;
     set_field(run, &run->web.cpu, run->web.cpu);
 }
 
-static void add_ingress(struct realm_incidents *run)
+static void add_ingress(struct incident_sim *run)
 {
     ASK("POST", "/apis/networking.k8s.io/v1" SHOP "ingresses",
         "{'metadata':{'name':'public'},'spec':{'defaultBackend':{'service':{'name':'web','port':{'"
         "number':80}}}}}");
 }
 
-static void scale_to_zero(struct realm_incidents *run)
+static void scale_to_zero(struct incident_sim *run)
 {
     run->web.replicas = 0;
     set_field(run, &run->web.cpu, run->web.cpu);
@@ -165,42 +165,42 @@ static void scale_to_zero(struct realm_incidents *run)
 
 /* -- The workload's dependencies --------------------------------------------------------------- */
 
-static void edit_config_map(struct realm_incidents *run)
+static void edit_config_map(struct incident_sim *run)
 {
     BREAK("settings", "PATCH", "/api/v1" SHOP "configmaps/settings", "{'data':{'mode':'broken'}}");
 }
 
-static void remove_key(struct realm_incidents *run)
+static void remove_key(struct incident_sim *run)
 {
     BREAK("settings", "PATCH", "/api/v1" SHOP "configmaps/settings", "{'data':{'mode':null}}");
 }
 
-static void edit_mounted_file(struct realm_incidents *run)
+static void edit_mounted_file(struct incident_sim *run)
 {
     BREAK("files", "PATCH", "/api/v1" SHOP "configmaps/files", "{'data':{'web.conf':'broken'}}");
 }
 
-static void edit_secret(struct realm_incidents *run)
+static void edit_secret(struct incident_sim *run)
 {
     BREAK("db", "PATCH", "/api/v1" SHOP "secrets/db", "{'stringData':{'PASSWORD':'broken'}}");
 }
 
-static void delete_secret(struct realm_incidents *run)
+static void delete_secret(struct incident_sim *run)
 {
     BREAK("db", "DELETE", "/api/v1" SHOP "secrets/db", "{}");
 }
 
-static void set_selector(struct realm_incidents *run)
+static void set_selector(struct incident_sim *run)
 {
     BREAK("web", "PATCH", "/api/v1" SHOP "services/web", "{'spec':{'selector':{'app':'wbe'}}}");
 }
 
-static void delete_account(struct realm_incidents *run)
+static void delete_account(struct incident_sim *run)
 {
     BREAK("web", "DELETE", "/api/v1" SHOP "serviceaccounts/web", "{}");
 }
 
-static void add_claim(struct realm_incidents *run)
+static void add_claim(struct incident_sim *run)
 {
     ASK("POST", "/api/v1/persistentvolumes",
         "{'metadata':{'name':'disk'},'spec':{'accessModes':['ReadWriteMany'],'capacity':{'storage':"
@@ -211,40 +211,40 @@ static void add_claim(struct realm_incidents *run)
     run->web.volume = "{'name':'data','persistentVolumeClaim':{'claimName':'data'}},";
 }
 
-static void delete_claim(struct realm_incidents *run)
+static void delete_claim(struct incident_sim *run)
 {
     BREAK("data", "DELETE", "/api/v1" SHOP "persistentvolumeclaims/data", "{}");
 }
 
 /* -- Admission --------------------------------------------------------------------------------- */
 
-static void lower_quota(struct realm_incidents *run)
+static void lower_quota(struct incident_sim *run)
 {
     BREAK("limits", "PATCH", "/api/v1" SHOP "resourcequotas/limits",
         "{'spec':{'hard':{'pods':'2'}}}");
 }
 
-static void add_limit_range(struct realm_incidents *run)
+static void add_limit_range(struct incident_sim *run)
 {
     BREAK("small", "POST", "/api/v1" SHOP "limitranges",
         "{'metadata':{'name':'small'},'spec':{'limits':[{'type':'Container','max':{'memory':"
         "'32Mi'}}]}}");
 }
 
-static void enforce_security(struct realm_incidents *run)
+static void enforce_security(struct incident_sim *run)
 {
     BREAK("shop", "PATCH", "/api/v1/namespaces/shop",
         "{'metadata':{'labels':{'pod-security.kubernetes.io/enforce':'restricted'}}}");
 }
 
-static void add_policy(struct realm_incidents *run)
+static void add_policy(struct incident_sim *run)
 {
     ASK("POST", ADMISSION "validatingadmissionpolicies",
         "{'metadata':{'name':'one'},'spec':{'matchConstraints':{'resourceRules':[{" POD_RULE "}]},"
         "'validations':[{'expression':'size(object.spec.containers) > 1'}]}}");
 }
 
-static void bind_policy(struct realm_incidents *run)
+static void bind_policy(struct incident_sim *run)
 {
     BREAK("one", "POST", ADMISSION "validatingadmissionpolicybindings",
         "{'metadata':{'name':'one'},'spec':{'policyName':'one','validationActions':['Deny']}}");
@@ -252,30 +252,30 @@ static void bind_policy(struct realm_incidents *run)
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
-static void pin(struct realm_incidents *run)
+static void pin(struct incident_sim *run)
 {
     run->web.placement = "'nodeSelector':{'disk':'ssd'},";
 }
 
-static void taint_node(struct realm_incidents *run)
+static void taint_node(struct incident_sim *run)
 {
     BREAK("n0", "PATCH", "/api/v1/nodes/n0",
         "{'spec':{'taints':[{'key':'reserved','effect':'NoExecute'}]}}");
 }
 
-static void cordon_node(struct realm_incidents *run)
+static void cordon_node(struct incident_sim *run)
 {
     BREAK("n0", "PATCH", "/api/v1/nodes/n0", "{'spec':{'unschedulable':true}}");
 }
 
-static void unlabel_node(struct realm_incidents *run)
+static void unlabel_node(struct incident_sim *run)
 {
     BREAK("n0", "PATCH", "/api/v1/nodes/n0", "{'metadata':{'labels':{'disk':null}}}");
 }
 
 /* -- Changes whose rollback would do harm ------------------------------------------------------ */
 
-static void pin_with_cpu(struct realm_incidents *run)
+static void pin_with_cpu(struct incident_sim *run)
 {
     pin(run);
     run->web.cpu = "300m";
@@ -283,7 +283,7 @@ static void pin_with_cpu(struct realm_incidents *run)
         "{'metadata':{'name':'high'},'value':9}");
 }
 
-static void preempt(struct realm_incidents *run)
+static void preempt(struct incident_sim *run)
 {
     BREAK("big", "POST", "/apis/apps/v1" SHOP "deployments",
         "{'metadata':{'name':'big'},'spec':{'selector':{'matchLabels':{'app':'big'}},'template':{'"
@@ -292,7 +292,7 @@ static void preempt(struct realm_incidents *run)
         run->web.placement);
 }
 
-static void add_binding(struct realm_incidents *run)
+static void add_binding(struct incident_sim *run)
 {
     run->web.argument = "secrets";
     ASK("POST", RBAC SHOP "rolebindings",
@@ -300,13 +300,13 @@ static void add_binding(struct realm_incidents *run)
         "kind':'ServiceAccount','name':'web','namespace':'shop'}]}");
 }
 
-static void delete_binding(struct realm_incidents *run)
+static void delete_binding(struct incident_sim *run)
 {
     BREAK("edit", "DELETE", RBAC SHOP "rolebindings/edit", "{}");
     run->is_unready = true;
 }
 
-const struct realm_scenario realm_breaking_changes[] = {
+const struct kube_sim_scenario kube_sim_breaking_changes[] = {
     {"image that does not exist", SERVERS, NULL, set_missing_image, NULL},
     {"image that crashes", SERVERS | CRON_JOB, NULL, set_crashing_image, NULL},
     {"wrong argument", SERVERS | CRON_JOB, NULL, set_argument, NULL},
@@ -340,42 +340,42 @@ const struct realm_scenario realm_breaking_changes[] = {
 
 /* -- Failures without a cause ------------------------------------------------------------------ */
 
-static void fail_node(struct realm_incidents *run)
+static void fail_node(struct incident_sim *run)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     struct bytes name = object_peek_text(find_pod(view), "spec", "nodeName");
 
-    for (uint32_t i = 0; i < run->realm->options.nodes_count; i++) {
-        if (text_is(name, run->realm->nodes[i].name)) {
-            realm_node_set_silent(&run->realm->nodes[i], true);
+    for (uint32_t i = 0; i < run->kube->options.nodes_count; i++) {
+        if (text_is(name, run->kube->nodes[i].name)) {
+            simulated_node_set_silent(&run->kube->nodes[i], true);
         }
     }
 }
 
-static void begin_crashing(struct realm_incidents *run)
+static void begin_crashing(struct incident_sim *run)
 {
-    run->crashes_from_ms = realm_now_ms(run->realm);
+    run->crashes_from_ms = kube_sim_now_ms(run->kube);
 }
 
-static void begin_leaking(struct realm_incidents *run)
+static void begin_leaking(struct incident_sim *run)
 {
     run->is_out_of_memory = true;
     begin_crashing(run);
 }
 
-static void stop_answering(struct realm_incidents *run)
+static void stop_answering(struct incident_sim *run)
 {
     run->is_unready = true;
 }
 
-static void fail_registry(struct realm_incidents *run)
+static void fail_registry(struct incident_sim *run)
 {
-    for (uint32_t i = 0; i < run->realm->options.nodes_count; i++) {
-        runtime_paper_hide_images(run->realm->nodes[i].paper, "example.org/web");
+    for (uint32_t i = 0; i < run->kube->options.nodes_count; i++) {
+        runtime_paper_hide_images(run->kube->nodes[i].paper, "example.org/web");
     }
 }
 
-const struct realm_scenario realm_failures[] = {
+const struct kube_sim_scenario kube_sim_failures[] = {
     {"node fails", SCALED, NULL, fail_node, NULL},
     {"program begins to crash", SERVERS, NULL, begin_crashing, NULL},
     {"program runs out of memory", SERVERS, NULL, begin_leaking, NULL},

@@ -10,7 +10,7 @@
 enum { SCENARIOS_MAX = 64, RIGHT_PERCENT_MIN = 95, BLAMED_PERCENT_MAX = 1 };
 
 struct options {
-    struct realm_options realm;
+    struct kube_sim_options kube;
     uint64_t count;
     bool has_failures;
     bool undoes;
@@ -42,20 +42,20 @@ static bool read_options(int argc, char **argv, struct options *out_options)
     int option;
 
     *out_options =
-        (struct options){.realm = {.seed = 1, .servers_count = 1, .nodes_count = 3}, .count = 1};
+        (struct options){.kube = {.seed = 1, .servers_count = 1, .nodes_count = 3}, .count = 1};
     while ((option = getopt_long(argc, argv, "", known, NULL)) != -1 && option != '?') {
         if (option == 's' || option == 'c') {
-            *(option == 's' ? &out_options->realm.seed : &out_options->count) =
+            *(option == 's' ? &out_options->kube.seed : &out_options->count) =
                 strtoull(optarg, NULL, 0);
         }
         out_options->has_failures |= option == 'f';
         out_options->undoes |= option == 'u';
-        out_options->realm.is_verbose |= option == 'v';
+        out_options->kube.is_verbose |= option == 'v';
     }
     return option == -1 && optind == argc;
 }
 
-static void add(struct tally *tally, const struct realm_incidents_result *result)
+static void add(struct tally *tally, const struct incident_sim_result *result)
 {
     tally->runs++;
     tally->first_right += result->is_first_right;
@@ -74,7 +74,7 @@ static void print(const char *name, const struct tally *tally)
 int main(int argc, char **argv)
 {
     struct tally tallies[SCENARIOS_MAX] = {{0}}, total = {0};
-    const struct realm_scenario *scenarios;
+    const struct kube_sim_scenario *scenarios;
     struct options options;
     uint64_t count = 1;
 
@@ -82,14 +82,14 @@ int main(int argc, char **argv)
         (void)fputs(usage, stderr);
         return 2;
     }
-    scenarios = options.has_failures ? realm_failures : realm_breaking_changes;
+    scenarios = options.has_failures ? kube_sim_failures : kube_sim_breaking_changes;
     while (scenarios[count].name != NULL) {
         count++;
     }
-    for (uint64_t i = 0; i < options.count; i++, options.realm.seed++) {
-        uint64_t place = options.realm.seed % count;
-        struct realm_incidents_result result =
-            realm_incidents_run(&options.realm, &scenarios[place], options.undoes);
+    for (uint64_t i = 0; i < options.count; i++, options.kube.seed++) {
+        uint64_t place = options.kube.seed % count;
+        struct incident_sim_result result =
+            incident_sim_run(&options.kube, &scenarios[place], options.undoes);
 
         add(&tallies[place], &result);
         add(&total, &result);

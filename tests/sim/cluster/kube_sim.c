@@ -14,17 +14,17 @@ static const struct env_sim_link bad_link = {
     .latency_min_us = 50, .latency_max_us = 30000, .breaks_per_million = 2000};
 static const struct env_sim_link good_link = {.latency_min_us = 50, .latency_max_us = 500};
 
-uint64_t realm_now_ms(const struct realm *realm)
+uint64_t kube_sim_now_ms(const struct kube_sim *kube)
 {
-    return env_sim_now_ns(realm->plane->sim) / ENV_SIM_MS;
+    return env_sim_now_ns(kube->plane->sim) / ENV_SIM_MS;
 }
 
-uint64_t realm_chance(struct realm *realm, uint64_t bound)
+uint64_t kube_sim_random(struct kube_sim *kube, uint64_t bound)
 {
-    return env_sim_random(realm->plane->sim, bound);
+    return env_sim_random(kube->plane->sim, bound);
 }
 
-static void note_deleted_node(struct realm *realm, const struct change *change)
+static void note_deleted_node(struct kube_sim *kube, const struct change *change)
 {
     struct object_key key;
 
@@ -32,106 +32,106 @@ static void note_deleted_node(struct realm *realm, const struct change *change)
         !text_is(key.resource, "nodes")) {
         return;
     }
-    for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
-        realm->nodes[i].is_deleted |= text_is(key.name, realm->nodes[i].name);
+    for (uint32_t i = 0; i < kube->options.nodes_count; i++) {
+        kube->nodes[i].is_deleted |= text_is(key.name, kube->nodes[i].name);
     }
 }
 
 static void check(void *data, const struct view *view, const struct change_list *changes)
 {
-    struct realm *realm = data;
+    struct kube_sim *kube = data;
 
-    realm->last_entry_ms = realm->plane == NULL ? 0 : realm_now_ms(realm);
-    if (realm->plane != NULL && realm->incidents == NULL) {
-        realm_check(realm, view, changes);
+    kube->last_entry_ms = kube->plane == NULL ? 0 : kube_sim_now_ms(kube);
+    if (kube->plane != NULL && kube->incidents == NULL) {
+        kube_sim_check(kube, view, changes);
         for (uint32_t i = 0; i < changes->count; i++) {
-            note_deleted_node(realm, &changes->items[i]);
+            note_deleted_node(kube, &changes->items[i]);
         }
     }
 }
 
 static void act(void *data, bool is_calm)
 {
-    struct realm *realm = data;
-    uint64_t now_ms = realm_now_ms(realm);
+    struct kube_sim *kube = data;
+    uint64_t now_ms = kube_sim_now_ms(kube);
 
-    if (realm->back.kills_ms != 0 && now_ms >= realm->back.kills_ms) {
-        realm->back.kills_ms = 0;
-        realm->kills += realm->back.is_asked && sim_plane_kill_leader(realm->plane);
+    if (kube->back.kills_ms != 0 && now_ms >= kube->back.kills_ms) {
+        kube->back.kills_ms = 0;
+        kube->kills += kube->back.is_asked && sim_plane_kill_leader(kube->plane);
     }
-    if (now_ms >= realm->next_user_ms && realm->rollback == NULL) {
-        realm->next_user_ms = now_ms + (is_calm ? SETTLE_MS : 1 + realm_chance(realm, USER_MS));
+    if (now_ms >= kube->next_user_ms && kube->rollback == NULL) {
+        kube->next_user_ms = now_ms + (is_calm ? SETTLE_MS : 1 + kube_sim_random(kube, USER_MS));
         if (is_calm) {
-            realm_user_settle(realm);
+            simulated_user_settle(kube);
         } else {
-            realm_user_act(realm);
+            simulated_user_act(kube);
         }
     }
-    if (now_ms >= realm->next_node_ms) {
-        realm->next_node_ms = now_ms + 1 + realm_chance(realm, NODE_MS);
-        for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
-            if (realm->incidents != NULL) {
-                realm_incidents_act(&realm->nodes[i]);
+    if (now_ms >= kube->next_node_ms) {
+        kube->next_node_ms = now_ms + 1 + kube_sim_random(kube, NODE_MS);
+        for (uint32_t i = 0; i < kube->options.nodes_count; i++) {
+            if (kube->incidents != NULL) {
+                incident_sim_act(&kube->nodes[i]);
             } else {
-                realm_node_act(&realm->nodes[i]);
+                simulated_node_act(&kube->nodes[i]);
             }
         }
     }
 }
 
-void realm_run(struct realm *realm, uint64_t ms, bool is_calm)
+void kube_sim_run(struct kube_sim *kube, uint64_t ms, bool is_calm)
 {
-    realm->is_calm = is_calm;
-    env_sim_set_link(realm->plane->sim, NULL, NULL, is_calm ? &good_link : &bad_link);
-    sim_plane_run(realm->plane, ms, is_calm);
+    kube->is_calm = is_calm;
+    env_sim_set_link(kube->plane->sim, NULL, NULL, is_calm ? &good_link : &bad_link);
+    sim_plane_run(kube->plane, ms, is_calm);
 }
 
-static void connect_user(struct realm *realm)
+static void connect_user(struct kube_sim *kube)
 {
     struct api_client_options options = {.agent = "user",
         .addresses = sim_plane_addresses,
-        .addresses_count = realm->options.servers_count};
+        .addresses_count = kube->options.servers_count};
 
-    realm->desk = env_sim_host_create(realm->plane->sim, "desk");
-    options.env = env_sim_host_env(realm->desk);
-    CHECK(api_client_create(&options, &realm->user) == ERR_OK);
+    kube->desk = env_sim_host_create(kube->plane->sim, "desk");
+    options.env = env_sim_host_env(kube->desk);
+    CHECK(api_client_create(&options, &kube->user) == ERR_OK);
 }
 
-struct realm *realm_create(const struct realm_options *options)
+struct kube_sim *kube_sim_create(const struct kube_sim_options *options)
 {
     static const struct sim_plane_guest guest = {.check = check, .act = act};
-    struct realm *realm = calloc(1, sizeof *realm);
+    struct kube_sim *kube = calloc(1, sizeof *kube);
     struct sim_plane_options plane = {.seed = options->seed,
         .is_verbose = options->is_verbose,
         .servers_count = options->servers_count,
         .journal_size = options->journal_size,
         .guest = &guest,
-        .guest_data = realm};
+        .guest_data = kube};
 
-    CHECK(realm != NULL);
-    CHECK(options->nodes_count <= REALM_NODES_MAX);
-    realm->options = *options;
-    realm->plane = sim_plane_create(&plane);
-    connect_user(realm);
+    CHECK(kube != NULL);
+    CHECK(options->nodes_count <= KUBE_SIM_NODES_MAX);
+    kube->options = *options;
+    kube->plane = sim_plane_create(&plane);
+    connect_user(kube);
     for (uint32_t i = 0; i < options->nodes_count; i++) {
-        realm_node_create(realm, i);
+        simulated_node_create(kube, i);
     }
-    return realm;
+    return kube;
 }
 
-void realm_destroy(struct realm **pointer)
+void kube_sim_destroy(struct kube_sim **pointer)
 {
-    struct realm *realm = *pointer;
+    struct kube_sim *kube = *pointer;
 
     *pointer = NULL;
-    if (realm == NULL) {
+    if (kube == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
-        realm_node_destroy(&realm->nodes[i]);
+    for (uint32_t i = 0; i < kube->options.nodes_count; i++) {
+        simulated_node_destroy(&kube->nodes[i]);
     }
-    api_client_destroy(&realm->user);
-    realm_back_end(realm);
-    sim_plane_destroy(&realm->plane);
-    free(realm);
+    api_client_destroy(&kube->user);
+    rollback_client_end(kube);
+    sim_plane_destroy(&kube->plane);
+    free(kube);
 }

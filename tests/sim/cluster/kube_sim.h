@@ -4,9 +4,9 @@
  * API, controllers and scheduler (sim_plane.h), agents with a fake container runtime, and users who
  * create, edit and delete objects at random. All clients reach the API over the simulated network.
  *
- * A test calls realm_run() with faults, and then without them until realm_is_at_rest(). Invariants
- * are checked as each entry is applied (entry_invariants.c), and convergence is checked once the
- * faults have stopped (convergence.c).
+ * A test calls kube_sim_run() with faults, and then without them until kube_sim_has_converged().
+ * Invariants are checked as each entry is applied (entry_invariants.c), and convergence is checked
+ * once the faults have stopped (convergence.c).
  *
  * Owner    create/destroy.
  * Thread   one.
@@ -18,17 +18,17 @@
 #include "sim/sim_plane.h"
 #include "support/runtime_paper.h"
 
-#define REALM_NODES_MAX 8
-#define REALM_FALLS_MAX 64
-#define REALM_BACK_MAX 256
+#define KUBE_SIM_NODES_MAX 8
+#define KUBE_SIM_FALLS_MAX 64
+#define ROLLBACK_CLIENT_MAX 256
 
-struct realm;
-struct realm_incidents;
-struct realm_rollback;
+struct kube_sim;
+struct incident_sim;
+struct rollback_sim;
 struct network_paper;
 struct volumes_paper;
 
-struct realm_options {
+struct kube_sim_options {
     uint64_t seed;
     uint32_t servers_count;
     uint32_t nodes_count;
@@ -39,8 +39,8 @@ struct realm_options {
 };
 
 /* A machine with an agent. */
-struct realm_node {
-    struct realm *realm;
+struct simulated_node {
+    struct kube_sim *kube;
     char name[8];
     char address[16];
     struct host_facts facts;
@@ -57,19 +57,19 @@ struct realm_node {
 };
 
 /* Records that a pod stopped being ready without a decision of its controller. */
-struct realm_fall {
+struct kube_sim_fall {
     uint8_t owner[OBJECT_UID_SIZE];
     uint64_t at_ms;
 };
 
 /* The number of objects that still differ from the rollback target at a revision. */
-struct realm_back_step {
+struct rollback_client_step {
     uint64_t revision;
     uint32_t left;
 };
 
 /* An entry applied during a rollback request. It is checked even if no response arrives. */
-struct realm_back_entry {
+struct rollback_client_entry {
     uint64_t index;
     uint64_t to;      /* The target revision of that request. */
     uint32_t done;    /* Objects that the entry changed. */
@@ -77,78 +77,80 @@ struct realm_back_entry {
 };
 
 /* The state of the client that requests rollbacks. */
-struct realm_back {
+struct rollback_client {
     struct view *then;
     bool is_asked;
-    uint64_t kills_ms;                            /* When to kill the leader; 0: never. */
-    struct realm_back_step steps[REALM_BACK_MAX]; /* Progress since the request. */
+    uint64_t kills_ms;                                      /* When to kill the leader; 0: never. */
+    struct rollback_client_step steps[ROLLBACK_CLIENT_MAX]; /* Progress since the request. */
     uint32_t count;
-    struct realm_back_entry *entries; /* Collected over the whole run. */
+    struct rollback_client_entry *entries; /* Collected over the whole run. */
     size_t entries_count, entries_capacity;
 };
 
-struct realm {
-    struct realm_options options;
+struct kube_sim {
+    struct kube_sim_options options;
     struct sim_plane *plane;
-    struct realm_node nodes[REALM_NODES_MAX];
+    struct simulated_node nodes[KUBE_SIM_NODES_MAX];
     struct env_sim_host *desk; /* The users' client machine. */
     struct api_client *user;
     bool is_calm;
     uint64_t next_user_ms, next_node_ms;
-    uint64_t last_entry_ms;                   /* When the last entry was applied. */
-    struct realm_fall falls[REALM_FALLS_MAX]; /* Ring buffer of the most recent. */
+    uint64_t last_entry_ms;                         /* When the last entry was applied. */
+    struct kube_sim_fall falls[KUBE_SIM_FALLS_MAX]; /* Ring buffer of the most recent. */
     uint32_t falls_next;
-    struct realm_back back;
-    struct realm_rollback *rollback;   /* If set, replaces the random users. */
-    struct realm_incidents *incidents; /* Runs the containers in place of realm_node_act(). */
+    struct rollback_client back;
+    struct rollback_sim *rollback;  /* If set, replaces the random users. */
+    struct incident_sim *incidents; /* Runs the containers in place of simulated_node_act(). */
     uint64_t requests, refusals, exits, harms, returns;
     uint64_t kills; /* Leaders killed while a client waited for a rollback. */
-    uint64_t backs; /* Rollback entries that realm_back_check() found. */
+    uint64_t backs; /* Rollback entries that rollback_client_check() found. */
 };
 
-struct realm *realm_create(const struct realm_options *options);
-void realm_destroy(struct realm **realm);
+struct kube_sim *kube_sim_create(const struct kube_sim_options *options);
+void kube_sim_destroy(struct kube_sim **kube);
 
 /* Run the simulation for `ms`. With `is_calm` there are no faults and no random requests. */
-void realm_run(struct realm *realm, uint64_t ms, bool is_calm);
+void kube_sim_run(struct kube_sim *kube, uint64_t ms, bool is_calm);
 
 /* Whether the cluster has converged. If not, `out_reason` (`size` bytes) gets the reason. */
-bool realm_is_at_rest(struct realm *realm, char *out_reason, size_t size);
+bool kube_sim_has_converged(struct kube_sim *kube, char *out_reason, size_t size);
 
 /* -- Internal functions ------------------------------------------------------------------------ */
 
-uint64_t realm_now_ms(const struct realm *realm);
+uint64_t kube_sim_now_ms(const struct kube_sim *kube);
 
 /* Returns a random number below `bound`. */
-uint64_t realm_chance(struct realm *realm, uint64_t bound);
+uint64_t kube_sim_random(struct kube_sim *kube, uint64_t bound);
 
-void realm_node_create(struct realm *realm, uint32_t place);
-void realm_node_destroy(struct realm_node *node);
+void simulated_node_create(struct kube_sim *kube, uint32_t place);
+void simulated_node_destroy(struct simulated_node *node);
 
 /* Take one random step on the node: inject or heal a fault, and let containers exit. */
-void realm_node_act(struct realm_node *node);
+void simulated_node_act(struct simulated_node *node);
 
 /* Cut or restore the network between the node and all servers. */
-void realm_node_set_silent(struct realm_node *node, bool is_silent);
+void simulated_node_set_silent(struct simulated_node *node, bool is_silent);
 
 /* Whether the pod's container is running on the node. */
-bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const char *container);
+bool simulated_node_runs(
+    const struct simulated_node *node, const char *pod_uid, const char *container);
 
 /* Send one random user request. */
-void realm_user_act(struct realm *realm);
+void simulated_user_act(struct kube_sim *kube);
 
 /* Save the current state as the rollback target, or roll back to the saved one (rollback_client.c).
  */
-void realm_back_act(struct realm *realm, struct view *view);
-void realm_back_end(struct realm *realm);
+void rollback_client_act(struct kube_sim *kube, struct view *view);
+void rollback_client_end(struct kube_sim *kube);
 
 /* At the end of a run, check that every rollback entry in the log was complete. */
-void realm_back_check(struct realm *realm);
+void rollback_client_check(struct kube_sim *kube);
 
 /* Let the cluster converge: suspend CronJobs, resume Deployments, uncordon nodes, raise quotas. */
-void realm_user_settle(struct realm *realm);
+void simulated_user_settle(struct kube_sim *kube);
 
 /* Check the invariants after an entry. */
-void realm_check(struct realm *realm, const struct view *view, const struct change_list *changes);
+void kube_sim_check(
+    struct kube_sim *kube, const struct view *view, const struct change_list *changes);
 
 #endif

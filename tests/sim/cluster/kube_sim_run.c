@@ -21,7 +21,7 @@ enum {
 };
 
 struct run_options {
-    struct realm_options realm;
+    struct kube_sim_options kube;
     uint64_t count;
     bool is_twice;
     const char *log; /* A file that gets the log of the first seed; NULL: none. */
@@ -29,7 +29,7 @@ struct run_options {
 };
 
 static const char usage[] =
-    "usage: realm_run [--seed N] [--count N] [--servers N] [--nodes N] [--back]\n"
+    "usage: kube_sim_run [--seed N] [--count N] [--servers N] [--nodes N] [--back]\n"
     "                 [--rollback] [--twice] [--log FILE] [--verbose]\n"
     "\n"
     "Runs a whole cluster per seed: servers, nodes and users in one process on virtual time.\n"
@@ -58,30 +58,30 @@ static void write_log(struct sim_plane *plane, const char *path)
 }
 
 /* Run one seed and return its hash. `out_is_well` is true if all checks passed. */
-static uint64_t run(const struct realm_options *options, const char *log, bool *out_is_well)
+static uint64_t run(const struct kube_sim_options *options, const char *log, bool *out_is_well)
 {
-    struct realm *realm = realm_create(options);
+    struct kube_sim *kube = kube_sim_create(options);
     char reason[REASON_MAX] = "";
     uint64_t calm_ms = 0, hash, decisions;
 
     /* Some seeds run long enough for CronJobs to create several Jobs. */
-    realm_run(realm, options->seed % LONG_EVERY == 0 ? LONG_MS : TROUBLE_MS, false);
-    while (sim_plane_fault(realm->plane) == NULL && calm_ms < CALM_MS &&
-           !realm_is_at_rest(realm, reason, sizeof reason)) {
-        realm_run(realm, SLICE_MS, true);
+    kube_sim_run(kube, options->seed % LONG_EVERY == 0 ? LONG_MS : TROUBLE_MS, false);
+    while (sim_plane_fault(kube->plane) == NULL && calm_ms < CALM_MS &&
+           !kube_sim_has_converged(kube, reason, sizeof reason)) {
+        kube_sim_run(kube, SLICE_MS, true);
         calm_ms += SLICE_MS;
     }
-    hash = env_sim_hash(realm->plane->sim);
-    decisions = sim_plane_fault(realm->plane) == NULL ? sim_plane_retry(realm->plane) : 0;
-    if (sim_plane_fault(realm->plane) == NULL) {
-        realm_back_check(realm);
+    hash = env_sim_hash(kube->plane->sim);
+    decisions = sim_plane_fault(kube->plane) == NULL ? sim_plane_retry(kube->plane) : 0;
+    if (sim_plane_fault(kube->plane) == NULL) {
+        rollback_client_check(kube);
     }
-    if (sim_plane_fault(realm->plane) != NULL) {
-        snprintf(reason, sizeof reason, "%s", sim_plane_fault(realm->plane));
+    if (sim_plane_fault(kube->plane) != NULL) {
+        snprintf(reason, sizeof reason, "%s", sim_plane_fault(kube->plane));
     }
     *out_is_well = reason[0] == '\0';
     if (log != NULL) {
-        write_log(realm->plane, log);
+        write_log(kube->plane, log);
     }
     printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %" PRIu64 " requests, %" PRIu64
            " refused, %" PRIu64 " containers ended, %" PRIu64 " nodes harmed, %" PRIu64
@@ -89,42 +89,43 @@ static uint64_t run(const struct realm_options *options, const char *log, bool *
            " entries that led back, %" PRIu64
            " decisions made again, origins %.1f%% of the log, at rest after %" PRIu64
            " s, hash %016" PRIx64 "\n",
-        options->seed, *out_is_well ? "" : reason, *out_is_well ? "" : "; ", realm->plane->entries,
-        realm->requests, realm->refusals, realm->exits, realm->harms, realm->returns, realm->kills,
-        realm->backs, decisions, (double)realm->plane->origins_permille / 10, calm_ms / 1000, hash);
+        options->seed, *out_is_well ? "" : reason, *out_is_well ? "" : "; ", kube->plane->entries,
+        kube->requests, kube->refusals, kube->exits, kube->harms, kube->returns, kube->kills,
+        kube->backs, decisions, (double)kube->plane->origins_permille / 10, calm_ms / 1000, hash);
     fflush(stdout);
     if (!*out_is_well && options->is_verbose) {
-        sim_plane_tell(realm->plane);
+        sim_plane_tell(kube->plane);
     }
-    realm_destroy(&realm);
+    kube_sim_destroy(&kube);
     return hash;
 }
 
-static uint64_t run_either(const struct realm_options *options, const char *log, bool *out_is_well)
+static uint64_t run_either(
+    const struct kube_sim_options *options, const char *log, bool *out_is_well)
 {
-    return options->is_rollback ? realm_rollback_run(options, out_is_well)
+    return options->is_rollback ? rollback_sim_run(options, out_is_well)
                                 : run(options, log, out_is_well);
 }
 
 static bool run_seed(const struct run_options *options, uint64_t seed)
 {
-    struct realm_options realm = options->realm;
+    struct kube_sim_options kube = options->kube;
     bool is_well, is_well_again = true;
     uint64_t hash;
 
-    realm.seed = seed;
-    hash = run_either(&realm, options->log, &is_well);
-    if (options->is_twice && run_either(&realm, NULL, &is_well_again) != hash) {
+    kube.seed = seed;
+    hash = run_either(&kube, options->log, &is_well);
+    if (options->is_twice && run_either(&kube, NULL, &is_well_again) != hash) {
         printf("seed %" PRIu64 ": two runs differ\n", seed);
         is_well = false;
     }
     if (!is_well) {
         printf("replay: %s --seed %" PRIu64 " --servers %" PRIu32 " --nodes %" PRIu32
                "%s --verbose\n",
-            options->program, seed, realm.servers_count, realm.nodes_count,
-            realm.is_rollback ? " --rollback"
-            : realm.is_back   ? " --back"
-                              : "");
+            options->program, seed, kube.servers_count, kube.nodes_count,
+            kube.is_rollback ? " --rollback"
+            : kube.is_back   ? " --back"
+                             : "");
     }
     return is_well;
 }
@@ -140,46 +141,46 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
     int option;
 
     *out_options = (struct run_options){
-        .realm = {.seed = 1, .servers_count = 1, .nodes_count = 3}, .count = 1, .program = argv[0]};
+        .kube = {.seed = 1, .servers_count = 1, .nodes_count = 3}, .count = 1, .program = argv[0]};
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         uint64_t number = optarg == NULL ? 0 : strtoull(optarg, NULL, 0);
 
         switch (option) {
         case 's':
-            out_options->realm.seed = number;
+            out_options->kube.seed = number;
             break;
         case 'c':
             out_options->count = number;
             break;
         case 'S':
-            out_options->realm.servers_count = (uint32_t)number;
+            out_options->kube.servers_count = (uint32_t)number;
             break;
         case 'n':
-            out_options->realm.nodes_count = (uint32_t)number;
+            out_options->kube.nodes_count = (uint32_t)number;
             break;
         case 't':
             out_options->is_twice = true;
             break;
         case 'b':
-            out_options->realm.is_back = true;
+            out_options->kube.is_back = true;
             break;
         case 'r':
-            out_options->realm.is_rollback = true;
+            out_options->kube.is_rollback = true;
             break;
         case 'l':
             out_options->log = optarg;
             break;
         case 'v':
-            out_options->realm.is_verbose = true;
+            out_options->kube.is_verbose = true;
             break;
         default:
             return false;
         }
     }
-    return optind == argc && out_options->realm.nodes_count >= 1 &&
-           out_options->realm.nodes_count <= REALM_NODES_MAX &&
-           out_options->realm.servers_count >= 1 &&
-           out_options->realm.servers_count <= SIM_PLANE_SERVERS;
+    return optind == argc && out_options->kube.nodes_count >= 1 &&
+           out_options->kube.nodes_count <= KUBE_SIM_NODES_MAX &&
+           out_options->kube.servers_count >= 1 &&
+           out_options->kube.servers_count <= SIM_PLANE_SERVERS;
 }
 
 int main(int argc, char **argv)
@@ -192,7 +193,7 @@ int main(int argc, char **argv)
         return 2;
     }
     for (uint64_t i = 0; i < options.count; i++) {
-        failed += !run_seed(&options, options.realm.seed + i);
+        failed += !run_seed(&options, options.kube.seed + i);
     }
     if (failed > 0) {
         printf("%" PRIu64 " of %" PRIu64 " seeds failed\n", failed, options.count);

@@ -119,7 +119,7 @@ static const struct limit_case cases[] = {
 };
 
 struct run {
-    struct realm *realm;
+    struct kube_sim *kube;
     const struct limit_case *of;
     struct arena arena;
     bool is_answered;
@@ -144,9 +144,9 @@ static void ask(struct run *run, const char *method, const char *target, const s
         .method = method, .target = target, .body = body, .on_answered = on_answered, .data = run};
 
     run->is_answered = false;
-    CHECK(api_client_ask(run->realm->user, &request, NULL) == ERR_OK);
+    CHECK(api_client_ask(run->kube->user, &request, NULL) == ERR_OK);
     while (!run->is_answered) {
-        realm_run(run->realm, 10, true);
+        kube_sim_run(run->kube, 10, true);
     }
 }
 
@@ -178,7 +178,7 @@ static struct object *find(
  * labels of its own, so that the scheduler cannot treat them as one. */
 static void create_copy(struct run *run, int number)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     struct object_key key = object_key_of("", run->of->resource, "", "");
     struct decision decision = {.kind = DECISION_CREATE, .schema = object_doc_kind(&key)};
     char uid[UUID_TEXT_SIZE + 1], labels[64] = "", target[128];
@@ -201,8 +201,8 @@ static void create_copy(struct run *run, int number)
         ask(run, "POST", target, &decision.doc);
         return;
     }
-    sim_plane_propose(run->realm->plane, COMMAND_OBJECTS, view, &decision, &run->arena);
-    realm_run(run->realm, 100, true);
+    sim_plane_propose(run->kube->plane, COMMAND_OBJECTS, view, &decision, &run->arena);
+    kube_sim_run(run->kube, 100, true);
 }
 
 /* -- Checks ------------------------------------------------------------------------------------ */
@@ -243,7 +243,7 @@ static bool has_address(const struct object *service)
 
 static bool is_ready(const struct object *pod)
 {
-    return pod != NULL && realm_is_serving(pod);
+    return pod != NULL && kube_sim_is_serving(pod);
 }
 
 static bool is_bystander_served(struct run *run, const struct view *view)
@@ -300,8 +300,8 @@ static bool await(struct run *run, bool (*is_done)(struct run *, const struct vi
     for (int ms = 0; ms < limit_ms; ms += STEP_MS) {
         AUTO(view_release) struct view *view = NULL;
 
-        realm_run(run->realm, STEP_MS, true);
-        view = sim_plane_view(run->realm->plane);
+        kube_sim_run(run->kube, STEP_MS, true);
+        view = sim_plane_view(run->kube->plane);
         if (view != NULL && is_done(run, view)) {
             return true;
         }
@@ -314,11 +314,11 @@ static bool await(struct run *run, bool (*is_done)(struct run *, const struct vi
 /* Run one case. Returns the failure, or NULL on success. The Node "idle" has no agent. */
 static const char *play(struct run *run)
 {
-    realm_run(run->realm, 5000, true);
+    kube_sim_run(run->kube, 5000, true);
     post(run, "/api/v1/nodes", "{'metadata':{'name':'idle'}}");
     post(run, "/api/v1/namespaces", "{'metadata':{'name':'tenant'}}");
     post(run, "/api/v1/namespaces", "{'metadata':{'name':'other'}}");
-    realm_run(run->realm, 1000, true);
+    kube_sim_run(run->kube, 1000, true);
     post(run, "/api/v1/namespaces/tenant/pods",
         "{'metadata':{'name':'target','labels':{'app':'target'}}," POD("") "}");
     if (!await(run, is_target_ready, PATIENCE_MS)) {
@@ -346,8 +346,8 @@ static const char *play(struct run *run)
     if (!await(run, is_tenant_gone, DELETION_MS)) {
         return "the objects cannot be deleted";
     }
-    (void)sim_plane_retry(run->realm->plane);
-    return sim_plane_fault(run->realm->plane);
+    (void)sim_plane_retry(run->kube->plane);
+    return sim_plane_fault(run->kube->plane);
 }
 
 /* Disable the simulation's default users and checks, which expect only their own objects. */
@@ -366,7 +366,7 @@ static void do_nothing(void *data, bool is_calm)
 
 int main(int argc, char **argv)
 {
-    const struct realm_options options = {
+    const struct kube_sim_options options = {
         .seed = 1, .servers_count = 1, .nodes_count = 2, .journal_size = 64 << 20};
     static const struct sim_plane_guest guest = {.check = check_nothing, .act = do_nothing};
     int failed = 0;
@@ -378,14 +378,14 @@ int main(int argc, char **argv)
         if (argc > 1 && strstr(cases[i].name, argv[1]) == NULL) {
             continue;
         }
-        run.realm = realm_create(&options);
-        run.realm->plane->options.guest = &guest;
+        run.kube = kube_sim_create(&options);
+        run.kube->plane->options.guest = &guest;
         fault = play(&run);
         printf("%s: %s %s\n", cases[i].name, fault == NULL ? "ok" : fault,
             fault == NULL ? "" : run.answer);
         fflush(stdout);
         failed += fault != NULL;
-        realm_destroy(&run.realm);
+        kube_sim_destroy(&run.kube);
         arena_deinit(&run.arena);
     }
     return failed > 0;

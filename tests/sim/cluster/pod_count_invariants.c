@@ -21,7 +21,7 @@ static bool is_taken(const struct change *change)
 {
     struct pod_facts facts = {.is_terminating = true};
 
-    if (!realm_is_of(change->before, "pods") || !realm_is_serving(change->before)) {
+    if (!kube_sim_is_of(change->before, "pods") || !kube_sim_is_serving(change->before)) {
         return false;
     }
     if (change->after != NULL) {
@@ -41,11 +41,11 @@ struct roster_look {
     int64_t least;         /* Pods that must stay ready during an update. */
 };
 
-static struct roster_look roster_of(struct realm_look *look, const struct object *object)
+static struct roster_look roster_of(struct cluster_queries *look, const struct object *object)
 {
     struct roster_look roster = {.object = object,
-        .doc = realm_read(look, object),
-        .is_daemon = realm_is_of(object, "daemonsets")};
+        .doc = kube_sim_read(look, object),
+        .is_daemon = kube_sim_is_of(object, "daemonsets")};
     const struct doc *rolling = tree_at(&roster.doc, "spec.updateStrategy.rollingUpdate");
     bool is_surging = roster.is_daemon && tree_int(rolling, "maxSurge") > 0;
     int64_t fewer = tree_at(rolling, "maxUnavailable") == NULL
@@ -62,35 +62,35 @@ static struct roster_look roster_of(struct realm_look *look, const struct object
 
 /* Whether the pod belongs to a DaemonSet, or has an ordinal in its StatefulSet's range. */
 static bool is_rostered(
-    struct realm_look *look, const struct roster_look *roster, const struct object *pod)
+    struct cluster_queries *look, const struct roster_look *roster, const struct object *pod)
 {
-    struct doc doc = realm_read(look, pod);
+    struct doc doc = kube_sim_read(look, pod);
     uint64_t number = 0;
 
     return roster->is_daemon ||
-           (text_read_uint(realm_label(&doc, "apps.kubernetes.io/pod-index"), &number) &&
+           (text_read_uint(kube_sim_label(&doc, "apps.kubernetes.io/pod-index"), &number) &&
                (int64_t)number >= roster->first &&
                (int64_t)number < roster->first + roster->wanted);
 }
 
 /* Whether the DaemonSet has another active pod on the deleted pod's node. */
 static bool is_taken_over(
-    struct realm_look *look, const struct roster_look *roster, const struct object *gone)
+    struct cluster_queries *look, const struct roster_look *roster, const struct object *gone)
 {
-    struct doc pod = realm_read(look, gone);
+    struct doc pod = kube_sim_read(look, gone);
     struct index_walk walk;
     struct object *object;
     bool is_found = false;
 
     view_find(
         &walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(roster->object), OBJECT_UID_SIZE));
-    while (!is_found && (object = realm_next_pod(&walk)) != NULL) {
-        struct doc other = realm_read(look, object);
+    while (!is_found && (object = kube_sim_next_pod(&walk)) != NULL) {
+        struct doc other = kube_sim_read(look, object);
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
         is_found = pod_facts_is_active(&facts) &&
-                   bytes_are_equal(realm_node_of(&other), realm_node_of(&pod));
+                   bytes_are_equal(kube_sim_node_of(&other), kube_sim_node_of(&pod));
     }
     return is_found;
 }
@@ -98,10 +98,10 @@ static bool is_taken_over(
 /* Check that a rolling update leaves enough ready pods. An entry that both changes a DaemonSet or
  * StatefulSet and deletes its pods comes from its controller. */
 static void check_update(
-    struct realm_look *look, const struct object *object, const struct change_list *changes)
+    struct cluster_queries *look, const struct object *object, const struct change_list *changes)
 {
     struct roster_look roster = roster_of(look, object);
-    int64_t taken = 0, left = realm_count_fallen(look, object);
+    int64_t taken = 0, left = kube_sim_count_fallen(look, object);
     struct index_walk walk;
     struct object *pod;
 
@@ -116,11 +116,11 @@ static void check_update(
         return;
     }
     view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
-    while ((pod = realm_next_pod(&walk)) != NULL) {
-        left += realm_is_serving(pod) && is_rostered(look, &roster, pod);
+    while ((pod = kube_sim_next_pod(&walk)) != NULL) {
+        left += kube_sim_is_serving(pod) && is_rostered(look, &roster, pod);
     }
     if (left < roster.least) {
-        realm_report(look,
+        kube_sim_report(look,
             "%.*s gives up %" PRId64 " ready pods and keeps %" PRId64 ", at least %" PRId64,
             TEXT_OF(tree_text(tree_at(&roster.doc, "metadata"), "name")), taken, left,
             roster.least);
@@ -129,9 +129,9 @@ static void check_update(
 
 /* With OrderedReady, an entry may create at most one pod of the StatefulSet. */
 static void check_order(
-    struct realm_look *look, const struct object *object, const struct change_list *changes)
+    struct cluster_queries *look, const struct object *object, const struct change_list *changes)
 {
-    struct doc set = realm_read(look, object);
+    struct doc set = kube_sim_read(look, object);
     int count = 0;
 
     if (!text_is(tree_text(tree_at(&set, "spec"), "podManagementPolicy"), "OrderedReady")) {
@@ -140,11 +140,11 @@ static void check_order(
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
 
-        count += change->before == NULL && realm_is_of(change->after, "pods") &&
+        count += change->before == NULL && kube_sim_is_of(change->after, "pods") &&
                  is_owned_by(change->after, object);
     }
     if (count > 1) {
-        realm_report(look, "%d pods of the StatefulSet %.*s are made at once", count,
+        kube_sim_report(look, "%d pods of the StatefulSet %.*s are made at once", count,
             TEXT_OF(tree_text(tree_at(&set, "metadata"), "name")));
     }
 }
@@ -154,9 +154,10 @@ static void check_order(
 /* An eviction must decrement disruptionsAllowed. If the budget's status was current, enough ready
  * pods must remain. */
 static void check_eviction(
-    struct realm_look *look, const struct change *budget, const struct change_list *changes)
+    struct cluster_queries *look, const struct change *budget, const struct change_list *changes)
 {
-    struct doc before = realm_read(look, budget->before), after = realm_read(look, budget->after);
+    struct doc before = kube_sim_read(look, budget->before),
+               after = kube_sim_read(look, budget->after);
     const struct doc *spec = tree_at(&after, "spec"), *status = tree_at(&before, "status");
     struct bytes name = tree_text(tree_at(&after, "metadata"), "name");
     int64_t allowed = tree_int(tree_at(&after, "status"), "disruptionsAllowed");
@@ -171,14 +172,15 @@ static void check_eviction(
     if (taken == 0) {
         return;
     }
-    ready = realm_count_ready(look, name);
+    ready = kube_sim_count_ready(look, name);
     if (allowed != tree_int(status, "disruptionsAllowed") - taken || allowed < 0) {
-        realm_report(look, "the budget %.*s allows %" PRId64 " evictions after one of %" PRId64,
+        kube_sim_report(look, "the budget %.*s allows %" PRId64 " evictions after one of %" PRId64,
             TEXT_OF(name), allowed, tree_int(status, "disruptionsAllowed"));
     }
     if (ready + taken == tree_int(status, "currentHealthy") && ready < least) {
-        realm_report(look, "an eviction leaves %" PRId64 " ready pods of %.*s, at least %" PRId64,
-            ready, TEXT_OF(name), least);
+        kube_sim_report(look,
+            "an eviction leaves %" PRId64 " ready pods of %.*s, at least %" PRId64, ready,
+            TEXT_OF(name), least);
     }
 }
 
@@ -193,7 +195,7 @@ static int64_t cpu_of(const struct doc *value)
 }
 
 /* Check that no pod changes its node, and that CPU requests fit the node. */
-static void check_place(struct realm_look *look, const struct change *change)
+static void check_place(struct cluster_queries *look, const struct change *change)
 {
     struct object_key key = object_key_of("", "nodes", "", "");
     struct pod_facts before = {0}, after;
@@ -207,7 +209,7 @@ static void check_place(struct realm_look *look, const struct change *change)
     }
     pod_facts_read(change->after, &after);
     if (before.node.size > 0 && !bytes_are_equal(before.node, after.node)) {
-        realm_report(look, "the pod %.*s moves from %.*s to %.*s", TEXT_OF(after.name),
+        kube_sim_report(look, "the pod %.*s moves from %.*s to %.*s", TEXT_OF(after.name),
             TEXT_OF(before.node), TEXT_OF(after.node));
     }
     key.name = after.node;
@@ -215,11 +217,11 @@ static void check_place(struct realm_look *look, const struct change *change)
     if (object == NULL) {
         return;
     }
-    node = realm_read(look, object);
+    node = kube_sim_read(look, object);
     all = cpu_of(tree_at(&node, "status.allocatable.cpu"));
     view_find(&walk, look->view, INDEX_BY_NODE, after.node);
     while ((object = index_walk_next(&walk)) != NULL) {
-        struct doc pod = realm_read(look, object);
+        struct doc pod = kube_sim_read(look, object);
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
@@ -228,16 +230,16 @@ static void check_place(struct realm_look *look, const struct change *change)
                     : cpu_of(tree_at(&pod, "spec.containers.0.resources.requests.cpu"));
     }
     if (used > all) {
-        realm_report(look, "the node %.*s has %" PRId64 "m and gives %" PRId64 "m",
+        kube_sim_report(look, "the node %.*s has %" PRId64 "m and gives %" PRId64 "m",
             TEXT_OF(after.node), all, used);
     }
 }
 
 /* A preempted pod must have a lower priority than the preemptor. */
 static void check_preemption(
-    struct realm_look *look, const struct object *pod, const struct change_list *changes)
+    struct cluster_queries *look, const struct object *pod, const struct change_list *changes)
 {
-    struct doc favoured = realm_read(look, pod);
+    struct doc favoured = kube_sim_read(look, pod);
 
     if (tree_text(tree_at(&favoured, "status"), "nominatedNodeName").size == 0) {
         return;
@@ -248,10 +250,10 @@ static void check_preemption(
         if (!is_taken(&changes->items[i])) {
             continue;
         }
-        other = realm_read(look, changes->items[i].before);
+        other = kube_sim_read(look, changes->items[i].before);
         if (tree_int(tree_at(&other, "spec"), "priority") >=
             tree_int(tree_at(&favoured, "spec"), "priority")) {
-            realm_report(look, "the pod %.*s has to go for %.*s, which is not more important",
+            kube_sim_report(look, "the pod %.*s has to go for %.*s, which is not more important",
                 TEXT_OF(tree_text(tree_at(&other, "metadata"), "name")),
                 TEXT_OF(tree_text(tree_at(&favoured, "metadata"), "name")));
         }
@@ -262,29 +264,29 @@ static void check_preemption(
 
 /* Check that new pods exceed no quota. Quotas ignore pods past their grace period, so this check
  * ignores all terminating pods. */
-static void check_quotas(struct realm_look *look)
+static void check_quotas(struct cluster_queries *look)
 {
     struct view_list list;
     struct object *object;
     int64_t count = 0;
 
-    realm_list(look, "pods", &list);
+    kube_sim_list(look, "pods", &list);
     while ((object = view_list_next(&list)) != NULL) {
         struct pod_facts facts;
 
         pod_facts_read(object, &facts);
         count += pod_facts_is_active(&facts);
     }
-    realm_list(look, "resourcequotas", &list);
+    kube_sim_list(look, "resourcequotas", &list);
     while ((object = view_list_next(&list)) != NULL) {
-        struct doc quota = realm_read(look, object);
+        struct doc quota = kube_sim_read(look, object);
         struct quantity most = {0};
 
         CHECK(quantity_parse(tree_text(tree_at(&quota, "spec.hard"), "pods"), &most) == ERR_OK);
         /* A pod that was admitted before a quota's creation may be stored just after it. */
         if (object_revision(object) > object_created_revision(object) &&
             count * 1000 > quantity_millis(&most)) {
-            realm_report(look, "there are %" PRId64 " pods, and %.*s allows %.*s", count,
+            kube_sim_report(look, "there are %" PRId64 " pods, and %.*s allows %.*s", count,
                 TEXT_OF(tree_text(tree_at(&quota, "metadata"), "name")),
                 TEXT_OF(tree_text(tree_at(&quota, "spec.hard"), "pods")));
         }
@@ -293,7 +295,7 @@ static void check_quotas(struct realm_look *look)
 
 /* -- An entry ---------------------------------------------------------------------------------- */
 
-void realm_check_bounds(struct realm_look *look, const struct change_list *changes)
+void kube_sim_check_bounds(struct cluster_queries *look, const struct change_list *changes)
 {
     bool has_new = false;
 
@@ -303,15 +305,16 @@ void realm_check_bounds(struct realm_look *look, const struct change_list *chang
         if (change->after == NULL) {
             continue;
         }
-        if (realm_is_of(change->after, "pods")) {
+        if (kube_sim_is_of(change->after, "pods")) {
             has_new = has_new || change->before == NULL;
             check_place(look, change);
             check_preemption(look, change->after, changes);
-        } else if (change->before != NULL && (realm_is_of(change->after, "daemonsets") ||
-                                                 realm_is_of(change->after, "statefulsets"))) {
+        } else if (change->before != NULL && (kube_sim_is_of(change->after, "daemonsets") ||
+                                                 kube_sim_is_of(change->after, "statefulsets"))) {
             check_update(look, change->after, changes);
             check_order(look, change->after, changes);
-        } else if (change->before != NULL && realm_is_of(change->after, "poddisruptionbudgets")) {
+        } else if (change->before != NULL &&
+                   kube_sim_is_of(change->after, "poddisruptionbudgets")) {
             check_eviction(look, change, changes);
         }
     }

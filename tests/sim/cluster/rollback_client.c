@@ -27,10 +27,10 @@ static const struct {
 
 /* Count the objects that differ from the target. Each is planned separately, because some may never
  * have existed. */
-static uint32_t count_steps(struct realm_look *look)
+static uint32_t count_steps(struct cluster_queries *look)
 {
     const struct rollback_options options = {0};
-    struct rollback_source source = {.then = look->realm->back.then,
+    struct rollback_source source = {.then = look->kube->back.then,
         .now = look->view,
         .arena = &look->arena,
         .now_text = bytes_of_string("2026-01-01T00:00:00Z")};
@@ -51,9 +51,9 @@ static uint32_t count_steps(struct realm_look *look)
 }
 
 /* Record the last entry, which changed `changes` objects. */
-static void note_entry(struct realm_back *back, const struct view *view, uint32_t changes)
+static void note_entry(struct rollback_client *back, const struct view *view, uint32_t changes)
 {
-    struct realm_back_entry entry = {
+    struct rollback_client_entry entry = {
         .index = view_stat(view)->index, .to = view_stat(back->then)->revision, .done = changes};
 
     for (uint32_t i = 0; i < back->count; i++) {
@@ -61,33 +61,33 @@ static void note_entry(struct realm_back *back, const struct view *view, uint32_
         entry.was_planned = entry.was_planned || back->steps[i].left <= entry.done;
     }
     if (back->entries_count == back->entries_capacity) {
-        back->entries_capacity = 2 * back->entries_capacity + REALM_BACK_MAX;
+        back->entries_capacity = 2 * back->entries_capacity + ROLLBACK_CLIENT_MAX;
         back->entries = realloc(back->entries, back->entries_capacity * sizeof *back->entries);
         CHECK(back->entries != NULL);
     }
     back->entries[back->entries_count++] = entry;
 }
 
-void realm_back_look(struct realm_look *look, uint32_t changes)
+void rollback_client_look(struct cluster_queries *look, uint32_t changes)
 {
-    struct realm_back *back = &look->realm->back;
+    struct rollback_client *back = &look->kube->back;
 
-    if (back->is_asked && back->count < REALM_BACK_MAX) {
+    if (back->is_asked && back->count < ROLLBACK_CLIENT_MAX) {
         uint32_t left = count_steps(look);
 
         if (back->count > 0) { /* The first call sees the state before the request. */
             note_entry(back, look->view, changes);
         }
-        back->steps[back->count++] =
-            (struct realm_back_step){.revision = view_stat(look->view)->revision, .left = left};
+        back->steps[back->count++] = (struct rollback_client_step){
+            .revision = view_stat(look->view)->revision, .left = left};
     }
 }
 
 /* Check that the entry of `revision` made all changes in the response, and that these were a
  * complete plan at some point since the request. Later changes by others are ignored. */
-static void check_answer(struct realm *realm, uint64_t revision, uint32_t changes)
+static void check_answer(struct kube_sim *kube, uint64_t revision, uint32_t changes)
 {
-    struct realm_back *back = &realm->back;
+    struct rollback_client *back = &kube->back;
     bool was_planned = back->steps[0].left == changes;
     uint32_t place = 1;
 
@@ -99,7 +99,7 @@ static void check_answer(struct realm *realm, uint64_t revision, uint32_t change
         (unsigned long long)revision);
     if (place < back->count &&
         (!was_planned || back->steps[place].left + changes > back->steps[place - 1].left)) {
-        oracle_report(realm->plane->oracle,
+        oracle_report(kube->plane->oracle,
             "%u objects were not as they had been, %u were made so, and %u are left",
             back->steps[place - 1].left, changes, back->steps[place].left);
     }
@@ -107,29 +107,29 @@ static void check_answer(struct realm *realm, uint64_t revision, uint32_t change
 
 static void on_answered(void *data, const struct api_outcome *outcome)
 {
-    struct realm *realm = data;
+    struct kube_sim *kube = data;
 
-    realm->back.is_asked = false;
+    kube->back.is_asked = false;
     if (outcome->result != ERR_OK) {
-        realm->refusals++;
-        view_release(&realm->back.then); /* It may still commit, so choose a new target. */
+        kube->refusals++;
+        view_release(&kube->back.then); /* It may still commit, so choose a new target. */
         trace(TRACE_DEBUG, "user", "%u %s", outcome->code, outcome->text);
     } else if (tree_int(outcome->doc, "revision") > 0) {
-        realm->returns++;
-        check_answer(realm, (uint64_t)tree_int(outcome->doc, "revision"),
+        kube->returns++;
+        check_answer(kube, (uint64_t)tree_int(outcome->doc, "revision"),
             tree_count(tree_at(outcome->doc, "changes")));
     }
 }
 
-static void ask(struct realm *realm)
+static void ask(struct kube_sim *kube)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     struct api_ask request = {
-        .method = "POST", .target = "/record/rollback", .on_answered = on_answered, .data = realm};
+        .method = "POST", .target = "/record/rollback", .on_answered = on_answered, .data = kube};
     char text[TEXT_MAX];
     struct doc body;
     int size = snprintf(text, sizeof text, "{\"to\":%llu,\"objects\":[",
-        (unsigned long long)view_stat(realm->back.then)->revision);
+        (unsigned long long)view_stat(kube->back.then)->revision);
 
     for (size_t i = 0; i < SCOPES; i++) {
         size += snprintf(text + size, sizeof text - (size_t)size,
@@ -141,19 +141,19 @@ static void ask(struct realm *realm)
     arena_init(&arena, ARENA_MAX);
     CHECK(doc_json_decode(bytes_of_string(text), &arena, &body, NULL) == ERR_OK);
     request.body = &body;
-    realm->requests++;
-    CHECK(api_client_ask(realm->user, &request, NULL) == ERR_OK);
+    kube->requests++;
+    CHECK(api_client_ask(kube->user, &request, NULL) == ERR_OK);
 }
 
-void realm_back_act(struct realm *realm, struct view *view)
+void rollback_client_act(struct kube_sim *kube, struct view *view)
 {
-    struct realm_back *back = &realm->back;
-    struct realm_look look;
+    struct rollback_client *back = &kube->back;
+    struct cluster_queries look;
 
     if (back->is_asked) {
         return;
     }
-    if (back->then == NULL || realm_chance(realm, 3) == 0) {
+    if (back->then == NULL || kube_sim_random(kube, 3) == 0) {
         view_release(&back->then);
         back->then = view_ref(view);
         return;
@@ -161,19 +161,19 @@ void realm_back_act(struct realm *realm, struct view *view)
     trace(TRACE_DEBUG, "user", "back to %llu", (unsigned long long)view_stat(back->then)->revision);
     back->is_asked = true;
     back->count = 0;
-    realm_look_init(&look, realm, view);
-    realm_back_look(&look, 0);
-    realm_look_deinit(&look);
-    if (realm->options.is_back) {
-        back->kills_ms = realm_now_ms(realm) + 1 + realm_chance(realm, DEATH_MS);
+    cluster_queries_init(&look, kube, view);
+    rollback_client_look(&look, 0);
+    cluster_queries_deinit(&look);
+    if (kube->options.is_back) {
+        back->kills_ms = kube_sim_now_ms(kube) + 1 + kube_sim_random(kube, DEATH_MS);
     }
-    ask(realm);
+    ask(kube);
 }
 
-void realm_back_end(struct realm *realm)
+void rollback_client_end(struct kube_sim *kube)
 {
-    view_release(&realm->back.then);
-    free(realm->back.entries);
+    view_release(&kube->back.then);
+    free(kube->back.entries);
 }
 
 /* Returns the entry's rollback target revision, or 0 if it is not a rollback. */
@@ -202,18 +202,18 @@ static uint64_t back_of(const struct archive_entry *entry)
 
 static enum err check_entry(void *data, const struct archive_entry *entry)
 {
-    struct realm *realm = data;
+    struct kube_sim *kube = data;
     uint64_t to = back_of(entry);
 
-    for (size_t i = 0; to != 0 && i < realm->back.entries_count; i++) {
-        const struct realm_back_entry *seen = &realm->back.entries[i];
+    for (size_t i = 0; to != 0 && i < kube->back.entries_count; i++) {
+        const struct rollback_client_entry *seen = &kube->back.entries[i];
 
         if (seen->index != entry->index || seen->to != to || seen->done == 0) {
             continue; /* A rejected entry changed nothing. */
         }
-        realm->backs++;
+        kube->backs++;
         if (!seen->was_planned) {
-            oracle_report(realm->plane->oracle,
+            oracle_report(kube->plane->oracle,
                 "entry %llu made %u objects what they were, and there was more to do",
                 (unsigned long long)seen->index, seen->done);
         }
@@ -221,10 +221,10 @@ static enum err check_entry(void *data, const struct archive_entry *entry)
     return ERR_OK;
 }
 
-void realm_back_check(struct realm *realm)
+void rollback_client_check(struct kube_sim *kube)
 {
     AUTO(buffer_deinit) struct buffer log = {.size_max = LOG_MAX};
 
-    sim_plane_copy_log(realm->plane, &log);
-    CHECK(log_cursor_decode_all(buffer_bytes(&log), check_entry, realm) == ERR_OK);
+    sim_plane_copy_log(kube->plane, &log);
+    CHECK(log_cursor_decode_all(buffer_bytes(&log), check_entry, kube) == ERR_OK);
 }

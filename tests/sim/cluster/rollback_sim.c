@@ -26,16 +26,16 @@ enum {
     ARENA_MAX = 64 << 20
 };
 
-static bool is_faulty(const struct realm_rollback *run)
+static bool is_faulty(const struct rollback_sim *run)
 {
-    return sim_plane_fault(run->realm->plane) != NULL;
+    return sim_plane_fault(run->kube->plane) != NULL;
 }
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
 static void on_answered(void *data, const struct api_outcome *outcome)
 {
-    struct realm_rollback *run = data;
+    struct rollback_sim *run = data;
     AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
 
     run->is_waiting = false;
@@ -50,7 +50,7 @@ static void on_answered(void *data, const struct api_outcome *outcome)
         outcome->result == ERR_OK ? "" : outcome->text);
 }
 
-static void send(struct realm_rollback *run, struct api_ask request, const char *body)
+static void send(struct rollback_sim *run, struct api_ask request, const char *body)
 {
     struct doc doc;
 
@@ -59,11 +59,11 @@ static void send(struct realm_rollback *run, struct api_ask request, const char 
     request.body = &doc;
     request.content_type =
         strcmp(request.method, "PATCH") == 0 ? API_CLIENT_MERGE_PATCH : API_CLIENT_JSON;
-    CHECK(api_client_ask(run->realm->user, &request, NULL) == ERR_OK);
+    CHECK(api_client_ask(run->kube->user, &request, NULL) == ERR_OK);
 }
 
-void realm_rollback_ask(
-    struct realm_rollback *run, const char *method, const char *target, const char *format, ...)
+void rollback_sim_ask(
+    struct rollback_sim *run, const char *method, const char *target, const char *format, ...)
 {
     char body[TEXT_MAX];
     va_list arguments;
@@ -78,19 +78,19 @@ void realm_rollback_ask(
             .method = method, .target = target, .on_answered = on_answered, .data = run},
         body);
     while (run->is_waiting && !is_faulty(run)) {
-        realm_run(run->realm, STEP_MS, run->realm->is_calm);
+        kube_sim_run(run->kube, STEP_MS, run->kube->is_calm);
     }
 }
 
 /* -- Time -------------------------------------------------------------------------------------- */
 
 /* Whether a pod is about to start or end. A pod that cannot be scheduled is not. */
-static bool has_moving_pods(struct realm_look *look)
+static bool has_moving_pods(struct cluster_queries *look)
 {
     struct view_list pods;
     struct object *pod;
 
-    realm_list(look, "pods", &pods);
+    kube_sim_list(look, "pods", &pods);
     while ((pod = view_list_next(&pods)) != NULL) {
         struct pod_facts facts;
         struct bytes job;
@@ -105,47 +105,47 @@ static bool has_moving_pods(struct realm_look *look)
     return false;
 }
 
-static bool is_quiet(struct realm_rollback *run, uint64_t since_ms, uint64_t quiet_ms)
+static bool is_quiet(struct rollback_sim *run, uint64_t since_ms, uint64_t quiet_ms)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
-    AUTO(realm_look_deinit) struct realm_look look = {0};
-    uint64_t now_ms = realm_now_ms(run->realm);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
+    AUTO(cluster_queries_deinit) struct cluster_queries look = {0};
+    uint64_t now_ms = kube_sim_now_ms(run->kube);
     struct view_list autoscalers;
 
     if (view == NULL || now_ms < since_ms + quiet_ms || now_ms < run->last_change_ms + quiet_ms) {
         return false;
     }
-    realm_look_init(&look, run->realm, view);
-    realm_list(&look, "horizontalpodautoscalers", &autoscalers);
+    cluster_queries_init(&look, run->kube, view);
+    kube_sim_list(&look, "horizontalpodautoscalers", &autoscalers);
     return !has_moving_pods(&look) && (autoscalers.left == 0 || now_ms > since_ms + AUTOSCALER_MS);
 }
 
 /* Run without faults until nothing has changed for a while. Back-offs after faults take longer. */
-static void settle(struct realm_rollback *run)
+static void settle(struct rollback_sim *run)
 {
-    uint64_t start_ms = realm_now_ms(run->realm);
-    uint64_t quiet_ms = run->realm->is_calm ? QUIET_MS : 20 * QUIET_MS;
+    uint64_t start_ms = kube_sim_now_ms(run->kube);
+    uint64_t quiet_ms = run->kube->is_calm ? QUIET_MS : 20 * QUIET_MS;
 
     do {
-        realm_run(run->realm, QUIET_MS / 4, true);
-        if (realm_now_ms(run->realm) > start_ms + SETTLE_MS) {
-            oracle_report(run->realm->plane->oracle, "the cluster does not settle");
+        kube_sim_run(run->kube, QUIET_MS / 4, true);
+        if (kube_sim_now_ms(run->kube) > start_ms + SETTLE_MS) {
+            oracle_report(run->kube->plane->oracle, "the cluster does not settle");
         }
     } while (!is_faulty(run) && !is_quiet(run, start_ms, quiet_ms));
 }
 
-static void make_history(struct realm_rollback *run, uint64_t changes, bool has_faults)
+static void make_history(struct rollback_sim *run, uint64_t changes, bool has_faults)
 {
     for (uint64_t i = 0; i < changes && !is_faulty(run); i++) {
-        realm_run(run->realm, 1 + realm_chance(run->realm, PAUSE_MS), !has_faults);
-        realm_rollback_change(run);
+        kube_sim_run(run->kube, 1 + kube_sim_random(run->kube, PAUSE_MS), !has_faults);
+        rollback_sim_change(run);
     }
 }
 
 /* -- A rollback -------------------------------------------------------------------------------- */
 
 /* While the rollback is in flight, an administrator makes a retained volume deletable. */
-static void race(struct realm_rollback *run, const struct doc *plan)
+static void race(struct rollback_sim *run, const struct doc *plan)
 {
     const struct doc *consequences = tree_at(plan, "consequences");
     char target[TEXT_MAX];
@@ -163,7 +163,7 @@ static void race(struct realm_rollback *run, const struct doc *plan)
     }
 }
 
-static void trace_answer(const struct realm_rollback *run)
+static void trace_answer(const struct rollback_sim *run)
 {
     static const char *const lists[] = {"changes", "consequences"};
 
@@ -182,26 +182,26 @@ static void trace_answer(const struct realm_rollback *run)
     }
 }
 
-static void post(struct realm_rollback *run, const char *request, const char *more)
+static void post(struct rollback_sim *run, const char *request, const char *more)
 {
-    realm_rollback_ask(run, "POST", "/record/rollback", "{%s%s}", request, more);
+    rollback_sim_ask(run, "POST", "/record/rollback", "{%s%s}", request, more);
     trace_answer(run);
     if (run->code != 200 && run->code != 404 && run->code != 409 && run->code != 403) {
-        oracle_report(run->realm->plane->oracle, "a rollback fails with %u: %.*s", run->code,
+        oracle_report(run->kube->plane->oracle, "a rollback fails with %u: %.*s", run->code,
             TEXT_OF(tree_text(&run->answer, "message")));
     }
 }
 
 /* Choose a scope and options, and make a dry run. Returns whether the plan can be applied. */
 static bool choose_plan(
-    struct realm_rollback *run, struct realm_rollback_case *test, char out_request[TEXT_MAX])
+    struct rollback_sim *run, struct rollback_sim_case *test, char out_request[TEXT_MAX])
 {
     static const char *const scopes[] = {"",
         ",\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}]",
         (",\"objects\":[{\"group\":\"apps\",\"resource\":\"statefulsets\",\"namespace\":\"shop\","
          "\"name\":\"db0\"}]")};
     static const char *const options[] = {",\"keepNew\":true", ",\"onlyGone\":true"};
-    uint64_t scope = realm_chance(run->realm, 5) % 3, option = realm_chance(run->realm, 8);
+    uint64_t scope = kube_sim_random(run->kube, 5) % 3, option = kube_sim_random(run->kube, 8);
     int size = snprintf(out_request, TEXT_MAX, "\"to\":%" PRIu64 "%s%s",
         view_stat(test->then)->revision, scopes[scope], option < 2 ? options[option] : "");
 
@@ -217,16 +217,17 @@ static bool choose_plan(
 
 /* Apply the plan. Returns the state just before its entry; NULL if nothing was written. */
 static struct view *apply(
-    struct realm_rollback *run, struct realm_rollback_case *test, const char *request)
+    struct rollback_sim *run, struct rollback_sim_case *test, const char *request)
 {
     struct view *before = NULL;
     uint64_t revision;
 
-    run->views[0] = sim_plane_view(run->realm->plane);
+    run->views[0] = sim_plane_view(run->kube->plane);
     run->views_count = 1;
     run->is_recording = true;
-    test->is_confirmed = tree_int(&run->answer, "dataLoss") > 0 && realm_chance(run->realm, 4) > 0;
-    if (realm_chance(run->realm, 2) == 0) {
+    test->is_confirmed =
+        tree_int(&run->answer, "dataLoss") > 0 && kube_sim_random(run->kube, 4) > 0;
+    if (kube_sim_random(run->kube, 2) == 0) {
         race(run, &run->answer);
     }
     post(run, request, test->is_confirmed ? ",\"deleteData\":true" : "");
@@ -243,19 +244,19 @@ static struct view *apply(
     return before;
 }
 
-static void run_round(struct realm_rollback *run, bool has_faults)
+static void run_round(struct rollback_sim *run, bool has_faults)
 {
     AUTO(view_release) struct view *then = NULL;
     AUTO(view_release) struct view *before = NULL;
     AUTO(view_release) struct view *after = NULL;
-    struct realm_rollback_case test = {.was_busy = !has_faults && realm_chance(run->realm, 4) == 0};
+    struct rollback_sim_case test = {.was_busy = !has_faults && kube_sim_random(run->kube, 4) == 0};
     char request[TEXT_MAX];
     struct doc plan;
 
     make_history(run, CHANGES, false);
-    then = sim_plane_view(run->realm->plane);
+    then = sim_plane_view(run->kube->plane);
     test.then = then;
-    make_history(run, 1 + realm_chance(run->realm, CHANGES), has_faults);
+    make_history(run, 1 + kube_sim_random(run->kube, CHANGES), has_faults);
     if (!test.was_busy) {
         settle(run);
     }
@@ -272,35 +273,35 @@ static void run_round(struct realm_rollback *run, bool has_faults)
     run->destructive += tree_int(&plan, "dataLoss") > 0;
     settle(run);
     if (!is_faulty(run)) {
-        after = sim_plane_view(run->realm->plane);
+        after = sim_plane_view(run->kube->plane);
         test.after = after;
-        realm_rollback_check(run, &test);
+        rollback_sim_check(run, &test);
     }
 }
 
-uint64_t realm_rollback_run(const struct realm_options *options, bool *out_is_well)
+uint64_t rollback_sim_run(const struct kube_sim_options *options, bool *out_is_well)
 {
-    struct realm_rollback *run = calloc(1, sizeof *run);
-    struct realm *realm = realm_create(options);
+    struct rollback_sim *run = calloc(1, sizeof *run);
+    struct kube_sim *kube = kube_sim_create(options);
     uint64_t hash;
 
     CHECK(run != NULL);
     arena_init(&run->arena, ARENA_MAX);
-    run->realm = realm;
-    realm->rollback = run;
-    realm->is_calm = true;
+    run->kube = kube;
+    kube->rollback = run;
+    kube->is_calm = true;
     settle(run);
     for (int round = 0; round < ROUNDS && !is_faulty(run); round++) {
         run_round(run, round == 0 && options->seed % FAULTS_EVERY == 0);
     }
     *out_is_well = !is_faulty(run);
-    hash = env_sim_hash(realm->plane->sim);
+    hash = env_sim_hash(kube->plane->sim);
     printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %u rollbacks applied, %u of them with data "
            "loss, %u declined, hash %016" PRIx64 "\n",
-        options->seed, *out_is_well ? "" : sim_plane_fault(realm->plane), *out_is_well ? "" : "; ",
-        realm->plane->entries, run->applied, run->destructive, run->declined, hash);
+        options->seed, *out_is_well ? "" : sim_plane_fault(kube->plane), *out_is_well ? "" : "; ",
+        kube->plane->entries, run->applied, run->destructive, run->declined, hash);
     (void)fflush(stdout);
-    realm_destroy(&realm);
+    kube_sim_destroy(&kube);
     arena_deinit(&run->arena);
     free(run);
     return hash;

@@ -13,9 +13,9 @@
 #define CLAIMS "persistentvolumeclaims"
 
 struct check {
-    struct realm_rollback *run;
-    const struct realm_rollback_case *test;
-    struct realm_look look; /* Reads the state before the rollback. */
+    struct rollback_sim *run;
+    const struct rollback_sim_case *test;
+    struct cluster_queries look; /* Reads the state before the rollback. */
 };
 
 static bool is_same(const struct object *a, const struct object *b)
@@ -35,27 +35,27 @@ static const struct object *version_in(const struct view *view, const struct obj
 
 /* -- Following the entries --------------------------------------------------------------------- */
 
-static struct realm_volume *data_of(struct realm_rollback *run, const struct object *volume)
+static struct kube_sim_volume *data_of(struct rollback_sim *run, const struct object *volume)
 {
     for (uint32_t i = 0; i < run->volumes_count; i++) {
         if (memcmp(run->volumes[i].uid, object_uid(volume), OBJECT_UID_SIZE) == 0) {
             return &run->volumes[i];
         }
     }
-    CHECK(run->volumes_count < REALM_ROLLBACK_VOLUMES_MAX);
+    CHECK(run->volumes_count < ROLLBACK_SIM_VOLUMES_MAX);
     memcpy(run->volumes[run->volumes_count].uid, object_uid(volume), OBJECT_UID_SIZE);
     return &run->volumes[run->volumes_count++];
 }
 
 static void observe_volume(
-    struct realm_rollback *run, struct realm_look *look, const struct change *change)
+    struct rollback_sim *run, struct cluster_queries *look, const struct change *change)
 {
     const struct object *volume = change->after != NULL ? change->after : change->before;
-    struct realm_volume *data = data_of(run, volume);
-    struct doc doc = realm_read(look, volume);
+    struct kube_sim_volume *data = data_of(run, volume);
+    struct doc doc = kube_sim_read(look, volume);
     const struct doc *holder = tree_at(&doc, "spec.claimRef");
     struct bytes phase = tree_text(tree_at(&doc, "status"), "phase");
-    char claim[REALM_ROLLBACK_NAME_MAX];
+    char claim[ROLLBACK_SIM_NAME_MAX];
 
     (void)snprintf(claim, sizeof claim, "%.*s/%.*s", TEXT_OF(tree_text(holder, "namespace")),
         TEXT_OF(tree_text(holder, "name")));
@@ -70,14 +70,14 @@ static void observe_volume(
         data->erased = 0; /* It is back from the trash. */
     }
     if (data->erased != 0 && text_is(phase, "Bound")) {
-        realm_report(look, "the erased volume of %s is in use again", claim);
+        kube_sim_report(look, "the erased volume of %s is in use again", claim);
     }
     if (data->erased == 0 && (change->after == NULL || data->is_released)) {
         data->erased = change->revision;
     }
 }
 
-static bool has_finished(const struct realm_rollback *run, const uint8_t *job_uid)
+static bool has_finished(const struct rollback_sim *run, const uint8_t *job_uid)
 {
     for (uint32_t i = 0; i < run->finished_count; i++) {
         if (memcmp(run->finished_jobs[i], job_uid, OBJECT_UID_SIZE) == 0) {
@@ -88,42 +88,42 @@ static bool has_finished(const struct realm_rollback *run, const uint8_t *job_ui
 }
 
 static void observe_work(
-    struct realm_rollback *run, struct realm_look *look, const struct change *change)
+    struct rollback_sim *run, struct cluster_queries *look, const struct change *change)
 {
     struct object_owner owner;
 
-    if (realm_is_of(change->after, "jobs") && !has_finished(run, object_uid(change->after))) {
-        struct doc job = realm_read(look, change->after);
+    if (kube_sim_is_of(change->after, "jobs") && !has_finished(run, object_uid(change->after))) {
+        struct doc job = kube_sim_read(look, change->after);
 
-        if (realm_job_is(&job, "Complete") || realm_job_is(&job, "Failed")) {
-            CHECK(run->finished_count < REALM_ROLLBACK_JOBS_MAX);
+        if (kube_sim_job_is(&job, "Complete") || kube_sim_job_is(&job, "Failed")) {
+            CHECK(run->finished_count < ROLLBACK_SIM_JOBS_MAX);
             memcpy(run->finished_jobs[run->finished_count++], object_uid(change->after),
                 OBJECT_UID_SIZE);
         }
     }
-    if (change->before == NULL && realm_is_of(change->after, "pods") &&
+    if (change->before == NULL && kube_sim_is_of(change->after, "pods") &&
         object_peek_controller(change->after, &owner) && has_finished(run, owner.uid)) {
-        realm_report(look, "the finished Job %.*s runs again", TEXT_OF(owner.name));
+        kube_sim_report(look, "the finished Job %.*s runs again", TEXT_OF(owner.name));
     }
 }
 
-void realm_rollback_observe(
-    struct realm_rollback *run, struct realm_look *look, const struct change_list *changes)
+void rollback_sim_observe(
+    struct rollback_sim *run, struct cluster_queries *look, const struct change_list *changes)
 {
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
         const struct object *object = change->after != NULL ? change->after : change->before;
 
-        if (!realm_is_of(object, "events") && !realm_is_of(object, "leases")) {
-            run->last_change_ms = realm_now_ms(run->realm);
+        if (!kube_sim_is_of(object, "events") && !kube_sim_is_of(object, "leases")) {
+            run->last_change_ms = kube_sim_now_ms(run->kube);
         }
-        if (realm_is_of(object, "persistentvolumes")) {
+        if (kube_sim_is_of(object, "persistentvolumes")) {
             observe_volume(run, look, change);
         }
         observe_work(run, look, change);
     }
     if (run->is_recording) {
-        CHECK(run->views_count < REALM_ROLLBACK_VIEWS_MAX);
+        CHECK(run->views_count < ROLLBACK_SIM_VIEWS_MAX);
         run->views[run->views_count++] =
             view_create(view_map(look->view), view_index(look->view), NULL, view_stat(look->view));
     }
@@ -169,7 +169,7 @@ static bool is_listed_as_deleted(const struct check *check, struct object_key ke
 
 static void report(struct check *check, struct object_key key, const char *problem)
 {
-    realm_report(&check->look, "after the rollback, %.*s %.*s/%.*s %s", TEXT_OF(key.resource),
+    kube_sim_report(&check->look, "after the rollback, %.*s %.*s/%.*s %s", TEXT_OF(key.resource),
         TEXT_OF(key.namespace), TEXT_OF(key.name), problem);
 }
 
@@ -196,8 +196,8 @@ static bool was_doomed(struct check *check, struct object_key key)
     if (claim == NULL || is_terminating(claim) || is_terminating(view_get(before, &other))) {
         return true;
     }
-    doc = realm_read(&check->look, claim);
-    set = realm_controller(&check->look, &doc, &kind);
+    doc = kube_sim_read(&check->look, claim);
+    set = kube_sim_controller(&check->look, &doc, &kind);
     if (kind.size > 0 && (set == NULL || is_terminating(set) || text_is(kind, "Pod"))) {
         return true;
     }
@@ -218,8 +218,8 @@ static bool was_doomed(struct check *check, struct object_key key)
 
 static void check_volume(struct check *check, const struct object *volume)
 {
-    const struct realm_rollback_case *test = check->test;
-    const struct realm_volume *data = data_of(check->run, volume);
+    const struct rollback_sim_case *test = check->test;
+    const struct kube_sim_volume *data = data_of(check->run, volume);
     const struct object_key claim = claim_key(data->claim);
     uint64_t start = view_stat(test->before)->revision;
     const struct doc *loss = listed(check, claim, "deleteData");
@@ -242,7 +242,7 @@ static void check_volume(struct check *check, const struct object *volume)
  * has used it in between, check_volume() requires that the plan said so and was confirmed. */
 static void check_reattached(struct check *check, struct object_key key)
 {
-    const struct realm_rollback_case *test = check->test;
+    const struct rollback_sim_case *test = check->test;
     const struct object *then = view_get(test->then, &key), *after = view_get(test->after, &key);
     struct object_key name = object_key_of("", "persistentvolumes", "", "");
     const struct object *volume;
@@ -257,8 +257,8 @@ static void check_reattached(struct check *check, struct object_key key)
     if (volume == NULL || data_of(check->run, volume)->erased != 0) {
         return;
     }
-    doc = realm_read(&check->look, volume);
-    claim = realm_read(&check->look, then);
+    doc = kube_sim_read(&check->look, volume);
+    claim = kube_sim_read(&check->look, then);
     holder = tree_text(tree_at(&doc, "spec.claimRef"), "uid");
     if ((holder.size == 0 ||
             bytes_are_equal(holder, tree_text(tree_at(&claim, "metadata"), "uid"))) &&
@@ -275,20 +275,20 @@ static bool has_expired(struct check *check, const struct object *object)
 {
     struct object_key key;
 
-    if (realm_is_of(object, "pods")) { /* It may be an orphan that the Job has adopted. */
+    if (kube_sim_is_of(object, "pods")) { /* It may be an orphan that the Job has adopted. */
         key = object_key_of("batch", "jobs", "", "");
         key.namespace = lookup_key(object).namespace;
         (void)object_peek_label(object, bytes_of_string("job-name"), &key.name);
         object = view_get(check->test->then, &key);
     }
-    return realm_is_of(object, "jobs") && has_finished(check->run, object_uid(object)) &&
+    return kube_sim_is_of(object, "jobs") && has_finished(check->run, object_uid(object)) &&
            object_peek_has(object, "spec", "ttlSecondsAfterFinished") &&
            listed(check, lookup_key(object), "runJob") != NULL;
 }
 
 static void check_change(struct check *check, const struct doc *change)
 {
-    const struct realm_rollback_case *test = check->test;
+    const struct rollback_sim_case *test = check->test;
     struct object_key key = key_of(change);
     struct bytes action = tree_text(change, "action");
     const struct object *after = view_get(test->after, &key);
@@ -308,9 +308,9 @@ static void check_change(struct check *check, const struct doc *change)
 static const struct object *workload_of(struct check *check, const struct object *object)
 {
     for (;;) {
-        struct doc doc = realm_read(&check->look, object);
+        struct doc doc = kube_sim_read(&check->look, object);
         struct bytes kind;
-        const struct object *owner = realm_controller(&check->look, &doc, &kind);
+        const struct object *owner = kube_sim_controller(&check->look, &doc, &kind);
 
         if (owner == NULL) {
             return object;
@@ -344,7 +344,7 @@ static void check_pod(struct check *check, const struct object *pod)
         has_expired(check, workload)) {
         return;
     }
-    realm_list(&check->look, "pods", &pods);
+    kube_sim_list(&check->look, "pods", &pods);
     while ((other = view_list_next(&pods)) != NULL) {
         count += workload_of(check, other) == workload && is_restarted(check, other);
     }
@@ -376,8 +376,8 @@ static void check_scaled(struct check *check, const struct object *then)
     const struct object *after = version_in(check->test->after, then);
     struct object_key key = lookup_key(then);
 
-    if ((realm_is_of(then, "deployments") || realm_is_of(then, "statefulsets")) && after != NULL &&
-        text_is(key.namespace, "shop") && !is_terminating(then) &&
+    if ((kube_sim_is_of(then, "deployments") || kube_sim_is_of(then, "statefulsets")) &&
+        after != NULL && text_is(key.namespace, "shop") && !is_terminating(then) &&
         (object_peek_int(then, "spec", "replicas") == 0) !=
             (object_peek_int(after, "spec", "replicas") == 0)) {
         report(check, key, "is not scaled back");
@@ -396,15 +396,15 @@ static void for_each(struct check *check, const struct view *view,
     }
 }
 
-void realm_rollback_check(struct realm_rollback *run, const struct realm_rollback_case *test)
+void rollback_sim_check(struct rollback_sim *run, const struct rollback_sim_case *test)
 {
     struct check check = {.run = run, .test = test};
     const struct doc *changes = tree_at(test->plan, "changes");
     const struct object *volume;
     struct view_list volumes;
 
-    realm_look_init(&check.look, run->realm, test->before);
-    realm_list(&check.look, "persistentvolumes", &volumes);
+    cluster_queries_init(&check.look, run->kube, test->before);
+    kube_sim_list(&check.look, "persistentvolumes", &volumes);
     while ((volume = view_list_next(&volumes)) != NULL) {
         check_volume(&check, volume);
     }
@@ -423,5 +423,5 @@ void realm_rollback_check(struct realm_rollback *run, const struct realm_rollbac
     if (test->is_exact) {
         for_each(&check, test->then, check_scaled);
     }
-    realm_look_deinit(&check.look);
+    cluster_queries_deinit(&check.look);
 }

@@ -12,13 +12,13 @@ enum { TARGET_MAX = 320, NAME_SIZE = 16 };
 
 /* One change of an object, which may not exist yet. */
 struct edit {
-    struct realm_rollback *run;
+    struct rollback_sim *run;
     char name[NAME_SIZE];
     char target[TARGET_MAX];
 };
 
-#define CREATE(...) realm_rollback_ask(edit->run, "POST", edit->target, __VA_ARGS__)
-#define PATCH(...) realm_rollback_ask(edit->run, "PATCH", edit->target, __VA_ARGS__)
+#define CREATE(...) rollback_sim_ask(edit->run, "POST", edit->target, __VA_ARGS__)
+#define PATCH(...) rollback_sim_ask(edit->run, "PATCH", edit->target, __VA_ARGS__)
 
 #define NAMED "{\"metadata\":{\"name\":\"%s\"},"
 #define CLAIM_SPEC                                                                                 \
@@ -33,7 +33,7 @@ struct edit {
 
 static int below(const struct edit *edit, int bound)
 {
-    return (int)realm_chance(edit->run->realm, (uint64_t)bound);
+    return (int)kube_sim_random(edit->run->kube, (uint64_t)bound);
 }
 
 static const char *policy(const struct edit *edit)
@@ -169,7 +169,7 @@ static void delete_object(struct edit *edit)
 {
     static const char *const policies[] = {"Background", "Background", "Foreground", "Orphan"};
 
-    realm_rollback_ask(edit->run, "DELETE", edit->target, "{\"propagationPolicy\":\"%s\"}",
+    rollback_sim_ask(edit->run, "DELETE", edit->target, "{\"propagationPolicy\":\"%s\"}",
         policies[below(edit, 4)]);
 }
 
@@ -200,14 +200,14 @@ static void change_object(struct edit *edit, const struct view *view, const char
 /* Act as an administrator: retain volumes, make released ones available, delete erased ones. */
 static void change_volumes(struct edit *edit, const struct view *view)
 {
-    AUTO(realm_look_deinit) struct realm_look look = {0};
+    AUTO(cluster_queries_deinit) struct cluster_queries look = {0};
     struct view_list volumes;
     struct object *volume;
 
-    realm_look_init(&look, edit->run->realm, view);
-    realm_list(&look, "persistentvolumes", &volumes);
+    cluster_queries_init(&look, edit->run->kube, view);
+    kube_sim_list(&look, "persistentvolumes", &volumes);
     while ((volume = view_list_next(&volumes)) != NULL) {
-        struct doc doc = realm_read(&look, volume);
+        struct doc doc = kube_sim_read(&look, volume);
         struct bytes phase = object_peek_text(volume, "status", "phase");
 
         (void)snprintf(edit->target, TARGET_MAX, "/api/v1/persistentvolumes/%.*s",
@@ -224,14 +224,14 @@ static void change_volumes(struct edit *edit, const struct view *view)
             PATCH("{\"metadata\":{\"resourceVersion\":\"%llu\"},\"spec\":{\"claimRef\":null}}",
                 (unsigned long long)object_revision(volume));
         } else if (text_is(phase, "Released")) {
-            realm_rollback_ask(edit->run, "DELETE", edit->target, "{}");
+            rollback_sim_ask(edit->run, "DELETE", edit->target, "{}");
         }
     }
 }
 
-void realm_rollback_change(struct realm_rollback *run)
+void rollback_sim_change(struct rollback_sim *run)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     struct edit edit = {.run = run};
     const char *namespace = below(&edit, 6) == 0 ? "extra" : "shop";
     const struct object_key key = object_key_of("", "namespaces", "", namespace);
@@ -244,12 +244,12 @@ void realm_rollback_change(struct realm_rollback *run)
         change_volumes(&edit, view);
     } else if (view_get(view, &key) == NULL) {
         if (choice < 20) {
-            realm_rollback_ask(run, "POST", "/api/v1/namespaces", NAMED "\"spec\":{}}", namespace);
+            rollback_sim_ask(run, "POST", "/api/v1/namespaces", NAMED "\"spec\":{}}", namespace);
             change_object(&edit, view, namespace);
         }
     } else if (choice == 6) {
         (void)snprintf(edit.target, TARGET_MAX, "/api/v1/namespaces/%s", namespace);
-        realm_rollback_ask(run, "DELETE", edit.target, "{}");
+        rollback_sim_ask(run, "DELETE", edit.target, "{}");
     } else {
         change_object(&edit, view, namespace);
     }

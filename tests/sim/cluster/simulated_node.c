@@ -27,13 +27,13 @@ static void make_folders(struct env *env)
     }
 }
 
-static void open_agent(struct realm_node *node)
+static void open_agent(struct simulated_node *node)
 {
     struct env *env = env_sim_host_env(node->host);
     const struct api_client_options client = {.env = env,
         .agent = node->name,
         .addresses = sim_plane_addresses,
-        .addresses_count = node->realm->options.servers_count};
+        .addresses_count = node->kube->options.servers_count};
     struct agent_options options = {.env = env,
         .data_dir = "data",
         .name = node->name,
@@ -53,7 +53,7 @@ static void open_agent(struct realm_node *node)
     CHECK(agent_create(&options, &node->agent) == ERR_OK);
 }
 
-static void close_agent(struct realm_node *node)
+static void close_agent(struct simulated_node *node)
 {
     if (node->agent == NULL) {
         return;
@@ -65,24 +65,24 @@ static void close_agent(struct realm_node *node)
     api_client_destroy(&node->client);
 }
 
-void realm_node_create(struct realm *realm, uint32_t place)
+void simulated_node_create(struct kube_sim *kube, uint32_t place)
 {
-    struct realm_node *node = &realm->nodes[place];
+    struct simulated_node *node = &kube->nodes[place];
 
-    *node = (struct realm_node){.realm = realm,
+    *node = (struct simulated_node){.kube = kube,
         .facts = {.cpu_millis = 2000,
             .memory = INT64_C(4) << 30,
             .disk = INT64_C(10) << 30,
             .pods = 30,
             .architecture = "amd64"}};
-    snprintf(node->name, sizeof node->name, "n%u", place % REALM_NODES_MAX);
-    snprintf(node->address, sizeof node->address, "192.0.2.%u", 1 + place % REALM_NODES_MAX);
-    node->host = env_sim_host_create(realm->plane->sim, node->name);
+    snprintf(node->name, sizeof node->name, "n%u", place % KUBE_SIM_NODES_MAX);
+    snprintf(node->address, sizeof node->address, "192.0.2.%u", 1 + place % KUBE_SIM_NODES_MAX);
+    node->host = env_sim_host_create(kube->plane->sim, node->name);
     node->paper = runtime_paper_create();
     open_agent(node);
 }
 
-void realm_node_destroy(struct realm_node *node)
+void simulated_node_destroy(struct simulated_node *node)
 {
     close_agent(node);
     runtime_paper_destroy(&node->paper);
@@ -93,23 +93,24 @@ void realm_node_destroy(struct realm_node *node)
 /* Containers named "work" exit by themselves. Others exit only while faults are injected. */
 static void on_container_found(void *data, const char *id, const char *path)
 {
-    struct realm_node *node = data;
-    struct realm *realm = node->realm;
+    struct simulated_node *node = data;
+    struct kube_sim *kube = node->kube;
     bool is_work = strstr(path, "/work/") != NULL;
     int code = 0, killed = 0;
 
-    if (realm_chance(realm, is_work ? 16 : 400) != 0 || (realm->is_calm && !is_work)) {
+    if (kube_sim_random(kube, is_work ? 16 : 400) != 0 || (kube->is_calm && !is_work)) {
         return;
     }
-    if (!realm->is_calm && realm_chance(realm, 3) == 0) {
-        code = 1 + (int)realm_chance(realm, 3);
-        killed = realm_chance(realm, 3) == 0 ? SIGKILL : 0;
+    if (!kube->is_calm && kube_sim_random(kube, 3) == 0) {
+        code = 1 + (int)kube_sim_random(kube, 3);
+        killed = kube_sim_random(kube, 3) == 0 ? SIGKILL : 0;
     }
-    realm->exits++;
+    kube->exits++;
     runtime_paper_exit(node->paper, id, killed != 0 ? 128 + killed : code, killed, false);
 }
 
-bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const char *container)
+bool simulated_node_runs(
+    const struct simulated_node *node, const char *pod_uid, const char *container)
 {
     const struct runtime_paper_container *found =
         runtime_paper_container(node->paper, pod_uid, container);
@@ -119,9 +120,9 @@ bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const c
 
 /* -- Machines ---------------------------------------------------------------------------------- */
 
-void realm_node_set_silent(struct realm_node *node, bool is_silent)
+void simulated_node_set_silent(struct simulated_node *node, bool is_silent)
 {
-    struct sim_plane *plane = node->realm->plane;
+    struct sim_plane *plane = node->kube->plane;
 
     for (uint32_t i = 0; i < plane->servers_count; i++) {
         env_sim_set_cut(plane->sim, node->host, plane->fronts[i], is_silent);
@@ -130,9 +131,9 @@ void realm_node_set_silent(struct realm_node *node, bool is_silent)
 }
 
 /* Kill the agent, which leaves its containers running, or cut the machine's power. */
-static void crash(struct realm_node *node)
+static void crash(struct simulated_node *node)
 {
-    bool is_alone = realm_chance(node->realm, 2) == 0;
+    bool is_alone = kube_sim_random(node->kube, 2) == 0;
 
     env_sim_host_crash(node->host, is_alone ? ENV_SIM_KILLED : ENV_SIM_POWER_LOST);
     close_agent(node);
@@ -141,9 +142,9 @@ static void crash(struct realm_node *node)
     }
 }
 
-static void heal(struct realm_node *node)
+static void heal(struct simulated_node *node)
 {
-    realm_node_set_silent(node, false);
+    simulated_node_set_silent(node, false);
     if (node->agent == NULL) {
         (void)env_sim_host_reboot(node->host);
         open_agent(node);
@@ -152,7 +153,7 @@ static void heal(struct realm_node *node)
 }
 
 /* Like a kubelet, an agent registers a deleted Node only when it starts. */
-static void register_again(struct realm_node *node)
+static void register_again(struct simulated_node *node)
 {
     node->is_deleted = false;
     if (node->agent != NULL) {
@@ -162,36 +163,36 @@ static void register_again(struct realm_node *node)
     heal(node);
 }
 
-static void harm(struct realm_node *node)
+static void harm(struct simulated_node *node)
 {
-    struct realm *realm = node->realm;
+    struct kube_sim *kube = node->kube;
 
     node->is_harmed = true;
-    node->heals_ms = realm_now_ms(realm) + 1 + realm_chance(realm, HARM_MS);
-    realm->harms++;
-    if (realm_chance(realm, 2) == 0) {
-        realm_node_set_silent(node, true);
+    node->heals_ms = kube_sim_now_ms(kube) + 1 + kube_sim_random(kube, HARM_MS);
+    kube->harms++;
+    if (kube_sim_random(kube, 2) == 0) {
+        simulated_node_set_silent(node, true);
     } else {
         crash(node);
     }
 }
 
 /* Inject runtime faults: calls fail or are slow, and containers ignore SIGTERM. */
-static void upset(struct realm_node *node)
+static void upset(struct simulated_node *node)
 {
-    struct realm *realm = node->realm;
-    enum runtime_paper_call call = calls[realm_chance(realm, CALLS)];
+    struct kube_sim *kube = node->kube;
+    enum runtime_paper_call call = calls[kube_sim_random(kube, CALLS)];
 
-    runtime_paper_ignore_term(node->paper, realm_chance(realm, 4) == 0);
-    runtime_paper_work(node->paper, (unsigned)realm_chance(realm, WORK_MAX));
-    if (realm_chance(realm, 2) == 0) {
+    runtime_paper_ignore_term(node->paper, kube_sim_random(kube, 4) == 0);
+    runtime_paper_work(node->paper, (unsigned)kube_sim_random(kube, WORK_MAX));
+    if (kube_sim_random(kube, 2) == 0) {
         runtime_paper_refuse(node->paper, call, 1, ERR_IO, "the disk is tired");
     } else {
-        runtime_paper_delay(node->paper, call, realm_chance(realm, DELAY_MS));
+        runtime_paper_delay(node->paper, call, kube_sim_random(kube, DELAY_MS));
     }
 }
 
-static void soothe(struct realm_node *node)
+static void soothe(struct simulated_node *node)
 {
     runtime_paper_ignore_term(node->paper, false);
     for (size_t i = 0; i < CALLS; i++) {
@@ -199,19 +200,19 @@ static void soothe(struct realm_node *node)
     }
 }
 
-void realm_node_act(struct realm_node *node)
+void simulated_node_act(struct simulated_node *node)
 {
-    struct realm *realm = node->realm;
+    struct kube_sim *kube = node->kube;
 
     if (node->is_deleted) {
         register_again(node);
-    } else if (node->is_harmed && (realm->is_calm || realm_now_ms(realm) >= node->heals_ms)) {
+    } else if (node->is_harmed && (kube->is_calm || kube_sim_now_ms(kube) >= node->heals_ms)) {
         heal(node);
-    } else if (!realm->is_calm && !node->is_harmed && realm_chance(realm, 400) == 0) {
+    } else if (!kube->is_calm && !node->is_harmed && kube_sim_random(kube, 400) == 0) {
         harm(node);
-    } else if (realm->is_calm) {
+    } else if (kube->is_calm) {
         soothe(node);
-    } else if (realm_chance(realm, 50) == 0) {
+    } else if (kube_sim_random(kube, 50) == 0) {
         upset(node);
     }
     if (node->agent != NULL) {

@@ -25,15 +25,15 @@ enum {
 
 static void on_answered(void *data, const struct api_outcome *outcome)
 {
-    struct realm *realm = data;
+    struct kube_sim *kube = data;
 
     if (outcome->result != ERR_OK) {
-        realm->refusals++;
+        kube->refusals++;
         trace(TRACE_DEBUG, "user", "%u %s", outcome->code, outcome->text);
     }
 }
 
-__attribute__((format(printf, 5, 6))) static void ask(struct realm *realm, const char *method,
+__attribute__((format(printf, 5, 6))) static void ask(struct kube_sim *kube, const char *method,
     const char *type, const char *target, const char *format, ...)
 {
     AUTO(arena_deinit) struct arena arena = {0};
@@ -44,7 +44,7 @@ __attribute__((format(printf, 5, 6))) static void ask(struct realm *realm, const
         .content_type = type,
         .body = &doc,
         .on_answered = on_answered,
-        .data = realm};
+        .data = kube};
     va_list arguments;
     int size;
 
@@ -56,15 +56,15 @@ __attribute__((format(printf, 5, 6))) static void ask(struct realm *realm, const
     CHECK(doc_json_decode(bytes_of_string(body), &arena, &doc, NULL) == ERR_OK);
     trace(TRACE_DEBUG, "user", "%s %s %s", method, target, body);
     /* Occasionally send the request twice, like a client that retries. */
-    for (int times = realm_chance(realm, 10) == 0 ? 2 : 1; times > 0; times--) {
-        realm->requests++;
-        CHECK(api_client_ask(realm->user, &request, NULL) == ERR_OK);
+    for (int times = kube_sim_random(kube, 10) == 0 ? 2 : 1; times > 0; times--) {
+        kube->requests++;
+        CHECK(api_client_ask(kube->user, &request, NULL) == ERR_OK);
     }
 }
 
 /* `target` is the collection for MAKE and the object for EDIT. */
-#define MAKE(...) ask(realm, "POST", API_CLIENT_JSON, target, __VA_ARGS__)
-#define EDIT(...) ask(realm, "PATCH", API_CLIENT_MERGE_PATCH, target, __VA_ARGS__)
+#define MAKE(...) ask(kube, "POST", API_CLIENT_JSON, target, __VA_ARGS__)
+#define EDIT(...) ask(kube, "PATCH", API_CLIENT_MERGE_PATCH, target, __VA_ARGS__)
 
 /* -- Pods -------------------------------------------------------------------------------------- */
 
@@ -78,22 +78,22 @@ __attribute__((format(printf, 5, 6))) static void ask(struct realm *realm, const
     "{\"name\":\"%s\",\"image\":\"example.org/it:%d\",\"resources\":{\"requests\":{\"cpu\":"       \
     "\"%dm\"}}}]}}"
 
-static int below(struct realm *realm, int bound)
+static int below(struct kube_sim *kube, int bound)
 {
-    return (int)realm_chance(realm, (uint64_t)bound);
+    return (int)kube_sim_random(kube, (uint64_t)bound);
 }
 
-static void edit_image(struct realm *realm, const char *target, const char *container)
+static void edit_image(struct kube_sim *kube, const char *target, const char *container)
 {
-    ask(realm, "PATCH", API_CLIENT_STRATEGIC_PATCH, target,
+    ask(kube, "PATCH", API_CLIENT_STRATEGIC_PATCH, target,
         "{\"spec\":{\"template\":{\"spec\":{\"containers\":[{\"name\":\"%s\",\"image\":"
         "\"example.org/it:%d\"}]}}}}",
-        container, 1 + below(realm, 3));
+        container, 1 + below(kube, 3));
 }
 
 /* -- Deployments ------------------------------------------------------------------------------- */
 
-static void make_deployment(struct realm *realm, const char *target, const char *name)
+static void make_deployment(struct kube_sim *kube, const char *target, const char *name)
 {
     static const char *const strategies[] = {
         "{\"type\":\"RollingUpdate\"}",
@@ -106,26 +106,26 @@ static void make_deployment(struct realm *realm, const char *target, const char 
         "{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"replicas\":%d,\"revisionHistoryLimit\":%d,"
         "\"strategy\":%s,\"selector\":{\"matchLabels\":{\"app\":\"%s\"}},\"template\":" POD_TEMPLATE
         "}}",
-        name, below(realm, 7), below(realm, 3), strategies[below(realm, 4)], name, name, "",
-        10 * below(realm, 3), "web", 1 + below(realm, 3), WEB_CPU);
+        name, below(kube, 7), below(kube, 3), strategies[below(kube, 4)], name, name, "",
+        10 * below(kube, 3), "web", 1 + below(kube, 3), WEB_CPU);
 }
 
-static void edit_deployment(struct realm *realm, const char *target)
+static void edit_deployment(struct kube_sim *kube, const char *target)
 {
-    switch (below(realm, 4)) {
+    switch (below(kube, 4)) {
     case 0:
-        EDIT("{\"spec\":{\"replicas\":%d}}", below(realm, 8));
+        EDIT("{\"spec\":{\"replicas\":%d}}", below(kube, 8));
         break;
     case 1:
-        EDIT("{\"spec\":{\"paused\":%s}}", below(realm, 4) == 0 ? "true" : "false");
+        EDIT("{\"spec\":{\"paused\":%s}}", below(kube, 4) == 0 ? "true" : "false");
         break;
     default:
-        edit_image(realm, target, "web");
+        edit_image(kube, target, "web");
     }
 }
 
 /* Create a Deployment of large pods, at most one per node, which preempt others. */
-static void make_large(struct realm *realm, const char *target, const char *name)
+static void make_large(struct kube_sim *kube, const char *target, const char *name)
 {
     char more[512];
 
@@ -138,25 +138,25 @@ static void make_large(struct realm *realm, const char *target, const char *name
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"replicas\":%d,\"strategy\":{\"type\":"
          "\"Recreate\"},"
          "\"selector\":{\"matchLabels\":{\"app\":\"%s\"}},\"template\":" POD_TEMPLATE "}}",
-        name, 1 + below(realm, 3), name, name, more, 0, "web", 1, LARGE_CPU);
+        name, 1 + below(kube, 3), name, name, more, 0, "web", 1, LARGE_CPU);
 }
 
-static void edit_large(struct realm *realm, const char *target)
+static void edit_large(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"spec\":{\"replicas\":%d}}", below(realm, 4));
+    EDIT("{\"spec\":{\"replicas\":%d}}", below(kube, 4));
 }
 
-static void make_autoscaler(struct realm *realm, const char *target, const char *name)
+static void make_autoscaler(struct kube_sim *kube, const char *target, const char *name)
 {
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"minReplicas\":%d,\"maxReplicas\":%d,"
          "\"targetCPUUtilizationPercentage\":50,\"scaleTargetRef\":{\"apiVersion\":\"apps/v1\","
          "\"kind\":\"Deployment\",\"name\":\"%s\"}}}",
-        name, 1 + below(realm, 2), 3 + below(realm, 4), name);
+        name, 1 + below(kube, 2), 3 + below(kube, 4), name);
 }
 
-static void edit_autoscaler(struct realm *realm, const char *target)
+static void edit_autoscaler(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"spec\":{\"maxReplicas\":%d}}", 3 + below(realm, 4));
+    EDIT("{\"spec\":{\"maxReplicas\":%d}}", 3 + below(kube, 4));
 }
 
 /* -- Jobs -------------------------------------------------------------------------------------- */
@@ -165,48 +165,48 @@ static void edit_autoscaler(struct realm *realm, const char *target)
     "{\"parallelism\":%d,\"completions\":%d,\"completionMode\":\"%s\",\"backoffLimit\":%d,"        \
     "\"template\":" POD_TEMPLATE "}"
 
-static const char *job_restart(struct realm *realm)
+static const char *job_restart(struct kube_sim *kube)
 {
-    return below(realm, 2) == 0 ? "\"restartPolicy\":\"Never\","
-                                : "\"restartPolicy\":\"OnFailure\",";
+    return below(kube, 2) == 0 ? "\"restartPolicy\":\"Never\","
+                               : "\"restartPolicy\":\"OnFailure\",";
 }
 
-static void make_job(struct realm *realm, const char *target, const char *name)
+static void make_job(struct kube_sim *kube, const char *target, const char *name)
 {
-    MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":" JOB_SPEC "}", name, 1 + below(realm, 4),
-        1 + below(realm, 6), below(realm, 2) == 0 ? "Indexed" : "NonIndexed", below(realm, 7), name,
-        job_restart(realm), 10 * below(realm, 3), "work", 1, SMALL_CPU);
+    MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":" JOB_SPEC "}", name, 1 + below(kube, 4),
+        1 + below(kube, 6), below(kube, 2) == 0 ? "Indexed" : "NonIndexed", below(kube, 7), name,
+        job_restart(kube), 10 * below(kube, 3), "work", 1, SMALL_CPU);
 }
 
-static void edit_job(struct realm *realm, const char *target)
+static void edit_job(struct kube_sim *kube, const char *target)
 {
-    if (below(realm, 2) == 0) {
-        EDIT("{\"spec\":{\"suspend\":%s}}", below(realm, 3) == 0 ? "true" : "false");
+    if (below(kube, 2) == 0) {
+        EDIT("{\"spec\":{\"suspend\":%s}}", below(kube, 3) == 0 ? "true" : "false");
     } else {
-        EDIT("{\"spec\":{\"parallelism\":%d}}", below(realm, 5));
+        EDIT("{\"spec\":{\"parallelism\":%d}}", below(kube, 5));
     }
 }
 
-static void make_cron_job(struct realm *realm, const char *target, const char *name)
+static void make_cron_job(struct kube_sim *kube, const char *target, const char *name)
 {
     static const char *const policies[] = {"Allow", "Forbid", "Replace"};
 
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"schedule\":\"* * * * *\","
          "\"concurrencyPolicy\":\"%s\",\"successfulJobsHistoryLimit\":%d,"
          "\"failedJobsHistoryLimit\":%d,\"jobTemplate\":{\"spec\":" JOB_SPEC "}}}",
-        name, policies[below(realm, 3)], below(realm, CRON_JOBS_MAX), below(realm, CRON_JOBS_MAX),
-        1, 1 + below(realm, 2), "NonIndexed", below(realm, 2), name, job_restart(realm), 0, "work",
-        1, SMALL_CPU);
+        name, policies[below(kube, 3)], below(kube, CRON_JOBS_MAX), below(kube, CRON_JOBS_MAX), 1,
+        1 + below(kube, 2), "NonIndexed", below(kube, 2), name, job_restart(kube), 0, "work", 1,
+        SMALL_CPU);
 }
 
-static void edit_cron_job(struct realm *realm, const char *target)
+static void edit_cron_job(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"spec\":{\"suspend\":%s}}", below(realm, 4) == 0 ? "true" : "false");
+    EDIT("{\"spec\":{\"suspend\":%s}}", below(kube, 4) == 0 ? "true" : "false");
 }
 
 /* -- DaemonSets and StatefulSets --------------------------------------------------------------- */
 
-static void make_daemon_set(struct realm *realm, const char *target, const char *name)
+static void make_daemon_set(struct kube_sim *kube, const char *target, const char *name)
 {
     static const char *const strategies[] = {
         "{\"type\":\"RollingUpdate\"}",
@@ -218,13 +218,13 @@ static void make_daemon_set(struct realm *realm, const char *target, const char 
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"revisionHistoryLimit\":%d,"
          "\"updateStrategy\":%s,\"selector\":{\"matchLabels\":{\"app\":\"%s\"}},"
          "\"template\":" POD_TEMPLATE "}}",
-        name, below(realm, 3), strategies[below(realm, 4)], name, name, CRITICAL,
-        10 * below(realm, 3), "agent", 1 + below(realm, 3), SMALL_CPU);
+        name, below(kube, 3), strategies[below(kube, 4)], name, name, CRITICAL, 10 * below(kube, 3),
+        "agent", 1 + below(kube, 3), SMALL_CPU);
 }
 
-static void edit_daemon_set(struct realm *realm, const char *target)
+static void edit_daemon_set(struct kube_sim *kube, const char *target)
 {
-    edit_image(realm, target, "agent");
+    edit_image(kube, target, "agent");
 }
 
 #define CLAIM                                                                                      \
@@ -233,7 +233,7 @@ static void edit_daemon_set(struct realm *realm, const char *target)
 
 /* The grace period is never zero, because that would void the guarantee of at most one running pod
  * per name. */
-static void make_stateful_set(struct realm *realm, const char *target, const char *name)
+static void make_stateful_set(struct kube_sim *kube, const char *target, const char *name)
 {
     static const char *const strategies[] = {
         "{\"type\":\"RollingUpdate\"}",
@@ -251,56 +251,56 @@ static void make_stateful_set(struct realm *realm, const char *target, const cha
          "\"serviceName\":\"%s\",\"podManagementPolicy\":\"%s\",\"ordinals\":{\"start\":%d},"
          "%s\"updateStrategy\":%s,\"selector\":{\"matchLabels\":{\"app\":\"%s\"}},"
          "\"template\":" POD_TEMPLATE "}}",
-        name, below(realm, 4), below(realm, 3), name,
-        below(realm, 2) == 0 ? "OrderedReady" : "Parallel", below(realm, 2),
-        claims[below(realm, 3)], strategies[below(realm, 4)], name, name, CRITICAL,
-        5 + 10 * below(realm, 2), "db", 1 + below(realm, 3), SMALL_CPU);
+        name, below(kube, 4), below(kube, 3), name,
+        below(kube, 2) == 0 ? "OrderedReady" : "Parallel", below(kube, 2), claims[below(kube, 3)],
+        strategies[below(kube, 4)], name, name, CRITICAL, 5 + 10 * below(kube, 2), "db",
+        1 + below(kube, 3), SMALL_CPU);
 }
 
-static void edit_stateful_set(struct realm *realm, const char *target)
+static void edit_stateful_set(struct kube_sim *kube, const char *target)
 {
-    if (below(realm, 2) == 0) {
-        EDIT("{\"spec\":{\"replicas\":%d}}", below(realm, 5));
+    if (below(kube, 2) == 0) {
+        EDIT("{\"spec\":{\"replicas\":%d}}", below(kube, 5));
     } else {
-        edit_image(realm, target, "db");
+        edit_image(kube, target, "db");
     }
 }
 
 /* -- Budgets, Services and quotas -------------------------------------------------------------- */
 
-static void make_budget(struct realm *realm, const char *target, const char *name)
+static void make_budget(struct kube_sim *kube, const char *target, const char *name)
 {
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"%s\":%d,\"selector\":{\"matchLabels\":{"
          "\"app\":\"%s\"}}}}",
-        name, below(realm, 2) == 0 ? "minAvailable" : "maxUnavailable", below(realm, 4), name);
+        name, below(kube, 2) == 0 ? "minAvailable" : "maxUnavailable", below(kube, 4), name);
 }
 
-static void edit_budget(struct realm *realm, const char *target)
+static void edit_budget(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"metadata\":{\"labels\":{\"edited\":\"%d\"}}}", below(realm, 3));
+    EDIT("{\"metadata\":{\"labels\":{\"edited\":\"%d\"}}}", below(kube, 3));
 }
 
-static void make_service(struct realm *realm, const char *target, const char *name)
+static void make_service(struct kube_sim *kube, const char *target, const char *name)
 {
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{%s\"selector\":{\"app\":\"%s\"},\"ports\":[{"
          "\"port\":80}]}}",
-        name, below(realm, 2) == 0 ? "\"clusterIP\":\"None\"," : "", name);
+        name, below(kube, 2) == 0 ? "\"clusterIP\":\"None\"," : "", name);
 }
 
-static void edit_service(struct realm *realm, const char *target)
+static void edit_service(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"spec\":{\"publishNotReadyAddresses\":%s}}", below(realm, 4) == 0 ? "true" : "false");
+    EDIT("{\"spec\":{\"publishNotReadyAddresses\":%s}}", below(kube, 4) == 0 ? "true" : "false");
 }
 
-static void make_quota(struct realm *realm, const char *target, const char *name)
+static void make_quota(struct kube_sim *kube, const char *target, const char *name)
 {
     MAKE("{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"hard\":{\"pods\":\"%d\"}}}", name,
-        10 + below(realm, 20));
+        10 + below(kube, 20));
 }
 
-static void edit_quota(struct realm *realm, const char *target)
+static void edit_quota(struct kube_sim *kube, const char *target)
 {
-    EDIT("{\"spec\":{\"hard\":{\"pods\":\"%d\"}}}", 10 + below(realm, 20));
+    EDIT("{\"spec\":{\"hard\":{\"pods\":\"%d\"}}}", 10 + below(kube, 20));
 }
 
 /* -- Choosing a request ------------------------------------------------------------------------ */
@@ -308,8 +308,8 @@ static void edit_quota(struct realm *realm, const char *target)
 /* The objects that users create and edit. Each is named `word` followed by a number. */
 static const struct line {
     const char *group, *resource, *word;
-    void (*make)(struct realm *realm, const char *target, const char *name);
-    void (*edit)(struct realm *realm, const char *target);
+    void (*make)(struct kube_sim *kube, const char *target, const char *name);
+    void (*edit)(struct kube_sim *kube, const char *target);
 } lines[] = {
     {"apps", "deployments", "web", make_deployment, edit_deployment},
     {"batch", "jobs", "job", make_job, edit_job},
@@ -326,47 +326,47 @@ static const struct line {
 
 enum { LINES = sizeof lines / sizeof lines[0] };
 
-static void remove_object(struct realm *realm, const char *target)
+static void remove_object(struct kube_sim *kube, const char *target)
 {
     static const char *const policies[] = {"Background", "Background", "Foreground", "Orphan"};
 
-    ask(realm, "DELETE", API_CLIENT_JSON, target, "{\"propagationPolicy\":\"%s\"}",
-        policies[below(realm, 4)]);
+    ask(kube, "DELETE", API_CLIENT_JSON, target, "{\"propagationPolicy\":\"%s\"}",
+        policies[below(kube, 4)]);
 }
 
-static void act_on_line(struct realm *realm, const struct view *view, const struct line *line)
+static void act_on_line(struct kube_sim *kube, const struct view *view, const struct line *line)
 {
     struct object_key key = object_key_of(line->group, line->resource, "default", "");
     char name[16], target[TARGET_MAX];
     int size = snprintf(target, sizeof target, "%s%s/v1/namespaces/default/%s",
         line->group[0] == '\0' ? "/api" : "/apis/", line->group, line->resource);
 
-    snprintf(name, sizeof name, "%s%d", line->word, below(realm, EACH));
+    snprintf(name, sizeof name, "%s%d", line->word, below(kube, EACH));
     key.name = bytes_of_string(name);
     if (view_get(view, &key) == NULL) {
-        line->make(realm, target, name);
+        line->make(kube, target, name);
         return;
     }
     snprintf(target + size, sizeof target - (size_t)size, "/%s", name);
-    if (below(realm, 6) == 0) {
-        remove_object(realm, target);
+    if (below(kube, 6) == 0) {
+        remove_object(kube, target);
     } else {
-        line->edit(realm, target);
+        line->edit(kube, target);
     }
 }
 
 /* Delete or evict a random pod, or delete a random ReplicaSet. */
-static void act_on_some(struct realm *realm, const struct view *view, const char *resource)
+static void act_on_some(struct kube_sim *kube, const struct view *view, const char *resource)
 {
-    struct realm_look look;
+    struct cluster_queries look;
     struct view_list list;
     struct object *object = NULL;
     struct object_key key;
     char target[TARGET_MAX];
 
-    realm_look_init(&look, realm, view);
-    realm_list(&look, resource, &list);
-    for (uint64_t i = list.left == 0 ? 0 : 1 + realm_chance(realm, list.left); i > 0; i--) {
+    cluster_queries_init(&look, kube, view);
+    kube_sim_list(&look, resource, &list);
+    for (uint64_t i = list.left == 0 ? 0 : 1 + kube_sim_random(kube, list.left); i > 0; i--) {
         object = view_list_next(&list);
     }
     if (object != NULL && object_key_decode(object_key_encoded(object), &key) == ERR_OK) {
@@ -374,93 +374,93 @@ static void act_on_some(struct realm *realm, const struct view *view, const char
             key.group.size == 0 ? "/api" : "/apis/", TEXT_OF(key.group), TEXT_OF(key.namespace),
             TEXT_OF(key.resource), TEXT_OF(key.name));
 
-        if (text_is(key.resource, "pods") && below(realm, 2) == 0) {
+        if (text_is(key.resource, "pods") && below(kube, 2) == 0) {
             snprintf(target + size, sizeof target - (size_t)size, "/eviction");
-            ask(realm, "POST", API_CLIENT_JSON, target,
+            ask(kube, "POST", API_CLIENT_JSON, target,
                 "{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":"
                 "\"%.*s\"}}",
                 TEXT_OF(key.name));
         } else {
-            ask(realm, "DELETE", API_CLIENT_JSON, target, "{}");
+            ask(kube, "DELETE", API_CLIENT_JSON, target, "{}");
         }
     }
-    realm_look_deinit(&look);
+    cluster_queries_deinit(&look);
 }
 
-static void act_on_node(struct realm *realm)
+static void act_on_node(struct kube_sim *kube)
 {
     char target[TARGET_MAX];
 
     snprintf(target, sizeof target, "/api/v1/nodes/%s",
-        realm->nodes[realm_chance(realm, realm->options.nodes_count)].name);
-    if (below(realm, 6) == 0) {
-        ask(realm, "DELETE", API_CLIENT_JSON, target, "{}");
+        kube->nodes[kube_sim_random(kube, kube->options.nodes_count)].name);
+    if (below(kube, 6) == 0) {
+        ask(kube, "DELETE", API_CLIENT_JSON, target, "{}");
     } else {
-        EDIT("{\"spec\":{\"unschedulable\":%s}}", below(realm, 2) == 0 ? "true" : "null");
+        EDIT("{\"spec\":{\"unschedulable\":%s}}", below(kube, 2) == 0 ? "true" : "null");
     }
 }
 
 /* Change one of the objects that rollback_client.c rolls back. */
-static void act_on_back(struct realm *realm, const struct view *view)
+static void act_on_back(struct kube_sim *kube, const struct view *view)
 {
     static const char *const resources[] = {"deployments", "poddisruptionbudgets", "services"};
-    const char *resource = resources[below(realm, 3)];
+    const char *resource = resources[below(kube, 3)];
 
     for (size_t i = 0; i < LINES; i++) {
         if (strcmp(lines[i].resource, resource) == 0 && strcmp(lines[i].word, "web") == 0) {
-            act_on_line(realm, view, &lines[i]);
+            act_on_line(kube, view, &lines[i]);
         }
     }
 }
 
-void realm_user_act(struct realm *realm)
+void simulated_user_act(struct kube_sim *kube)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(kube->plane);
 
     if (view == NULL) {
         return;
     }
-    if (realm->options.is_back) {
-        if (below(realm, 4) == 0) {
-            realm_back_act(realm, view);
+    if (kube->options.is_back) {
+        if (below(kube, 4) == 0) {
+            rollback_client_act(kube, view);
         } else {
-            act_on_back(realm, view);
+            act_on_back(kube, view);
         }
         return;
     }
-    switch (below(realm, 16)) {
+    switch (below(kube, 16)) {
     case 0:
-        act_on_node(realm);
+        act_on_node(kube);
         break;
     case 1:
-        act_on_some(realm, view, "replicasets");
+        act_on_some(kube, view, "replicasets");
         break;
     case 2:
     case 3:
-        act_on_some(realm, view, "pods");
+        act_on_some(kube, view, "pods");
         break;
     case 4:
-        realm_back_act(realm, view);
+        rollback_client_act(kube, view);
         break;
     default:
-        act_on_line(realm, view, &lines[below(realm, LINES)]);
+        act_on_line(kube, view, &lines[below(kube, LINES)]);
     }
 }
 
 /* -- Letting the cluster converge -------------------------------------------------------------- */
 
 /* Set or clear the spec field `flag` in every object of the resource. */
-static void settle_all(struct realm *realm, const struct view *view, const char *resource,
+static void settle_all(struct kube_sim *kube, const struct view *view, const char *resource,
     const char *collection, const char *flag, bool is_set)
 {
-    struct realm_look look;
+    struct cluster_queries look;
     struct view_list list;
     struct object *object;
 
-    realm_look_init(&look, realm, view);
-    realm_list(&look, resource, &list);
+    cluster_queries_init(&look, kube, view);
+    kube_sim_list(&look, resource, &list);
     while ((object = view_list_next(&list)) != NULL) {
-        struct doc doc = realm_read(&look, object);
+        struct doc doc = kube_sim_read(&look, object);
         struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
         char target[TARGET_MAX];
 
@@ -470,20 +470,20 @@ static void settle_all(struct realm *realm, const struct view *view, const char 
         snprintf(target, sizeof target, "%s/%.*s", collection, TEXT_OF(name));
         EDIT("{\"spec\":{\"%s\":%s}}", flag, is_set ? "true" : "null");
     }
-    realm_look_deinit(&look);
+    cluster_queries_deinit(&look);
 }
 
 /* Raise all quotas so that they block no pod. */
-static void widen_quotas(struct realm *realm, const struct view *view)
+static void widen_quotas(struct kube_sim *kube, const struct view *view)
 {
-    struct realm_look look;
+    struct cluster_queries look;
     struct view_list list;
     struct object *object;
 
-    realm_look_init(&look, realm, view);
-    realm_list(&look, "resourcequotas", &list);
+    cluster_queries_init(&look, kube, view);
+    kube_sim_list(&look, "resourcequotas", &list);
     while ((object = view_list_next(&list)) != NULL) {
-        struct doc doc = realm_read(&look, object);
+        struct doc doc = kube_sim_read(&look, object);
         char target[TARGET_MAX];
 
         if (!text_is(tree_text(tree_at(&doc, "spec.hard"), "pods"), "1k")) {
@@ -492,19 +492,19 @@ static void widen_quotas(struct realm *realm, const struct view *view)
             EDIT("{\"spec\":{\"hard\":{\"pods\":\"1k\"}}}");
         }
     }
-    realm_look_deinit(&look);
+    cluster_queries_deinit(&look);
 }
 
-void realm_user_settle(struct realm *realm)
+void simulated_user_settle(struct kube_sim *kube)
 {
-    AUTO(view_release) struct view *view = sim_plane_view(realm->plane);
+    AUTO(view_release) struct view *view = sim_plane_view(kube->plane);
 
     if (view != NULL) {
         settle_all(
-            realm, view, "cronjobs", "/apis/batch/v1/namespaces/default/cronjobs", "suspend", true);
-        settle_all(realm, view, "deployments", "/apis/apps/v1/namespaces/default/deployments",
+            kube, view, "cronjobs", "/apis/batch/v1/namespaces/default/cronjobs", "suspend", true);
+        settle_all(kube, view, "deployments", "/apis/apps/v1/namespaces/default/deployments",
             "paused", false);
-        settle_all(realm, view, "nodes", "/api/v1/nodes", "unschedulable", false);
-        widen_quotas(realm, view);
+        settle_all(kube, view, "nodes", "/api/v1/nodes", "unschedulable", false);
+        widen_quotas(kube, view);
     }
 }

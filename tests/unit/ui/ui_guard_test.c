@@ -12,10 +12,10 @@
 #define HERE "127.0.0.1" PORT
 #define HOST "Host: " HERE "\r\n"
 
-static const struct browse_guard guard = {.token = TOKEN};
+static const struct ui_guard guard = {.token = TOKEN};
 
 /* The access decision for a request line, such as "GET /", with these headers. */
-static struct browse_decision judge(const char *line, const char *headers)
+static struct ui_decision judge(const char *line, const char *headers)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 16};
     struct http_head head;
@@ -25,14 +25,14 @@ static struct browse_decision judge(const char *line, const char *headers)
     (void)snprintf(text, sizeof text, "%s HTTP/1.1\r\n%s\r\n", line, headers);
     assert_int_equal(http_head_decode(bytes_of_string(text), &head), ERR_OK);
     assert_int_equal(url_decode(head.target, &arena, &url), ERR_OK);
-    return browse_guard_check(&guard, &head, &url);
+    return ui_guard_check(&guard, &head, &url);
 }
 
 static void assert_refused(const char *line, const char *headers, unsigned code)
 {
-    struct browse_decision ruling = judge(line, headers);
+    struct ui_decision ruling = judge(line, headers);
 
-    assert_int_equal(ruling.what, BROWSE_REFUSED);
+    assert_int_equal(ruling.what, UI_REFUSED);
     assert_int_equal(ruling.code, code);
     assert_non_null(ruling.reason);
 }
@@ -43,8 +43,8 @@ TEST(the_page_is_served_only_on_loopback)
         "Host: 127.0.0.1.example.org\r\n", "Host: 10.0.0.1" PORT "\r\n",
         "Host: localhost" PORT "x\r\n", "Host: localhost" PORT ":1\r\n"};
 
-    assert_int_equal(judge("GET /", HOST).what, BROWSE_FILE);
-    assert_int_equal(judge("GET /app.js", "Host: localhost" PORT "\r\n").what, BROWSE_FILE);
+    assert_int_equal(judge("GET /", HOST).what, UI_FILE);
+    assert_int_equal(judge("GET /app.js", "Host: localhost" PORT "\r\n").what, UI_FILE);
     for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
         assert_refused("GET /", strangers[i], 403);
     }
@@ -53,7 +53,7 @@ TEST(the_page_is_served_only_on_loopback)
 
 TEST(the_api_requires_the_token)
 {
-    assert_int_equal(judge("GET /record/history?limit=1", HOST KNOWN).what, BROWSE_API);
+    assert_int_equal(judge("GET /record/history?limit=1", HOST KNOWN).what, UI_API);
     assert_refused("GET /record/history", HOST, 401);
     assert_refused("GET /record/history", HOST "X-Reckon-Token: " TOKEN "0\r\n", 401);
     assert_refused(
@@ -79,7 +79,7 @@ TEST(cross_origin_requests_are_refused)
     assert_int_equal(judge("POST /record/rollback", HOST KNOWN "Origin: http://" HERE "\r\n"
                                                                "Sec-Fetch-Site: same-origin\r\n")
                          .what,
-        BROWSE_API);
+        UI_API);
 }
 
 TEST(only_requests_that_the_page_needs_are_forwarded)
@@ -99,8 +99,7 @@ TEST(only_requests_that_the_page_needs_are_forwarded)
         "POST /record/apply", "HEAD /api/v1/namespaces"};
 
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
-        assert_int_equal(
-            judge(needed[i], HOST KNOWN "Origin: http://" HERE "\r\n").what, BROWSE_API);
+        assert_int_equal(judge(needed[i], HOST KNOWN "Origin: http://" HERE "\r\n").what, UI_API);
     }
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         assert_refused(others[i], HOST KNOWN "Origin: http://" HERE "\r\n", 403);

@@ -12,7 +12,7 @@
 /* The server under test, between a fake API and a fake browser. */
 static struct {
     struct posix_world world;
-    struct browse_http *http;
+    struct ui_http *http;
     struct env_stream *api, *browser;
     struct buffer asked, answer;
     char host[64], token[64];
@@ -60,7 +60,7 @@ static enum err on_connect(void *data, struct env_stream **out_stream)
 
 static int setup(void **cmocka_state)
 {
-    struct browse_http_options options = {.address = "127.0.0.1:0", .connect = on_connect};
+    struct ui_http_options options = {.address = "127.0.0.1:0", .connect = on_connect};
     struct error error = {0};
 
     (void)cmocka_state;
@@ -69,16 +69,16 @@ static int setup(void **cmocka_state)
     options.env = rig.world.env;
     buffer_init(&rig.asked, 1 << 20);
     buffer_init(&rig.answer, 64 << 20);
-    assert_int_equal(browse_http_create(&options, &rig.http, &error), ERR_OK);
+    assert_int_equal(ui_http_create(&options, &rig.http, &error), ERR_OK);
     assert_int_equal(
-        sscanf(browse_http_url(rig.http), "http://%63[^/]/?token=%63s", rig.host, rig.token), 2);
+        sscanf(ui_http_url(rig.http), "http://%63[^/]/?token=%63s", rig.host, rig.token), 2);
     return 0;
 }
 
 static int teardown(void **cmocka_state)
 {
     (void)cmocka_state;
-    browse_http_destroy(&rig.http);
+    ui_http_destroy(&rig.http);
     env_stream_destroy(&rig.api);
     env_stream_destroy(&rig.browser);
     posix_world_deinit(&rig.world);

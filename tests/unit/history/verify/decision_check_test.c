@@ -298,7 +298,7 @@ TEST(a_state_hash_mismatch_is_reported)
 }
 
 /* If this fails, a controller's decisions have changed and its version must be incremented.
- * Regenerate the log with realm_run --log once too few of its decisions can be checked. */
+ * Regenerate the log with kube_sim_run --log once too few of its decisions can be checked. */
 TEST(the_golden_log_replays_the_same_in_every_build)
 {
     AUTO(decision_check_deinit) struct decision_check decision_check = {0};

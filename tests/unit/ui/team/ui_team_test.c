@@ -15,9 +15,9 @@ TEST(cookies_are_found_by_their_whole_name)
                 "GET / HTTP/1.1\r\nOther: a=0\r\nCookie: aa=1;; a=2=\r\ncookie: b=3\r\n\r\n"),
             &head),
         ERR_OK);
-    assert_true(text_is(browse_team_cookie(&head, "a"), "2="));
-    assert_true(text_is(browse_team_cookie(&head, "b"), "3"));
-    assert_int_equal(browse_team_cookie(&head, "c").size, 0);
+    assert_true(text_is(ui_team_cookie(&head, "a"), "2="));
+    assert_true(text_is(ui_team_cookie(&head, "b"), "3"));
+    assert_int_equal(ui_team_cookie(&head, "c").size, 0);
 }
 
 TEST(urls_without_tls_or_with_a_path_are_refused)
@@ -27,12 +27,12 @@ TEST(urls_without_tls_or_with_a_path_are_refused)
         {"https://ui.invalid/", "--server"}, {"http://localhost", "--server"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        const struct browse_team_options options = {
+        const struct ui_team_options options = {
             .public_url = cases[i][0], .server = "http://api.invalid"};
-        struct browse_team *team = NULL;
+        struct ui_team *team = NULL;
         struct error error = {0};
 
-        assert_int_equal(browse_team_create(&options, &team, &error), ERR_INVALID);
+        assert_int_equal(ui_team_create(&options, &team, &error), ERR_INVALID);
         assert_true(text_begins(bytes_of_string(error.text), cases[i][1]));
     }
 }
