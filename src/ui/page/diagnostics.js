@@ -13,7 +13,8 @@ const LINES_MAX = 30;
 const LINE_LENGTH_MAX = 2000;
 const EVENTS_MAX = 30;
 const EVENTS_LEAD_MS = 5000;
-const COLOURS = /\u001b\[[\d;]*m/g;
+const ESCAPE = "\u001b";
+const COLOURS = new RegExp(String.raw`${ESCAPE}\[[\d;]*m`, "g");
 
 const note = (...text) => h("p", { class: "quiet" }, text);
 

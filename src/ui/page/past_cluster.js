@@ -18,10 +18,10 @@ const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 const PAGE = 500; // Table rows per request.
 const SINCE = { created: "created since", changed: "changed since", deleted: "deleted since", replaced: "recreated since" };
 
-let kinds; // All listable kinds, as {group, resource, kind, isNamespaced}.
+let kinds; // A promise of all listable kinds, as {group, resource, kind, isNamespaced}.
 
-async function readKinds(signal) {
-  const answers = await Promise.all(["/api", "/apis"].map((path) => ask(path, { accept: KINDS, signal })));
+async function readKinds() {
+  const answers = await Promise.all(["/api", "/apis"].map((path) => ask(path, { accept: KINDS })));
 
   return answers.flatMap(({ items = [] }) => items).flatMap(({ metadata, versions }) =>
     versions.flatMap(({ version, resources = [] }) => resources.filter(({ verbs }) => verbs.includes("list")).map((one) => ({
@@ -120,8 +120,12 @@ class Cluster {
     this.pane.querySelector(".list")?.focus();
   }
 
-  async readKinds() {
-    kinds ??= await readKinds(this.signal);
+  // All views share one request, so closing a view does not cancel it. A failure is not cached.
+  readKinds() {
+    kinds ??= readKinds().catch((error) => {
+      kinds = undefined;
+      throw error;
+    });
     return kinds;
   }
 
@@ -179,7 +183,7 @@ class Cluster {
     const differing = new Map();
     const find = ({ object }) => differing.get(keyOf(object.metadata));
     const status = h("p", { class: "status", role: "status" });
-    let token = metadata.continue;
+    let token; // Continues the list. It is unset while a page is being read.
     const hasNamespaces = kind.isNamespaced && !this.way.namespace;
     const heads = ["Difference", ...(hasNamespaces ? ["Namespace"] : []), ...cells.map(({ name }) => name)];
     const list = new List({
@@ -197,7 +201,8 @@ class Cluster {
       onend: () => token && readOn().catch(tell),
     });
     const tell = (error) => error.name !== "AbortError" && put(status, failed(error, () => this.read()));
-    const show = (all) => {
+    const show = (all, nextToken) => {
+      token = nextToken;
       status.textContent = `${all.length} as of then${token ? ", and more" : ""}.`;
       list.set(all);
     };
@@ -205,12 +210,11 @@ class Cluster {
       const next = this.readTable(kind, token);
       token = undefined;
       const page = await next;
-      token = page.metadata.continue;
-      show([...list.items, ...page.rows]);
+      show([...list.items, ...page.rows], page.metadata.continue);
     };
 
     list.element.style.setProperty("--columns", heads.length);
-    show(rows);
+    show(rows, metadata.continue);
     asked.then(({ items }) => {
       items.filter(({ object }) => idOf(object) === idOf(kind)).forEach((item) => differing.set(keyOf(item.object), item));
       list.set([...list.items]);
