@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the linters on files that are not listed in before.txt.
 
-    lint.py [--root DIR] [--build DIR] [--long] c|python|types
+    lint.py [--root DIR] [--build DIR] [--long] c|python|types|javascript
 
-c runs clang-tidy with the tree's .clang-tidy on the sources that are built, python runs flake8, and
-types runs mypy on tools and benchmarks. Exits 1 if there is a finding, and 77 (ctest: skipped)
-without the linter.
+c runs clang-tidy with the tree's .clang-tidy on the sources that are built, python runs flake8,
+types runs mypy on tools and benchmarks, and javascript runs ESLint with .eslintrc.json. Exits 1 if
+there is a finding, and 77 (ctest: skipped) without the linter.
 
 The static analyzer explores the paths of a function until a budget is spent. The most recently
 changed sources get its full default budget, and with --long all do. A source that has passed is
@@ -32,6 +32,8 @@ SKIPPED = 77
 # The analyzer makes hundreds of megabytes of small allocations. Huge pages cut its time by a
 # quarter.
 ENVIRONMENT = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ}
+# Only Debian's own Node.js finds the modules of Debian's ESLint without this.
+ENVIRONMENT["NODE_PATH"] = "/usr/share/nodejs"
 RECENT_SOURCES = 40
 # The default is 225,000 nodes per function, which takes six times as long.
 SHORT_ANALYSIS = ["--extra-arg=" + one
@@ -164,6 +166,13 @@ def check_types(program: str, root: pathlib.Path) -> bool:
                 not benchmarks or run([program, "--strict", *lenient, *benchmarks], root)])
 
 
+def lint_javascript(program: str, root: pathlib.Path) -> bool:
+    files = new_files(root, ".js") + new_files(root, ".mjs")
+    print("%d files" % len(files))
+    # The default format needs packages that Debian's ESLint only recommends.
+    return run([program, "--format=unix", "--no-inline-config", "--max-warnings=0", *files], root)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -171,9 +180,11 @@ def main() -> int:
                         default=pathlib.Path(__file__).resolve().parents[2], help="the tree")
     parser.add_argument("--build", type=pathlib.Path, help="a build folder, for c")
     parser.add_argument("--long", action="store_true", help="the full analysis of every source")
-    parser.add_argument("what", choices=["c", "python", "types"])
+    parser.add_argument("what", choices=["c", "python", "types", "javascript"])
     options = parser.parse_args()
-    names = {"c": ["clang-tidy-14", "clang-tidy"], "python": ["flake8"], "types": ["mypy"]}
+    names = {"c": ["clang-tidy-14", "clang-tidy"], "python": ["flake8"], "types": ["mypy"],
+             # Prefer Debian's: ESLint 9 and later do not read .eslintrc.json.
+             "javascript": ["/usr/bin/eslint", "eslint"]}
     program = linter(*names[options.what])
     if program is None:
         print("there is no %s" % names[options.what][-1])
@@ -183,6 +194,8 @@ def main() -> int:
     elif options.what == "python":
         files = new_files(options.root, ".py")
         is_clean = not files or run([program, "--max-line-length=100", *files], options.root)
+    elif options.what == "javascript":
+        is_clean = lint_javascript(program, options.root)
     else:
         is_clean = check_types(program, options.root)
     return 0 if is_clean else 1
