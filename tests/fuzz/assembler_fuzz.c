@@ -41,6 +41,9 @@ static void read_hello(const struct frame *frame)
         /* The level, behind the rest, is always our own. */
         CHECK(decoded.level == HELLO_LEVEL);
         decoded.level = hello.level;
+        /* We announce frame format 1 or our newest, but never format 2. */
+        CHECK(decoded.has_chain == hello.has_health);
+        decoded.has_chain = hello.has_chain;
         CHECK(memcmp(&hello, &decoded, sizeof hello) == 0);
         CHECK(bytes_are_equal(
             bytes_of(again + 4, size - 6), bytes_of(frame_payload(frame).base + 4, size - 6)));
