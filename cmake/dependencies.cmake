@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The libraries that reckon links, one interface target per group.
+# The libraries that reckon links, one interface target per group. A library that is meant to be
+# linked statically is linked dynamically where there is no archive of it, as on Fedora.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
@@ -12,7 +13,7 @@ foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl ldns
         list(APPEND missing ${module})
     endif()
 endforeach()
-foreach(names wslay lmdb xxhash "msgpack-c|msgpackc" libarchive.a libldns.a libre2.a libsodium.a)
+foreach(names wslay lmdb xxhash "msgpack-c|msgpackc" sodium)
     string(REPLACE "|" ";" alternatives ${names})
     unset(found)
     find_library(found NAMES ${alternatives} NO_CACHE)
@@ -32,10 +33,10 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(CURL REQUIRED libcurl)
 # Link libarchive statically, because the shared library depends on libraries for every format.
 pkg_check_modules(ARCHIVE REQUIRED libarchive)
-find_library(ARCHIVE_LIBRARY libarchive.a HINTS ${ARCHIVE_LIBDIR} REQUIRED)
+find_library(ARCHIVE_LIBRARY NAMES libarchive.a archive HINTS ${ARCHIVE_LIBDIR} REQUIRED)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-add_library(archive_parts STATIC IMPORTED)
+add_library(archive_parts UNKNOWN IMPORTED)
 target_link_libraries(archive_parts INTERFACE PkgConfig::ZLIB PkgConfig::ZSTD)
 set_target_properties(archive_parts PROPERTIES IMPORTED_LOCATION ${ARCHIVE_LIBRARY}
     INTERFACE_INCLUDE_DIRECTORIES "${ARCHIVE_INCLUDE_DIRS}")
@@ -44,7 +45,7 @@ pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 find_library(WSLAY_LIBRARY wslay REQUIRED)
 # Link libldns statically, because only its message parsing and encoding are used.
 pkg_check_modules(LDNS REQUIRED ldns)
-find_library(LDNS_LIBRARY libldns.a HINTS ${LDNS_LIBDIR} REQUIRED)
+find_library(LDNS_LIBRARY NAMES libldns.a ldns HINTS ${LDNS_LIBDIR} REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
@@ -55,12 +56,17 @@ set(re2_archives)
 set(re2_system_libraries)
 foreach(name ${RE2_STATIC_LIBRARIES})
     if(name MATCHES "^(re2|absl_|icu)")
-        find_library(RE2_ARCHIVE_${name} lib${name}.a HINTS ${RE2_LIBDIR} REQUIRED)
+        find_library(RE2_ARCHIVE_${name} NAMES lib${name}.a ${name} HINTS ${RE2_LIBDIR} REQUIRED)
         list(APPEND re2_archives ${RE2_ARCHIVE_${name}})
     else()
         list(APPEND re2_system_libraries ${name})
     endif()
 endforeach()
+if(RE2_ARCHIVE_re2 MATCHES "\\.a$")
+    list(APPEND re2_system_libraries -l:libstdc++.a -static-libgcc)
+else()
+    list(APPEND re2_system_libraries stdc++)
+endif()
 list(REMOVE_DUPLICATES re2_archives)
 list(JOIN re2_archives "," re2_archives)
 
@@ -68,12 +74,12 @@ list(JOIN re2_archives "," re2_archives)
 find_library(LMDB_LIBRARY NAMES liblmdb.a lmdb REQUIRED)
 find_library(XXHASH_LIBRARY NAMES libxxhash.a xxhash REQUIRED)
 # Only one cipher of libsodium is used.
-find_library(SODIUM_LIBRARY libsodium.a REQUIRED)
+find_library(SODIUM_LIBRARY NAMES libsodium.a sodium REQUIRED)
 # Debian 13 calls it msgpack-c, Debian 12 msgpackc.
 find_library(MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
 
-# libraft 0.22.1: the system's, or the one that tools/install builds from Debian's source
-# package. A debug build prefers the variant with assertions.
+# libraft 0.22.1: the system's, or the one that tools/libraft builds. A debug build prefers the
+# variant with assertions.
 if(DEFINED ENV{RECKON_CACHE})
     set(cache $ENV{RECKON_CACHE})
 else()
@@ -98,7 +104,7 @@ if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
     endif()
     if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
         message(FATAL_ERROR "libraft 0.22.1 is missing, and no other version works. "
-            "Remove a newer libraft-dev, and run tools/install")
+            "Run tools/libraft ${raft_flavour}")
     endif()
 endif()
 
@@ -130,4 +136,4 @@ target_link_libraries(deps_raft INTERFACE ${RAFT_LIBRARY})
 add_library(deps_regex INTERFACE)
 target_include_directories(deps_regex SYSTEM INTERFACE ${RE2_INCLUDE_DIRS})
 target_link_libraries(deps_regex INTERFACE "$<LINK_GROUP:RESCAN,${re2_archives}>"
-    ${re2_system_libraries} -l:libstdc++.a -static-libgcc Threads::Threads m)
+    ${re2_system_libraries} Threads::Threads m)

@@ -2,7 +2,9 @@
 # The files of `reckon ui` as C constants (${page_files}), and the licence texts of the D3 modules
 # among them (${d3_copyright}).
 
-set(RECKON_D3_DIR /usr/share/nodejs CACHE PATH "The directory that contains d3-scale and d3-zoom")
+find_path(RECKON_D3_DIR d3-zoom/package.json NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH
+    PATHS ${PROJECT_SOURCE_DIR}/build/node_modules /usr/share/nodejs
+    DOC "The directory that contains d3-scale and d3-zoom")
 
 # d3-scale, d3-zoom and what they depend on, in load order.
 foreach(name array collection color dispatch ease format time timer selection interpolate
@@ -14,8 +16,8 @@ foreach(name array collection color dispatch ease format time timer selection in
     endif()
     if(NOT EXISTS ${script} OR NOT EXISTS ${licence})
         message(FATAL_ERROR "d3-${name} or its licence is missing from ${RECKON_D3_DIR}. On "
-            "Debian, run tools/install build. Elsewhere, run `npm install d3-scale@2 d3-zoom@1` "
-            "and set RECKON_D3_DIR to the node_modules directory.")
+            "Debian, run tools/install build. Elsewhere, run "
+            "`npm install --prefix build d3-scale@2 d3-zoom@1`.")
     endif()
     list(APPEND d3_scripts ${script})
     file(READ ${licence} text)

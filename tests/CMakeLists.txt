@@ -100,6 +100,10 @@ add_test(NAME schema/field-types COMMAND ${Python3_EXECUTABLE} -B
     -I${PROJECT_SOURCE_DIR}/src -I${PROJECT_BINARY_DIR}/generated)
 set_tests_properties(schema/field-types PROPERTIES LABELS unit)
 
+add_test(NAME tools/host COMMAND ${Python3_EXECUTABLE}
+    ${PROJECT_SOURCE_DIR}/tests/tools/host_test.py)
+set_tests_properties(tools/host PROPERTIES SKIP_RETURN_CODE 77 ${computes})
+
 add_test(NAME schema/releases COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tests/tools/schema_releases_test.py)
 set_tests_properties(schema/releases PROPERTIES LABELS unit

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Pull requests run ./check. Pushes to main and manual runs use ./check --long.
+# Pull requests run ./check --full. Pushes to main and manual runs use ./check --long.
 name: check
 
 on:
@@ -48,7 +48,7 @@ jobs:
       #   --env CI         a skipped test is a failure
       - name: Build and test on Debian 12
         env:
-          FULL: ${{ github.event_name != 'pull_request' && 'yes' || '' }}
+          SUITE: ${{ github.event_name == 'pull_request' && '--full' || '--long' }}
         run: |
           docker run --rm --privileged --cgroupns=host --init \
             --volume /tmp --volume /var/tmp \
@@ -57,7 +57,7 @@ jobs:
             --env CI=true \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             --volume "$PWD:/src" --workdir /src \
-            debian:12 ./check ${FULL:+--long}
+            debian:12 ./check "$SUITE"
 
       - name: Keep the test log
         if: failure()
@@ -66,3 +66,15 @@ jobs:
           name: check-log
           path: build/check.log
           if-no-files-found: ignore
+
+  # What a new user runs, directly on the runner's Ubuntu.
+  up:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: sudo ./up
+      - run: sudo ./up --down
+      - run: sudo ./check
