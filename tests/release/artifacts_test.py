@@ -90,7 +90,7 @@ def musl_root(work):
 
 
 def image_root(work):
-    run("skopeo", "--insecure-policy", "copy", "oci-archive:%s" % dist.artifact("*.oci.tar"),
+    run("skopeo", "--insecure-policy", "copy", "oci-archive:%s" % dist.artifact("*-amd64.oci.tar"),
         "oci:%s/layout:test" % work)
     run("umoci", "unpack", "--image", "%s/layout:test" % work, work / "bundle")
     process = json.loads((work / "bundle/config.json").read_text())["process"]
@@ -99,7 +99,7 @@ def image_root(work):
 
 
 def libraries():
-    sbom = json.loads(dist.artifact("*.cdx.json").read_text())
+    sbom = json.loads(dist.artifact("*-amd64.cdx.json").read_text())
     return [one for one in sbom["components"] if one["type"] == "library"]
 
 
@@ -118,7 +118,7 @@ def the_checksums_and_the_sbom_describe_the_artifacts(work):
     checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=directory)
     expect(checked.count(": OK") == len(os.listdir(directory)) - 1, checked)
     dist.install_archive(work / "archive")
-    sbom = json.loads(dist.artifact("*.cdx.json").read_text())
+    sbom = json.loads(dist.artifact("*-amd64.cdx.json").read_text())
     expect(sbom["metadata"]["component"]["hashes"][0]["content"]
            == hashlib.sha256((work / "archive/reckon").read_bytes()).hexdigest(), "the same binary")
     notices = (work / "archive/THIRD-PARTY-NOTICES").read_text()
@@ -195,7 +195,7 @@ def main():
         with Root(image_root(work), work) as root:
             check(root, "reckon", provider, BUNDLES[2])
         trivy_finds_the_packages(work, "image", "--input", work / "layout")
-        trivy_finds_the_packages(work, "sbom", dist.artifact("*.cdx.json"))
+        trivy_finds_the_packages(work, "sbom", dist.artifact("*-amd64.cdx.json"))
 
 
 if __name__ == "__main__":

@@ -87,7 +87,7 @@ class Release:
 
 def prepare(cluster):
     cluster.start(workers=0)
-    cluster.first.path("/root/image.tar").write_bytes(dist.artifact("*.oci.tar").read_bytes())
+    cluster.first.path("/root/image.tar").write_bytes(dist.artifact("*-amd64.oci.tar").read_bytes())
     cluster.first.run("mkdir /var/lib/volume; ctr -n k8s.io images import --base-name %s image.tar"
                       % IMAGE)
     cluster.apply({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk"},

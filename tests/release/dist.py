@@ -17,7 +17,7 @@ def version():
     return artifact("*.deb").name.split("_")[1]
 
 
-def install_archive(directory):
+def install_archive(directory, architecture="amd64"):
     directory.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["tar", "-xf", artifact("*.tar.gz"), "--strip-components=1", "-C", directory],
-                   check=True)
+    subprocess.run(["tar", "-xf", artifact("*-%s.tar.gz" % architecture), "--strip-components=1",
+                    "-C", directory], check=True)

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Links the static binary and writes the release artifacts. `./package --all` calls this."""
+"""Links the static binaries and writes the release artifacts. `./package --all` calls this."""
 
 import argparse
+import dataclasses
 import gzip
 import hashlib
 import io
@@ -22,6 +23,22 @@ USER = 65532
 # What static_libraries builds: source package, licence, Debian release.
 COMPILED = (("curl", "curl", 12), ("libisal", "BSD-3-Clause", 12),
             ("libmnl", "LGPL-2.1-or-later", 13), ("wslay", "MIT", 13))
+
+
+@dataclasses.dataclass
+class Target:
+    architecture: str
+    triplet: str
+    build: pathlib.Path  # The CMake build.
+    static: pathlib.Path  # The output of static_libraries, and the linked binary.
+    root: pathlib.Path  # Where Debian's libraries are.
+
+    @property
+    def compiler(self) -> list[str]:
+        # A cross compiler has its own glibc and libstdc++, which get no security updates.
+        return [self.triplet + "-gcc", "--sysroot=%s" % self.root,
+                "-B%s" % (self.root / "usr/lib" / self.triplet),
+                "-B%s" % (self.root / "usr/lib/gcc" / self.triplet / "12")]
 
 
 def run(*command: str | pathlib.Path) -> str:
@@ -67,15 +84,16 @@ class Archive:
         path.write_bytes(data if path.suffix == ".tar" else gzip.compress(data, 6, mtime=0))
 
 
-def link(build: pathlib.Path, parts: list[Component], output: pathlib.Path) -> None:
+def link(target: Target, parts: list[Component]) -> bytes:
+    build, output = target.build, target.static / "reckon"
     source = TOP / "packaging/static/static_build.c"
     wrapped = sorted(set(re.findall(r"__wrap_(\w+)", source.read_text("utf-8"))))
     # Compiled on its own, so that its warning options do not apply to link-time optimization.
     compiled = output.with_name("static_build.o")
-    run("gcc", "-std=gnu17", "-O2", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE",
+    run(*target.compiler, "-std=gnu17", "-O2", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE",
         "-I%s/src" % TOP, "-I%s/generated" % build, "-c", source, "-o", compiled)
     done = subprocess.run([
-        "gcc", "-O2", "-flto=auto", str(compiled), "-o", str(output),
+        *target.compiler, "-O2", "-flto=auto", str(compiled), "-o", str(output),
         "-static-pie", "-s", "-Wl,-z,relro,-z,now,-z,noexecstack",
         *("-Wl,--wrap=" + name for name in wrapped),
         "%s/CMakeFiles/reckon.dir/src/cli/main.c.o" % build, "-Wl,--start-group",
@@ -85,6 +103,7 @@ def link(build: pathlib.Path, parts: list[Component], output: pathlib.Path) -> N
     if done.returncode != 0:
         raise SystemExit(done.stderr + "package: cannot link the static binary; a new library "
                          "needs a row in tools/release/components.py")
+    return output.read_bytes()
 
 
 def write_archive(path: pathlib.Path, binary: bytes, documents: dict[str, bytes]) -> None:
@@ -113,7 +132,7 @@ def image_layer(binary: bytes, documents: dict[str, bytes]) -> Archive:
     return layer
 
 
-def write_image(path: pathlib.Path, version: str, layer: Archive) -> None:
+def write_image(path: pathlib.Path, version: str, architecture: str, layer: Archive) -> None:
     commit, created = run("git", "log", "-1", "--format=%H %cI").split()
     labels = {"title": "reckon", "version": version, "revision": commit}
     with tempfile.TemporaryDirectory() as name:
@@ -126,6 +145,7 @@ def write_image(path: pathlib.Path, version: str, layer: Archive) -> None:
         run("umoci", "config", image, "--no-history", "--created", created,
             "--config.user=%d:%d" % (USER, USER), "--config.entrypoint=/usr/bin/reckon",
             "--config.env=PATH=/usr/bin", "--config.workingdir=/data",
+            "--architecture", architecture,
             *("--config.label=org.opencontainers.image.%s=%s" % one for one in labels.items()))
         run("umoci", "gc", "--layout", work / "layout")
         Archive().tree(work / "layout").write(path)
@@ -139,13 +159,14 @@ def write_chart(path: pathlib.Path, version: str) -> None:
     chart.write(path)
 
 
-def write_sources(path: pathlib.Path, static: pathlib.Path) -> None:
+def write_sources(path: pathlib.Path, targets: list[Target]) -> None:
     sources = Archive(path.stem + "/")
     sources.add("reckon.tar.gz", subprocess.check_output(
         ["git", "archive", "--format=tar.gz", "--prefix=reckon/", "HEAD"], cwd=TOP))
-    for name in "glibc", "libmnl":
-        for file in sorted(static.glob("%s/%s_*" % (name, name))):
-            sources.add(file.name, file.read_bytes())
+    for target in targets:
+        for name in "glibc", "libmnl":
+            for file in sorted(target.static.glob("%s/%s_*" % (name, name))):
+                sources.add(file.name, file.read_bytes())
     sources.write(path)
 
 
@@ -155,35 +176,42 @@ def write_checksums(output: pathlib.Path) -> None:
         for path in sorted(output.iterdir())))
 
 
+def write_target(output: pathlib.Path, target: Target, version: str, sources: str) -> None:
+    """Write the archive, the image and the SBOM of one architecture."""
+    static = target.static
+    parts = components.of_build(target.build, target.root)
+    parts += components.installed("ca-certificates", "MPL-2.0"), components.libraft(static / "raft")
+    parts += [components.built(static / name / "source", licence, static / name / "library.a",
+                               debian) for name, licence, debian in COMPILED]
+    parts.sort(key=lambda one: one.name)
+    binary = link(target, parts)
+    stem = "reckon-%s-linux-%s" % (version, target.architecture)
+    documents = {"LICENSE": (TOP / "LICENSE").read_bytes(),
+                 "THIRD-PARTY-NOTICES": components.notices(parts, sources)}
+    write_archive(output / (stem + ".tar.gz"), binary, documents)
+    layer = image_layer(binary, documents)
+    for name, content in components.scanner_files(parts, target.architecture).items():
+        layer.add(name, content)
+    write_image(output / (stem + ".oci.tar"), version, target.architecture, layer)
+    (output / (stem + ".cdx.json")).write_text(components.sbom(version, binary, parts))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=pathlib.Path, help="the directory of a release build")
     build = parser.parse_args().build.resolve()
-    static, output = TOP / "build/static", TOP / "build/dist"
-    parts = components.of_build(build) + [components.installed("ca-certificates", "MPL-2.0")]
-    parts += [components.built(static / name / "source", licence, static / name / "library.a",
-                               debian) for name, licence, debian in COMPILED]
-    parts.sort(key=lambda one: one.name)
-    link(build, parts, static / "reckon")
-
-    binary = (static / "reckon").read_bytes()
-    version = run(static / "reckon", "version").split()[1]
-    architecture = run("dpkg", "--print-architecture")
-    stem = "reckon-%s-linux-%s" % (version, architecture)
+    cross, output = TOP / "build/arm64", TOP / "build/dist"
+    targets = [Target("amd64", "x86_64-linux-gnu", build, TOP / "build/static", pathlib.Path("/")),
+               Target("arm64", "aarch64-linux-gnu", cross, cross / "static", cross / "sysroot")]
+    version = run(build / "reckon", "version").split()[1]
     sources = "reckon-%s-sources.tar" % version
-    documents = {"LICENSE": (TOP / "LICENSE").read_bytes(),
-                 "THIRD-PARTY-NOTICES": components.notices(parts, sources)}
     shutil.rmtree(output, ignore_errors=True)
     output.mkdir()
-    shutil.copy(TOP / ("build/reckon_%s_%s.deb" % (version, architecture)), output)
-    write_archive(output / (stem + ".tar.gz"), binary, documents)
-    layer = image_layer(binary, documents)
-    for name, content in components.scanner_files(parts, architecture).items():
-        layer.add(name, content)
-    write_image(output / (stem + ".oci.tar"), version, layer)
+    shutil.copy(TOP / ("build/reckon_%s_amd64.deb" % version), output)
+    for target in targets:
+        write_target(output, target, version, sources)
     write_chart(output / ("reckon-mirror-%s.tgz" % version), version)
-    write_sources(output / sources, static)
-    (output / (stem + ".cdx.json")).write_text(components.sbom(version, binary, parts))
+    write_sources(output / sources, targets)
     write_checksums(output)
 
 

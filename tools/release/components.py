@@ -27,7 +27,6 @@ INSTALLED = (
     ("libxxhash-dev", "BSD-2-Clause", "xxhash"),
     ("libyaml-dev", "MIT", "yaml"),
     ("libzstd-dev", "BSD-3-Clause OR GPL-2.0-only", "zstd"),
-    ("tzdata", "LicenseRef-public-domain", ""),
     ("zlib1g-dev", "Zlib", "z"),
 )
 # Debian's copyright files refer to these. Other distributions do not have them.
@@ -49,11 +48,12 @@ class Component:
             self.name, urllib.parse.quote(self.version), self.debian)
 
 
-def installed(package: str, licence: str, libraries: str = "") -> Component:
+def installed(package: str, licence: str, libraries: str = "",
+              root: pathlib.Path = pathlib.Path("/")) -> Component:
     name, version = subprocess.check_output(
-        ["dpkg-query", "-W", "-f", "${source:Package} ${source:Version}\n", package],
-        text=True).split()[:2]
-    return Component(name, version, licence, pathlib.Path("/usr/share/doc", package, "copyright"),
+        ["dpkg-query", "--admindir", root / "var/lib/dpkg", "-W",
+         "-f", "${source:Package} ${source:Version}\n", package], text=True).split()[:2]
+    return Component(name, version, licence, root / "usr/share/doc" / package / "copyright",
                      ["-l" + one for one in libraries.split()])
 
 
@@ -64,16 +64,21 @@ def built(source: pathlib.Path, licence: str, library: pathlib.Path, debian: int
                      [str(library)], debian)
 
 
-def of_build(build: pathlib.Path) -> list[Component]:
-    """Return the components that are taken unchanged from the CMake build in `build`."""
-    (raft,) = map(pathlib.Path, re.findall(r"(?m)^RAFT_LIBRARY:\w+=(.*)",
-                                           (build / "CMakeCache.txt").read_text("utf-8")))
-    (source,) = raft.parents[3].glob("source/raft-*")  # Where tools/install keeps it.
+def libraft(prefix: pathlib.Path) -> Component:
+    """The build of tools/libraft. Debian 13's package has the same source, without patches."""
+    (version,) = re.findall(r"Version: *(.*)",
+                            (prefix / "lib/pkgconfig/raft.pc").read_text("utf-8"))
+    return Component("raft", version + "-1", "LGPL-3.0-only WITH LGPL-3.0-linking-exception",
+                     prefix / "LICENSE", [str(prefix / "lib/libraft.a")], 13)
+
+
+def of_build(build: pathlib.Path, root: pathlib.Path) -> list[Component]:
+    """The components taken unchanged from the CMake build `build`, which has the sysroot `root`."""
     d3 = re.findall(r"==== (\S+) ====", (build / "generated/copyright.d3").read_text("utf-8"))
-    return [*(installed(*row) for row in INSTALLED),
+    return [*(installed(*row, root) for row in INSTALLED),
             *(installed("node-" + name, "ISC" if name == "d3-array" else "BSD-3-Clause")
               for name in d3),
-            built(source, "LGPL-3.0-only WITH LGPL-3.0-linking-exception", raft, 13)]
+            installed("tzdata", "LicenseRef-public-domain")]
 
 
 def notices(parts: list[Component], sources: str) -> bytes:
