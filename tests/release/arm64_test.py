@@ -18,6 +18,7 @@ from tests.programs.harness import expect, wait_for
 from tests.release import dist
 from tests.support import daemon
 
+QEMU = dist.UNPACKED / "qemu-user/usr/bin/qemu-aarch64"
 # Large enough for a compressed response, and not ASCII, because char is unsigned on arm64.
 VALUE = "größer ".encode() * 30000
 
@@ -78,7 +79,7 @@ def main():
         unpack(pathlib.Path(work))
         os.chdir(work)
         pathlib.Path("value").write_bytes(VALUE)
-        amd64, arm64 = ["amd64/reckon"], ["qemu-aarch64", "image/rootfs/usr/bin/reckon"]
+        amd64, arm64 = ["amd64/reckon"], [QEMU, "image/rootfs/usr/bin/reckon"]
         with serving(amd64):
             first = write("amd64")
         with serving(arm64):

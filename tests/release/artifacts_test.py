@@ -23,7 +23,6 @@ from tests.programs.harness import PATIENCE_S, expect, wait_for
 from tests.release import dist
 from tools import sample_images
 
-UNPACKED = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "unpacked")
 USER = "65532:65532"
 BUNDLES = ("etc/ssl/cert.pem", "etc/pki/tls/certs/ca-bundle.crt",
            "etc/ssl/certs/ca-certificates.crt")
@@ -50,7 +49,7 @@ class Root(contextlib.ExitStack):
         self.write("etc/nsswitch.conf", "hosts: files myhostname resolve\n")
         (self.path / "usr/bin").mkdir(exist_ok=True)
         # Debian 12's kubectl is static.
-        shutil.copy(UNPACKED / "kubernetes-client/usr/bin/kubectl", self.path / "usr/bin")
+        shutil.copy(dist.UNPACKED / "kubernetes-client/usr/bin/kubectl", self.path / "usr/bin")
 
     def write(self, name, text):
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -82,7 +81,7 @@ def running(command):
 
 
 def musl_root(work):
-    root = shutil.copytree(UNPACKED / "musl", work / "musl", symlinks=True)
+    root = shutil.copytree(dist.UNPACKED / "musl", work / "musl", symlinks=True)
     with tarfile.open(fileobj=io.BytesIO(sample_images.base_layer())) as layer:
         layer.extractall(root)
     expect(not list(root.rglob("libc.so.6")), "the root has no glibc")

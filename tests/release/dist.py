@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The directory of release artifacts, which is each test's first argument."""
 
+import os
 import pathlib
 import subprocess
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
+UNPACKED = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "unpacked")
 
 
 def artifact(pattern):
