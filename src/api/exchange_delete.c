@@ -236,6 +236,20 @@ static void on_written(struct exchange *exchange)
     }
 }
 
+/* The pod is decoded again only if it differs from the marked one that the response shows. */
+static enum err read_marked(
+    struct exchange *exchange, const struct object *pod, struct doc *out_doc)
+{
+    uint64_t marked;
+
+    if (text_read_uint(answer_text_at(&exchange->doc, "metadata", "resourceVersion"), &marked) &&
+        marked == object_revision(pod) && !seal_is_in(object_body(pod))) {
+        *out_doc = exchange->doc;
+        return ERR_OK;
+    }
+    return object_doc_of(pod, exchange->route.kind, 0, &exchange->arena, out_doc);
+}
+
 /* Remove the pod that this request has marked. If the server fails before that, the garbage
  * collector does it. */
 static void on_marked_read(struct exchange *exchange)
@@ -256,7 +270,7 @@ static void on_marked_read(struct exchange *exchange)
     if (!exchange_begin_writing(exchange, &writing)) {
         return;
     }
-    err = object_doc_of(pod, exchange->route.kind, 0, &exchange->arena, &doc);
+    err = read_marked(exchange, pod, &doc);
     if (err == ERR_OK) {
         err = writing_remove(&writing, exchange->route.kind, pod, &options, &doc, &outcome);
     }

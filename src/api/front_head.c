@@ -1,52 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/front_head.h"
 
-#include <stdio.h>
-
 #include "api/http/http_reason.h"
-#include "base/check.h"
+#include "base/number.h"
 #include "base/timestamp.h"
 
-enum { HEAD_TEXT_MAX = 1024, FRAMING_MAX = 64 };
-
 /* How the client sees where the answer ends. */
-static void write_framing(
-    const struct exchange_reply *reply, bool is_stream, char out_text[FRAMING_MAX])
+static enum err write_framing(
+    const struct exchange_reply *reply, bool is_stream, struct buffer *out)
 {
     enum exchange_framing framing = is_stream ? reply->framing : EXCHANGE_SIZED;
-    uint64_t size = is_stream ? reply->size : reply->body.size;
+    char size[NUMBER_TEXT_MAX] = "";
+    const char *texts[] = {NULL, NULL, "\r\n", NULL};
 
-    out_text[0] = '\0';
     if (framing == EXCHANGE_OPEN) {
-        snprintf(out_text, FRAMING_MAX, "Transfer-Encoding: chunked\r\n");
+        texts[0] = "Transfer-Encoding: chunked\r\n";
     } else if (framing == EXCHANGE_UPGRADED) {
-        snprintf(out_text, FRAMING_MAX, "Connection: Upgrade\r\n");
+        texts[0] = "Connection: Upgrade\r\n";
     } else if (framing == EXCHANGE_SIZED && reply->code != 304 && reply->code != 204) {
-        snprintf(out_text, FRAMING_MAX, "Content-Length: %llu\r\n", (unsigned long long)size);
+        size[number_write_uint(is_stream ? reply->size : reply->body.size, size)] = '\0';
+        texts[0] = "Content-Length: ";
+        texts[1] = size;
     }
+    return buffer_append_texts(out, texts);
 }
 
 enum err front_head_write(const struct exchange_reply *reply, bool is_stream, bool keeps_alive,
     uint64_t wall_ms, struct buffer *out)
 {
+    static const char closing[] = "Connection: close\r\n";
     bool has_type = reply->content_type != NULL;
     bool is_upgraded = is_stream && reply->framing == EXCHANGE_UPGRADED;
-    char text[HEAD_TEXT_MAX];
-    char framing[FRAMING_MAX];
-    char date[TIMESTAMP_HTTP_SIZE + 1];
+    char code[NUMBER_TEXT_MAX], date[TIMESTAMP_HTTP_SIZE + 1];
+    const char *const texts[] = {"HTTP/1.1 ", code, " ", http_reason(reply->code),
+        "\r\nDate: ", date, "\r\nCache-Control: ", reply->cache_control,
+        has_type ? "\r\nContent-Type: " : "", has_type ? reply->content_type : "", "\r\n", NULL};
     enum err err;
-    int size;
 
+    code[number_write_uint(reply->code, code)] = '\0';
     timestamp_write_http(wall_ms, date);
-    write_framing(reply, is_stream, framing);
-    size = snprintf(text, sizeof text,
-        "HTTP/1.1 %u %s\r\nDate: %s\r\nCache-Control: %s\r\n%s%s%s%s%s", reply->code,
-        http_reason(reply->code), date, reply->cache_control, has_type ? "Content-Type: " : "",
-        has_type ? reply->content_type : "", has_type ? "\r\n" : "", framing,
-        keeps_alive || is_upgraded ? "" : "Connection: close\r\n");
-    CHECK(size > 0);
-    CHECK((size_t)size < sizeof text);
-    err = buffer_append(out, text, (size_t)size);
+    err = buffer_append_texts(out, texts);
+    if (err == ERR_OK) {
+        err = write_framing(reply, is_stream, out);
+    }
+    if (err == ERR_OK && !keeps_alive && !is_upgraded) {
+        err = buffer_append(out, closing, sizeof closing - 1);
+    }
     if (err == ERR_OK && reply->headers.size > 0) {
         err = buffer_append(out, reply->headers.base, reply->headers.size);
     }

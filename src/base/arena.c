@@ -5,6 +5,7 @@
 
 #include "base/memory_budget.h"
 #include "base/poison.h"
+#include "base/short_text.h"
 
 enum { BLOCK_FIRST = 4096, BLOCK_LARGEST = 1 << 18 };
 
@@ -112,24 +113,29 @@ static struct arena_block *add_block(struct arena *arena, size_t size)
     return block;
 }
 
-static void *take(struct arena *arena, size_t size, size_t alignment)
+static inline void *take_at(struct arena_block *block, size_t at, size_t size)
 {
-    struct arena_block *block = arena->current;
-    size_t at = 0;
-
-    if (block != NULL) {
-        at = (block->used + alignment - 1) & ~(alignment - 1);
-    }
-    if (block == NULL || at > block->capacity || size > block->capacity - at) {
-        block = add_block(arena, size);
-        at = 0;
-    }
-    if (block == NULL) {
-        return NULL;
-    }
     block->used = at + size;
     unpoison(block->bytes + at, size);
     return block->bytes + at;
+}
+
+NEVER_INLINE void *take_from_new_block(struct arena *arena, size_t size)
+{
+    struct arena_block *block = add_block(arena, size);
+
+    return block == NULL ? NULL : take_at(block, 0, size);
+}
+
+ALWAYS_INLINE void *take(struct arena *arena, size_t size, size_t alignment)
+{
+    struct arena_block *block = arena->current;
+    size_t at = block == NULL ? 0 : (block->used + alignment - 1) & ~(alignment - 1);
+
+    if (block == NULL || at > block->capacity || size > block->capacity - at) {
+        return take_from_new_block(arena, size);
+    }
+    return take_at(block, at, size);
 }
 
 void *arena_alloc(struct arena *arena, size_t size)

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/memory_budget.h"
+#include "base/short_text.h"
 
 enum { CAPACITY_FIRST = 256 };
 
@@ -56,7 +57,7 @@ void buffer_commit(struct buffer *buffer, size_t size)
     buffer->size += size;
 }
 
-enum err buffer_append(struct buffer *buffer, const void *base, size_t size)
+NEVER_INLINE enum err append_any(struct buffer *buffer, const void *base, size_t size)
 {
     uint8_t *at;
 
@@ -66,13 +67,22 @@ enum err buffer_append(struct buffer *buffer, const void *base, size_t size)
     if (size == 0) {
         return ERR_OK;
     }
-    at = size <= buffer->capacity - buffer->size ? buffer->base + buffer->size
-                                                 : buffer_reserve(buffer, size);
+    at = buffer_reserve(buffer, size);
     if (at == NULL) {
         return ERR_NO_MEMORY;
     }
     buffer->size += size;
     memcpy(at, base, size);
+    return ERR_OK;
+}
+
+enum err buffer_append(struct buffer *buffer, const void *base, size_t size)
+{
+    if (size == 0 || size > buffer_room(buffer)) {
+        return append_any(buffer, base, size);
+    }
+    buffer->size += size;
+    memcpy(buffer->base + buffer->size - size, base, size);
     return ERR_OK;
 }
 

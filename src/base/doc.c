@@ -6,7 +6,9 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_builder.h"
+#include "base/doc_impl.h"
 #include "base/doc_walk.h"
+#include "base/short_text.h"
 
 /* The first capacity of a container that grows. */
 enum { CAPACITY_LOG2_FIRST = 2 };
@@ -69,24 +71,30 @@ static uint32_t find_rank(const struct doc *doc, const uint32_t *order, struct b
     return low;
 }
 
-static struct doc_member *find_member(const struct doc *doc, struct bytes key)
+NEVER_INLINE struct doc_member *find_in_large(const struct doc *doc, struct bytes key)
 {
     const uint32_t *order = order_of(doc);
-    uint32_t rank;
+    uint32_t rank = find_rank(doc, order, key);
 
-    if (order == NULL) {
-        for (uint32_t i = 0; i < doc->count; i++) {
-            if (bytes_are_equal(doc_key(&doc->members[i]), key)) {
-                return &doc->members[i];
-            }
-        }
-        return NULL;
-    }
-    rank = find_rank(doc, order, key);
     if (rank == doc->count || !bytes_are_equal(doc_key(&doc->members[order[rank]]), key)) {
         return NULL;
     }
     return &doc->members[order[rank]];
+}
+
+ALWAYS_INLINE struct doc_member *find_member(const struct doc *doc, struct bytes key)
+{
+    struct doc_member *member = doc->members;
+
+    if (doc->count > DOC_SMALL_MAX) {
+        return find_in_large(doc, key);
+    }
+    for (uint32_t left = doc->count; left > 0; left--, member++) {
+        if (short_text_is_equal(key, doc_key(member))) {
+            return member;
+        }
+    }
+    return NULL;
 }
 
 const struct doc *doc_get(const struct doc *doc, struct bytes key)
@@ -120,11 +128,8 @@ static const struct doc *get_element(const struct doc *doc, struct bytes text)
 const struct doc *doc_lookup(const struct doc *doc, const char *path)
 {
     for (;;) {
-        size_t size = 0;
+        size_t size = (size_t)(strchrnul(path, '.') - path);
 
-        while (path[size] != '.' && path[size] != '\0') {
-            size++;
-        }
         if (doc != NULL && doc->type == DOC_ARRAY) {
             doc = get_element(doc, bytes_of(path, size));
         } else {
@@ -137,7 +142,7 @@ const struct doc *doc_lookup(const struct doc *doc, const char *path)
     }
 }
 
-static bool are_scalars_equal(const struct doc *a, const struct doc *b)
+ALWAYS_INLINE bool are_scalars_equal(const struct doc *a, const struct doc *b)
 {
     switch (a->type) {
     case DOC_NULL:
@@ -153,7 +158,8 @@ static bool are_scalars_equal(const struct doc *a, const struct doc *b)
         return memcmp(&a->number, &b->number, sizeof a->number) == 0;
     case DOC_STRING:
     case DOC_BINARY:
-        return bytes_are_equal(doc_bytes(a), doc_bytes(b));
+        return a->count == b->count &&
+               (a->text == b->text || a->count == 0 || memcmp(a->text, b->text, a->count) == 0);
     default:
         return a->count == b->count;
     }
@@ -179,7 +185,7 @@ static bool step_pair(struct pair *pair, const struct doc **out_a, const struct 
     }
     member = &pair->a->members[next];
     *out_a = &member->value;
-    *out_b = bytes_are_equal(doc_key(member), doc_key(&pair->b->members[next]))
+    *out_b = short_text_is_equal(doc_key(member), doc_key(&pair->b->members[next]))
                  ? &pair->b->members[next].value
                  : doc_get(pair->b, doc_key(member));
     return *out_b != NULL;
@@ -265,15 +271,13 @@ static enum err grow_object(struct doc *doc, struct arena *arena)
     return ERR_OK;
 }
 
-enum err doc_object_set(struct doc *doc, struct arena *arena, struct bytes key, struct doc value)
+NEVER_INLINE enum err set_in_full_or_large(
+    struct doc *doc, struct arena *arena, struct bytes key, struct doc value)
 {
-    struct doc_member *member;
+    struct doc_member *member = find_member(doc, key);
     uint32_t *order;
     enum err err;
 
-    CHECK(doc->type == DOC_OBJECT);
-    CHECK(key.size <= UINT32_MAX);
-    member = find_member(doc, key);
     if (member != NULL) {
         member->value = value;
         return ERR_OK;
@@ -294,6 +298,43 @@ enum err doc_object_set(struct doc *doc, struct arena *arena, struct bytes key, 
     }
     doc->members[doc->count++] =
         (struct doc_member){.key = key.base, .key_size = (uint32_t)key.size, .value = value};
+    return ERR_OK;
+}
+
+NEVER_INLINE enum err set_first(
+    struct doc *doc, struct arena *arena, struct bytes key, struct doc value)
+{
+    struct doc_member *members = arena_alloc(arena, sizeof *members << CAPACITY_LOG2_FIRST);
+
+    if (members == NULL) {
+        return arena_refusal(arena, sizeof *members << CAPACITY_LOG2_FIRST);
+    }
+    members[0] =
+        (struct doc_member){.key = key.base, .key_size = (uint32_t)key.size, .value = value};
+    doc->members = members;
+    doc->capacity_log2 = CAPACITY_LOG2_FIRST;
+    doc->count = 1;
+    return ERR_OK;
+}
+
+enum err doc_object_set(struct doc *doc, struct arena *arena, struct bytes key, struct doc value)
+{
+    struct doc_member *member;
+
+    CHECK(doc->type == DOC_OBJECT);
+    CHECK(key.size <= UINT32_MAX);
+    if (doc->count >= capacity_of(doc) || capacity_of(doc) > DOC_SMALL_MAX) {
+        return capacity_of(doc) == 0 ? set_first(doc, arena, key, value)
+                                     : set_in_full_or_large(doc, arena, key, value);
+    }
+    member = find_member(doc, key);
+    if (member == NULL) {
+        member = &doc->members[doc->count++];
+        member->key = key.base;
+        member->key_size = (uint32_t)key.size;
+        member->mark = 0;
+    }
+    member->value = value;
     return ERR_OK;
 }
 
@@ -477,6 +518,42 @@ void doc_members_sort(const struct doc_member *members, uint32_t count, uint32_t
     }
 }
 
+/* The first four bytes as a number that sorts like the key. */
+static uint32_t prefix_of(struct bytes key)
+{
+    uint32_t prefix = 0;
+
+    if (key.size >= 4) {
+        return __builtin_bswap32(bytes_get_u32(key.base));
+    }
+    for (size_t i = 0; i < key.size; i++) {
+        prefix |= (uint32_t)key.base[i] << (24 - 8 * i);
+    }
+    return prefix;
+}
+
+const uint32_t *doc_canonical_order(const struct doc *object, uint32_t scratch[DOC_SMALL_MAX])
+{
+    uint32_t prefixes[DOC_SMALL_MAX], count = object->count;
+
+    if (count > DOC_SMALL_MAX) {
+        return order_of(object);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t prefix = prefixes[i] = prefix_of(doc_key(&object->members[i]));
+        uint32_t *at = scratch + i;
+
+        for (; at > scratch && prefixes[at[-1]] >= prefix; at--) {
+            if (prefixes[at[-1]] == prefix && is_before(object->members, at[-1], i)) {
+                break;
+            }
+            *at = at[-1];
+        }
+        *at = i;
+    }
+    return scratch;
+}
+
 /* The place of a key that occurred before; `count` where all differ. */
 static uint32_t find_duplicate(
     const struct doc_member *members, const uint32_t *order, uint32_t count)
@@ -493,10 +570,11 @@ static uint32_t find_duplicate(
     }
     for (uint32_t i = 0; i < count; i++) {
         struct bytes key = doc_key(&members[i]);
-        uint64_t bit = (uint64_t)1 << (key.size == 0 ? 0 : (key.size * 7 + key.base[0]) % 64);
+        uint64_t bit = (uint64_t)1
+                       << (key.size == 0 ? 0 : (key.size * 7 + key.base[key.size - 1]) % 64);
 
         for (uint32_t n = 0; (seen & bit) != 0 && n < i; n++) {
-            if (bytes_are_equal(doc_key(&members[n]), key)) {
+            if (short_text_is_equal(doc_key(&members[n]), key)) {
                 return i;
             }
         }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/short_text.h"
 
 enum { CAPACITY_FIRST = 64 };
 
@@ -32,7 +33,7 @@ static struct doc_builder_frame *top(struct doc_builder *builder)
     return builder->depth == 0 ? NULL : &builder->frames[builder->depth - 1];
 }
 
-static enum err grow(struct doc_builder *builder)
+NEVER_INLINE enum err grow(struct doc_builder *builder)
 {
     uint32_t capacity = builder->capacity == 0 ? CAPACITY_FIRST : 2 * builder->capacity;
     struct doc_member *items;
@@ -53,7 +54,7 @@ static enum err grow(struct doc_builder *builder)
     return ERR_OK;
 }
 
-static enum err push(struct doc_builder *builder, struct doc_member item)
+ALWAYS_INLINE enum err push(struct doc_builder *builder, struct doc_member item)
 {
     CHECK(builder->err == ERR_OK);
     if (builder->count == builder->capacity) {

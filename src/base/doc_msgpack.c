@@ -5,7 +5,10 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/doc_impl.h"
 #include "base/pack.h"
+#include "base/pack_fast.h"
+#include "base/short_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -27,13 +30,19 @@ struct msgpack_reader {
     struct frame frames[DOC_DEPTH_MAX];
 };
 
-static enum err begin(struct msgpack_reader *reader, enum doc_type type, struct doc *out_value)
+ALWAYS_INLINE enum err begin(
+    struct msgpack_reader *reader, enum doc_type type, struct doc *out_value)
 {
     struct pack_reader *pack = &reader->pack;
-    uint32_t count =
-        type == DOC_ARRAY ? pack_read_array(pack, UINT32_MAX) : pack_read_map(pack, UINT32_MAX);
+    uint32_t count = (uint32_t)pack->base[pack->at] - PACK_FIXMAP;
     enum err err = ERR_OK;
 
+    if (count <= PACK_FIXMAP_MAX && 2 * count < pack->size - pack->at) {
+        pack->at++;
+    } else {
+        count =
+            type == DOC_ARRAY ? pack_read_array(pack, UINT32_MAX) : pack_read_map(pack, UINT32_MAX);
+    }
     /* Each value takes a byte at least, so the memory for them grows no faster than the input. */
     reader->claimed += count;
     if (pack->err != ERR_OK || reader->claimed > pack->size - pack->at) {
@@ -131,7 +140,7 @@ static enum err end(struct msgpack_reader *reader, struct frame *frame)
 {
     uint32_t duplicate;
 
-    if (frame->container->type == DOC_OBJECT &&
+    if (frame->container->type == DOC_OBJECT && frame->container->count > 1 &&
         doc_object_finish(frame->container, &duplicate) != ERR_OK) {
         frame->next = duplicate + 1;
         reader->pack.at = frame->container->members[duplicate].mark;
@@ -141,36 +150,88 @@ static enum err end(struct msgpack_reader *reader, struct frame *frame)
     return ERR_OK;
 }
 
+/* Read members with a short key, while their value is a short string or an empty map, as most are.
+ * Returns the value that is to be read next if it has stopped after a key, otherwise NULL. */
+static struct doc *read_short_members(struct msgpack_reader *reader, struct frame *frame)
+{
+    const uint8_t *base = reader->pack.base, *at = base + reader->pack.at;
+    const uint8_t *limit = base + reader->pack.size, *next;
+    struct doc_member *first = frame->container->members + frame->next, *member = first;
+    const struct doc_member *last = frame->container->members + frame->container->count;
+    struct doc *pending = NULL;
+
+    /* Leave it to begin() to refuse what is too deep or claims too much. */
+    if (reader->depth == DOC_DEPTH_MAX || reader->claimed >= (size_t)(limit - at)) {
+        return NULL;
+    }
+    limit -= reader->claimed;
+    while (member < last && at < limit && (next = pack_short_str_end(at, limit)) != NULL) {
+        struct doc *value = &member->value;
+
+        member->key = at + 1;
+        member->key_size = (uint32_t)(next - at - 1);
+        member->mark = (uint32_t)(at - base);
+        member++;
+        at = next;
+        if (*at == PACK_FIXMAP) {
+            *value = doc_object();
+            at++;
+        } else if ((next = pack_short_str_end(at, limit)) != NULL) {
+            *value = (struct doc){
+                .type = DOC_STRING, .count = (uint32_t)(next - at - 1), .text = at + 1};
+            at = next;
+        } else {
+            pending = value;
+            break;
+        }
+    }
+    frame->has_key = true;
+    frame->next += (uint32_t)(member - first);
+    reader->claimed -= (uint64_t)(member - first);
+    reader->pack.at = (size_t)(at - base);
+    return pending;
+}
+
+/* Advance to the next value of the innermost container, or close it and leave `out_value` NULL. */
+static enum err advance(struct msgpack_reader *reader, struct doc **out_value)
+{
+    struct frame *frame = &reader->frames[reader->depth - 1];
+    struct doc *container = frame->container;
+    enum err err;
+
+    if (container->type == DOC_OBJECT && frame->next < container->count) {
+        *out_value = read_short_members(reader, frame);
+    }
+    if (*out_value != NULL) {
+        return ERR_OK;
+    }
+    if (frame->next == container->count) {
+        return end(reader, frame);
+    }
+    reader->claimed--;
+    if (container->type == DOC_ARRAY) {
+        *out_value = &container->elements[frame->next++];
+        return ERR_OK;
+    }
+    *out_value = &container->members[frame->next].value;
+    err = read_key(reader, &container->members[frame->next++]);
+    frame->has_key = err == ERR_OK;
+    return err;
+}
+
 static enum err read_all(struct msgpack_reader *reader, struct doc *root)
 {
     struct doc *value = root;
+    enum err err = ERR_OK;
 
-    for (;;) {
-        enum err err = read_value(reader, value);
-        struct frame *frame = NULL;
-
-        while (err == ERR_OK && reader->depth > 0) {
-            frame = &reader->frames[reader->depth - 1];
-            if (frame->next < frame->container->count) {
-                break;
-            }
-            err = end(reader, frame);
-        }
-        if (err != ERR_OK || reader->depth == 0) {
-            return err == ERR_OK ? pack_reader_end(&reader->pack) : err;
-        }
-        reader->claimed--;
-        if (frame->container->type == DOC_ARRAY) {
-            value = &frame->container->elements[frame->next++];
-            continue;
-        }
-        value = &frame->container->members[frame->next].value;
-        err = read_key(reader, &frame->container->members[frame->next++]);
-        frame->has_key = err == ERR_OK;
-        if (err != ERR_OK) {
-            return err;
+    while (err == ERR_OK && value != NULL) {
+        err = read_value(reader, value);
+        value = NULL;
+        while (err == ERR_OK && value == NULL && reader->depth > 0) {
+            err = advance(reader, &value);
         }
     }
+    return err == ERR_OK ? pack_reader_end(&reader->pack) : err;
 }
 
 /* The path has the form of doc_builder_path(). */
@@ -247,7 +308,7 @@ static enum err write_text(struct pack_writer *writer, struct bytes text)
     return ERR_OK;
 }
 
-static enum err write_value(struct pack_writer *writer, const struct doc *value)
+NEVER_INLINE enum err write_value(struct pack_writer *writer, const struct doc *value)
 {
     switch (value->type) {
     case DOC_NULL:
@@ -280,35 +341,89 @@ static enum err write_value(struct pack_writer *writer, const struct doc *value)
     }
 }
 
-enum err doc_msgpack_encode(const struct doc *doc, enum doc_walk_order order, struct buffer *buffer)
+/* Bytes of a member that has a short key and a short string. */
+enum { SHORT_MEMBER_MAX = 2 * (1 + PACK_FIXSTR_MAX) };
+
+/* Write a short ASCII string to `at` and return its size with the header; 0 for any other. */
+ALWAYS_INLINE size_t put_short_text(uint8_t *at, struct bytes text)
 {
-    struct pack_writer writer;
-    struct doc_walk walk;
-    enum err err = ERR_OK;
+    *at = (uint8_t)(PACK_FIXSTR | text.size);
+    return text.size <= PACK_FIXSTR_MAX && short_text_is_ascii(text, at + 1) ? 1 + text.size : 0;
+}
 
-    pack_writer_init(&writer, buffer);
-    doc_walk_init(&walk, doc, order);
-    while (err == ERR_OK) {
-        struct doc_step step = doc_walk_next(&walk);
+/* Write the key, and the value or its header. */
+ALWAYS_INLINE enum err write_member(struct pack_writer *writer, const struct doc_member *member)
+{
+    struct buffer *buffer = writer->buffer;
+    const struct doc *value = &member->value;
+    size_t used = buffer->size, key_size = 0, size = 0;
+    enum err err;
 
-        if (step.kind == DOC_STEP_DONE) {
-            return ERR_OK;
+    if (used + SHORT_MEMBER_MAX <= buffer->capacity &&
+        used + SHORT_MEMBER_MAX <= buffer->size_max) {
+        uint8_t *at = buffer->base + used;
+
+        key_size = put_short_text(at, doc_key(member));
+        if (key_size > 0 && value->type == DOC_STRING) {
+            size = put_short_text(at + key_size, bytes_of(value->text, value->count));
+        } else if (key_size > 0 && value->type == DOC_OBJECT && value->count <= PACK_FIXMAP_MAX) {
+            at[key_size] = (uint8_t)(PACK_FIXMAP | value->count);
+            size = 1;
         }
-        if (step.kind == DOC_STEP_TOO_DEEP) {
+        buffer->size = used + key_size + size;
+    }
+    if (size > 0) {
+        return ERR_OK;
+    }
+    err = key_size > 0 ? ERR_OK : write_text(writer, doc_key(member));
+    if (err == ERR_OK) {
+        err = write_value(writer, value);
+    }
+    return err == ERR_OK ? writer->err : err;
+}
+
+/* Write what follows the header of a container at `depth`. Recurses at most DOC_DEPTH_MAX times. */
+static enum err write_contents(
+    struct pack_writer *writer, const struct doc *container, enum doc_walk_order order, int depth)
+{
+    bool is_object = container->type == DOC_OBJECT;
+    uint32_t scratch[DOC_SMALL_MAX], count = container->count;
+    const uint32_t *sorted =
+        is_object && order == DOC_WALK_CANONICAL ? doc_canonical_order(container, scratch) : NULL;
+    enum err err = writer->err;
+
+    for (size_t i = 0; err == ERR_OK && i < count; i++) {
+        const struct doc *value;
+
+        if (is_object) {
+            const struct doc_member *member = &container->members[sorted == NULL ? i : sorted[i]];
+
+            value = &member->value;
+            err = write_member(writer, member);
+        } else {
+            value = &container->elements[i];
+            err = write_value(writer, value);
+            err = err == ERR_OK ? writer->err : err;
+        }
+        if (value->type >= DOC_ARRAY && depth == DOC_DEPTH_MAX) {
             return ERR_TOO_DEEP;
         }
-        if (step.kind == DOC_STEP_END) {
-            continue;
-        }
-        if (step.member != NULL) {
-            err = write_text(&writer, doc_key(step.member));
-        }
-        if (err == ERR_OK) {
-            err = write_value(&writer, step.value);
-        }
-        if (err == ERR_OK) {
-            err = pack_writer_result(&writer);
+        if (err == ERR_OK && value->type >= DOC_ARRAY && value->count > 0) {
+            err = write_contents(writer, value, order, depth + 1);
         }
     }
     return err;
+}
+
+enum err doc_msgpack_encode(const struct doc *doc, enum doc_walk_order order, struct buffer *buffer)
+{
+    struct pack_writer writer;
+    enum err err;
+
+    pack_writer_init(&writer, buffer);
+    err = write_value(&writer, doc);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return doc->type >= DOC_ARRAY ? write_contents(&writer, doc, order, 1) : writer.err;
 }

@@ -2,6 +2,7 @@
 #include "base/doc_walk.h"
 
 #include "base/check.h"
+#include "base/doc_impl.h"
 
 void doc_walk_init(struct doc_walk *walk, const struct doc *root, enum doc_walk_order order)
 {
@@ -10,18 +11,13 @@ void doc_walk_init(struct doc_walk *walk, const struct doc *root, enum doc_walk_
     walk->depth = -1;
 }
 
-/* Sort the members of a small object by insertion. */
 static void sort_small(const struct doc *object, uint8_t order[DOC_SMALL_MAX])
 {
-    for (uint32_t i = 0; i < object->count; i++) {
-        struct bytes key = doc_key(&object->members[i]);
-        uint32_t at = i;
+    uint32_t scratch[DOC_SMALL_MAX];
+    const uint32_t *sorted = doc_canonical_order(object, scratch);
 
-        while (at > 0 && bytes_compare(doc_key(&object->members[order[at - 1]]), key) > 0) {
-            order[at] = order[at - 1];
-            at--;
-        }
-        order[at] = (uint8_t)i;
+    for (uint32_t i = 0; i < object->count; i++) {
+        order[i] = (uint8_t)sorted[i];
     }
 }
 

@@ -5,6 +5,8 @@
 #include <msgpack/pack.h>
 
 #include "base/check.h"
+#include "base/pack_fast.h"
+#include "base/short_text.h"
 #include "base/utf8.h"
 
 /* First bytes of the forms, named as the specification does. */
@@ -271,7 +273,7 @@ static inline struct bytes take_bytes(struct pack_reader *reader, uint64_t size,
     return bytes;
 }
 
-struct bytes pack_read_str(struct pack_reader *reader, size_t size_max)
+NEVER_INLINE struct bytes read_any_str(struct pack_reader *reader, size_t size_max)
 {
     struct bytes text = take_bytes(reader, take_head_of(reader, PACK_STR), size_max);
 
@@ -280,6 +282,20 @@ struct bytes pack_read_str(struct pack_reader *reader, size_t size_max)
         return (struct bytes){0};
     }
     return text;
+}
+
+struct bytes pack_read_str(struct pack_reader *reader, size_t size_max)
+{
+    if (reader->err == ERR_OK && reader->at < reader->size && size_max >= PACK_FIXSTR_MAX) {
+        const uint8_t *at = reader->base + reader->at;
+        const uint8_t *end = pack_short_str_end(at, reader->base + reader->size);
+
+        if (end != NULL) {
+            reader->at += (size_t)(end - at);
+            return bytes_of(at + 1, (size_t)(end - at) - 1);
+        }
+    }
+    return read_any_str(reader, size_max);
 }
 
 struct bytes pack_read_bin(struct pack_reader *reader, size_t size_max)
@@ -331,7 +347,7 @@ uint32_t pack_read_map(struct pack_reader *reader, uint32_t count_max)
 }
 
 /* Step over one value; of a container only over its header: returns the values that it holds. */
-static uint64_t skip_one(struct pack_reader *reader)
+NEVER_INLINE uint64_t skip_one(struct pack_reader *reader)
 {
     uint64_t value;
 
@@ -352,9 +368,19 @@ static uint64_t skip_one(struct pack_reader *reader)
     }
 }
 
+#define SHORT_STRINGS(size)                                                                        \
+    [FIXSTR + (size)] = (size) + 1, (size) + 2, (size) + 3, (size) + 4, (size) + 5, (size) + 6,    \
+              (size) + 7, (size) + 8
+
 /* Bytes of values that their first byte measures; 0 for others. */
 static const uint8_t short_sizes[256] = {
     [0 ... FIXMAP - 1] = 1,
+    [FIXMAP] = 1,
+    [FIXARRAY] = 1,
+    SHORT_STRINGS(0),
+    SHORT_STRINGS(8),
+    SHORT_STRINGS(16),
+    SHORT_STRINGS(24),
     [NIL] = 1,
     [FALSE] = 1,
     [TRUE] = 1,
@@ -371,82 +397,66 @@ static const uint8_t short_sizes[256] = {
     [NEGATIVE_FIXINT... 0xff] = 1,
 };
 
-/* The same without a call for numbers, small containers and texts of less than 256 bytes, of which
- * objects mostly consist. Whatever else comes, cut values too, is for skip_one(). */
-static inline uint64_t skip_short(struct pack_reader *reader, size_t *at)
+int pack_read_depth(struct pack_reader *reader)
 {
-    size_t left = reader->size - *at, size = SIZE_MAX;
-    uint64_t inner = 0;
+    /* The values still to come in the innermost container, and in those around it. */
+    uint64_t left = 1, outer[PACK_DEPTH_MAX];
+    const uint8_t *base = reader->base;
+    size_t at = reader->at, size = reader->err == ERR_OK ? reader->size : 0;
+    ptrdiff_t depth = 0, deepest = 0;
 
-    if (left >= 2) {
-        uint8_t first = reader->base[*at];
+    while (at < size) {
+        size_t first = base[at];
 
-        if ((first & NEGATIVE_FIXINT) == FIXSTR) {
-            size = 1 + (size_t)(first & 0x1f);
-        } else if ((first & NEGATIVE_FIXINT) == FIXMAP) {
-            inner = (uint64_t)(first & 0x0f) << (first < FIXARRAY);
-            size = inner < left ? 1 : SIZE_MAX;
-        } else if (first == STR_8) {
-            size = 2 + (size_t)reader->base[*at + 1];
-        } else if (short_sizes[first] > 0) {
-            size = short_sizes[first];
+        if (__builtin_expect(short_sizes[first] > 0, 1)) {
+            at += short_sizes[first];
+        } else if (first == STR_8 && size - at > 1) {
+            at += 2 + (size_t)base[at + 1];
+        } else {
+            uint64_t inner = first < FIXARRAY ? 2 * (first - FIXMAP) : first - FIXARRAY;
+
+            if (first < FIXSTR && inner < size - at) {
+                at++;
+            } else {
+                reader->at = at;
+                inner = skip_one(reader);
+                at = reader->at;
+                size = reader->err == ERR_OK ? size : 0;
+            }
+            if (inner > 0 && depth == deepest && deepest++ == PACK_DEPTH_MAX) {
+                pack_reader_fail(reader, ERR_TOO_DEEP);
+                break;
+            }
+            if (inner > 0) {
+                outer[depth++] = left;
+                left = inner;
+                continue;
+            }
+        }
+        while (__builtin_expect(--left == 0, 0) && depth > 0) {
+            left = outer[--depth];
+        }
+        if (left == 0) {
+            break;
         }
     }
-    if (size <= left) {
-        *at += size;
-        return inner;
+    if (left > 0 || at > size) {
+        pack_reader_fail(reader, ERR_MALFORMED);
     }
-    reader->at = *at;
-    inner = skip_one(reader);
-    *at = reader->at;
-    return inner;
-}
-
-/* Step over up to `count` short strings, of which most documents consist. Returns how many. */
-static inline uint64_t skip_short_strings(struct bytes input, size_t *at, uint64_t count)
-{
-    uint64_t skipped = 0;
-    size_t next = *at;
-
-    while (skipped < count && input.size - next > 32 &&
-           (input.base[next] & NEGATIVE_FIXINT) == FIXSTR) {
-        next += 1 + (size_t)(input.base[next] & 0x1f);
-        skipped++;
-    }
-    *at = next;
-    return skipped;
+    reader->at = at < reader->size ? at : reader->size;
+    return (int)deepest;
 }
 
 void pack_read_skip(struct pack_reader *reader)
 {
-    /* The values still to come, and their number at which each open container ends. */
-    uint64_t left = 1, ends[PACK_DEPTH_MAX];
-    size_t at = reader->at;
-    int depth = 0;
+    size_t left = reader->err == ERR_OK ? reader->size - reader->at : 0;
+    size_t size = left > 0 ? short_sizes[reader->base[reader->at]] : 0;
 
-    while (left > 0 && reader->err == ERR_OK) {
-        uint64_t inner;
-
-        left -= skip_short_strings(bytes_of(reader->base, reader->size), &at, left);
-        if (left == 0) {
-            break;
-        }
-        inner = skip_short(reader, &at);
-        left--;
-        if (inner == 0) {
-            continue;
-        }
-        while (depth > 0 && ends[depth - 1] > left) {
-            depth--;
-        }
-        if (depth == PACK_DEPTH_MAX) {
-            pack_reader_fail(reader, ERR_TOO_DEEP);
-            break;
-        }
-        ends[depth++] = left;
-        left += inner;
+    if (size > 0 && size <= left) {
+        reader->at += size;
+    } else {
+        (void)pack_read_depth(reader);
     }
-    reader->at = at;
 }
 
 bool pack_enter(struct pack_reader *reader, const char *key)

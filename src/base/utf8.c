@@ -2,6 +2,7 @@
 #include "base/utf8.h"
 
 #include "base/check.h"
+#include "base/short_text.h"
 
 static bool is_continuation(uint8_t byte)
 {
@@ -65,29 +66,9 @@ size_t utf8_valid_size(struct bytes text)
     return at;
 }
 
-/* Nearly every text is, and most are short. */
-static bool is_ascii(struct bytes text)
-{
-    uint64_t bits = 0;
-
-    if (text.size < 4) {
-        return text.size == 0 ||
-               (text.base[0] | text.base[text.size / 2] | text.base[text.size - 1]) < 0x80;
-    }
-    if (text.size < 8) {
-        bits = bytes_get_u32(text.base) | bytes_get_u32(text.base + text.size - 4);
-        return (bits & 0x80808080u) == 0;
-    }
-    for (size_t at = 0; at < text.size - 8; at += 8) {
-        bits |= bytes_get_u64(text.base + at);
-    }
-    bits |= bytes_get_u64(text.base + text.size - 8); /* The last ones, some of them again. */
-    return (bits & 0x8080808080808080u) == 0;
-}
-
 bool utf8_is_valid(struct bytes text)
 {
-    return is_ascii(text) || utf8_valid_size(text) == text.size;
+    return short_text_is_ascii(text, NULL) || utf8_valid_size(text) == text.size;
 }
 
 size_t utf8_mend(struct bytes text, void *out, size_t size_max)

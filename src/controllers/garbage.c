@@ -443,38 +443,48 @@ static enum err judge(struct looking *looking)
     return err;
 }
 
-/* A request marks a pod and then removes it. Take over if it was interrupted in between. */
-static enum err finish_removal(struct looking *looking)
+/* A request marks a pod and then removes it. Returns when to take over, in case that it was
+ * interrupted in between; 0 for any other object. */
+static uint64_t removal_due_ms(const struct looking *looking)
 {
-    int64_t marked =
-        lookup_seconds(object_peek_text(looking->object, "metadata", "deletionTimestamp"));
-    uint64_t due_ms = (uint64_t)marked * 1000 + REMOVAL_DELAY_MS;
+    struct bytes marked;
 
-    if (looking->input->now_ms < due_ms) {
-        looking->reaction->again_ms = due_ms;
-        return ERR_OK;
+    if (!looking->kind->is_graceful || !object_peek_is_removable(looking->object)) {
+        return 0;
     }
-    return reaction_decide(looking->reaction, DECISION_DELETE, looking->kind, looking->doc);
+    marked = object_peek_text(looking->object, "metadata", "deletionTimestamp");
+    return marked.size == 0 ? 0 : (uint64_t)lookup_seconds(marked) * 1000 + REMOVAL_DELAY_MS;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct looking looking = {.input = input, .reaction = out_reaction};
     enum err err = object_key_decode(input->key, &looking.key);
+    uint64_t due_ms;
 
     tree_init(&looking.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &looking.key, &looking.doc, &looking.object);
-    }
-    if (err != ERR_OK || looking.object == NULL) {
+    if (err != ERR_OK) {
         return err;
     }
     looking.kind = registry_kind_of(input->view, &looking.key);
+    looking.object = looking.kind == NULL ? NULL : view_get(input->view, &looking.key);
+    if (looking.object == NULL) {
+        return ERR_OK;
+    }
+    due_ms = removal_due_ms(&looking);
+    if (input->now_ms < due_ms) {
+        out_reaction->again_ms = due_ms;
+        return ERR_OK;
+    }
+    err = object_doc_of(looking.object, looking.kind, 0, input->arena, &looking.doc);
+    if (err != ERR_OK) {
+        return err;
+    }
     if (tree_at(&looking.doc, "metadata.deletionTimestamp") == NULL) {
         return judge(&looking);
     }
     if (looking.kind->is_graceful && object_peek_is_removable(looking.object)) {
-        return finish_removal(&looking);
+        return reaction_decide(out_reaction, DECISION_DELETE, looking.kind, looking.doc);
     }
     if (has_finalizer(&looking.doc, ORPHAN)) {
         return orphan_dependents(&looking);

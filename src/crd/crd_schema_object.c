@@ -55,7 +55,9 @@ static void walk(struct crd_check *check, const struct crd_node *node, struct cr
             .kind = child != NULL ? LOCATION_FIELD : LOCATION_KEY};
 
         walk(check, child != NULL ? child : node->values,
-            (struct crd_value){.now = &member->value, .at = &at}, feature, visit);
+            (struct crd_value){
+                .now = &member->value, .old = doc_get(value.old, at.name), .at = &at},
+            feature, visit);
     }
 }
 
@@ -197,6 +199,9 @@ static void visit_list(struct crd_check *check, const struct crd_node *node, str
 {
     if (value.now->type != DOC_ARRAY || (!node->is_set && node->keys == NULL)) {
         return;
+    }
+    if (doc_is_equal(value.now, value.old)) {
+        return; /* check_lists() would tolerate its errors. */
     }
     for (uint32_t i = 0; node->keys != NULL && i < value.now->count; i++) {
         const struct doc *item = &value.now->elements[i];

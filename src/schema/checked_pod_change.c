@@ -89,7 +89,7 @@ static void check_rest(struct validation *validation, const struct doc *now,
     struct tree tree;
     struct doc settled;
 
-    if (now == NULL || before == NULL || doc_is_equal(now, before)) {
+    if (now == NULL || before == NULL) {
         return;
     }
     tree_init(&tree, validation->issues->arena);
@@ -284,7 +284,9 @@ void checked_pod(struct validation *validation, const struct doc *value, const s
         "may not remove or update AppArmor annotations");
     check_apparmor_kept(
         validation, value, validation->old, &annotations, "may not add AppArmor annotations");
-    check_spec(validation, tree_at(value, "spec"), tree_at(validation->old, "spec"), &spec);
+    if (!doc_is_equal(tree_at(value, "spec"), tree_at(validation->old, "spec"))) {
+        check_spec(validation, tree_at(value, "spec"), tree_at(validation->old, "spec"), &spec);
+    }
     if (tree_at(validation->old, "status.qosClass") != NULL) {
         checked_unchanged(validation, "status.qosClass", "field is immutable");
     }

@@ -46,7 +46,9 @@ static struct elements sort_elements(
                 .place = i};
     }
     elements.count = count;
-    qsort(elements.items, count, sizeof *elements.items, compare_elements);
+    if (count > 1) {
+        qsort(elements.items, count, sizeof *elements.items, compare_elements);
+    }
     return elements;
 }
 
@@ -84,11 +86,18 @@ static void compare_leaf(
 static void compare_below(struct tree *tree, const struct field_shape *shape, struct bytes key,
     const struct doc *before, const struct doc *after, struct field_node out[NODES])
 {
-    struct field_node below[NODES] = {field_node_empty(), field_node_empty(), field_node_empty()};
+    struct field_node below[NODES];
 
+    if (before == NULL && shape->form == FIELD_LEAF) {
+        tree_set_bytes(tree, &out[ADDED].below, key, doc_object());
+        return;
+    }
+    below[ADDED] = below[MODIFIED] = below[REMOVED] = field_node_empty();
     compare(tree, shape, before, after, below);
-    for (unsigned i = 0; i < NODES; i++) {
-        field_node_add(tree, &out[i], key, &below[i]);
+    field_node_add(tree, &out[ADDED], key, &below[ADDED]);
+    if (before != NULL) {
+        field_node_add(tree, &out[MODIFIED], key, &below[MODIFIED]);
+        field_node_add(tree, &out[REMOVED], key, &below[REMOVED]);
     }
 }
 

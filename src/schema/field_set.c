@@ -67,9 +67,13 @@ bool field_set_is_valid(const struct doc *set)
     }
     for (uint32_t i = 0; i < set->count; i++) {
         struct bytes key = doc_key(&set->members[i]);
-        bool is_named = text_begins(key, "f:") || text_begins(key, "k:") ||
-                        text_begins(key, "v:") || text_begins(key, "i:");
-        if ((!is_named && !text_is(key, SELF)) || !field_set_is_valid(&set->members[i].value)) {
+        const struct doc *below = &set->members[i].value;
+        bool is_leaf = below->type == DOC_OBJECT && below->count == 0;
+        bool is_named =
+            key.size >= 2 && key.base[1] == ':' &&
+            (key.base[0] == 'f' || key.base[0] == 'k' || key.base[0] == 'v' || key.base[0] == 'i');
+
+        if ((!is_named && !text_is(key, SELF)) || (!is_leaf && !field_set_is_valid(below))) {
             return false;
         }
     }
@@ -127,6 +131,9 @@ static struct field_node combine(
 static struct doc combine_roots(
     struct tree *tree, enum operation operation, const struct doc *a, const struct doc *b)
 {
+    if (b->count == 0 && operation != INTERSECTION && doc_get(a, bytes_of_string(SELF)) == NULL) {
+        return tree_shallow(tree, a);
+    }
     return combine(tree, operation, a, b).below;
 }
 
@@ -347,7 +354,40 @@ static struct doc element_keys(
     return keys;
 }
 
-struct bytes field_key_of_element(
+/* Whether the text stands in JSON as it is, and is far below KEY_MAX. */
+static bool is_plain(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.base[i] <= '"' || text.base[i] > '~' || text.base[i] == '\\') {
+            return false;
+        }
+    }
+    return text.size > 0 && text.size <= UINT8_MAX;
+}
+
+/* Most lists have one key, with a plain string: k:{"name":"app"}. Empty for any other element. */
+static struct bytes simple_key(
+    struct arena *arena, const char *const *keys, const struct doc *element)
+{
+    struct bytes name = bytes_of_string(keys[0] != NULL && keys[1] == NULL ? keys[0] : "");
+    const struct doc *value = doc_get(element, name);
+    uint8_t *text, *at;
+
+    if (value == NULL || value->type != DOC_STRING || !is_plain(name) ||
+        !is_plain(doc_bytes(value))) {
+        return bytes_of(NULL, 0);
+    }
+    text = arena_alloc_text(arena, name.size + value->count + strlen("k:{\"\":\"\"}"));
+    if (text == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    at = mempcpy(mempcpy(text, "k:{\"", 4), name.base, name.size);
+    at = mempcpy(mempcpy(at, "\":\"", 3), value->text, value->count);
+    at = mempcpy(at, "\"}", 2);
+    return bytes_of(text, (size_t)(at - text));
+}
+
+static struct bytes encoded_key(
     struct tree *tree, const struct field_shape *shape, const struct doc *element)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
@@ -364,4 +404,14 @@ struct bytes field_key_of_element(
         tree->err = err;
     }
     return keep(tree, &text);
+}
+
+struct bytes field_key_of_element(
+    struct tree *tree, const struct field_shape *shape, const struct doc *element)
+{
+    struct bytes key = shape->form == FIELD_KEYED
+                           ? simple_key(tree->arena, shape->field->keys, element)
+                           : bytes_of(NULL, 0);
+
+    return key.size > 0 ? key : encoded_key(tree, shape, element);
 }

@@ -622,6 +622,11 @@ bool managed_fields_are_alike(struct tree *tree, const struct doc *a, const stru
     struct doc left;
     struct doc right;
 
+    /* Most writes differ here, which saves comparing the managed fields. */
+    if (!doc_is_equal(tree_at(a, "status"), tree_at(b, "status")) ||
+        !doc_is_equal(tree_at(a, "spec"), tree_at(b, "spec"))) {
+        return false;
+    }
     if (doc_is_equal(a, b)) {
         return true;
     }

@@ -2,6 +2,7 @@
 #include "schema/schema.h"
 
 #include "base/check.h"
+#include "base/short_text.h"
 #include "base/text.h"
 #include "schema/schema_impl.h"
 
@@ -142,33 +143,60 @@ const struct schema_struct *schema_struct_find(const char *name)
 }
 
 /* tools/schema_tables.py computes the same hash. */
-static const struct schema_field *find_by_tag(const struct schema_struct *object, struct bytes name)
+/* The first field from `start` on whose name may be `name`; `field_count` if there is none. */
+ALWAYS_INLINE size_t next_candidate(
+    const struct schema_struct *object, struct bytes name, size_t start)
 {
+    const uint64_t ones = 0x0101010101010101U;
     uint8_t tag = (uint8_t)(name.size * 37 + (size_t)name.base[0] * 5 + name.base[name.size - 1]);
-    const uint8_t *end = object->tags + object->field_count;
+    size_t at = start, count = object->field_count;
 
-    for (const uint8_t *at = object->tags; (at = memchr(at, tag, (size_t)(end - at))) != NULL;
-         at++) {
-        const struct schema_field *field = &object->fields[at - object->tags];
+    for (; at + 8 <= count; at += 8) {
+        uint64_t word = bytes_get_u64(object->tags + at) ^ ones * tag;
+        uint64_t zeros = (word - ones) & ~word & ones * 0x80;
 
-        if (bytes_are_equal(name, bytes_of_string(field->name))) {
-            return field;
+        if (zeros != 0) {
+            return at + (size_t)__builtin_ctzll(zeros) / 8;
+        }
+    }
+    while (at < count && object->tags[at] != tag) {
+        at++;
+    }
+    return at;
+}
+
+NEVER_INLINE const struct schema_field *find_by_tag(
+    const struct schema_struct *object, struct bytes name, size_t candidate)
+{
+    for (; candidate < object->field_count;
+         candidate = next_candidate(object, name, candidate + 1)) {
+        if (short_text_is_equal(name, bytes_of_string(object->fields[candidate].name))) {
+            return &object->fields[candidate];
         }
     }
     return NULL;
 }
 
-const struct schema_field *schema_field_find(const struct schema_struct *object, struct bytes name)
+/* Like bytes_compare(), without measuring `word` first. */
+static int compare_with_word(struct bytes name, const char *word)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        if (name.base[i] != (uint8_t)word[i] || word[i] == '\0') {
+            return name.base[i] < (uint8_t)word[i] ? -1 : 1;
+        }
+    }
+    return word[name.size] == '\0' ? 0 : -1;
+}
+
+NEVER_INLINE const struct schema_field *find_in_sorted(
+    const struct schema_struct *object, struct bytes name)
 {
     size_t low = 0, high = object == NULL ? 0 : object->field_count;
 
-    if (high > 0 && object->tags != NULL && name.size > 0) {
-        return find_by_tag(object, name);
-    }
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         const struct schema_field *field = &object->fields[object->sorted[middle]];
-        int order = bytes_compare(name, bytes_of_string(field->name));
+        int order = compare_with_word(name, field->name);
 
         if (order == 0) {
             return field;
@@ -180,6 +208,22 @@ const struct schema_field *schema_field_find(const struct schema_struct *object,
         }
     }
     return NULL;
+}
+
+const struct schema_field *schema_field_find(const struct schema_struct *object, struct bytes name)
+{
+    size_t at;
+
+    if (object == NULL || object->tags == NULL || name.size == 0) {
+        return find_in_sorted(object, name);
+    }
+    at = next_candidate(object, name, 0);
+    /* The keys of a decoded object are the names in the table themselves. */
+    if (at < object->field_count && name.base == (const uint8_t *)object->fields[at].name &&
+        object->fields[at].name[name.size] == '\0') {
+        return &object->fields[at];
+    }
+    return find_by_tag(object, name, at);
 }
 
 const struct schema_field *schema_union_field(

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_number.h"
+#include "base/short_text.h"
 #include "schema/quantity.h"
 #include "schema/schema_decode_scalar.h"
 #include "schema/tree.h"
@@ -225,7 +226,7 @@ static enum err add_always(struct decoder *decoder, const struct schema_struct *
     return decoder->tree.err;
 }
 
-static enum err decode_member(struct decoder *decoder, const struct schema_struct *object,
+ALWAYS_INLINE enum err decode_member(struct decoder *decoder, const struct schema_struct *object,
     const struct doc_member *member, const struct location *at, struct doc *out_object)
 {
     const struct schema_field *field = schema_field_find(object, doc_key(member));
@@ -243,6 +244,12 @@ static enum err decode_member(struct decoder *decoder, const struct schema_struc
     }
     if (member->value.type == DOC_NULL) {
         return ERR_OK;
+    }
+    if (member->value.type == DOC_STRING && member->value.count > 0 &&
+        field->type == SCHEMA_STRING && field->shape == SCHEMA_ONE) {
+        tree_set_bytes(
+            &decoder->tree, out_object, bytes_of(field->name, member->key_size), member->value);
+        return decoder->tree.err;
     }
     err = decode_field(decoder, &spot, &member->value, &value);
     if (err != ERR_OK) {
@@ -330,7 +337,11 @@ static enum err prune_members(struct decoder *decoder, const struct schema_field
                                   (schema->flags & SCHEMA_NULLABLE) == 0)) {
             continue;
         }
-        err = prune(decoder, schema, &member->value, &below, &value);
+        if (member->value.type == DOC_STRING && schema->object == NULL) {
+            value = member->value;
+        } else {
+            err = prune(decoder, schema, &member->value, &below, &value);
+        }
         tree_set_bytes(&decoder->tree, out_value, doc_key(member), value);
     }
     return err == ERR_OK ? decoder->tree.err : err;

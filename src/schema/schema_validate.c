@@ -2,6 +2,7 @@
 #include "schema/schema_validate.h"
 
 #include "base/check.h"
+#include "base/short_text.h"
 #include "schema/checked.h"
 #include "schema/quantity.h"
 #include "schema/tree.h"
@@ -35,9 +36,6 @@ static int compare_with_bounds(const struct schema_field *field, const struct do
     struct quantity amount;
     int64_t number = value->integer;
 
-    if ((field->flags & (SCHEMA_HAS_MIN | SCHEMA_HAS_MAX)) == 0) {
-        return 0;
-    }
     if (field->type == SCHEMA_QUANTITY && value->type == DOC_STRING &&
         quantity_parse(doc_bytes(value), &amount) == ERR_OK) {
         number = quantity_units(&amount);
@@ -50,7 +48,7 @@ static int compare_with_bounds(const struct schema_field *field, const struct do
     return (field->flags & SCHEMA_HAS_MAX) != 0 && number > field->max;
 }
 
-static void check_bounds(struct validation *validation, const struct schema_field *field,
+NEVER_INLINE void check_bounds(struct validation *validation, const struct schema_field *field,
     const struct doc *value, const struct location *at)
 {
     if (compare_with_bounds(field, value) == 0) {
@@ -83,14 +81,16 @@ static void check_ceilings(struct validation *validation, const struct schema_fi
     }
 }
 
-static void check_one(struct validation *validation, const struct schema_field *field,
+ALWAYS_INLINE void check_one(struct validation *validation, const struct schema_field *field,
     const struct doc *value, const struct location *at)
 {
     if (field->type == SCHEMA_OBJECT) {
         validate_struct(validation, field->object, value, at);
         return;
     }
-    check_bounds(validation, field, value, at);
+    if ((field->flags & (SCHEMA_HAS_MIN | SCHEMA_HAS_MAX)) != 0) {
+        check_bounds(validation, field, value, at);
+    }
     if (value->type != DOC_STRING) {
         return;
     }
@@ -136,7 +136,7 @@ static bool is_missing(const struct schema_field *field, const struct doc *value
 static void validate_field(struct validation *validation, const struct schema_field *field,
     const struct doc *object, const struct doc *value, const struct location *at)
 {
-    if (is_missing(field, value) && (field->flags & SCHEMA_NEEDED) != 0) {
+    if ((field->flags & SCHEMA_NEEDED) != 0 && is_missing(field, value)) {
         issues_required(validation->issues, at, field->needed_detail);
         if (field->format == SCHEMA_FORMAT_csi_driver ||
             field->format == SCHEMA_FORMAT_absolute_path) {
@@ -156,6 +156,18 @@ static void validate_field(struct validation *validation, const struct schema_fi
         validation->parent = object;
         checks[field->check](validation, value, at);
     }
+}
+
+/* Whether validate_field() has anything to check. Many strings are free text. */
+static inline bool has_rules(const struct schema_field *field, const struct doc *value)
+{
+    if ((field->flags & SCHEMA_NEEDED) != 0 || field->ceilings != NULL ||
+        field->check != SCHEMA_CHECK_NONE) {
+        return true;
+    }
+    return value != NULL && (field->type == SCHEMA_OBJECT || field->values != NULL ||
+                                field->format != SCHEMA_FORMAT_NONE ||
+                                (field->flags & (SCHEMA_HAS_MIN | SCHEMA_HAS_MAX)) != 0);
 }
 
 /* Recurses along the structures: SCHEMA_DEPTH_MAX. */
@@ -181,8 +193,7 @@ static void validate_struct(struct validation *validation, const struct schema_s
     for (uint16_t i = 0; i < structure->field_count; i++) {
         const struct schema_field *field = &structure->fields[i];
 
-        if (values[i] != NULL || (field->flags & SCHEMA_NEEDED) != 0 || field->ceilings != NULL ||
-            field->check != SCHEMA_CHECK_NONE) {
+        if (has_rules(field, values[i])) {
             struct location below = location_field(at, field->name);
 
             validate_field(validation, field, object, values[i], &below);
@@ -211,6 +222,30 @@ void schema_validate(const struct schema_kind *kind, const struct doc *object,
         validate(&validation, schema_field_at(kind->object, "metadata")->object, metadata, &at);
     }
     kind->custom->validate(kind, object, old, issues);
+}
+
+void schema_validate_without_spec(const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old, struct issues *issues)
+{
+    struct validation validation = {.issues = issues,
+        .kind = kind,
+        .object = object,
+        .old = old,
+        .tree = {.arena = issues->arena}};
+    const struct schema_struct *root = kind->object;
+
+    CHECK(kind->custom == NULL);
+    for (uint16_t i = 0; i < root->field_count; i++) {
+        struct location at = location_field(NULL, root->fields[i].name);
+
+        if (strcmp(root->fields[i].name, "spec") != 0) {
+            validate_field(&validation, &root->fields[i], object, doc_get(object, at.name), &at);
+        }
+    }
+    if (root->check != SCHEMA_CHECK_NONE) {
+        checks[root->check](&validation, object, NULL);
+    }
+    issues->err = issues->err == ERR_OK ? validation.tree.err : issues->err;
 }
 
 void schema_validate_part(const struct schema_struct *structure, const struct doc *object,

@@ -24,4 +24,9 @@ void schema_validate(const struct schema_kind *kind, const struct doc *object,
 void schema_validate_part(const struct schema_struct *structure, const struct doc *object,
     const struct location *at, struct issues *issues);
 
+/* Find out whether an object of a built-in kind has errors outside its spec. Their paths are not
+ * meant for clients: schema_validate() gives those. */
+void schema_validate_without_spec(const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old, struct issues *issues);
+
 #endif

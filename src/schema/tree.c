@@ -72,8 +72,14 @@ struct doc tree_shallow(struct tree *tree, const struct doc *doc)
     }
     if (doc->type == DOC_OBJECT) {
         copy = doc_object();
-        if (tree->err == ERR_OK && doc->count > 0) {
+        if (tree->err == ERR_OK && doc->count > DOC_SMALL_MAX) {
             tree->err = doc_object_make(tree->arena, doc->members, doc->count, &copy, &duplicate);
+        } else if (tree->err == ERR_OK && doc->count > 0) {
+            /* A small object has no index, and the keys are known to be distinct. */
+            tree->err = doc_object_alloc(tree->arena, doc->count, &copy);
+            if (tree->err == ERR_OK) {
+                memcpy(copy.members, doc->members, doc->count * sizeof *doc->members);
+            }
         }
         return copy;
     }

@@ -197,5 +197,7 @@ enum err seal_decrypt(
 
 bool seal_is_in(struct bytes bytes)
 {
-    return bytes.size > 0 && memmem(bytes.base, bytes.size, magic, sizeof magic) != NULL;
+    /* No UTF-8 text has the last byte, and memchr() is much faster than memmem(). */
+    return bytes.size > 0 && memchr(bytes.base, magic[MAGIC_SIZE - 1], bytes.size) != NULL &&
+           memmem(bytes.base, bytes.size, magic, sizeof magic) != NULL;
 }

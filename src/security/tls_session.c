@@ -288,7 +288,8 @@ static enum err read_records(
     size_t done = 0, got = 1;
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && got > 0 && done < size) {
+    while (err == ERR_OK && got > 0 && done < size &&
+           (session->input.size > 0 || SSL_has_pending(session->ssl))) {
         got = 0;
         err = read_once(session->ssl, base + done, size - done, &got);
         done += got;

@@ -287,7 +287,7 @@ static const struct crew_ops crew_ops = {.propose = propose,
 
 /* How many pods wait for a node, and how many of them were told that none suits them: counted now
  * and then, and once more when all is quiet. */
-static void count_waiting(struct thinking *thinking)
+static void count_pending_pods(struct thinking *thinking)
 {
     struct index_walk walk;
     struct object *pod;
@@ -322,7 +322,7 @@ static void run_turn(struct env_job *job)
     }
     thinking->skips = skips;
     thinking->next_ms = crew_turn(host->crew, thinking->now_ms);
-    count_waiting(thinking);
+    count_pending_pods(thinking);
     view_release(&thinking->view);
 }
 

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/pack.h"
+#include "base/pack_fast.h"
 
 /* What stands first in an edit. */
 enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3 };
@@ -41,6 +42,7 @@ struct delta_run {
     struct buffer edits; /* struct edit, those of the innermost frame last. */
     struct frame frames[DELTA_DEPTH_MAX];
     int depth;
+    int deepest;  /* Nesting depth of the deepest value that may be copied to the result. */
     enum err err; /* The first error that neither reader nor writer has. */
 };
 
@@ -63,12 +65,21 @@ static void fail(struct delta_run *run, enum err err)
 
 static bool is_failed(const struct delta_run *run)
 {
-    return run->err != ERR_OK || pack_reader_result(&run->body) != ERR_OK ||
-           pack_writer_result(&run->writer) != ERR_OK;
+    return run->err != ERR_OK || run->body.err != ERR_OK || run->writer.err != ERR_OK;
+}
+
+static struct bytes read_value(struct delta_run *run, struct pack_reader *reader)
+{
+    size_t start = reader->at;
+    int depth = pack_read_depth(reader);
+
+    run->deepest = depth > run->deepest ? depth : run->deepest;
+    return reader->err == ERR_OK ? bytes_of(reader->base + start, reader->at - start)
+                                 : bytes_of(NULL, 0);
 }
 
 /* Read the array that an edit is: its code and what the code takes. */
-static void read_edit(struct pack_reader *reader, struct edit *edit)
+static void read_edit(struct delta_run *run, struct pack_reader *reader, struct edit *edit)
 {
     uint32_t count = pack_read_array(reader, EDIT_VALUES_MAX);
     enum pack_type wanted;
@@ -85,12 +96,12 @@ static void read_edit(struct pack_reader *reader, struct edit *edit)
     if ((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
-    edit->operand = pack_read_value(reader);
+    edit->operand = read_value(run, reader);
     if (count == 3) {
         if (pack_reader_next(reader) != PACK_ARRAY) {
             pack_reader_fail(reader, ERR_MALFORMED);
         }
-        edit->appended = pack_read_value(reader);
+        edit->appended = read_value(run, reader);
     }
 }
 
@@ -112,7 +123,7 @@ static void push_edits(struct delta_run *run, bool is_map, struct bytes packed)
         } else {
             edit.index = (uint32_t)pack_read_uint(&reader, UINT32_MAX);
         }
-        read_edit(&reader, &edit);
+        read_edit(run, &reader, &edit);
         if (before != NULL &&
             (is_map ? bytes_compare(before->key, edit.key) >= 0 : before->index >= edit.index)) {
             pack_reader_fail(&reader, ERR_MALFORMED);
@@ -209,9 +220,6 @@ static void step_item(struct delta_run *run, struct frame *frame)
     if (frame->is_map) {
         size_t start = run->body.at;
 
-        if (pack_reader_next(&run->body) != PACK_STR) {
-            pack_reader_fail(&run->body, ERR_MALFORMED);
-        }
         key = pack_read_str(&run->body, SIZE_MAX);
         packed_key = bytes_of(run->body.base + start, run->body.at - start);
     }
@@ -233,7 +241,7 @@ static void step_item(struct delta_run *run, struct frame *frame)
     frame->count++;
     pack_write_raw(&run->writer, packed_key);
     if (edit == NULL) {
-        pack_write_raw(&run->writer, pack_read_value(&run->body));
+        pack_write_raw(&run->writer, read_value(run, &run->body));
         return;
     }
     edit->is_used = true;
@@ -323,6 +331,9 @@ enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
     enum err err;
 
     CHECK(out->size == 0);
+    if (body.size <= out->size_max && buffer_reserve(out, body.size) == NULL) {
+        return ERR_NO_MEMORY;
+    }
     pack_reader_init(&run.body, body);
     pack_writer_init(&run.writer, out);
     buffer_init(&run.edits, DELTA_EDITS_MAX * sizeof(struct edit));
@@ -342,5 +353,6 @@ enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
     err = pack_writer_result(&run.writer);
     err = err != ERR_OK ? err : run.err;
     err = err != ERR_OK ? err : pack_reader_end(&run.body);
-    return err != ERR_OK ? err : check_result(out);
+    return err != ERR_OK || run.deepest + DELTA_DEPTH_MAX <= PACK_DEPTH_MAX ? err
+                                                                            : check_result(out);
 }

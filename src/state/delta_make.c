@@ -71,7 +71,37 @@ static enum pack_type type_of(struct bytes packed)
 
 /* -- What a value consists of ------------------------------------------------------------------ */
 
-static struct pieces split(struct making *making, struct bytes packed)
+/* Read the next value. It is not parsed if it has the bytes of `likely`, because no value is a
+ * prefix of another. */
+static struct bytes read_value(struct pack_reader *reader, const struct piece *likely)
+{
+    struct bytes next =
+        bytes_of(reader->base + reader->at, likely == NULL ? 0 : likely->value.size);
+
+    if (likely == NULL || next.size > reader->size - reader->at ||
+        !bytes_are_equal(next, likely->value)) {
+        return pack_read_value(reader);
+    }
+    reader->at += next.size;
+    return next;
+}
+
+/* The piece of `other` at the same index or, in a small map, with the same key. May be NULL. */
+static const struct piece *counterpart(const struct pieces *other, uint32_t index, struct bytes key)
+{
+    for (uint32_t i = 0; other != NULL && key.size > 0 && other->count <= FEW && i < other->count;
+         i++) {
+        if (bytes_are_equal(other->items[i].key, key)) {
+            return &other->items[i];
+        }
+    }
+    return other != NULL && index < other->count ? &other->items[index] : NULL;
+}
+
+/* `other` holds the pieces of the old version, or is NULL. Below the top level `packed` is known to
+ * be one whole value, so its last piece extends to its end. */
+static struct pieces split(
+    struct making *making, struct bytes packed, const struct pieces *other, unsigned levels)
 {
     bool is_map = type_of(packed) == PACK_MAP;
     struct pieces pieces = {0};
@@ -88,8 +118,13 @@ static struct pieces split(struct making *making, struct bytes packed)
         if (is_map) {
             piece->key = pack_read_str(&reader, SIZE_MAX);
         }
-        piece->value = pack_read_value(&reader);
-        making->err = pack_reader_result(&reader);
+        if (i + 1 == count && levels < LEVELS) {
+            piece->value = bytes_of(packed.base + reader.at, packed.size - reader.at);
+            reader.at = packed.size;
+        } else {
+            piece->value = read_value(&reader, counterpart(other, i, piece->key));
+        }
+        making->err = reader.err;
     }
     making->err = making->err != ERR_OK ? making->err : pack_reader_end(&reader);
     pieces.count = making->err == ERR_OK ? count : 0;
@@ -156,8 +191,8 @@ static int compare_edits(const void *a, const void *b)
 static struct edits compare_maps(
     struct making *making, struct bytes before, struct bytes after, unsigned levels)
 {
-    struct pieces from = split(making, before);
-    struct pieces to = split(making, after);
+    struct pieces from = split(making, before, NULL, levels);
+    struct pieces to = split(making, after, &from, levels);
     struct edits edits = {
         .items = take(making, (size_t)from.count + to.count + 1, sizeof(struct edit))};
 
@@ -180,7 +215,7 @@ static struct edits compare_maps(
                 (struct edit){.is_member = true, .key = from.items[i].key, .code = EDIT_REMOVE};
         }
     }
-    if (making->err == ERR_OK) {
+    if (making->err == ERR_OK && edits.count > 1) {
         qsort(edits.items, edits.count, sizeof edits.items[0], compare_edits);
     }
     return edits;
@@ -190,8 +225,8 @@ static struct edits compare_maps(
 static struct edits compare_arrays(struct making *making, struct bytes before, struct bytes after,
     unsigned levels, struct pieces *out_more)
 {
-    struct pieces from = split(making, before);
-    struct pieces to = split(making, after);
+    struct pieces from = split(making, before, NULL, levels);
+    struct pieces to = split(making, after, &from, levels);
     struct edits edits = {.items = take(making, (size_t)from.count + 1, sizeof(struct edit))};
 
     for (uint32_t i = 0; i < from.count && making->err == ERR_OK; i++) {
@@ -277,7 +312,7 @@ static bool is_alike(struct making *making, struct bytes before, struct bytes af
 static bool make_edit(struct making *making, struct bytes before, struct bytes after,
     unsigned levels, struct edit *out_edit)
 {
-    enum pack_type type = type_of(after);
+    enum pack_type type;
     struct pieces more = {0};
     struct edits edits;
     struct bytes parts;
@@ -286,6 +321,7 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
         return false;
     }
     *out_edit = (struct edit){.code = EDIT_SET, .packed = after};
+    type = type_of(after);
     if (type_of(before) != type || (type != PACK_MAP && type != PACK_ARRAY)) {
         return true;
     }

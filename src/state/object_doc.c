@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
+#include "base/number.h"
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -26,8 +27,20 @@ const struct schema_kind *object_doc_kind(const struct object_key *key)
 
 struct bytes object_doc_version(const struct schema_kind *kind, struct arena *arena)
 {
-    return kind->group[0] == '\0' ? bytes_of_string(kind->version)
-                                  : text_format(arena, "%s/%s", kind->group, kind->version);
+    size_t group = strlen(kind->group), version = strlen(kind->version);
+    uint8_t *text;
+
+    if (group == 0) {
+        return bytes_of(kind->version, version);
+    }
+    text = arena_alloc_text(arena, group + version + 2);
+    if (text == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    memcpy(text, kind->group, group);
+    text[group] = '/';
+    memcpy(text + group + 1, kind->version, version + 1);
+    return bytes_of(text, group + 1 + version);
 }
 
 /* What the key, the uid and the revision say, and then what is stored. */
@@ -35,7 +48,7 @@ static struct doc metadata_of(const struct object *object, const struct object_k
     const struct doc *stored, struct tree *tree)
 {
     static const char *const generate_name = "generateName";
-    char uid[UUID_TEXT_SIZE + 1];
+    char uid[UUID_TEXT_SIZE + 1], revision[NUMBER_TEXT_MAX];
     struct doc metadata = doc_object();
     const struct doc *generated = doc_get(stored, bytes_of_string(generate_name));
 
@@ -49,7 +62,8 @@ static struct doc metadata_of(const struct object *object, const struct object_k
     }
     tree_set(tree, &metadata, "uid", tree_copy_text(tree, bytes_of_string(uid)));
     tree_set(tree, &metadata, "resourceVersion",
-        tree_format(tree, "%llu", (unsigned long long)object_revision(object)));
+        tree_copy_text(
+            tree, bytes_of(revision, number_write_uint(object_revision(object), revision))));
     for (uint32_t i = 0; stored != NULL && stored->type == DOC_OBJECT && i < stored->count; i++) {
         if (!text_is(doc_key(&stored->members[i]), OBJECT_CUSTOM_VERSION)) {
             tree_set_bytes(tree, &metadata, doc_key(&stored->members[i]), stored->members[i].value);
@@ -202,7 +216,8 @@ static bool is_right(
     buffer_init(&made, OBJECT_BODY_MAX);
     buffer_init(&left, OBJECT_BODY_MAX);
     return delta_apply(before, delta, &made) == ERR_OK &&
-           delta_make(buffer_bytes(&made), after, arena, &left) == ERR_OK && left.size == 1;
+           (bytes_are_equal(buffer_bytes(&made), after) ||
+               (delta_make(buffer_bytes(&made), after, arena, &left) == ERR_OK && left.size == 1));
 }
 
 enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
@@ -215,6 +230,9 @@ enum err object_doc_pack_change(const struct object *before, const struct doc *d
 
     buffer_init(&body, OBJECT_BODY_MAX);
     buffer_init(&delta, OBJECT_BODY_MAX);
+    if (buffer_reserve(&body, object_body(before).size) == NULL) {
+        return ERR_NO_MEMORY;
+    }
     err = object_doc_pack(doc, arena, &body);
     if (err != ERR_OK) {
         return err;

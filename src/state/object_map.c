@@ -180,6 +180,9 @@ static uint32_t head_of(struct bytes key, size_t prefix_size)
 {
     uint32_t head = 0;
 
+    if (prefix_size + HEAD_SIZE <= key.size) {
+        return __builtin_bswap32(bytes_get_u32(key.base + prefix_size));
+    }
     for (size_t i = prefix_size; i < prefix_size + HEAD_SIZE; i++) {
         head = head << 8 | (i < key.size ? key.base[i] : 0);
     }
@@ -221,13 +224,18 @@ static unsigned position_of(
     head = head_of(key, prefix_size);
     while (low < high) {
         unsigned middle = (low + high) / 2;
-        int order = (node->heads[middle] > head) - (node->heads[middle] < head);
+        bool is_before = node->heads[middle] < head;
 
-        if (order == 0) {
-            order = bytes_compare(key_at(node, middle), key);
-            *out_is_equal |= order == 0;
+        if (node->heads[middle] == head) {
+            int order = bytes_compare(key_at(node, middle), key);
+
+            if (order == 0) {
+                *out_is_equal = true;
+                return middle;
+            }
+            is_before = order < 0;
         }
-        if (order < 0) {
+        if (is_before) {
             low = middle + 1;
         } else {
             high = middle;

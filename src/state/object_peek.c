@@ -2,21 +2,19 @@
 #include "state/object_peek.h"
 
 #include "base/pack.h"
+#include "base/short_text.h"
 #include "base/text.h"
 #include "base/uuid.h"
 
 enum { PLACES_MAX = 64 };
 
-static const char *const parts[] = {"metadata", "spec", "status"};
-enum { PARTS = sizeof parts / sizeof parts[0] };
+enum { PARTS = 3 }; /* metadata, spec and status. */
 
 /* Where a member of a part stands in the body, or with `part` PARTS a part itself. */
 struct place {
     uint32_t at;  /* Of its name; the value follows. */
     uint32_t end; /* Of the value. */
-    uint8_t size; /* Of the name, */
-    uint8_t last; /* and its last letter, by which most others are passed over. */
-    uint8_t part;
+    uint32_t tag;
 };
 
 /* -- Where members stand ----------------------------------------------------------------------- */
@@ -24,12 +22,16 @@ struct place {
 /* PARTS: it is none. */
 static unsigned part_of(struct bytes name)
 {
-    unsigned part = 0;
+    return text_is(name, "metadata") ? 0
+           : text_is(name, "spec")   ? 1
+           : text_is(name, "status") ? 2
+                                     : PARTS;
+}
 
-    while (part < PARTS && !text_is(name, parts[part])) {
-        part++;
-    }
-    return part;
+/* The size and last letter of a name, and its part: these tell most members apart. */
+static uint32_t tag_of(struct bytes name, unsigned part)
+{
+    return (uint32_t)name.size << 16 | (uint32_t)name.base[name.size - 1] << 8 | part;
 }
 
 /* The reader stands behind the value of `name`, which is not empty. */
@@ -37,9 +39,7 @@ static struct place place_of(const struct pack_reader *reader, struct bytes name
 {
     return (struct place){.at = (uint32_t)(name.base - reader->base),
         .end = (uint32_t)reader->at,
-        .size = (uint8_t)name.size,
-        .last = name.base[name.size - 1],
-        .part = (uint8_t)part};
+        .tag = tag_of(name, part)};
 }
 
 /* Note the members of the map that comes next; returns how many places there are then. */
@@ -98,14 +98,20 @@ void object_peek_prepare(struct object *object)
 static bool find_place(const struct object *object, struct bytes noted, unsigned part,
     struct bytes name, struct pack_reader *out_reader)
 {
-    const struct place *places = (const struct place *)(const void *)noted.base;
+    const struct place *place = (const void *)noted.base;
+    const struct place *end = (const void *)(noted.base + noted.size);
     struct bytes body = object_body(object);
+    uint32_t wanted;
 
-    for (size_t i = 0; name.size > 0 && i < noted.size / sizeof *places; i++) {
-        if (places[i].size == name.size && places[i].last == name.base[name.size - 1] &&
-            places[i].part == part && memcmp(body.base + places[i].at, name.base, name.size) == 0) {
-            pack_reader_init(out_reader, bytes_of(body.base, places[i].end));
-            out_reader->at = places[i].at + name.size;
+    if (name.size == 0 || name.size > UINT8_MAX) {
+        return false;
+    }
+    wanted = tag_of(name, part);
+    for (; place < end; place++) {
+        if (place->tag == wanted &&
+            short_text_is_equal(bytes_of(body.base + place->at, name.size), name)) {
+            *out_reader = (struct pack_reader){
+                .base = body.base, .size = place->end, .at = place->at + name.size};
             return true;
         }
     }

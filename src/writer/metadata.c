@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/metadata.h"
 
+#include "base/number.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "schema/schema.h"
@@ -11,7 +12,9 @@ static const char revision_key[] = "resourceVersion";
 
 static struct doc revision_text(struct tree *tree, uint64_t revision)
 {
-    return tree_format(tree, "%llu", (unsigned long long)revision);
+    char text[NUMBER_TEXT_MAX];
+
+    return tree_copy_text(tree, bytes_of(text, number_write_uint(revision, text)));
 }
 
 void metadata_set(struct tree *tree, struct doc *object, const struct metadata *metadata)

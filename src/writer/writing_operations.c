@@ -16,6 +16,7 @@ enum {
     SUFFIX_SIZE = 5,
     GENERATED_MAX = 58, /* Bytes kept of generateName. */
     CAPACITY_MIN = 4,
+    USUAL_BODY_SIZE = 4096,
     RECENT_MAX = 16 /* How many recent guards are searched for a duplicate. */
 };
 
@@ -106,6 +107,9 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     }
     if (err != ERR_OK) {
         return err;
+    }
+    if (before == NULL && buffer_reserve(&payload, USUAL_BODY_SIZE) == NULL) {
+        return ERR_NO_MEMORY;
     }
     err = before == NULL ? object_doc_pack(&stored, arena, &payload)
                          : object_doc_pack_change(

@@ -190,8 +190,10 @@ bool http_name_is_valid(struct bytes name)
 
 struct bytes http_head_value(const struct http_head *head, const char *name)
 {
+    size_t size = strlen(name);
+
     for (unsigned i = 0; i < head->headers_count; i++) {
-        if (text_is_alike(head->headers[i].name, name)) {
+        if (head->headers[i].name.size == size && text_is_alike(head->headers[i].name, name)) {
             return head->headers[i].value;
         }
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/short_text.h"
 #include "schema/field/field_impl.h"
 
 static struct bytes last_key(field_id field)
@@ -12,48 +13,33 @@ static struct bytes last_key(field_id field)
     return bytes_of(key->text, key->size);
 }
 
-/* Compare a word at a time, without a library call: memcmp() with a constant size compiles to one
- * integer comparison. The last word may overlap the one before it. */
-static bool is_key(const uint8_t *text, struct bytes key)
+/* The recursion is as deep as the path, which the schema tables bound. */
+NEVER_INLINE const struct doc *get_any(const struct doc *doc, field_id field)
 {
-    if (key.size < 4) {
-        return memcmp(text, key.base, key.size) == 0;
-    }
-    for (size_t i = 0; i + 4 < key.size; i += 4) {
-        if (memcmp(text + i, key.base + i, 4) != 0) {
-            return false;
-        }
-    }
-    return memcmp(text + key.size - 4, key.base + key.size - 4, 4) == 0;
+    field_id parent = field_steps[field].parent;
+    const struct doc *value = doc_get(parent == 0 ? doc : field_get(doc, parent), last_key(field));
+
+    return value == NULL || value->type == DOC_NULL ? NULL : value;
 }
 
-static const struct doc *find_member(const struct doc *object, struct bytes key)
+const struct doc *field_get(const struct doc *doc, field_id field)
 {
-    if (object->count > DOC_SMALL_MAX) {
-        return doc_get(object, key);
-    }
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct doc_member *member = &object->members[i];
+    struct bytes key = last_key(field);
 
-        if (member->key_size == key.size && is_key(member->key, key)) {
-            return &member->value;
+    if (doc == NULL || doc->type != DOC_OBJECT) {
+        return NULL;
+    }
+    if (field_steps[field].parent != 0 || doc->count > DOC_SMALL_MAX) {
+        return get_any(doc, field);
+    }
+    for (uint32_t i = 0; i < doc->count; i++) {
+        const struct doc_member *member = &doc->members[i];
+
+        if (short_text_is_equal(key, doc_key(member))) {
+            return member->value.type == DOC_NULL ? NULL : &member->value;
         }
     }
     return NULL;
-}
-
-/* The recursion is as deep as the path, which the schema tables bound. */
-const struct doc *field_get(const struct doc *doc, field_id field)
-{
-    field_id parent = field_steps[field].parent;
-    const struct doc *object = parent == 0 ? doc : field_get(doc, parent);
-    const struct doc *value;
-
-    if (object == NULL || object->type != DOC_OBJECT) {
-        return NULL;
-    }
-    value = find_member(object, last_key(field));
-    return value == NULL || value->type == DOC_NULL ? NULL : value;
 }
 
 struct bytes field_get_text(const struct doc *doc, field_id field)

@@ -175,6 +175,41 @@ static bool is_client(const struct writing *writing, const struct writing_change
                text_begins(writing->source.caller.user, "system:node:"));
 }
 
+/* Whether the objects are equal apart from the members `ignored`, which both have. */
+static bool are_equal_except(const struct doc *a, const struct doc *b, const char *const *ignored)
+{
+    for (uint32_t i = 0; i < tree_count(a); i++) {
+        struct bytes key = doc_key(&a->members[i]);
+        const struct doc *other = doc_get(b, key);
+
+        if (other == NULL ||
+            (!schema_list_has(ignored, key) && !doc_is_equal(&a->members[i].value, other))) {
+            return false;
+        }
+    }
+    return tree_count(a) == tree_count(b);
+}
+
+/* Whether the write changes only a pod's status, and is valid. The spec is not validated: its rules
+ * do not read the status, so the stored pod has the same errors, which are tolerated. */
+static bool is_valid_pod_status(
+    const struct writing *writing, const struct writing_change *change, const struct doc *object)
+{
+    static const char *const parts[] = {"metadata", "status", NULL};
+    static const char *const managers[] = {"managedFields", NULL};
+    struct issues issues = no_issues(writing);
+
+    if (change->kind != builtin_kind(KIND_POD) || !are_equal_except(object, change->old, parts) ||
+        !are_equal_except(GET(object, Pod.metadata), GET(change->old, Pod.metadata), managers)) {
+        return false;
+    }
+    schema_validate_without_spec(change->kind, object, change->old, &issues);
+    if (is_client(writing, change)) {
+        transition_check(change->kind, object, change->old, &issues);
+    }
+    return outcome(&issues) == ERR_OK;
+}
+
 enum err ratchet_validate_change(struct writing *writing, const struct writing_change *change,
     const struct doc *held, const struct doc *object)
 {
@@ -186,6 +221,9 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
     struct doc old, filled, stored;
     enum err err;
 
+    if (outcome(&writing->issues) == ERR_OK && is_valid_pod_status(writing, change, object)) {
+        return ERR_OK;
+    }
     find_issues(kind, object, held, is_of_client, &writing->issues);
     if (outcome(&writing->issues) != ERR_INVALID || of_admission > 0) {
         return outcome(&writing->issues);

@@ -167,6 +167,29 @@ TEST_WITH(values_are_checked, rig_create, rig_destroy)
     }
 }
 
+/* Unchanged lists are not searched. The old object's duplicates stem from an earlier schema. */
+TEST_WITH(an_update_may_have_duplicates_only_if_the_old_object_has_some, rig_create, rig_destroy)
+{
+    static const char *const lists[] = {"[1, 2]", "[2, 1]", "[1, 1]"};
+    struct rig *rig = *cmocka_state;
+    struct doc objects[9];
+
+    install(rig, "{type: object, additionalProperties: {type: array, x-kubernetes-list-type: set, "
+                 "items: {type: integer}}}");
+    for (size_t i = 0; i < RIG_COUNT(objects); i++) {
+        objects[i] = object_with(rig, RIG_TEXT(rig, "{a: %s, b: %s}", lists[i / 3], lists[i % 3]));
+    }
+    for (size_t old = 0; old < RIG_COUNT(objects); old++) {
+        for (size_t i = 0; i < RIG_COUNT(objects); i++) {
+            const char *as_new =
+                RIG_TEXT(rig, "%s", rig_validate(rig, rig->kind, &objects[i], NULL));
+
+            assert_string_equal(rig_validate(rig, rig->kind, &objects[i], &objects[old]),
+                old / 3 == 2 || old % 3 == 2 ? "" : as_new);
+        }
+    }
+}
+
 TEST_WITH(updates_are_ratcheted_and_have_transition_rules, rig_create, rig_destroy)
 {
     static const struct {
