@@ -16,6 +16,7 @@ import sys
 import tempfile
 from typing import Any, Callable, Iterator
 
+from bench.instructions import operator_objects
 from bench.instructions.callgrind import Callgrind, Counts
 from bench.kubernetes import objects
 from bench.support.servers import Server, reckon_server
@@ -33,6 +34,8 @@ TOLERANCE, OTHER_TOLERANCE = 0.1, 1.0
 WARM_UP, ROUNDS = 10, 40
 # The functions that handle socket input, jobs from other threads, and a round of the controllers.
 ENTRY_POINTS = "on_chunk_read", "env_posix_answer_jobs", "run_turn"
+# Runs within them once a second, so its share would depend on the machine's load.
+PERIODIC = "count_pending_pods"
 
 # Sends the requests of one operation, given its number.
 Operation = Callable[[int], None]
@@ -53,6 +56,38 @@ def send(server: Server, method: str, path: str, body: Any = b"", content_type: 
     return operation
 
 
+def update(server: Server, collection: str, value: objects.Json, subresource: str,
+           change: Callable[[str], objects.Json]) -> Operation:
+    """Create `value`. Each operation sends the last reply back, with `change` of a new time."""
+    server.retry("POST", collection, value)
+    path = "%s/%s%s" % (collection, value["metadata"]["name"], subresource)
+    latest = json.loads(server.ask("GET", path)[1])
+
+    def operation(number: int) -> None:
+        latest.update(change("2026-01-01T00:%02d:%02d.000000Z" % divmod(number, 60)))
+        code, reply = server.connection.fetch(
+            "PUT", path, json.dumps(latest, separators=(",", ":")).encode(),
+            headers={"Accept": JSON, "Content-Type": JSON, "User-Agent": "bench"})
+        expect(code == 200, "PUT %s succeeds: %r" % (path, reply[:500]))
+        latest.update(json.loads(reply))
+
+    return operation
+
+
+def operator_operations(server: Server) -> Iterator[tuple[str, Operation]]:
+    lease = operator_objects.lease()
+    yield "Lease renewal", update(
+        server, "/apis/coordination.k8s.io/v1/namespaces/default/leases", lease, "",
+        lambda now: {"spec": {**lease["spec"], "renewTime": now}})
+    server.retry("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+                 operator_objects.definition())
+    applications = "/apis/example.com/v1/namespaces/default/applications"
+    server.retry("GET", applications)
+    yield "Custom resource status", update(
+        server, applications, operator_objects.application(), "/status",
+        lambda now: {"status": operator_objects.status(now)})
+
+
 def operations(server: Server) -> Iterator[tuple[str, Operation]]:
     maps, pods = SPACE + "/configmaps", SPACE + "/pods"
     pod = objects.pod(schedulerName="another")
@@ -70,6 +105,7 @@ def operations(server: Server) -> Iterator[tuple[str, Operation]]:
         server, "PATCH", "/apis/apps/v1/namespaces/default/deployments/web?fieldManager=bench",
         objects.deployment("web", 0, labels={"release": objects.ROUND}),
         "application/apply-patch+yaml")
+    yield from operator_operations(server)
 
 
 def measure(options: argparse.Namespace) -> Iterator[tuple[str, Counts]]:
@@ -121,7 +157,8 @@ def main() -> None:
     found, slower = {}, []
     with open(options.out, "w", encoding="utf-8") as out:
         for case, counts in measure(options):
-            count = found[case] = sum(counts.inclusive[name] for name in ENTRY_POINTS) // ROUNDS
+            total = sum(counts.inclusive[name] for name in ENTRY_POINTS)
+            count = found[case] = (total - counts.inclusive[PERIODIC]) // ROUNDS
             before = baseline["instructions"].get(case)
             print(row % (case, format(count, ","), format(before, ",") if before else "",
                          "%+.1f%%" % (100 * (count / before - 1)) if before else ""), flush=True)
