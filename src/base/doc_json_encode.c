@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/doc_json_impl.h"
+
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/doc_impl.h"
 #include "base/doc_json.h"
-#include "base/doc_json_impl.h"
 #include "base/number.h"
 #include "base/utf8.h"
 

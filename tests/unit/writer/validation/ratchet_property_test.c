@@ -42,8 +42,8 @@ static const char *const patches[] = {
     "{metadata: {labels: {a: 'not a value'}}}",
     "{metadata: {annotations: {a: b}}}",
     "{metadata: {annotations: {kubernetes.io/config.mirror: x}}}",
-    "{metadata: {managedFields: [{manager: m, operation: Update, fieldsType: FieldsV1, fieldsV1: "
-    "{'f:spec': {}}}]}}",
+    ("{metadata: {managedFields: [{manager: m, operation: Update, fieldsType: FieldsV1, fieldsV1: "
+     "{'f:spec': {}}}]}}"),
 };
 
 static const char *const webhook_patches[] = {"", "", ADD("/status/message", "\"hooked\""),
