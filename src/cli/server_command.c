@@ -32,6 +32,7 @@
 #include "log/replica.h"
 #include "security/pki.h"
 #include "security/token.h"
+#include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 #include "server/oidc/oidc_config.h"
 #include "server/recovery/removal_marker.h"
@@ -294,7 +295,7 @@ static enum err read_backup(struct env *env, const struct arguments *arguments,
     if (options->is_fork) {
         err = error_set(error, ERR_INVALID, "forks are not backed up");
     } else if (env_posix_has_journal() || options->is_rehearsal) {
-        err = backup_flags_check_sandbox(arguments->backup_to, error);
+        err = service_sandbox_check(arguments->backup_to, error);
     }
     err = err == ERR_OK ? backup_store_open(env, &settings->store, NULL, &store, error) : err;
     error_prefix(error, "--backup-to");

@@ -8,9 +8,9 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/trace.h"
-#include "cli/recovery/backup_flags.h"
 #include "server/audit/audit_file.h"
 #include "server/audit/audit_webhook.h"
+#include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
@@ -103,7 +103,7 @@ static enum err open_file(struct env *env, const struct arguments *arguments,
         return ERR_OK;
     }
     /* A file in the systemd unit's private /tmp would be deleted when the unit stops. */
-    if (env_posix_has_journal() && backup_flags_check_sandbox(options.path, NULL) != ERR_OK) {
+    if (env_posix_has_journal() && service_sandbox_check(options.path, NULL) != ERR_OK) {
         return error_set(error, ERR_INVALID,
             "systemd hides %s from the server; use a file in /var/log/reckon", options.path);
     }

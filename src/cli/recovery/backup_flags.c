@@ -106,21 +106,6 @@ enum err backup_flags_server(
     return ERR_OK;
 }
 
-enum err backup_flags_check_sandbox(const char *url, struct error *error)
-{
-    static const char *const hidden[] = {"/tmp", "/var/tmp", "/home", "/root", "/run/user"};
-
-    for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
-        size_t size = strlen(hidden[i]);
-
-        if (strncmp(url, hidden[i], size) == 0 && (url[size] == '/' || url[size] == '\0')) {
-            return error_set(error, ERR_INVALID,
-                "systemd hides %s from the server; choose a directory elsewhere", hidden[i]);
-        }
-    }
-    return ERR_OK;
-}
-
 enum err backup_flags_when(
     const char *flag, const char *text, uint64_t now_ms, struct when *out_when, struct error *error)
 {

@@ -21,9 +21,6 @@ MUST_USE enum err backup_flags_store(const struct arguments *arguments, const ch
 MUST_USE enum err backup_flags_server(
     const struct arguments *arguments, struct backup_settings *out_settings, struct error *error);
 
-/* ERR_INVALID if the sandbox of the systemd unit hides the directory `url` from the server. */
-MUST_USE enum err backup_flags_check_sandbox(const char *url, struct error *error);
-
 /* Read a revision, a time or an age ("-15m" or "15m"). ERR_INVALID names `flag`. */
 MUST_USE enum err backup_flags_when(const char *flag, const char *text, uint64_t now_ms,
     struct when *out_when, struct error *error);

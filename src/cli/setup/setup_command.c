@@ -11,8 +11,8 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/join_token.h"
-#include "cli/recovery/backup_flags.h"
 #include "cli/setup/service_setup.h"
+#include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/joining.h"
@@ -151,7 +151,7 @@ static enum err allow_backup(const struct setup *setup, struct error *error)
     if (url == NULL || strstr(url, "://") != NULL) {
         return ERR_OK;
     }
-    err = backup_flags_check_sandbox(url, error);
+    err = service_sandbox_check(url, error);
     err = err == ERR_OK ? service_setup_allow_writing(&setup->server, "backup", url, error) : err;
     error_prefix(error, "--backup-to");
     return err;

@@ -2,7 +2,6 @@
 #include "cli/takeover/findings.h"
 
 #include "base/text.h"
-#include "cli/output/shown_print.h"
 #include "controllers/lookup.h"
 
 void findings_add(struct findings *findings, enum finding kind, const char *format, ...)
@@ -36,7 +35,7 @@ const char *findings_name(struct findings *findings, const struct object *object
     return name.size > 0 ? (const char *)name.base : "an object";
 }
 
-void findings_flush(struct findings *findings, enum finding first, FILE *file)
+void findings_flush(struct findings *findings, enum finding first, void (*print)(struct bytes line))
 {
     static const char *const titles[FINDING_KINDS] = {
         "Writes that reckon would make", "Differences", "Not carried over", "Blockers"};
@@ -45,14 +44,12 @@ void findings_flush(struct findings *findings, enum finding first, FILE *file)
         const struct doc *lines = &findings->lines[kind];
 
         if (lines->count > 0) {
-            fprintf(file, "%s:\n", titles[kind]);
+            print(text_format(findings->tree.arena, "%s:", titles[kind]));
         }
         for (uint32_t i = 0; i < lines->count; i++) {
-            fprintf(file, "  ");
-            shown_text_print(file, doc_bytes(&lines->elements[i]), false);
-            fprintf(file, "\n");
+            print(text_format(
+                findings->tree.arena, "  %.*s", TEXT_OF(doc_bytes(&lines->elements[i]))));
         }
     }
-    (void)fflush(file);
     memset(findings->lines, 0, sizeof findings->lines);
 }

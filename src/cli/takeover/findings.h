@@ -8,8 +8,6 @@
 #ifndef CLI_TAKEOVER_FINDINGS_H
 #define CLI_TAKEOVER_FINDINGS_H
 
-#include <stdio.h>
-
 #include "schema/tree.h"
 #include "state/object.h"
 
@@ -28,6 +26,7 @@ __attribute__((format(printf, 3, 4))) void findings_add(
 const char *findings_name(struct findings *findings, const struct object *object);
 
 /* Print the findings of kind `first` and all later kinds, then clear the findings of every kind. */
-void findings_flush(struct findings *findings, enum finding first, FILE *file);
+void findings_flush(
+    struct findings *findings, enum finding first, void (*print)(struct bytes line));
 
 #endif

@@ -2,8 +2,8 @@
 #include "cli/takeover/flag_translation_impl.h"
 
 #include "base/text.h"
-#include "cli/recovery/backup_flags.h"
 #include "schema/field/field.h"
+#include "server/config/service_sandbox.h"
 
 enum action {
     COPY,        /* Copy to the setting of the same name, or to the one that `detail` names. */
@@ -219,7 +219,7 @@ static bool apply(struct translation *translation, const struct rule *rule)
         if (path[0] != '\0') {
             set(translation, name, path);
         }
-        if (backup_flags_check_sandbox(path, &error) != ERR_OK) {
+        if (service_sandbox_check(path, &error) != ERR_OK) {
             findings_add(translation->findings, FINDING_BLOCKER, "--%s: %s", name, error.text);
         }
         return path[0] != '\0';

@@ -6,8 +6,6 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
-#include "base/trace.h"
-#include "cli/output/shown_print.h"
 
 #define ARENA_MAX ((size_t)8 << 30)
 #define ABORTING "abort"
@@ -26,8 +24,7 @@ static void deinit(struct migration *migration)
     env_posix_destroy(&migration->env);
 }
 
-/* The index of the step called `name`, or plan->count if there is none. */
-static unsigned find_step(const struct migration_plan *plan, const char *name)
+unsigned migration_find_step(const struct migration_plan *plan, const char *name)
 {
     unsigned step = 0;
 
@@ -80,7 +77,7 @@ static enum err read_progress(struct migration *migration)
 
 static enum err open_plan(struct migration *migration)
 {
-    enum err err = migration->arguments->check ? ERR_OK : lock(migration);
+    enum err err = migration->options->is_check ? ERR_OK : lock(migration);
 
     if (err != ERR_OK) {
         return err;
@@ -94,7 +91,7 @@ static enum err open_plan(struct migration *migration)
 
 static enum err begin(struct migration *migration)
 {
-    const char *root = migration->arguments->kubernetes_dir;
+    const char *root = migration->options->kubernetes_dir;
     const char *next;
     enum err err = env_posix_create(&migration->env);
 
@@ -110,14 +107,13 @@ static enum err begin(struct migration *migration)
         err = open_plan(migration);
     }
     next = migration_get(migration, migration->plan->name);
-    migration->step = next[0] == '\0' ? 0 : find_step(migration->plan, next);
+    migration->step = next[0] == '\0' ? 0 : migration_find_step(migration->plan, next);
     return err;
 }
 
 static void print_error(struct migration *migration, enum err err)
 {
-    (void)fflush(stdout);
-    shown_text_print_error(migration->plan->name, err, &migration->error);
+    migration->ops->print_error(migration->plan->name, err, &migration->error);
     migration->error = (struct error){0};
 }
 
@@ -127,7 +123,7 @@ static enum err run_abort(struct migration *migration)
     enum err err = ERR_OK;
 
     if (migration->step == 0) {
-        printf("%s aborted: nothing had been changed.\n", plan->title);
+        migration_print(migration, "%s aborted: nothing had been changed.", plan->title);
         return ERR_OK;
     }
     if (!migration_is(migration, plan->name, ABORTING)) {
@@ -148,26 +144,26 @@ static enum err run_abort(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    printf("%s aborted.\n", plan->title);
+    migration_print(migration, "%s aborted.", plan->title);
     return ERR_OK;
 }
 
 static enum err run_steps(struct migration *migration)
 {
     const struct migration_plan *plan = migration->plan;
-    const char *last = migration->arguments->stop_after;
+    const char *last = migration->options->stop_after;
 
     for (; migration->step < plan->count; migration->step++) {
         const struct migration_step *step = &plan->steps[migration->step];
         enum err err;
 
-        if (last != NULL && migration->step > find_step(plan, last)) {
-            printf(
-                "Stopped before the step %s. Run reckon %s to resume.\n", step->name, plan->name);
+        if (last != NULL && migration->step > migration_find_step(plan, last)) {
+            migration_print(migration, "Stopped before the step %s. Run reckon %s to resume.",
+                step->name, plan->name);
             return ERR_OK;
         }
-        printf("[%u/%u] %s: %s\n", migration->step + 1, plan->count, step->name, step->summary);
-        (void)fflush(stdout);
+        migration_print(migration, "[%u/%u] %s: %s", migration->step + 1, plan->count, step->name,
+            step->summary);
         migration->error = (struct error){0};
         err = step->run(migration);
         if (err == ERR_OK) {
@@ -178,7 +174,7 @@ static enum err run_steps(struct migration *migration)
             return err;
         }
     }
-    printf("%s complete.\n", plan->title);
+    migration_print(migration, "%s complete.", plan->title);
     return ERR_OK;
 }
 
@@ -193,7 +189,7 @@ static enum err run_check(struct migration *migration)
     }
     err = migration->plan->steps[0].run(migration);
     if (err == ERR_OK) {
-        printf("Nothing blocks the %s.\n", migration->plan->name);
+        migration_print(migration, "Nothing blocks the %s.", migration->plan->name);
     }
     return err;
 }
@@ -202,10 +198,10 @@ static enum err run(struct migration *migration)
 {
     enum err err;
 
-    if (migration->arguments->check) {
+    if (migration->options->is_check) {
         return run_check(migration);
     }
-    if (migration->arguments->abort) {
+    if (migration->options->is_abort) {
         return run_abort(migration);
     }
     if (migration_is(migration, migration->plan->name, ABORTING)) {
@@ -224,28 +220,17 @@ static enum err run(struct migration *migration)
                                migration->plan->steps[migration->step].name);
 }
 
-enum exit_code migration_run(const struct migration_plan *plan, const struct arguments *arguments)
+enum err migration_run(const struct migration_plan *plan, const struct migration_options *options,
+    const struct migration_ops *ops)
 {
     AUTO(deinit)
-    struct migration migration = {.arguments = arguments,
+    struct migration migration = {.options = options,
+        .ops = ops,
         .plan = plan,
         .arena = {.size_max = ARENA_MAX},
         .progress = doc_object()};
     enum err err;
 
-    if (arguments->check + arguments->abort + (arguments->stop_after != NULL) > 1) {
-        fprintf(stderr, "reckon %s: --check, --abort and --stop-after are mutually exclusive\n",
-            plan->name);
-        return EXIT_CODE_USAGE;
-    }
-    if (arguments->stop_after != NULL && find_step(plan, arguments->stop_after) == plan->count) {
-        fprintf(stderr, "reckon %s: --stop-after: the steps are", plan->name);
-        for (unsigned i = 0; i < plan->count; i++) {
-            fprintf(stderr, " %s%s", plan->steps[i].name, i + 1 < plan->count ? "," : "\n");
-        }
-        return EXIT_CODE_USAGE;
-    }
-    trace_set_level(TRACE_ERROR);
     tree_init(&migration.findings.tree, &migration.arena);
     err = begin(&migration);
     if (err == ERR_OK) {
@@ -254,5 +239,5 @@ enum exit_code migration_run(const struct migration_plan *plan, const struct arg
     if (err != ERR_OK) {
         print_error(&migration, err);
     }
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return err;
 }

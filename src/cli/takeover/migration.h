@@ -17,8 +17,8 @@
 #ifndef CLI_TAKEOVER_MIGRATION_H
 #define CLI_TAKEOVER_MIGRATION_H
 
-#include "cli/arguments.h"
 #include "cli/takeover/comparison.h"
+#include "cli/takeover/migration_ops.h"
 #include "cli/takeover/static_pod.h"
 #include "server/authority.h"
 
@@ -45,8 +45,19 @@ struct migration_plan {
     migration_fn undo;
 };
 
+extern const struct migration_plan takeover_plan, handback_plan;
+
+/* Strings other than `ignored_flags` are NULL for the default. */
+struct migration_options {
+    const char *kubernetes_dir, *config_dir;
+    const char *ignored_flags; /* Separated by commas. */
+    const char *stop_after;    /* The name of a step. */
+    bool is_check, is_abort, accepts_losses;
+};
+
 struct migration {
-    const struct arguments *arguments;
+    const struct migration_options *options;
+    const struct migration_ops *ops;
     const struct migration_plan *plan;
     struct env *env;
     struct env_file *lock;
@@ -69,13 +80,21 @@ struct migration {
     struct rehearsal *rehearsal;
 };
 
-/* Run, resume, check or abort, as the arguments say. A step that fails leads to an abort, if that
- * is still possible. */
-enum exit_code migration_run(const struct migration_plan *plan, const struct arguments *arguments);
+/* Run, resume, check or abort, as the options say. A step that fails leads to an abort, if that
+ * is still possible. A returned error has been printed. */
+MUST_USE enum err migration_run(const struct migration_plan *plan,
+    const struct migration_options *options, const struct migration_ops *ops);
+
+/* The index of the step called `name`, or plan->count if there is none. */
+unsigned migration_find_step(const struct migration_plan *plan, const char *name);
 
 /* -- Files and progress (migration_files.c) ---------------------------------------------------- */
 
 __attribute__((format(printf, 2, 3))) const char *migration_format(
+    struct migration *migration, const char *format, ...);
+
+/* Show one line of progress. */
+__attribute__((format(printf, 2, 3))) void migration_print(
     struct migration *migration, const char *format, ...);
 
 /* The path of a file in the migration's directory. */
@@ -164,12 +183,6 @@ bool migration_has_served(struct migration *migration);
 MUST_USE enum err takeover_check(struct migration *migration);
 MUST_USE enum err takeover_copy(struct migration *migration);
 
-/* Create the data directory `dir` from the copied objects. */
-MUST_USE enum err takeover_create_data(struct migration *migration, const char *dir);
-
-/* Add the translated settings to `text`, the contents of server.yaml. */
-MUST_USE enum err takeover_edit_config(struct migration *migration, struct buffer *text);
-
 /* migration_takeover_rehearsal.c. `meanwhile`, unless NULL, runs while the server starts. */
 MUST_USE enum err takeover_rehearse(struct migration *migration, migration_fn meanwhile);
 MUST_USE enum err takeover_remove_rehearsal(struct migration *migration);
@@ -199,12 +212,5 @@ MUST_USE enum err handback_has_served(struct migration *migration, bool *out_has
 
 /* During a takeover, report what would prevent a later handback of the copied objects. */
 MUST_USE enum err handback_predict(struct migration *migration, const struct doc *openapi);
-
-/* Format the last term and index of the stopped server's log, so that a more up-to-date log sorts
- * later. */
-MUST_USE enum err handback_log_end(struct migration *migration, const char **out_text);
-
-/* Report the security settings that the returning kube-apiserver would not have, as losses. */
-void handback_check_settings(struct migration *migration, const struct view *view);
 
 #endif

@@ -22,6 +22,18 @@ const char *migration_format(struct migration *migration, const char *format, ..
     return (const char *)text.base;
 }
 
+void migration_print(struct migration *migration, const char *format, ...)
+{
+    struct bytes line;
+    va_list arguments;
+    enum err err;
+
+    va_start(arguments, format);
+    err = text_vformat(&migration->arena, &line, format, arguments);
+    va_end(arguments);
+    migration->ops->print(err == ERR_OK ? line : bytes_of_string(err_text(err)));
+}
+
 const char *migration_path(struct migration *migration, const char *name)
 {
     return migration_format(migration, "%s/%s", migration->dir, name);
@@ -102,11 +114,11 @@ enum err migration_report(struct migration *migration, enum finding first)
     bool is_blocked = migration->findings.lines[FINDING_BLOCKER].count > 0;
     bool has_losses = migration->findings.lines[FINDING_LOSS].count > 0;
 
-    findings_flush(&migration->findings, first, stdout);
+    findings_flush(&migration->findings, first, migration->ops->print);
     if (is_blocked) {
         return error_set(&migration->error, ERR_REFUSED, "resolve the blockers, and try again");
     }
-    if (has_losses && !migration->arguments->yes && !migration->arguments->check) {
+    if (has_losses && !migration->options->accepts_losses && !migration->options->is_check) {
         return error_set(
             &migration->error, ERR_REFUSED, "to proceed without the listed items, add --yes");
     }

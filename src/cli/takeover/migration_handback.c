@@ -362,7 +362,7 @@ static enum err find_newest_log(struct migration *migration)
 static enum err record_log_end(struct migration *migration)
 {
     const char *end;
-    enum err err = handback_log_end(migration, &end);
+    enum err err = migration->ops->log_end(migration, &end);
 
     if (err != ERR_OK) {
         return err;
@@ -463,8 +463,8 @@ static enum err finish(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    printf("  reckon's data is in %s, and the former etcd's in %s.\n", retired(migration, data),
-        retired(migration, member_path(migration, "")));
+    migration_print(migration, "  reckon's data is in %s, and the former etcd's in %s.",
+        retired(migration, data), retired(migration, member_path(migration, "")));
     return etcd_delete(
         &migration->etcd, migration_format(migration, "/reckon/present/%s", migration->name));
 }
@@ -595,26 +595,21 @@ static enum err undo(struct migration *migration)
     return data_dir_rename(migration->env, old, member, &migration->error);
 }
 
-enum exit_code run_handback(const struct arguments *arguments)
-{
-    static const struct migration_step steps[STEPS] = {
-        [STEP_CHECK] = {"check", "reading the cluster", handback_check},
-        [STEP_ETCD] = {"etcd", "starting a new, empty etcd", create_etcd},
-        [STEP_REHEARSE] = {"rehearse", "trying kube-apiserver on a copy", rehearse},
-        [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
-        [STEP_STOP] = {"stop", "stopping reckon; if interrupted, run again or use --abort", stop},
-        [STEP_COPY] = {"copy", "copying the changes on the machine with the newest log", copy},
-        [STEP_START] = {"start", "starting the API server, controller manager and scheduler",
-            start},
-        [STEP_FINISH] = {"finish", "setting reckon's data aside", finish},
-    };
-    static const struct migration_plan plan = {.name = "handback",
-        .title = "Handback",
-        .steps = steps,
-        .count = STEPS,
-        .open = open_handback,
-        .allow_abort = allow_abort,
-        .undo = undo};
+static const struct migration_step steps[STEPS] = {
+    [STEP_CHECK] = {"check", "reading the cluster", handback_check},
+    [STEP_ETCD] = {"etcd", "starting a new, empty etcd", create_etcd},
+    [STEP_REHEARSE] = {"rehearse", "trying kube-apiserver on a copy", rehearse},
+    [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
+    [STEP_STOP] = {"stop", "stopping reckon; if interrupted, run again or use --abort", stop},
+    [STEP_COPY] = {"copy", "copying the changes on the machine with the newest log", copy},
+    [STEP_START] = {"start", "starting the API server, controller manager and scheduler", start},
+    [STEP_FINISH] = {"finish", "setting reckon's data aside", finish},
+};
 
-    return migration_run(&plan, arguments);
-}
+const struct migration_plan handback_plan = {.name = "handback",
+    .title = "Handback",
+    .steps = steps,
+    .count = STEPS,
+    .open = open_handback,
+    .allow_abort = allow_abort,
+    .undo = undo};

@@ -8,13 +8,10 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
-#include "cli/console_query.h"
-#include "cli/data_log.h"
 #include "cli/takeover/etcd_export.h"
 #include "cli/takeover/etcd_layout.h"
 #include "cli/takeover/migration.h"
 #include "cli/takeover/well_known.h"
-#include "history/replay/replay.h"
 #include "schema/builtin.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
@@ -35,131 +32,13 @@ enum {
 
 /* -- Reading the state ------------------------------------------------------------------------- */
 
-struct replaying {
-    struct replay *replay;
-    struct past_log log;
-};
-
-static enum err apply_entry(void *data, const struct archive_entry *entry, bool is_committed)
-{
-    AUTO(change_list_deinit) struct change_list changes = {0};
-    struct replaying *replaying = data;
-    struct replay_step step;
-
-    (void)is_committed; /* Apply uncommitted entries too: a client may have seen them succeed. */
-    return replay_apply(replaying->replay, &replaying->log, entry, &changes, &step);
-}
-
-/* Rebuild the state from the data directory. ERR_BUSY if the server is running. */
-static enum err read_stopped(struct migration *migration, struct view **out_view)
-{
-    AUTO(data_log_close) struct data_log log = {0};
-    AUTO(replay_destroy) struct replay *replay = NULL;
-    struct replaying replaying;
-    enum err err =
-        data_log_open(migration->env, migration_get(migration, "dataDir"), &log, &migration->error);
-
-    if (err == ERR_OK && log.loss.code != ERR_OK) {
-        return error_set(&migration->error, log.loss.code,
-            "%s: the handback would lose acknowledged changes; start the server first",
-            log.loss.text);
-    }
-    if (err == ERR_OK) {
-        err = replay_create(false, &replay);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    replaying = (struct replaying){replay, data_log_read_past(&log)};
-    err = replay_load_image(replay, &replaying.log);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (replay_index(replay) < data_log_last(&log)) {
-        err = data_log_read(&log, replay_index(replay) + 1, data_log_last(&log), apply_entry,
-            &replaying, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    *out_view = replay_view(replay);
-    return ERR_OK;
-}
-
-static enum err add_record(void *data, const struct state_record *record, struct error *error)
-{
-    const struct object_parts parts = {
-        .key = record->key, .uid = record->uid.base, .body = record->body};
-
-    (void)error;
-    object_unref(object_map_put(data, object_create(&parts)));
-    return ERR_OK;
-}
-
-static enum err read_running(struct migration *migration, struct view **out_view)
-{
-    static const char *const own[] = {"admissionsuspensions", "clusterconfigs", "revocations",
-        "rollbackdeadlines", JOIN_RECORD_SERVERS, "signingkeys", "trashedvolumes"};
-    AUTO(console_close) struct console console = {0};
-    const struct arguments arguments = {.data = migration_get(migration, "dataDir")};
-    enum err err = cluster_copy_read(&migration->copy, NULL, &migration->error);
-
-    if (err == ERR_OK) {
-        err = console_open(&console, &arguments, &migration->error);
-    }
-    for (size_t i = 0; err == ERR_OK && i < sizeof own / sizeof own[0]; i++) {
-        const struct state_query query = {.kind = STATE_QUERY_LIST,
-            .limit = STATE_QUERY_LIST_MAX,
-            .key = object_key_of(JOIN_RECORD_GROUP, own[i], "", "")};
-
-        err = console_query_read(
-            &console, &query, add_record, &migration->copy.objects, &migration->error);
-    }
-    if (err != ERR_OK) {
-        error_prefix(&migration->error, "cannot read from the server (if it is stopped, the "
-                                        "handback reads its data directory)");
-        return err;
-    }
-    *out_view = cluster_copy_view(&migration->copy);
-    return ERR_OK;
-}
-
 static enum err read_state(
     struct migration *migration, struct view **out_view, bool *out_is_running)
 {
-    enum err err = read_stopped(migration, out_view);
+    enum err err = migration->ops->read_stopped(migration, out_view);
 
     *out_is_running = err == ERR_BUSY;
-    return *out_is_running ? read_running(migration, out_view) : err;
-}
-
-static enum err record_term(void *data, const struct archive_entry *entry, bool is_committed)
-{
-    (void)is_committed;
-    *(uint64_t *)data = entry->entry.term;
-    return ERR_OK;
-}
-
-enum err handback_log_end(struct migration *migration, const char **out_text)
-{
-    AUTO(data_log_close) struct data_log log = {0};
-    enum err err =
-        data_log_open(migration->env, migration_get(migration, "dataDir"), &log, &migration->error);
-    uint64_t term = log.mark.term;
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (data_log_last(&log) > log.mark.index) {
-        err = data_log_read(
-            &log, data_log_last(&log), data_log_last(&log), record_term, &term, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    *out_text = migration_format(
-        migration, "%020" PRIu64 " %020" PRIu64 " %s", term, data_log_last(&log), migration->name);
-    return ERR_OK;
+    return *out_is_running ? migration->ops->read_running(migration, out_view) : err;
 }
 
 /* -- The check --------------------------------------------------------------------------------- */
@@ -303,7 +182,7 @@ static enum err run_export(struct migration *migration, struct etcd_export *expo
     if (err != ERR_OK) {
         return err;
     }
-    printf("  %" PRIu64 " objects at revision %" PRIu64 "\n", export->count,
+    migration_print(migration, "  %" PRIu64 " objects at revision %" PRIu64 "", export->count,
         view_stat(export->view)->revision);
     return ERR_OK;
 }
@@ -333,7 +212,7 @@ enum err handback_check(struct migration *migration)
             (view_stat(view)->revision / REVISION_STEP + 2) * REVISION_STEP));
     migration_set(migration, "suffix",
         migration_format(migration, "before-handback-%" PRIu64, env_wall_ms(migration->env)));
-    handback_check_settings(migration, view);
+    migration->ops->check_settings(migration, view);
     migration_set(migration, "seeded", "");
     migration_set(migration, "logEnd", "");
     findings_add(&migration->findings, FINDING_DIFFERENCE,
@@ -596,7 +475,7 @@ enum err handback_copy(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     struct batch batch = {0};
     uint64_t seed = 0;
-    enum err err = read_stopped(migration, &view);
+    enum err err = migration->ops->read_stopped(migration, &view);
 
     if (err != ERR_OK) {
         return err;

@@ -10,11 +10,7 @@
 #include "base/env_address.h"
 #include "base/env_posix.h"
 #include "base/text.h"
-#include "cli/doctor/port_owner_linux.h"
-#include "cli/output/shown_print.h"
-#include "cli/setup/service_setup.h"
 #include "cli/takeover/migration.h"
-#include "cli/up_host_linux.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/data_dir.h"
 
@@ -216,10 +212,7 @@ enum err migration_wait(struct migration *migration, migration_fn check)
         if (now_ms >= notice_ms && strcmp(shown.text, migration->error.text) != 0) {
             shown = migration->error;
             notice_ms = now_ms + NOTICE_MS;
-            printf("  waiting: ");
-            shown_text_print(stdout, bytes_of_string(shown.text), false);
-            printf("\n");
-            (void)fflush(stdout);
+            migration_print(migration, "  waiting: %s", shown.text);
         }
         wait_briefly(migration->env);
     }
@@ -247,8 +240,9 @@ enum err migration_compare(struct migration *migration, struct comparison *compa
         error_prefix(&migration->error, "rehearsal");
         return err;
     }
-    printf("  rehearsed with %s: compared %" PRIu64 " objects, the pods of %" PRIu64
-           " node%s, and %" PRIu64 " of %" PRIu64 " access decisions\n",
+    migration_print(migration,
+        "  rehearsed with %s: compared %" PRIu64 " objects, the pods of %" PRIu64
+        " node%s, and %" PRIu64 " of %" PRIu64 " access decisions",
         comparison->target_name, comparison->objects, comparison->nodes,
         comparison->nodes == 1 ? "" : "s", comparison->decisions, comparison->decisions_total);
     return ERR_OK;
@@ -338,7 +332,7 @@ enum err migration_stop_apiserver(
     char host[ENV_HOST_MAX];
     uint16_t port;
     int pid = env_address_split(address, host, &port, NULL) == ERR_OK
-                  ? port_owner_find(port, "kube-apiserver")
+                  ? migration->ops->find_listener(port, "kube-apiserver")
                   : 0;
     enum err err = stop_pod(migration, name, address);
     struct error ignored;
@@ -347,7 +341,7 @@ enum err migration_stop_apiserver(
         folder_read(migration_format(migration, "/proc/%d/comm", pid), &program, &ignored) ==
             ERR_OK &&
         text_begins(buffer_bytes(&program), "kube-apiserver")) {
-        (void)!up_host_signal(pid, SIGKILL);
+        (void)!migration->ops->send_signal(pid, SIGKILL);
     }
     return err;
 }
@@ -403,7 +397,7 @@ enum err migration_switch_server(struct migration *migration, bool is_on)
     const char *const args[] = {
         "systemctl", is_on ? "enable" : "disable", "--now", "reckon-server", NULL};
 
-    return service_setup_run(migration->env, args, NULL, &migration->error);
+    return migration->ops->run_program(migration->env, args, NULL, &migration->error);
 }
 
 enum err migration_restore_config(struct migration *migration)

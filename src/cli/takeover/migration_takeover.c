@@ -8,9 +8,6 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "cli/join_token.h"
-#include "cli/setup/config_edit.h"
-#include "cli/setup/service_setup.h"
 #include "cli/takeover/migration.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
@@ -216,27 +213,19 @@ static const char *token_path(struct migration *migration)
  * machine signs with its own copy of the CA key. */
 static enum err create_token(struct migration *migration)
 {
-    AUTO(console_close) struct console console = {0};
     const char *path = migration_path(migration, "join.pem");
-    const struct arguments arguments = {.server = migration_get(migration, "firstServer"),
-        .cert = path,
-        .key = path,
-        .ca = migration_path(migration, "ca.crt")};
-    char token[TOKEN_TEXT_MAX + 1];
-    enum err err = data_dir_write_path(migration->env, arguments.ca,
+    const char *ca_path = migration_path(migration, "ca.crt");
+    const char *token = NULL;
+    enum err err = data_dir_write_path(migration->env, ca_path,
         buffer_bytes(&migration->authority.certificate), &migration->error);
 
     if (err == ERR_OK) {
         err = write_join_certificate(migration, path);
     }
     if (err == ERR_OK) {
-        err = console_open(&console, &arguments, &migration->error);
+        err = migration->ops->create_token(migration, path, ca_path, &token);
     }
     (void)!env_path_remove(migration->env, path);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = join_token_create(&console, JOIN_RECORD_TOKENS, token, &migration->error);
     if (err != ERR_OK) {
         return err;
     }
@@ -255,44 +244,25 @@ static enum err check_can_join(struct migration *migration)
                      migration_get(migration, "first"));
 }
 
-static enum err configure(struct migration *migration, struct service_setup *service)
-{
-    struct bytes log = tree_text(tree_at(&migration->progress, "settings"), "audit-log-path");
-    enum err err = takeover_edit_config(migration, &service->text);
-
-    if (err == ERR_OK && !is_first(migration)) {
-        err = config_edit_set(&service->text, "token-file", token_path(migration));
-    }
-    if (err != ERR_OK || !text_begins(log, "/")) {
-        return err;
-    }
-    log.size = (size_t)((const uint8_t *)memrchr(log.base, '/', log.size) - log.base);
-    return service_setup_allow_writing(
-        service, "audit", migration_format(migration, "%.*s", TEXT_OF(log)), &migration->error);
-}
-
 static enum err start(struct migration *migration)
 {
-    AUTO(service_setup_close) struct service_setup service = {0};
-    enum err err = service_setup_open(&service, migration->env, SUBCOMMAND_server,
-        migration_get(migration, "configDir"), &migration->error);
+    struct migration_config config;
+    enum err err =
+        migration->ops->read_config(migration, migration_get(migration, "configDir"), &config);
 
     if (err != ERR_OK) {
         return err;
     }
     if (is_first(migration) && !migration_has_served(migration)) {
         err = migration_wait(migration, check_copy_is_current);
-    } else if (!service.is_member) {
+    } else if (!config.is_member) {
         err = migration_wait(migration, check_can_join);
     }
     if (err != ERR_OK) {
         return err;
     }
-    err = configure(migration, &service);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = service_setup_start(&service, &migration->error);
+    err =
+        migration->ops->start_server(migration, is_first(migration) ? NULL : token_path(migration));
     if (err != ERR_OK) {
         return err;
     }
@@ -306,7 +276,7 @@ static enum err finish(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    printf("  etcd's data stays in %s. Keep %s and %s for a handback.\n",
+    migration_print(migration, "  etcd's data stays in %s. Keep %s and %s for a handback.",
         static_pod_path(&migration->pods[COMPONENT_ETCD], "data-dir"), migration->dir,
         migration->pki);
     return migration_stop_pod(migration, COMPONENT_ETCD);
@@ -405,26 +375,22 @@ static enum err undo(struct migration *migration)
     return migration_wait(migration, migration_check_api);
 }
 
-enum exit_code run_takeover(const struct arguments *arguments)
-{
-    static const struct migration_step steps[STEPS] = {
-        [STEP_CHECK] = {"check", "reading the cluster, and rehearsing on a copy", takeover_check},
-        [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
-        [STEP_FREEZE] = {"freeze",
-            "making etcd read-only; if interrupted, run again or use --abort", freeze},
-        [STEP_COPY] = {"copy", "copying the objects on the first machine", copy},
-        [STEP_STOP] = {"stop", "stopping the API server, controller manager and scheduler",
-            migration_stop_kubernetes},
-        [STEP_START] = {"start", "starting reckon", start},
-        [STEP_FINISH] = {"finish", "stopping etcd", finish},
-    };
-    static const struct migration_plan plan = {.name = "takeover",
-        .title = "Takeover",
-        .steps = steps,
-        .count = STEPS,
-        .open = open_takeover,
-        .allow_abort = allow_abort,
-        .undo = undo};
+static const struct migration_step steps[STEPS] = {
+    [STEP_CHECK] = {"check", "reading the cluster, and rehearsing on a copy", takeover_check},
+    [STEP_WAIT] = {"wait", "waiting for all control-plane machines", wait_for_machines},
+    [STEP_FREEZE] = {"freeze", "making etcd read-only; if interrupted, run again or use --abort",
+        freeze},
+    [STEP_COPY] = {"copy", "copying the objects on the first machine", copy},
+    [STEP_STOP] = {"stop", "stopping the API server, controller manager and scheduler",
+        migration_stop_kubernetes},
+    [STEP_START] = {"start", "starting reckon", start},
+    [STEP_FINISH] = {"finish", "stopping etcd", finish},
+};
 
-    return migration_run(&plan, arguments);
-}
+const struct migration_plan takeover_plan = {.name = "takeover",
+    .title = "Takeover",
+    .steps = steps,
+    .count = STEPS,
+    .open = open_takeover,
+    .allow_abort = allow_abort,
+    .undo = undo};

@@ -8,23 +8,15 @@
 #include "base/auto.h"
 #include "base/kubernetes_version.h"
 #include "base/text.h"
-#include "cli/access/access_flags.h"
-#include "cli/recovery/initial_state.h"
-#include "cli/recovery/new_cluster.h"
-#include "cli/server_command.h"
-#include "cli/setup/config_edit.h"
-#include "cli/setup/service_setup.h"
 #include "cli/takeover/etcd_layout.h"
 #include "cli/takeover/first_writes.h"
 #include "cli/takeover/flag_translation.h"
 #include "cli/takeover/migration.h"
 #include "cli/takeover/well_known.h"
 #include "schema/field/field.h"
-#include "server/config/config_keeper.h"
 #include "server/data_dir.h"
-#include "server/seal_file.h"
 
-enum { MINOR_MIN = 34, MINOR_MAX = KUBERNETES_MINOR + 1 };
+enum { MINOR_MIN = 34, MINOR_MAX = KUBERNETES_MINOR + 1, HOST_NAMES_SIZE_MAX = 4096 };
 
 /* -- Settings ---------------------------------------------------------------------------------- */
 
@@ -45,50 +37,48 @@ static void block(struct migration *migration, enum err err)
 
 static enum err read_server_config(struct migration *migration)
 {
-    AUTO(service_setup_close) struct service_setup service = {0};
+    struct migration_config config;
     const char *dir =
-        migration->arguments->config_dir != NULL ? migration->arguments->config_dir : "/etc/reckon";
-    const struct arguments *settings = &service.settings;
+        migration->options->config_dir != NULL ? migration->options->config_dir : "/etc/reckon";
     const char *listen;
     size_t size;
-    enum err err =
-        service_setup_open(&service, migration->env, SUBCOMMAND_server, dir, &migration->error);
+    enum err err = migration->ops->read_config(migration, dir, &config);
 
     if (err != ERR_OK) {
         return err;
     }
-    listen = settings->listen != NULL
-                 ? settings->listen
+    listen = config.listen != NULL
+                 ? config.listen
                  : migration_join_address(migration, advertised(migration), "7420");
     if (strcmp(migration_host(migration, bytes_of_string(listen)), advertised(migration)) != 0 ||
-        settings->advertise != NULL || settings->token_file != NULL || settings->join != NULL) {
+        config.has_join_settings) {
         findings_add(&migration->findings, FINDING_BLOCKER,
-            "%s must not set advertise, join or token-file, and may listen only on %s",
-            service.path, advertised(migration));
+            "%s must not set advertise, join or token-file, and may listen only on %s", config.path,
+            advertised(migration));
     }
-    if (folder_has(settings->data) || settings->data[0] != '/' || dir[0] != '/') {
+    if (folder_has(config.data) || config.data[0] != '/' || dir[0] != '/') {
         findings_add(&migration->findings, FINDING_BLOCKER,
             "the data directory %s must not exist yet, and it and --config-dir must be absolute "
             "paths",
-            settings->data);
+            config.data);
     }
     if (!migration_is_closed(migration, listen)) {
         findings_add(&migration->findings, FINDING_BLOCKER,
             "reckon's address %s is in use or unreachable", listen);
     }
-    for (size = strlen(settings->data); size > 1 && settings->data[size - 1] == '/';) {
+    for (size = strlen(config.data); size > 1 && config.data[size - 1] == '/';) {
         size--;
     }
     migration_set(migration, "configDir", dir);
     migration_set(
-        migration, "dataDir", migration_format(migration, "%.*s", (int)size, settings->data));
+        migration, "dataDir", migration_format(migration, "%.*s", (int)size, config.data));
     migration_set(migration, "listen", listen);
     return ERR_OK;
 }
 
 static enum err translate_flags(struct migration *migration)
 {
-    AUTO(buffer_deinit) struct buffer names = {.size_max = ARGUMENTS_LIST_MAX};
+    AUTO(buffer_deinit) struct buffer names = {.size_max = HOST_NAMES_SIZE_MAX};
     const struct static_pod *api = &migration->pods[COMPONENT_APISERVER];
     const char *path = static_pod_path(api, "tls-cert-file");
     struct tree *tree = &migration->findings.tree;
@@ -104,8 +94,8 @@ static enum err translate_flags(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    settings = flag_translation_run(migration->pods, &files,
-        migration->arguments->ignore_flags.text, buffer_bytes(&names), &migration->findings);
+    settings = flag_translation_run(migration->pods, &files, migration->options->ignored_flags,
+        buffer_bytes(&names), &migration->findings);
     tree_set(tree, &settings, "listen", doc_text(migration_get(migration, "listen")));
     tree_set(tree, &settings, "api",
         doc_text(migration_join_address(migration,
@@ -114,49 +104,6 @@ static enum err translate_flags(struct migration *migration)
             static_pod_flag(api, "secure-port", "6443"))));
     tree_set(tree, &migration->progress, "settings", settings);
     return tree->err;
-}
-
-/* Validate the settings as the server will, and append the cluster-wide ones in their stored form.
- */
-static enum err read_settings(struct migration *migration, struct buffer *out_config)
-{
-    const struct doc *settings = tree_at(&migration->progress, "settings");
-    struct api_access_flags access = {0};
-    struct arguments flags = {0};
-    struct cluster_config_input cluster;
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(settings); i++) {
-        err = arguments_settle(arguments_subcommand(SUBCOMMAND_server), &flags,
-            doc_key(&settings->members[i]),
-            migration_format(migration, "%.*s", TEXT_OF(doc_bytes(&settings->members[i].value))),
-            &migration->error);
-    }
-    cluster = server_command_cluster_flags(&flags);
-    if (err == ERR_OK) {
-        err = access_flags_load(migration->env, &flags, &migration->arena, &access,
-            &cluster.settings, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return config_keeper_encode_initial(
-        &cluster, flags.service_cidr, out_config, &migration->error);
-}
-
-enum err takeover_edit_config(struct migration *migration, struct buffer *text)
-{
-    const struct doc *settings = tree_at(&migration->progress, "settings");
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(settings); i++) {
-        const char *name =
-            migration_format(migration, "%.*s", TEXT_OF(doc_key(&settings->members[i])));
-
-        err = config_edit_set(
-            text, name, migration_format(migration, "%.*s", TEXT_OF(tree_text(settings, name))));
-    }
-    return err;
 }
 
 /* -- The control plane ------------------------------------------------------------------------- */
@@ -250,8 +197,8 @@ static enum err read_objects(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    printf("  %" PRIu64 " objects at revision %" PRIu64 "\n", migration->copy.objects.count,
-        keys.revision);
+    migration_print(migration, "  %" PRIu64 " objects at revision %" PRIu64 "",
+        migration->copy.objects.count, keys.revision);
     return ERR_OK;
 }
 
@@ -262,7 +209,7 @@ static enum err check_objects(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     enum err err;
 
-    block(migration, read_settings(migration, &config));
+    block(migration, migration->ops->encode_settings(migration, &config));
     err = cluster_copy_state(&migration->copy, buffer_bytes(&config), NULL, &view);
     if (err != ERR_OK) {
         return err;
@@ -290,7 +237,7 @@ static enum err prepare_handback(struct migration *migration)
     }
     (void)doc_object_remove(&migration->api.response, bytes_of_string("paths"));
     err = handback_predict(migration, &migration->api.response);
-    return err != ERR_OK || migration->arguments->check
+    return err != ERR_OK || migration->options->is_check
                ? err
                : migration_write_json(migration, "openapi.json", &migration->api.response);
 }
@@ -347,7 +294,7 @@ static enum err list_consequences(struct migration *migration)
 static enum err rehearse(struct migration *migration)
 {
     if (migration->findings.lines[FINDING_BLOCKER].count > 0) {
-        printf("  not rehearsed, because of the blockers\n");
+        migration_print(migration, "  not rehearsed, because of the blockers");
         return ERR_OK;
     }
     return takeover_rehearse(migration, NULL);
@@ -365,58 +312,7 @@ enum err takeover_check(struct migration *migration)
     }
     block(migration, err);
     err = migration_report(migration, FINDING_WRITE);
-    return err != ERR_OK || migration->arguments->check ? err : save_originals(migration);
-}
-
-static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
-    AUTO(seal_keys_deinit) struct seal_keys roots = {0};
-    AUTO(view_release) struct view *view = NULL;
-    struct migration *migration = data;
-    struct initial_state_options options = {.env = env,
-        .dir = dir,
-        .address = migration_get(migration, "listen"),
-        .time_ms = env_wall_ms(env),
-        .on_feed = initial_state_feed_view};
-    struct view_stat stat;
-    const char *id = migration->step > 0 ? migration_get(migration, "clusterID")
-                                         : migration->authority.cluster_name;
-    enum err err = authority_parse_cluster(id, options.cluster_id)
-                       ? authority_save(env, dir, &migration->authority, error)
-                       : ERR_MALFORMED;
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_file_load(env, dir, &roots, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_settings(migration, &config);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = cluster_copy_state(&migration->copy, buffer_bytes(&config), roots.keys[0], &view);
-    if (err != ERR_OK) {
-        return err;
-    }
-    options.data = view;
-    return initial_state_install(&options, &stat, error);
-}
-
-enum err takeover_create_data(struct migration *migration, const char *dir)
-{
-    const struct new_cluster_options options = {.env = migration->env,
-        .dir = dir,
-        .doing = "takeover",
-        .address = migration_get(migration, "listen"),
-        .keeps_ca = true,
-        .on_fill = fill,
-        .data = migration};
-    struct new_cluster created;
-
-    return new_cluster_make(&options, &created, &migration->error);
+    return err != ERR_OK || migration->options->is_check ? err : save_originals(migration);
 }
 
 static enum err create_final_data(struct migration *migration)
@@ -427,7 +323,7 @@ static enum err create_final_data(struct migration *migration)
                        ? ERR_OK
                        : data_dir_remove(migration->env, dir, &migration->error);
 
-    return err == ERR_OK ? takeover_create_data(migration, dir) : err;
+    return err == ERR_OK ? migration->ops->create_data(migration, dir) : err;
 }
 
 enum err takeover_copy(struct migration *migration)

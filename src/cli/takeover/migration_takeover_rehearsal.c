@@ -3,16 +3,15 @@
  * Starts the real server with its final configuration on a copy of the cluster, and compares it
  * with kube-apiserver (docs/internals/decisions/0230-rehearsals.md).
  */
+#include <limits.h>
 #include <signal.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
-#include "cli/setup/service_setup.h"
 #include "cli/takeover/migration.h"
 #include "cli/takeover/rehearsal_linux.h"
-#include "cli/up_host_linux.h"
 #include "server/data_dir.h"
 
 #define ANY_PORT "127.0.0.1:0"
@@ -45,24 +44,13 @@ static void on_exited(void *data, int exit_code, int signal)
 
 static enum err write_files(struct migration *migration)
 {
-    AUTO(service_setup_close) struct service_setup service = {0};
-    enum err err = service_setup_open(&service, migration->env, SUBCOMMAND_server,
-        migration_get(migration, "configDir"), &migration->error);
+    enum err err = migration->ops->write_config(migration, path_of(migration, "/data/server.yaml"));
 
     if (err != ERR_OK) {
         return err;
     }
-    err = takeover_edit_config(migration, &service.text);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_write(path_of(migration, "/data/server.yaml"), buffer_bytes(&service.text), 0600,
-        false, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
     return folder_write(path_of(migration, "/data/" REHEARSAL_FILE),
-        bytes_of_string(migration_format(migration, "%d", up_host_pid())), 0600, false,
+        bytes_of_string(migration_format(migration, "%d", migration->ops->own_pid())), 0600, false,
         &migration->error);
 }
 
@@ -78,7 +66,7 @@ static enum err spawn(struct rehearsal *rehearsal)
         .dir = "/",
         .stdio = {-1, -1, -1},
         .files = {NULL, NULL, path_of(migration, "/data/stderr")}};
-    enum err err = up_host_program(program, &migration->error);
+    enum err err = migration->ops->own_path(program, &migration->error);
 
     return err == ERR_OK ? env_process_spawn(migration->env, &options, on_exited, rehearsal,
                                &rehearsal->process, &migration->error)
@@ -156,7 +144,7 @@ static enum err start(struct rehearsal *rehearsal)
         return err;
     }
     err = migration->step > 0 ? copy_final_data(migration)
-                              : takeover_create_data(migration, path_of(migration, "/data"));
+                              : migration->ops->create_data(migration, path_of(migration, "/data"));
     if (err != ERR_OK) {
         return err;
     }

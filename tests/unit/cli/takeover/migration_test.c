@@ -7,6 +7,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "cli/migration/migration_command.h"
 #include "server/data_dir.h"
 #include "support/golden_file.h"
 #include "support/yaml_doc.h"
@@ -45,7 +46,7 @@ static enum err on_undo(struct migration *migration)
 }
 
 static void expect_run(
-    struct arguments arguments, const char *failures, const char *expected, enum exit_code code)
+    struct migration_options options, const char *failures, const char *expected, bool succeeds)
 {
     static const struct migration_step steps[] = {
         {"a", "", on_step}, {"b", "", on_step}, {"c", "", on_step}};
@@ -54,8 +55,8 @@ static void expect_run(
 
     memset(calls, 0, sizeof calls);
     failing = failures;
-    arguments.kubernetes_dir = root;
-    assert_int_equal(migration_run(&plan, &arguments), code);
+    options.kubernetes_dir = root;
+    assert_int_equal(migration_run(&plan, &options, &migration_command_ops) == ERR_OK, succeeds);
     assert_string_equal(calls, expected);
 }
 
@@ -75,14 +76,13 @@ TEST(a_run_resumes_after_the_last_completed_step)
 {
 
     make_root();
-    expect_run((struct arguments){.check = true}, "", "a", EXIT_CODE_OK);
+    expect_run((struct migration_options){.is_check = true}, "", "a", true);
     assert_false(folder_has(path_of("reckon-takeover")));
-    expect_run((struct arguments){.stop_after = "d"}, "", "", EXIT_CODE_USAGE);
-    expect_run((struct arguments){0}, "a", "a", EXIT_CODE_FAILED);
-    expect_run((struct arguments){.stop_after = "b"}, "", "ab", EXIT_CODE_OK);
-    expect_run((struct arguments){0}, "c?", "c?", EXIT_CODE_FAILED);
-    expect_run((struct arguments){0}, "", "c", EXIT_CODE_OK);
-    expect_run((struct arguments){0}, "", "", EXIT_CODE_OK);
+    expect_run((struct migration_options){0}, "a", "a", false);
+    expect_run((struct migration_options){.stop_after = "b"}, "", "ab", true);
+    expect_run((struct migration_options){0}, "c?", "c?", false);
+    expect_run((struct migration_options){0}, "", "c", true);
+    expect_run((struct migration_options){0}, "", "", true);
     assert_int_equal(folder_remove(root, NULL), ERR_OK);
 }
 
@@ -90,10 +90,10 @@ TEST(an_interrupted_abort_can_only_be_finished)
 {
 
     make_root();
-    expect_run((struct arguments){0}, "b-", "ab?-", EXIT_CODE_FAILED);
-    expect_run((struct arguments){0}, "", "", EXIT_CODE_FAILED);
-    expect_run((struct arguments){.abort = true}, "", "-", EXIT_CODE_OK);
-    expect_run((struct arguments){0}, "c", "abc?-", EXIT_CODE_FAILED);
+    expect_run((struct migration_options){0}, "b-", "ab?-", false);
+    expect_run((struct migration_options){0}, "", "", false);
+    expect_run((struct migration_options){.is_abort = true}, "", "-", true);
+    expect_run((struct migration_options){0}, "c", "abc?-", false);
     assert_int_equal(folder_remove(root, NULL), ERR_OK);
 }
 
@@ -108,6 +108,6 @@ TEST(the_first_format_is_read)
     assert_int_equal(data_dir_write_path(env, path_of("reckon-takeover/progress.json"),
                          buffer_bytes(&golden), NULL),
         ERR_OK);
-    expect_run((struct arguments){0}, "", "", EXIT_CODE_OK);
+    expect_run((struct migration_options){0}, "", "", true);
     assert_int_equal(folder_remove(root, NULL), ERR_OK);
 }

@@ -7,9 +7,9 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/access/access_flags.h"
+#include "cli/migration/migration_command.h"
 #include "cli/setup/service_setup.h"
 #include "cli/takeover/flag_translation.h"
-#include "cli/takeover/migration.h"
 #include "state/view_config.h"
 
 static void report(
@@ -91,7 +91,7 @@ static void compare_server(struct migration *migration, const struct doc *settin
     }
 }
 
-void handback_check_settings(struct migration *migration, const struct view *view)
+void migration_command_check_settings(struct migration *migration, const struct view *view)
 {
     const struct flag_files files =
         flag_translation_read_files(migration->env, migration->pods, &migration->arena);
