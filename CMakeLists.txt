@@ -143,12 +143,13 @@ target_sources(schema PRIVATE ${schema_constants} ${field_tables} ${time_zones})
 
 reckon_module(server history controllers api writer log state security schema base PkgConfig::EXPAT)
 
+reckon_module(takeover server agent controllers api writer state security schema base)
 reckon_module(ui server api schema base)
 include(web_ui)
 target_sources(ui PRIVATE ${page_files})
 
 # All of the program but main(), so that tests can call it.
-reckon_module(cli ui server history agent controllers api log state security schema base)
+reckon_module(cli takeover ui server history agent controllers api log state security schema base)
 get_target_property(cli_sources cli SOURCES)
 list(FILTER cli_sources EXCLUDE REGEX "/cli/main\\.c$")
 set_target_properties(cli PROPERTIES SOURCES "${cli_sources}")

@@ -27,7 +27,6 @@
 #include "cli/history/fork_world.h"
 #include "cli/history/incident_flags.h"
 #include "cli/recovery/backup_flags.h"
-#include "cli/takeover/rehearsal_linux.h"
 #include "controllers/roster.h"
 #include "log/replica.h"
 #include "security/pki.h"
@@ -37,6 +36,7 @@
 #include "server/oidc/oidc_config.h"
 #include "server/recovery/removal_marker.h"
 #include "server/server.h"
+#include "takeover/rehearsal_linux.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define RETENTION_DAYS_DEFAULT 30

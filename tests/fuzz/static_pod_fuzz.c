@@ -2,8 +2,8 @@
 /* A static pod's manifest, and the same text as each configuration file. */
 #include "base/auto.h"
 #include "base/doc_yaml.h"
-#include "cli/takeover/etcd_layout.h"
-#include "cli/takeover/flag_translation.h"
+#include "takeover/etcd_layout.h"
+#include "takeover/flag_translation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 

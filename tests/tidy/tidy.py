@@ -58,10 +58,15 @@ MAY_INCLUDE = {
                 "controllers/volume/volume_claim", "controllers/volume/volume_trash"],
     "server": ["base", "schema", "cel", "security", "log", "state", "writer", "api", "controllers",
                "history"],
+    "takeover": ["base", "schema", "security", "state", "writer", "controllers", "api/client",
+                 "api/http", "api/genesis", "api/encryption/seal_keys", "api/history/timeline",
+                 "agent/images/folder_linux", "server/adopt", "server/authority", "server/config",
+                 "server/data_dir", "server/join_record", "server/recovery/removal_marker",
+                 "server/seal_file"],
     "ui": ["base", "schema", "api/client", "api/http", "api/route", "server/data_dir",
            "server/oidc/oidc_fetch"],
     "cli": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",
-            "agent", "server", "history", "ui"],
+            "agent", "server", "history", "takeover", "ui"],
 }
 
 PURE_MODULES = ["schema", "cel", "crd", "state", "writer", "controllers"]
@@ -364,7 +369,8 @@ def world(tree):
     printing = calls(PRINTING)
     surroundings = calls(SURROUNDINGS)
     for source in tree.c_files("src"):
-        if re.match(r"src/(base/env_\w+|(agent|cli)/[\w/]+_linux(_\w+)?)\.[ch]$", source.path):
+        if re.match(r"src/(base/env_\w+|(agent|cli|takeover)/[\w/]+_linux(_\w+)?)\.[ch]$",
+                    source.path):
             continue
         yield from source.findings(banned, "{}() goes past struct env")
         if source.module != "cli":

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/env_posix.h"
-#include "cli/takeover/migration.h"
+#include "takeover/migration.h"
 
 enum { ARENA_MAX = 1 << 30 };
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * reckon takeover and reckon handback: their flags and output, and the operations that a migration
- * shares with other subcommands. cli/takeover/migration_ops.h describes each function.
+ * shares with other subcommands. takeover/migration_ops.h describes each function.
  */
 #ifndef CLI_MIGRATION_MIGRATION_COMMAND_H
 #define CLI_MIGRATION_MIGRATION_COMMAND_H
 
-#include "cli/takeover/migration.h"
+#include "takeover/migration.h"
 
 extern const struct migration_ops migration_command_ops;
 

@@ -9,8 +9,8 @@
 #include "cli/access/access_flags.h"
 #include "cli/migration/migration_command.h"
 #include "cli/setup/service_setup.h"
-#include "cli/takeover/flag_translation.h"
 #include "state/view_config.h"
+#include "takeover/flag_translation.h"
 
 static void report(
     struct migration *migration, const char *dashes, const char *name, struct bytes value)
