@@ -4,20 +4,16 @@
 
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/utf8.h"
 
 #define SUB_DELIMITERS "!$&'()*+,;="
 
 enum part { SCHEME, HOST, HOSTNAME, PORT, PATH, QUERY, PART_COUNT };
 
-static bool is_letter(uint8_t byte)
-{
-    return (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
-}
-
 static bool is_alphanumeric_or(uint8_t byte, const char *others)
 {
-    return is_letter(byte) || (byte >= '0' && byte <= '9') ||
+    return text_is_letter(byte) || (byte >= '0' && byte <= '9') ||
            (byte != 0 && strchr(others, byte) != NULL);
 }
 
@@ -112,8 +108,8 @@ static bool read_url(struct bytes text, struct bytes parts[PART_COUNT])
             return false;
         }
     }
-    while (
-        size < rest.size && is_letter(rest.base[0]) && is_alphanumeric_or(rest.base[size], "+-.")) {
+    while (size < rest.size && text_is_letter(rest.base[0]) &&
+           is_alphanumeric_or(rest.base[size], "+-.")) {
         size++;
     }
     if (size > 0 && text_begins(after(rest, size), ":")) {
@@ -165,7 +161,7 @@ static struct cel_value lower_case(struct cel_context *context, struct bytes sch
         return cel_aborted();
     }
     for (size_t i = 0; i < scheme.size; i++) {
-        text[i] = is_letter(scheme.base[i]) ? scheme.base[i] | 0x20 : scheme.base[i];
+        text[i] = text_is_letter(scheme.base[i]) ? scheme.base[i] | 0x20 : scheme.base[i];
     }
     return cel_text(CEL_STRING, bytes_of(text, scheme.size));
 }

@@ -7,6 +7,7 @@
 
 #include "base/number.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/utf8.h"
 
 struct lexer {
@@ -60,9 +61,9 @@ static bool is_one_of(int byte, const char *set)
     return byte > 0 && strchr(set, byte) != NULL;
 }
 
-static bool is_letter(int byte)
+static bool is_name_start(int byte)
 {
-    return byte == '_' || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
+    return byte == '_' || text_is_letter(byte);
 }
 
 /* Return the value of a hexadecimal digit, or 16 if `byte` is not one. */
@@ -198,7 +199,7 @@ static void read_word(struct lexer *lexer, struct cel_token *token)
 {
     struct bytes word;
 
-    while (is_letter(peek(lexer, 0)) || digit_of(peek(lexer, 0)) < 10) {
+    while (is_name_start(peek(lexer, 0)) || digit_of(peek(lexer, 0)) < 10) {
         lexer->at++;
     }
     word = consumed(lexer);
@@ -258,7 +259,7 @@ struct cel_token cel_read_token(struct cel_compiler *compiler, size_t offset)
         token.value = read_string(&lexer, is_bytes, is_raw);
     } else if (digit_of(first) < 10 || (first == '.' && digit_of(peek(&lexer, 1)) < 10)) {
         token.value = read_number(&lexer);
-    } else if (is_letter(first)) {
+    } else if (is_name_start(first)) {
         read_word(&lexer, &token);
     } else {
         token.kind = CEL_TOKEN_SYMBOL;

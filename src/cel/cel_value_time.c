@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Timestamps and durations from text. */
 #include "base/text.h"
+#include "base/text_match.h"
 #include "cel/cel_value.h"
 #include "schema/moment.h"
 
@@ -29,11 +30,6 @@ struct cel_value cel_read_timestamp(struct bytes text)
     return cel_timestamp((__int128)moment.seconds * NANOS + moment.nanos);
 }
 
-static bool is_digit(uint8_t byte)
-{
-    return byte >= '0' && byte <= '9';
-}
-
 static int64_t nanos_of_unit(struct bytes unit)
 {
     static const struct {
@@ -57,11 +53,12 @@ static __int128 read_term(struct bytes text, size_t *at)
     size_t digits = 0, start;
     int64_t unit;
 
-    for (; *at < text.size && is_digit(text.base[*at]) && whole <= INT64_MAX; ++*at, digits++) {
+    for (; *at < text.size && text_is_digit(text.base[*at]) && whole <= INT64_MAX;
+         ++*at, digits++) {
         whole = whole * 10 + (text.base[*at] - '0');
     }
     if (*at < text.size && text.base[*at] == '.') {
-        for (++*at; *at < text.size && is_digit(text.base[*at]); ++*at, digits++) {
+        for (++*at; *at < text.size && text_is_digit(text.base[*at]); ++*at, digits++) {
             if (scale < INT64_MAX) {
                 fraction = fraction * 10 + (text.base[*at] - '0');
                 scale *= 10;
@@ -69,7 +66,7 @@ static __int128 read_term(struct bytes text, size_t *at)
         }
     }
     start = *at;
-    while (*at < text.size && !is_digit(text.base[*at]) && text.base[*at] != '.') {
+    while (*at < text.size && !text_is_digit(text.base[*at]) && text.base[*at] != '.') {
         ++*at;
     }
     unit = nanos_of_unit(bytes_of(text.base + start, *at - start));
@@ -119,9 +116,9 @@ static int64_t nanos_of_word(struct bytes word)
     return 0;
 }
 
-static bool is_letter(uint8_t byte)
+static bool is_unit_byte(uint8_t byte)
 {
-    return ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z') || byte >= 0x80;
+    return text_is_letter(byte) || byte >= 0x80;
 }
 
 struct cel_value cel_read_duration_format(struct bytes text)
@@ -135,7 +132,7 @@ struct cel_value cel_read_duration_format(struct bytes text)
         uint64_t count = 0;
         int64_t unit;
 
-        while (at < text.size && is_digit(text.base[at])) {
+        while (at < text.size && text_is_digit(text.base[at])) {
             at++;
         }
         if (at == start) {
@@ -148,7 +145,7 @@ struct cel_value cel_read_duration_format(struct bytes text)
         while (at < text.size && text.base[at] == ' ') {
             at++;
         }
-        for (start = at; at < text.size && is_letter(text.base[at]);) {
+        for (start = at; at < text.size && is_unit_byte(text.base[at]);) {
             at++;
         }
         unit = nanos_of_word(bytes_of(text.base + start, at - start));

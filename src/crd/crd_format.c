@@ -3,6 +3,7 @@
 
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "cel/cel_function.h"
 #include "schema/moment.h"
 #include "schema/syntax.h"
@@ -27,11 +28,6 @@ enum { LABEL_SIZE_MAX = 63, HOST_SIZE_MAX = 255, ADDRESS_SIZE_MAX = 64, DIGITS_M
 #define QUOTED "\"(?:[^\"\\\\\\r\\n]|\\\\.)+\""
 #define ADDRESS "(?:" DOT_ATOM "|" QUOTED ")@(?:" DOT_ATOM "|\\[[[:xdigit:]:.]+\\])"
 #define COMMENTS "[ \\t]*(?:\\([^()]*\\)[ \\t]*)*"
-
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
 
 static bool contains(struct bytes text, char c)
 {
@@ -72,7 +68,8 @@ static struct bytes without_zeros(struct bytes text, uint8_t buffer[ADDRESS_SIZE
     for (size_t i = 0; text.size <= ADDRESS_SIZE_MAX && i < text.size; i++) {
         bool is_first = size == 0 || contains(bytes_of_string(".:/"), (char)buffer[size - 1]);
 
-        if (!is_first || text.base[i] != '0' || i + 1 == text.size || !is_digit(text.base[i + 1])) {
+        if (!is_first || text.base[i] != '0' || i + 1 == text.size ||
+            !text_is_digit(text.base[i + 1])) {
             buffer[size++] = text.base[i];
         }
     }
@@ -109,7 +106,7 @@ static size_t digits_of(struct bytes text, bool has_ten, unsigned out_digits[DIG
     size_t count = 0;
 
     for (size_t i = 0; i < text.size; i++) {
-        if (is_digit(text.base[i]) || (has_ten && text.base[i] == 'X')) {
+        if (text_is_digit(text.base[i]) || (has_ten && text.base[i] == 'X')) {
             if (count == DIGITS_MAX) {
                 return 0;
             }
@@ -244,7 +241,7 @@ const char *crd_format_label_error(struct bytes text, bool allows_upper_case)
         uint8_t c = text.base[i];
 
         is_well_formed = (c >= 'a' && c <= 'z') || (allows_upper_case && c >= 'A' && c <= 'Z') ||
-                         (i > 0 && (is_digit(c) || (c == '-' && i + 1 < text.size)));
+                         (i > 0 && (text_is_digit(c) || (c == '-' && i + 1 < text.size)));
     }
     if (text.size > LABEL_SIZE_MAX) {
         return is_well_formed ? LABEL_TOO_LONG : LABEL_TOO_LONG "," LABEL_MALFORMED;

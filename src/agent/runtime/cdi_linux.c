@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 
 enum { NODES_MAX = 4096, PERMISSION_BITS = 0777 };
@@ -29,12 +30,6 @@ struct resolver {
     struct doc edits;
 };
 
-static bool ends_with(const char *name, const char *suffix)
-{
-    return strlen(name) > strlen(suffix) &&
-           strcmp(name + strlen(name) - strlen(suffix), suffix) == 0;
-}
-
 /* Load one CDI spec file. An invalid file is skipped, so that it affects only the containers that
  * need its devices. */
 static void read_file(void *data, const char *name)
@@ -45,7 +40,9 @@ static void read_file(void *data, const char *name)
     struct error *error = &resolver->unreadable;
     char path[FOLDER_PATH_MAX];
 
-    if (file == NULL || (!ends_with(name, ".json") && !ends_with(name, ".yaml")) ||
+    if (file == NULL ||
+        (!text_ends_with(bytes_of_string(name), ".json") &&
+            !text_ends_with(bytes_of_string(name), ".yaml")) ||
         folder_path(path, error, "%s/%s", resolver->directory, name) != ERR_OK ||
         folder_read(path, &text, error) != ERR_OK) {
         return;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/text_match.h"
 #include "state/mirror.h"
 
 enum { ARENA_MAX = 256 << 20 };
@@ -79,7 +80,7 @@ static bool may_be_parameter(const struct breakage *breakage, struct bytes name)
     while ((binding = incidents_next(&cursor)) != NULL) {
         struct bytes reference = object_peek_value(binding, "spec", "paramRef");
 
-        if (symptom_mentions(reference, "selector") ||
+        if (text_contains(reference, "selector") ||
             (reference.size > 0 &&
                 memmem(reference.base, reference.size, name.base, name.size) != NULL)) {
             return true;

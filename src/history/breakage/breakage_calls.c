@@ -5,6 +5,7 @@
  */
 #include "history/breakage/breakage_impl.h"
 
+#include "base/text_match.h"
 #include "history/incidents/host_scan.h"
 
 enum { CALLS_MAX = 128, SCANNED_MAX = 256 << 10, EVENTS_MAX = 256, SETTINGS_MAX = 512 };
@@ -124,8 +125,8 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
 
         /* The user name in a URL is followed by "@". */
         (void)text_next(&rest, '/', &word);
-        if (!symptom_mentions(word, "@") &&
-            (mention.is_address || symptom_mentions(mention.host, ".svc") ||
+        if (!text_contains(word, "@") &&
+            (mention.is_address || text_contains(mention.host, ".svc") ||
                 ends_with_any(name, hosts))) {
             call.service =
                 breakage_resolve(calls->state, calls->workload->pod.namespace->name, mention.host);
@@ -224,7 +225,7 @@ static void scan_lookups(struct calls *calls)
         &cursor.cursor, view_map(state->view), object_key_bytes_of(&cursor.range.begin));
     for (int i = 0; i < EVENTS_MAX && (event = incidents_next(&cursor)) != NULL; i++) {
         struct doc doc =
-            incidents_doc(symptom_mentions(object_body(event), "ServiceLookup") ? event : NULL,
+            incidents_doc(text_contains(object_body(event), "ServiceLookup") ? event : NULL,
                 &state->breakage->scratch);
         const struct object *set =
             breakage_get(state, breakage_key(state, KIND_REPLICA_SET, own.namespace,
@@ -267,7 +268,7 @@ static bool keeps_pods(
 {
     return before != NULL && after->kind != KIND_CRON_JOB && after->kind != KIND_JOB &&
            doc_is_equal(&before->template, &after->template) &&
-           !symptom_mentions(object_body(after->object), "reloader.stakater.com/");
+           !text_contains(object_body(after->object), "reloader.stakater.com/");
 }
 
 /* Running pods still use an address that the change replaces in a ConfigMap or Secret. */

@@ -3,6 +3,7 @@
 #include "history/breakage/breakage_impl.h"
 
 #include "base/meter.h"
+#include "base/text_match.h"
 #include "controllers/controller_user.h"
 #include "controllers/pod_facts.h"
 #include "controllers/scheduler/node_match.h"
@@ -215,7 +216,7 @@ static struct doc check_admission(
     pod = make_pod(&writing.tree, workload);
     err = writing.tree.err != ERR_OK ? writing.tree.err
                                      : writing_create(&writing, builtin_kind(KIND_POD), &pod);
-    if (err == ERR_FORBIDDEN && symptom_mentions(writing.failure.message, "exceeded quota")) {
+    if (err == ERR_FORBIDDEN && text_contains(writing.failure.message, "exceeded quota")) {
         incidents_seek(
             &cursor, view_map(state->view), KIND_RESOURCE_QUOTA, workload->pod.namespace->name);
         while ((quota = incidents_next(&cursor)) != NULL) {
@@ -224,7 +225,7 @@ static struct doc check_admission(
     } else if (err == ERR_FORBIDDEN) {
         breakage_report(state, refused, "%.*s", TEXT_OF(writing.failure.message));
     } else if (err == ERR_INVALID &&
-               symptom_mentions(change_risk_text(GET(&pod, Pod.metadata.annotations), source.arena),
+               text_contains(change_risk_text(GET(&pod, Pod.metadata.annotations), source.arena),
                    "limit-ranger")) {
         breakage_report(state, refused, "its pods are invalid with the defaults of a LimitRange");
     }
@@ -357,8 +358,7 @@ static void check_simulation(struct breakage_state *state, const struct breakage
             breakage_report(state, (struct breakage_finding){.check = refused.check}, "%.*s",
                 TEXT_OF(stuck->why));
         }
-    } else if (nodes_of(state)->count > 0 &&
-               !symptom_mentions(stuck->why, "persistentvolumeclaim") &&
+    } else if (nodes_of(state)->count > 0 && !text_contains(stuck->why, "persistentvolumeclaim") &&
                (is_after || has_pending_pod(state))) {
         breakage_report(state, (struct breakage_finding){.check = unschedulable.check}, "%.*s",
             TEXT_OF(stuck->why));

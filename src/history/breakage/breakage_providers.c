@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recognizes the Secrets, ConfigMaps and claims that a controller or a Job will create. */
+#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
 
 /* Whether a custom resource asks for the object, as those of cert-manager, External Secrets, Sealed
@@ -23,7 +24,7 @@ static bool requests(struct breakage_state *state, const struct object *custom, 
             return true;
         }
     }
-    if (symptom_mentions(own.resource, "secret") || text_is(own.resource, "bundles")) {
+    if (text_contains(own.resource, "secret") || text_is(own.resource, "bundles")) {
         return (is_secret || text_is(own.resource, "bundles")) &&
                bytes_are_equal(own.name, doc_bytes(&name));
     }
@@ -80,7 +81,7 @@ static bool names_certificate(
         is_named |= bytes_are_equal(GET_TEXT(tls, IngressTLS.secretName), name);
     }
     for (uint32_t i = 0; notes.type == DOC_OBJECT && i < notes.count; i++) {
-        is_named |= symptom_mentions(doc_key(&notes.members[i]), "serving-cert-secret-name") &&
+        is_named |= text_contains(doc_key(&notes.members[i]), "serving-cert-secret-name") &&
                     doc_is_equal(&notes.members[i].value, &wanted);
     }
     arena_release(&state->breakage->scratch, mark);
@@ -98,8 +99,8 @@ static bool is_issued(struct breakage_state *state, enum builtin kind, struct ob
         struct bytes notes = object_peek_value(object, "metadata", "annotations");
         struct bytes body = kind == KIND_INGRESS ? object_peek_value(object, "spec", "tls") : notes;
 
-        if ((symptom_mentions(notes, "cert-manager.io/") || symptom_mentions(notes, "tls-acme") ||
-                symptom_mentions(notes, "serving-cert-secret-name")) &&
+        if ((text_contains(notes, "cert-manager.io/") || text_contains(notes, "tls-acme") ||
+                text_contains(notes, "serving-cert-secret-name")) &&
             body.size > 0 &&
             memmem(body.base, body.size, secret.name.base, secret.name.size) != NULL &&
             names_certificate(state, object, secret.name)) {

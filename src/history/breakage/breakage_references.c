@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that the objects, keys and port names to which an object refers exist. */
+#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
@@ -77,8 +78,8 @@ static void check_removed_keys(struct breakage_state *state,
         struct bytes use = text_format(
             &breakage->scratch, reference->is_live ? "/%.*s" : "$(%.*s)", TEXT_OF(name));
 
-        if (use.size > 0 && symptom_mentions(spec, (const char *)use.base) &&
-            (!reference->is_live || symptom_mentions(name, ".")) &&
+        if (use.size > 0 && text_contains(spec, (const char *)use.base) &&
+            (!reference->is_live || text_contains(name, ".")) &&
             !is_supplied(state, references, name)) {
             report_key(state, key, name);
         }
@@ -111,7 +112,7 @@ static void check_config(struct breakage_state *state, const struct breakage_wor
             check_removed_keys(state, &references, reference, key);
         } else if (!has_key(state, object, reference->key) &&
                    (is_exact || !is_supplied(state, &references, reference->key)) &&
-                   !symptom_mentions(object_peek_value(object, "type", NULL), SECRET_OF_ACCOUNT) &&
+                   !text_contains(object_peek_value(object, "type", NULL), SECRET_OF_ACCOUNT) &&
                    (breakage_existed(state, key) || !breakage_is_provided(state, key))) {
             report_key(state, key, reference->key);
         }

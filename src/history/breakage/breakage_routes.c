@@ -2,6 +2,7 @@
 /* Checks Ingresses, Gateway API objects, webhooks and aggregated APIs. */
 #include "history/breakage/breakage_impl.h"
 
+#include "base/text_match.h"
 #include "security/tls/host_certificate.h"
 
 enum { HOSTS_MAX = 256 };
@@ -108,7 +109,7 @@ static bool overlaps(const struct doc *rule, const struct doc *other, bool is_fo
 
 static bool is_canary(const struct object *ingress)
 {
-    return symptom_mentions(object_peek_value(ingress, "metadata", "annotations"), "/canary");
+    return text_contains(object_peek_value(ingress, "metadata", "annotations"), "/canary");
 }
 
 static struct bytes class_of(struct breakage_state *state, const struct object *ingress)
@@ -328,7 +329,7 @@ void breakage_check_gateway(struct breakage_state *state, const struct object *g
 {
     struct doc listeners = breakage_peek(state, gateway, "spec", "listeners");
     bool is_issued =
-        symptom_mentions(object_peek_value(gateway, "metadata", "annotations"), "cert-manager.io/");
+        text_contains(object_peek_value(gateway, "metadata", "annotations"), "cert-manager.io/");
 
     FOR_EACH (listener, &listeners) {
         const struct doc *references = tree_at(tree_at(listener, "tls"), "certificateRefs");

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that a Service leads to pods, and that a connection through it arrives. */
+#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
 
 enum { LABELS_MAX = 4, ALIASES_MAX = 4, BACKENDS_MAX = 64 };
@@ -39,9 +40,8 @@ struct bytes breakage_resolve(
         return key;
     }
     key = breakage_key(state, KIND_SERVICE, namespace, labels[1]);
-    return count == 2 && symptom_mentions(labels[0], "-") && is_known(state, key)
-               ? key
-               : BREAKAGE_NO_TEXT;
+    return count == 2 && text_contains(labels[0], "-") && is_known(state, key) ? key
+                                                                               : BREAKAGE_NO_TEXT;
 }
 
 /* -- Ports ------------------------------------------------------------------------------------- */
@@ -99,15 +99,14 @@ static bool has_endpoints(struct breakage_state *state, struct object_key servic
     struct incident_cursor cursor;
     struct bytes name;
 
-    if (object != NULL &&
-        symptom_mentions(object_peek_value(object, "subsets", NULL), "addresses")) {
+    if (object != NULL && text_contains(object_peek_value(object, "subsets", NULL), "addresses")) {
         return true;
     }
     incidents_seek(&cursor, view_map(state->view), KIND_ENDPOINT_SLICE, service.namespace);
     while ((object = incidents_next(&cursor)) != NULL) {
         if (object_peek_label(object, bytes_of_string("kubernetes.io/service-name"), &name) &&
             bytes_are_equal(name, service.name) &&
-            symptom_mentions(object_peek_value(object, "endpoints", NULL), "addresses")) {
+            text_contains(object_peek_value(object, "endpoints", NULL), "addresses")) {
             return true;
         }
     }
@@ -188,7 +187,7 @@ static bool follow_aliases(struct breakage_state *state, struct breakage_call *c
             return true;
         }
         host = object_peek_text(service, "spec", "externalName");
-        if (!symptom_mentions(host, ".svc") || !request->may_read(request->data, call->service)) {
+        if (!text_contains(host, ".svc") || !request->may_read(request->data, call->service)) {
             return false;
         }
         call->service = breakage_resolve(state, incidents_parts(call->service).namespace, host);

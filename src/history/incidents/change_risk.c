@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/text_match.h"
 
 enum { COMPARED_MAX = 8 << 10, MAGNITUDE = 4, WORD_MAX = 256 };
 
@@ -16,26 +17,16 @@ static const char *const critical[] = {"host", "port", "listen", "url", "uri", "
 static const char *const levels[] = {
     "trace", "debug", "info", "notice", "warn", "warning", "error", "fatal", NULL};
 
-static bool is_digit(uint8_t byte)
-{
-    return byte >= '0' && byte <= '9';
-}
-
-static bool is_letter(uint8_t byte)
-{
-    return (byte | ' ') >= 'a' && (byte | ' ') <= 'z';
-}
-
 static bool is_word_byte(uint8_t byte)
 {
-    return is_letter(byte) || is_digit(byte) || byte == '_';
+    return text_is_letter(byte) || text_is_digit(byte) || byte == '_';
 }
 
 /* Whether a run of letters in `text` is one of `words`, in any case. */
 static bool has_any(struct bytes text, const char *const *words)
 {
     for (size_t begin = 0, end; begin < text.size; begin = end + 1) {
-        for (end = begin; end < text.size && is_letter(text.base[end]);) {
+        for (end = begin; end < text.size && text_is_letter(text.base[end]);) {
             end++;
         }
         for (size_t i = 0; words[i] != NULL; i++) {
@@ -59,7 +50,7 @@ static bool read_number(struct bytes text, uint64_t *out_number, struct bytes *o
 {
     size_t size = 0;
 
-    while (size < text.size && is_digit(text.base[size])) {
+    while (size < text.size && text_is_digit(text.base[size])) {
         size++;
     }
     if (size == 0) {
@@ -71,10 +62,10 @@ static bool read_number(struct bytes text, uint64_t *out_number, struct bytes *o
 
 static int rate_replacement(struct bytes name, struct bytes before, struct bytes after)
 {
-    uint64_t old = 0, new = 0;
+    uint64_t old_value = 0, new_value = 0;
     struct bytes old_unit = {0}, new_unit = {0};
-    bool was_number = read_number(before, &old, &old_unit);
-    bool is_number = read_number(after, &new, &new_unit);
+    bool was_number = read_number(before, &old_value, &old_unit);
+    bool is_number = read_number(after, &new_value, &new_unit);
 
     if (before.size <= strlen("\"warning\",") && has_any(before, levels)) {
         return has_any(after, levels) ? RISK_COSMETIC : RISK_HIGH;
@@ -88,9 +79,9 @@ static int rate_replacement(struct bytes name, struct bytes before, struct bytes
     if (has_any(name, critical) || memmem(after.base, after.size, "://", 3) != NULL) {
         return RISK_HIGH;
     }
-    return was_number && is_number && old > 0 && new > 0 &&
-                   old / MAGNITUDE <= new &&new / MAGNITUDE <=
-                       old &&bytes_are_equal(old_unit, new_unit)
+    return was_number && is_number && old_value > 0 && new_value > 0 &&
+                   old_value / MAGNITUDE <= new_value && new_value / MAGNITUDE <= old_value &&
+                   bytes_are_equal(old_unit, new_unit)
                ? RISK_LOW
                : RISK_MEDIUM;
 }

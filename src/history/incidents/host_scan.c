@@ -2,6 +2,7 @@
 #include "history/incidents/host_scan.h"
 
 #include "base/text.h"
+#include "base/text_match.h"
 
 enum { HOST_MAX = 253, HTTP_PORT = 80, HTTPS_PORT = 443 };
 
@@ -11,22 +12,15 @@ static bool is_host_byte(uint8_t byte)
            byte == '-' || byte == '.' || byte == '_';
 }
 
-static bool ends_with(struct bytes text, const char *suffix)
-{
-    size_t size = strlen(suffix);
-
-    return text.size >= size && memcmp(text.base + text.size - size, suffix, size) == 0;
-}
-
 static uint16_t read_port(struct bytes before, struct bytes after)
 {
     size_t size = 1;
     uint64_t port;
 
     if (!text_begins(after, ":")) {
-        return ends_with(before, "http://")    ? HTTP_PORT
-               : ends_with(before, "https://") ? HTTPS_PORT
-                                               : 0;
+        return text_ends_with(before, "http://")    ? HTTP_PORT
+               : text_ends_with(before, "https://") ? HTTPS_PORT
+                                                    : 0;
     }
     while (size < after.size && is_host_byte(after.base[size])) {
         size++;
@@ -42,7 +36,7 @@ bool host_scan_next(struct host_scan *scan, struct host_mention *out_mention)
 
     while (scan->at < text.size) {
         struct bytes before = bytes_of(text.base, scan->at), host, after;
-        bool is_in_url = ends_with(before, "//") || ends_with(before, "@");
+        bool is_in_url = text_ends_with(before, "//") || text_ends_with(before, "@");
 
         while (scan->at < text.size && is_host_byte(text.base[scan->at])) {
             scan->at++;
@@ -50,9 +44,9 @@ bool host_scan_next(struct host_scan *scan, struct host_mention *out_mention)
         host = bytes_of(text.base + before.size, scan->at - before.size);
         after = bytes_of(text.base + scan->at, text.size - scan->at);
         scan->at++;
-        host.size -= ends_with(host, ".");
+        host.size -= text_ends_with(host, ".");
         /* Skip path segments, setting names and URL schemes. */
-        if (host.size > 0 && host.size <= HOST_MAX && (is_in_url || !ends_with(before, "/")) &&
+        if (host.size > 0 && host.size <= HOST_MAX && (is_in_url || !text_ends_with(before, "/")) &&
             !text_begins(after, "=") && !text_begins(after, "://")) {
             uint16_t port = read_port(before, after);
 

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "state/object_peek.h"
@@ -107,7 +108,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
         return weigh_quota(dependency->analysis, field);
     }
     if (refusal->naming == NAMESPACE) {
-        return field != NULL && symptom_mentions(field->path, "pod-security.kubernetes.io/enforce")
+        return field != NULL && text_contains(field->path, "pod-security.kubernetes.io/enforce")
                    ? WEIGHT_SPECIFIC
                    : WEIGHT_NONE;
     }
@@ -222,7 +223,7 @@ void incidents_examine_admission(struct incident_analysis *analysis)
             .data = &suspect,
             .candidate.relation = refusals[i].relation};
 
-        if (!symptom_mentions(message, refusals[i].marker)) {
+        if (!text_contains(message, refusals[i].marker)) {
             continue;
         }
         suspect.name = name_after(message, refusals[i].marker);
@@ -236,7 +237,7 @@ void incidents_examine_admission(struct incident_analysis *analysis)
         }
         /* Default requests count against a quota. */
         if (refusals[i].kind == KIND_RESOURCE_QUOTA &&
-            (symptom_mentions(message, "memory") || symptom_mentions(message, "cpu"))) {
+            (text_contains(message, "memory") || text_contains(message, "cpu"))) {
             dependency.kind = KIND_LIMIT_RANGE;
             dependency.name = bytes_of(NULL, 0);
             dependency.weigh = weigh_input;

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "history/incidents/host_scan.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
@@ -131,7 +132,7 @@ static bool try_service(struct finder *finder, const struct bytes labels[2], boo
 static void try_address(struct finder *finder, const struct host_mention *mention)
 {
     struct arena *scratch = &finder->analysis->search->scratch;
-    bool is_variable = symptom_mentions(mention->host, "_SERVICE_HOST");
+    bool is_variable = text_contains(mention->host, "_SERVICE_HOST");
     struct incident_cursor cursor;
     const struct object *service;
 
@@ -165,11 +166,11 @@ static void resolve(struct finder *finder, struct host_mention mention)
     if ((count == 2 || count == 3) && try_service(finder, &labels[count - 2], false, &mention)) {
         return;
     }
-    if ((count == 1 || (count == 2 && symptom_mentions(labels[0], "-"))) &&
+    if ((count == 1 || (count == 2 && text_contains(labels[0], "-"))) &&
         try_service(finder, &labels[count - 1], false, &mention)) {
         return;
     }
-    if (count == LABELS_MAX || symptom_mentions(mention.host, "_SERVICE_HOST")) {
+    if (count == LABELS_MAX || text_contains(mention.host, "_SERVICE_HOST")) {
         try_address(finder, &mention);
     }
     mention.port = 0;
@@ -290,7 +291,7 @@ static enum err on_event(void *data, const struct past_change *change)
     struct incident_analysis *analysis = finder->analysis;
     struct doc event;
 
-    if (change->before == NULL && symptom_mentions(object_body(change->after), "ServiceLookup") &&
+    if (change->before == NULL && text_contains(object_body(change->after), "ServiceLookup") &&
         incidents_may_read(analysis->search, change->key, change->revision)) {
         event = incidents_doc(change->after, &analysis->arena);
         scan(finder, GET_TEXT(&event, Event.message));
@@ -405,7 +406,7 @@ static bool is_named_elsewhere(struct incident_analysis *service, enum builtin k
     }
     incidents_seek(&cursor, view_map(state), kind, bytes_of(NULL, 0));
     while ((object = incidents_next(&cursor)) != NULL) {
-        if (host.size > 0 && symptom_mentions(object_body(object), (const char *)host.base) &&
+        if (host.size > 0 && text_contains(object_body(object), (const char *)host.base) &&
             !bytes_are_equal(
                 incidents_parts(object_key_encoded(object)).namespace, service->namespace)) {
             return true;

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "controllers/scheduler/node_match.h"
 #include "schema/field/field.h"
@@ -50,16 +51,16 @@ static enum shortage read_shortage(struct contention *contention)
             text_format(&analysis->arena, contention->is_quota ? "%.*s=" : "Insufficient %.*s",
                 TEXT_OF(footprint.amounts[i].resource));
 
-        if (phrase.size > 0 && symptom_mentions(message, (const char *)phrase.base)) {
+        if (phrase.size > 0 && text_contains(message, (const char *)phrase.base)) {
             contention->requested = footprint.amounts[i];
             return SHORT_OF_RESOURCE;
         }
     }
-    if (contention->is_quota || symptom_mentions(message, "Too many pods")) {
+    if (contention->is_quota || text_contains(message, "Too many pods")) {
         return SHORT_OF_PODS;
     }
-    return symptom_mentions(message, "free ports") || symptom_mentions(message, "anti-affinity") ||
-                   symptom_mentions(message, "ReadWriteOncePod")
+    return text_contains(message, "free ports") || text_contains(message, "anti-affinity") ||
+                   text_contains(message, "ReadWriteOncePod")
                ? SHORT_OF_EXCLUSIVE
                : SHORT_OF_NOTHING;
 }
@@ -217,7 +218,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     bool is_growth = field == NULL && change->after != NULL;
 
     for (size_t i = 0; field != NULL && i < sizeof parts / sizeof parts[0]; i++) {
-        is_growth |= symptom_mentions(field->path, parts[i]);
+        is_growth |= text_contains(field->path, parts[i]);
     }
     /* Rank an update above the workload's creation: undoing the update is enough, and is less
      * drastic than deleting the workload. */
@@ -262,7 +263,7 @@ void incidents_examine_capacity(struct incident_analysis *analysis)
     struct incident_search *search = analysis->search;
     AUTO(contention_deinit)
     struct contention contention = {.analysis = analysis,
-        .is_quota = symptom_mentions(analysis->report.message, "exceeded quota")};
+        .is_quota = text_contains(analysis->report.message, "exceeded quota")};
     uint64_t after = incidents_revision_at(search, analysis->seen.time_ms + PLACEMENT_MS);
     const struct competitor *competitor;
 

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "state/object_peek.h"
@@ -59,15 +60,15 @@ static bool is_unread(
     bool names_others = false;
 
     if (analysis->pod == NULL || path.size == 0 || change_risk_has_word(program, key) ||
-        symptom_mentions(program, "/*") ||
-        symptom_mentions(object_body(analysis->pod), (const char *)path.base)) {
+        text_contains(program, "/*") ||
+        text_contains(object_body(analysis->pod), (const char *)path.base)) {
         return false;
     }
     for (uint32_t i = 0; files.type == DOC_OBJECT && i < files.count; i++) {
         const struct doc_member *file = &files.members[i];
 
         if (file->value.type != DOC_STRING || change_risk_has_word(doc_bytes(&file->value), key) ||
-            symptom_mentions(doc_bytes(&file->value), "*")) {
+            text_contains(doc_bytes(&file->value), "*")) {
             return false;
         }
         names_others |= change_risk_has_word(program, doc_key(file));
@@ -289,7 +290,7 @@ void incidents_examine_config(struct incident_analysis *analysis)
 {
     bool is_unschedulable = analysis->report.symptom == SYMPTOM_UNSCHEDULABLE;
 
-    if (is_unschedulable ? symptom_mentions(analysis->report.message, "olume")
+    if (is_unschedulable ? text_contains(analysis->report.message, "olume")
                          : incidents_is_waiting(analysis)) {
         examine_claims(analysis);
     }

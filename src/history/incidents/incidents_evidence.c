@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
@@ -210,7 +211,7 @@ static void find_refusal(struct incident_analysis *analysis, const struct object
         return;
     }
     while ((event = view_list_next(&list)) != NULL) {
-        if (symptom_mentions(object_body(event), "FailedCreate") &&
+        if (text_contains(object_body(event), "FailedCreate") &&
             bytes_are_equal(object_peek_text(event, "involvedObject", "name"), key.name) &&
             object_revision(event) > analysis->last_created &&
             (newest == NULL || object_revision(event) > object_revision(newest)) &&

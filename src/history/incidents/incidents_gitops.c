@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "state/object_peek.h"
 
 enum { STATUS_MS = 10000 }; /* A tool reports a sync within this time. */
@@ -29,12 +30,12 @@ static void read_application(
     struct bytes rest = id != NULL && id->type == DOC_STRING ? doc_bytes(id) : bytes_of(NULL, 0);
 
     /* Helm charts set Argo CD's label too. */
-    if (!text_next(&rest, ':', &key->name) && !symptom_mentions(writer, "argocd")) {
+    if (!text_next(&rest, ':', &key->name) && !text_contains(writer, "argocd")) {
         key->name = bytes_of(NULL, 0);
     }
     key->namespace = bytes_of_string("argocd");
     (void)incidents_account(writer, &key->namespace);
-    if (symptom_mentions(key->name, "_")) {
+    if (text_contains(key->name, "_")) {
         (void)text_next(&key->name, '_', &key->namespace);
     }
 }

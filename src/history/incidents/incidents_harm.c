@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
@@ -126,7 +127,7 @@ static bool adds_everybody(const struct rollback_step *step)
         }
     }
     return step->verb == ROLLBACK_REPLACE && step->then != NULL &&
-           symptom_mentions(object_peek_value(step->then, "subjects", NULL), "system:");
+           text_contains(object_peek_value(step->then, "subjects", NULL), "system:");
 }
 
 const char *incidents_find_harm(struct incident_search *search,

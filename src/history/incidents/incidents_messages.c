@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
@@ -20,7 +21,7 @@ bool incidents_check_logs(struct bytes logs)
     struct bytes log, key;
 
     while (text_next(&logs, ',', &log)) {
-        if (!symptom_mentions(log, ":") || !text_next(&log, ':', &key) ||
+        if (!text_contains(log, ":") || !text_next(&log, ':', &key) ||
             !word_set_add_encoded(&(struct word_set){0}, log)) {
             return false;
         }

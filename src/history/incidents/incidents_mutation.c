@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/label_selector.h"
 
 enum { FIELDS_MAX = 1024 };
@@ -25,7 +26,7 @@ static bool is_individual(struct bytes path)
         "serviceaccount", "claimName", "nodeAffinity", "topologySpread", "ephemeralContainers"};
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (symptom_mentions(path, parts[i])) {
+        if (text_contains(path, parts[i])) {
             return true;
         }
     }
@@ -141,7 +142,7 @@ void incidents_examine_mutation(struct incident_analysis *analysis)
     namespace = incidents_get(analysis->search,
         incidents_key(KIND_NAMESPACE, name, name, &analysis->arena), dependency.to);
     mutation.namespace_labels = symptom_peek(namespace, "metadata", "labels", &analysis->arena);
-    if (symptom_mentions(mutation.path, "].resources")) {
+    if (text_contains(mutation.path, "].resources")) {
         incidents_examine(&dependency);
     }
     examine_rules(dependency, KIND_MUTATING_WEBHOOK_CONFIGURATION);

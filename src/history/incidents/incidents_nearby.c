@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "history/query/query_deletion.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -98,7 +99,7 @@ static bool may_be_peer(const struct incident_analysis *analysis, struct bytes k
         object == NULL ? bytes_of(NULL, 0) : object_peek_value(object, "spec", NULL);
 
     return state == NULL || change_risk_has_word(spec, analysis->namespace) ||
-           symptom_mentions(spec, "hostPath") || symptom_mentions(spec, ".svc");
+           text_contains(spec, "hostPath") || text_contains(spec, ".svc");
 }
 
 static struct place place_workload(const struct sweep *sweep, struct bytes key, struct place place)
@@ -164,11 +165,11 @@ static struct place place_implicit(const struct sweep *sweep, struct bytes key, 
 
     if (!incidents_is_running(analysis)) {
         return (kind == KIND_STORAGE_CLASS || kind == KIND_PERSISTENT_VOLUME) &&
-                       symptom_mentions(analysis->report.message, "olume")
+                       text_contains(analysis->report.message, "olume")
                    ? (struct place){DISTANCE_CALLEE, "the storage that its pods wait for"}
                    : place;
     }
-    if (text_is(object.namespace, "kube-system") && symptom_mentions(object.name, "dns")) {
+    if (text_is(object.namespace, "kube-system") && text_contains(object.name, "dns")) {
         bool is_lookup = word_set_has_any(&analysis->words,
             bytes_of_string("dns resolve resolution lookup nxdomain servfail address host known"),
             bytes_of(NULL, 0));
@@ -247,7 +248,7 @@ static void rate_field(struct incident_dependency *dependency, const struct past
 {
     struct bytes name = change_risk_name(field->path);
 
-    if (symptom_mentions(name, "eplicas") && field->before != NULL && field->after != NULL &&
+    if (text_contains(name, "eplicas") && field->before != NULL && field->after != NULL &&
         field->before->type == DOC_INT && field->after->type == DOC_INT) {
         rate_scaling(dependency, change, field);
         return;
@@ -257,7 +258,7 @@ static void rate_field(struct incident_dependency *dependency, const struct past
                            : change_risk_of(name, field, bytes_of(NULL, 0));
     dependency->risk = dependency->risk < RISK_HIGH ? dependency->risk : RISK_HIGH;
     /* Programs read the labels and annotations of few objects, and seldom those of workloads. */
-    if (symptom_mentions(field->path, "metadata.") &&
+    if (text_contains(field->path, "metadata.") &&
         (incidents_has_pods(dependency->kind) || dependency->kind == KIND_SERVICE)) {
         dependency->risk = 0;
         dependency->candidate.distance++;

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "history/incidents/service_path.h"
 #include "schema/field/field.h"
@@ -158,8 +159,8 @@ static enum incident_weight weigh_closure(struct incident_dependency *dependency
         return WEIGHT_NONE;
     }
     dependency->risk = is_recent ? RISK_SEVERE + 1 : RISK_LOW + 1;
-    dependency->risk -= field != NULL && !symptom_mentions(field->path, "labels") &&
-                        !symptom_mentions(field->path, "port");
+    dependency->risk -= field != NULL && !text_contains(field->path, "labels") &&
+                        !text_contains(field->path, "port");
     if (analysis->failed_ms == 0 && !analysis->is_repeated && is_recent &&
         trial->call->is_address && !analysis->has_ready_pod && analysis->baseline.is_known) {
         return WEIGHT_SPECIFIC;
@@ -195,7 +196,7 @@ static enum incident_weight weigh_routing(struct incident_dependency *dependency
     }
     for (size_t i = 0; field != NULL && i < sizeof paths / sizeof paths[0]; i++) {
         is_routing |= !text_begins(field->path, "metadata.") &&
-                      (symptom_mentions(field->path, paths[i]) || text_is(field->path, "ports")) &&
+                      (text_contains(field->path, paths[i]) || text_is(field->path, "ports")) &&
                       (field->before != NULL || !text_begins(field->path, "spec.ports"));
     }
     /* Ports are keyed by number, so a changed number appears as a removed entry. */

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/lookup.h"
 #include "controllers/scheduler/node_match.h"
 #include "controllers/scheduler/taint.h"
@@ -133,8 +134,8 @@ void incidents_examine_nodes(struct incident_analysis *analysis)
     find_failure(analysis, nodes);
     if ((analysis->report.symptom == SYMPTOM_UNSCHEDULABLE ||
             analysis->report.symptom == SYMPTOM_NO_ENDPOINTS) &&
-        !symptom_mentions(analysis->report.message, "persistentvolumeclaim") &&
-        !symptom_mentions(analysis->report.message, "PersistentVolumeClaim") &&
+        !text_contains(analysis->report.message, "persistentvolumeclaim") &&
+        !text_contains(analysis->report.message, "PersistentVolumeClaim") &&
         node_match_read(&node_search.match, &analysis->spec, &analysis->arena) == ERR_OK) {
         incidents_examine(&(struct incident_dependency){.analysis = analysis,
             .kind = KIND_NODE,

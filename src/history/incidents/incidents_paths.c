@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 
 enum {
     GRACE_MS = 30000, /* A release may break a path until its last object is applied. */
@@ -83,8 +84,7 @@ bool incidents_affects_traffic(const struct past_change *change)
     case KIND_ENDPOINTS:
     case KIND_ENDPOINT_SLICE:
         return author_is_user(change->header) &&
-               !symptom_mentions(
-                   object_body(change->before != NULL ? change->before : change->after),
+               !text_contains(object_body(change->before != NULL ? change->before : change->after),
                    "targetRef");
     case KIND_SERVICE:
     case KIND_NETWORK_POLICY:
@@ -105,11 +105,11 @@ int incidents_traffic_risk(const struct diff_field *field)
         "port", "elector", "spec.rules", "template.metadata.labels", "deletionTimestamp"};
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (field == NULL || symptom_mentions(field->path, parts[i])) {
+        if (field == NULL || text_contains(field->path, parts[i])) {
             return RISK_SEVERE;
         }
     }
-    return symptom_mentions(field->path, "metadata.")
+    return text_contains(field->path, "metadata.")
                ? 0
                : change_risk_of(change_risk_name(field->path), field, bytes_of(NULL, 0));
 }

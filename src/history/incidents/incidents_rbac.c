@@ -9,6 +9,7 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 #include "writer/view_rbac.h"
@@ -159,7 +160,7 @@ static bool may_grant(const struct review *review, const struct past_change *cha
 
     return subjects.size == 0 ||
            bytes_are_equal(incidents_parts(change->key).namespace, namespace) ||
-           symptom_mentions(subjects, "Group") ||
+           text_contains(subjects, "Group") ||
            memmem(subjects.base, subjects.size, namespace.base, namespace.size) != NULL;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "history/query/query_deletion.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
@@ -502,19 +503,19 @@ static int rate_template(const struct diff_field *field)
         "terminationMessage", "imagePullPolicy", "tolerations", "topologySpread"};
     struct bytes path = field->path;
 
-    if (symptom_mentions(path, "].env[")) {
+    if (text_contains(path, "].env[")) {
         return change_risk_of(change_risk_name(path), field, bytes_of(NULL, 0));
     }
     for (size_t i = 0; i < sizeof cosmetic / sizeof cosmetic[0]; i++) {
-        if (symptom_mentions(path, cosmetic[i])) {
+        if (text_contains(path, cosmetic[i])) {
             return RISK_COSMETIC;
         }
     }
-    if (symptom_mentions(path, "].resources")) {
+    if (text_contains(path, "].resources")) {
         return incidents_is_lowered(field) ? RISK_MEDIUM - (field->before == NULL) : RISK_COSMETIC;
     }
-    return field->is_order || symptom_mentions(path, "Probe") ||
-                   (field->before == NULL && symptom_mentions(path, "].ports"))
+    return field->is_order || text_contains(path, "Probe") ||
+                   (field->before == NULL && text_contains(path, "].ports"))
                ? RISK_LOW
                : RISK_HIGH;
 }
@@ -526,12 +527,11 @@ static int rate_field(enum builtin kind, const struct diff_field *field)
     /* Annotations configure ingress controllers and load balancers. */
     if (text_begins(path, "metadata.")) {
         return text_begins(path, "metadata.annotations") &&
-                       (symptom_mentions(path, "ingress") ||
-                           symptom_mentions(path, "load-balancer"))
+                       (text_contains(path, "ingress") || text_contains(path, "load-balancer"))
                    ? RISK_MEDIUM
                    : 0;
     }
-    if (symptom_mentions(path, "eplicas") && field->before != NULL && field->after != NULL &&
+    if (text_contains(path, "eplicas") && field->before != NULL && field->after != NULL &&
         field->before->type == DOC_INT && field->after->type == DOC_INT) {
         if (field->after->integer < field->before->integer) {
             return field->after->integer <= field->before->integer / 2 ? RISK_HIGH : RISK_LOW;
@@ -539,8 +539,7 @@ static int rate_field(enum builtin kind, const struct diff_field *field)
         return field->after->integer / 3 > field->before->integer ? RISK_LOW : RISK_COSMETIC;
     }
     if (incidents_has_pods(kind)) {
-        return kind == KIND_POD || symptom_mentions(path, "spec.template.") ? rate_template(field)
-                                                                            : 0;
+        return kind == KIND_POD || text_contains(path, "spec.template.") ? rate_template(field) : 0;
     }
     return field->before == NULL && text_begins(path, "spec.ports") ? RISK_LOW
            : kind == KIND_NETWORK_POLICY                            ? RISK_MEDIUM

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
@@ -68,7 +69,7 @@ static bool is_selected_label(const struct incident_dependency *dependency, stru
 {
     const struct label_selector *selector = dependency->data;
 
-    for (uint32_t i = 0; i < selector->count && symptom_mentions(path, "metadata.labels"); i++) {
+    for (uint32_t i = 0; i < selector->count && text_contains(path, "metadata.labels"); i++) {
         struct bytes key = selector->items[i].key;
 
         if (memmem(path.base, path.size, key.base, key.size) != NULL) {
@@ -85,9 +86,9 @@ static enum incident_weight weigh_service(struct incident_dependency *dependency
     if (field == NULL) {
         return change->after != NULL ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
     }
-    return text_begins(field->path, "spec.selector")     ? WEIGHT_SPECIFIC
-           : symptom_mentions(field->path, "targetPort") ? WEIGHT_PLAUSIBLE
-                                                         : WEIGHT_NONE;
+    return text_begins(field->path, "spec.selector")  ? WEIGHT_SPECIFIC
+           : text_contains(field->path, "targetPort") ? WEIGHT_PLAUSIBLE
+                                                      : WEIGHT_NONE;
 }
 
 static bool changes_spec(struct incident_dependency *dependency, const struct past_change *change)
@@ -116,7 +117,7 @@ static enum incident_weight weigh_backend(struct incident_dependency *dependency
         return WEIGHT_SPECIFIC;
     }
     /* A template change may have replaced all pods at once, or removed a named port. */
-    dependency->risk = symptom_mentions(field->path, "].ports") ? RISK_HIGH : RISK_LOW;
+    dependency->risk = text_contains(field->path, "].ports") ? RISK_HIGH : RISK_LOW;
     return text_begins(field->path, "spec.template.") ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
 }
 

@@ -3,6 +3,7 @@
 #include "history/incidents/incidents_analysis.h"
 
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -140,7 +141,7 @@ static bool is_of_other_container(struct incident_analysis *analysis, struct byt
         &analysis->search->scratch, "ontainers[%.*s]%c", TEXT_OF(analysis->report.container), '\0');
 
     return analysis->report.container.size > 0 && own.size > 0 &&
-           symptom_mentions(path, "ontainers[") && !symptom_mentions(path, (const char *)own.base);
+           text_contains(path, "ontainers[") && !text_contains(path, (const char *)own.base);
 }
 
 /* The text between `marker` and the next bracket; empty if the path has no such part. */
@@ -168,8 +169,8 @@ static bool is_exposed(const struct incident_analysis *analysis, struct bytes pa
     }
     quoted = text_format(
         &analysis->search->scratch, "['%.*s']", TEXT_OF(bytes_of(name.base + 1, name.size - 1)));
-    return quoted.size > 0 && symptom_mentions(object_peek_value(analysis->pod, "spec", NULL),
-                                  (const char *)quoted.base);
+    return quoted.size > 0 &&
+           text_contains(object_peek_value(analysis->pod, "spec", NULL), (const char *)quoted.base);
 }
 
 /* Whether a ready pod in the namespace runs this image. */
@@ -205,7 +206,7 @@ static int rate(const struct incident_analysis *analysis, const struct diff_fiel
     struct bytes variable = part_after(field->path, "].env[");
 
     if (is_placement_failure(analysis)) {
-        return variable.size > 0 || symptom_mentions(field->path, "metadata.annotations")
+        return variable.size > 0 || text_contains(field->path, "metadata.annotations")
                    ? RISK_COSMETIC
                    : RISK_MEDIUM;
     }
@@ -216,14 +217,14 @@ static int rate(const struct incident_analysis *analysis, const struct diff_fiel
         return change_risk_of(variable, field, analysis->program);
     }
     for (size_t i = 0; i < sizeof minor / sizeof minor[0]; i++) {
-        if (symptom_mentions(field->path, minor[i])) {
+        if (text_contains(field->path, minor[i])) {
             return RISK_LOW + 1;
         }
     }
-    if (symptom_mentions(field->path, "].image")) {
+    if (text_contains(field->path, "].image")) {
         return works_elsewhere(analysis, field->after) ? RISK_LOW + 1 : RISK_MEDIUM;
     }
-    return symptom_mentions(field->path, "].resources") ? RISK_MEDIUM : RISK_HIGH + 1;
+    return text_contains(field->path, "].resources") ? RISK_MEDIUM : RISK_HIGH + 1;
 }
 
 enum incident_weight incidents_weigh_spec(
@@ -232,8 +233,8 @@ enum incident_weight incidents_weigh_spec(
     enum symptom symptom = analysis->report.symptom;
     const struct rule *rule = rules;
 
-    while ((rule->symptoms & 1u << symptom) == 0 || !symptom_mentions(field->path, rule->path) ||
-           (rule->message != NULL && !symptom_mentions(analysis->report.message, rule->message))) {
+    while ((rule->symptoms & 1u << symptom) == 0 || !text_contains(field->path, rule->path) ||
+           (rule->message != NULL && !text_contains(analysis->report.message, rule->message))) {
         rule++;
     }
     if (is_exposed(analysis, field->path)) {
@@ -242,8 +243,8 @@ enum incident_weight incidents_weigh_spec(
     /* A change to another container can still cause a crash loop, because containers share the
      * pod's ports and volumes. */
     if ((is_of_other_container(analysis, field->path) && symptom != SYMPTOM_CRASH_LOOP) ||
-        (symptom == SYMPTOM_CRASH_LOOP && symptom_mentions(field->path, "readinessProbe")) ||
-        (!is_placement_failure(analysis) && symptom_mentions(field->path, "resources.limits") &&
+        (symptom == SYMPTOM_CRASH_LOOP && text_contains(field->path, "readinessProbe")) ||
+        (!is_placement_failure(analysis) && text_contains(field->path, "resources.limits") &&
             !incidents_is_lowered(field))) {
         return WEIGHT_RELATED;
     }
@@ -261,7 +262,7 @@ static enum incident_weight weigh_replicas(
         return WEIGHT_NONE;
     }
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
-        if (symptom_mentions(analysis->report.message, limits[i])) {
+        if (text_contains(analysis->report.message, limits[i])) {
             return WEIGHT_PLAUSIBLE;
         }
     }
@@ -277,10 +278,10 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     (void)change;
     /* The sandbox precedes the containers, and its network is the node's business. */
     if (analysis->sandbox.size > 0 &&
-        (field == NULL ? symptom_mentions(analysis->sandbox, "CNI") ||
-                             symptom_mentions(analysis->sandbox, "network")
-                       : symptom_mentions(field->path, "].image") ||
-                             symptom_mentions(field->path, "].env"))) {
+        (field == NULL
+                ? text_contains(analysis->sandbox, "CNI") ||
+                      text_contains(analysis->sandbox, "network")
+                : text_contains(field->path, "].image") || text_contains(field->path, "].env"))) {
         return WEIGHT_NONE;
     }
     if (field == NULL && analysis->was_ready && !is_placement_failure(analysis)) {

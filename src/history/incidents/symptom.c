@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -122,7 +123,7 @@ static struct symptom_report read_deployment(const struct object *object, struct
     struct bytes packed = object_peek_value(object, "status", "conditions");
 
     for (size_t i = 0; i < sizeof conditions / sizeof conditions[0]; i++) {
-        const struct doc *condition = symptom_mentions(packed, conditions[i].reason)
+        const struct doc *condition = text_contains(packed, conditions[i].reason)
                                           ? symptom_condition(object, conditions[i].type, arena)
                                           : NULL;
 
@@ -176,7 +177,7 @@ static struct symptom_report read_endpoints(const struct object *object, struct 
  * a changed string in full. */
 static bool mentions_any(struct bytes payload, const char *const *words)
 {
-    while (*words != NULL && !symptom_mentions(payload, *words)) {
+    while (*words != NULL && !text_contains(payload, *words)) {
         words++;
     }
     return *words != NULL;
@@ -200,7 +201,7 @@ static bool may_harm_deployment(struct bytes payload)
 
 static bool may_harm_job(struct bytes payload)
 {
-    return symptom_mentions(payload, "Failed");
+    return text_contains(payload, "Failed");
 }
 
 /* Match a payload that lacks the MessagePack key "addresses", or a delta that removes it. */
@@ -209,7 +210,7 @@ static bool may_harm_endpoints(struct bytes payload)
     /* The terminating NUL is part of the pattern. */
     static const char removal[] = "\251addresses\221";
 
-    return !symptom_mentions(payload, "\251addresses") ||
+    return !text_contains(payload, "\251addresses") ||
            memmem(payload.base, payload.size, removal, sizeof removal) != NULL;
 }
 
@@ -280,9 +281,4 @@ const struct doc *symptom_condition(
     struct doc conditions = symptom_peek(object, "status", "conditions", arena);
 
     return condition_find_in(&conditions, type);
-}
-
-bool symptom_mentions(struct bytes text, const char *word)
-{
-    return text.size > 0 && memmem(text.base, text.size, word, strlen(word)) != NULL;
 }

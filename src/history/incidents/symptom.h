@@ -61,7 +61,4 @@ struct doc symptom_peek(
 const struct doc *symptom_condition(
     const struct object *object, const char *type, struct arena *arena);
 
-/* Whether `text` contains `word`. */
-bool symptom_mentions(struct bytes text, const char *word);
-
 #endif

@@ -4,16 +4,12 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/text_match.h"
 
 enum { TEXT_MAX = 64 << 10, WORD_MIN = 3, DIGITS = 8 };
 
 #define FNV_OFFSET UINT32_C(2166136261)
 #define FNV_PRIME UINT32_C(16777619)
-
-static bool is_digit(uint8_t byte)
-{
-    return byte >= '0' && byte <= '9';
-}
 
 static uint8_t lower(uint8_t byte)
 {
@@ -22,7 +18,7 @@ static uint8_t lower(uint8_t byte)
 
 static bool is_plain(uint8_t byte)
 {
-    return is_digit(byte) || byte == '_' || (lower(byte) >= 'a' && lower(byte) <= 'z');
+    return text_is_digit(byte) || byte == '_' || (lower(byte) >= 'a' && lower(byte) <= 'z');
 }
 
 static bool is_in_word(struct bytes text, size_t at)
@@ -32,7 +28,7 @@ static bool is_in_word(struct bytes text, size_t at)
 
     return is_plain(text.base[at]) ||
            (text.base[at] == '-' && is_plain(previous) && is_plain(next)) ||
-           (text.base[at] == '.' && is_digit(previous) && is_digit(next));
+           (text.base[at] == '.' && text_is_digit(previous) && text_is_digit(next));
 }
 
 static bool next_word(struct bytes text, size_t *at, uint32_t *out_hash)

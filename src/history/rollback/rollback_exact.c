@@ -3,6 +3,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/diff/diff.h"
@@ -46,13 +47,6 @@ static struct doc comparable(struct rollback_planner *planner,
     return fields;
 }
 
-static bool has_suffix(struct bytes text, const char *suffix)
-{
-    size_t size = strlen(suffix);
-
-    return text.size >= size && text_is(bytes_of(text.base + text.size - size, size), suffix);
-}
-
 /* Operators routinely add metadata and CA bundles to objects, so these do not count as
  * conflicts. */
 static bool is_routine_addition(const struct diff_field *field)
@@ -61,7 +55,7 @@ static bool is_routine_addition(const struct diff_field *field)
         field->before == NULL || (field->before->type == DOC_OBJECT && field->before->count == 0);
 
     return was_empty &&
-           (text_begins(field->path, "metadata") || has_suffix(field->path, ".caBundle"));
+           (text_begins(field->path, "metadata") || text_ends_with(field->path, ".caBundle"));
 }
 
 /* Whether the paths are equal, or one is a parent of the other. */

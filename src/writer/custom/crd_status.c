@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_custom.h"
@@ -40,13 +41,6 @@ static void set_condition(struct writing *writing, struct doc *status, struct co
         condition_replace(tree, before, old, &updated));
 }
 
-static bool ends_with(struct bytes text, const char *suffix)
-{
-    size_t size = strlen(suffix);
-
-    return text.size >= size && memcmp(text.base + text.size - size, suffix, size) == 0;
-}
-
 /* Set the approval condition for CRDs in Kubernetes' own groups, which must link to their API
  * review. */
 static void set_approval(struct writing *writing, const struct doc *object, struct doc *status)
@@ -58,7 +52,7 @@ static void set_approval(struct writing *writing, const struct doc *object, stru
     bool is_approved = !text_begins(value, "unapproved");
 
     if (value.size == 0 || group.size == 0 ||
-        !(ends_with(group, ".k8s.io") || ends_with(group, ".kubernetes.io"))) {
+        !(text_ends_with(group, ".k8s.io") || text_ends_with(group, ".kubernetes.io"))) {
         return;
     }
     set_condition(writing, status,

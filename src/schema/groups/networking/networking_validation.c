@@ -3,6 +3,7 @@
 
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/validation/validate.h"
 
 enum { CONTROLLER_MAX = 250 };
@@ -167,13 +168,6 @@ static bool has_part(struct bytes text, const char *part)
     return text.size > 0 && memmem(text.base, text.size, part, strlen(part)) != NULL;
 }
 
-static bool ends_with(struct bytes text, const char *end)
-{
-    size_t size = strlen(end);
-
-    return text.size >= size && memcmp(text.base + text.size - size, end, size) == 0;
-}
-
 /* An Exact or Prefix path must be normalized. */
 static void check_exact_path(
     struct validation *validation, struct bytes path, const struct location *at)
@@ -189,7 +183,7 @@ static void check_exact_path(
         }
     }
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++) {
-        if (ends_with(path, ends[i])) {
+        if (text_ends_with(path, ends[i])) {
             issues_add(
                 validation->issues, ISSUE_INVALID, at, &shown, "cannot end with '%s'", ends[i]);
         }
