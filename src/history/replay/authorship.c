@@ -2,6 +2,7 @@
 #include "history/replay/authorship.h"
 
 #include "base/text.h"
+#include "history/replay/gitops_tracking.h"
 #include "history/replay/marker.h"
 #include "history/replay/past_scope.h"
 #include "schema/field/field.h"
@@ -129,14 +130,12 @@ struct bytes authorship_gitops_tool(const struct doc *object)
 {
     const struct doc *labels = GET(object, Object.metadata.labels);
     const struct doc *annotations = GET(object, Object.metadata.annotations);
+    struct object_key key;
+    const struct gitops_source *source =
+        gitops_tracking_find(labels, annotations, bytes_of(NULL, 0), &key);
 
-    if (tree_text(annotations, "argocd.argoproj.io/tracking-id").size > 0 ||
-        tree_text(labels, "argocd.argoproj.io/instance").size > 0) {
-        return bytes_of_string("Argo CD");
-    }
-    if (tree_text(labels, "kustomize.toolkit.fluxcd.io/name").size > 0 ||
-        tree_text(labels, "helm.toolkit.fluxcd.io/name").size > 0) {
-        return bytes_of_string("Flux");
+    if (source != NULL) {
+        return bytes_of_string(source->tool);
     }
     FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
         struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
