@@ -5,7 +5,6 @@
 #include "log/archive_lmdb_purge.h"
 #include "log/archive_lmdb_shelf.h"
 #include "log/archive_lmdb_tome.h"
-#include "log/repair/lmdb_check.h"
 
 /* In this order. A phase ends when it leaves `next` at 0. */
 enum phase { PHASE_START, PHASE_SEGMENTS, PHASE_IMAGES, PHASE_SNAPSHOTS, PHASE_PAGES, PHASES };
@@ -81,7 +80,7 @@ static enum err erase_pages(struct archive *archive, uint64_t *next)
         return err;
     }
     err = *next == 0 ? env_dir_sync(archive->env, archive->dir) : ERR_OK;
-    return err == ERR_OK ? lmdb_check_erase(archive->env, archive->path, next) : err;
+    return err == ERR_OK ? archive_erasure_zero_pages(archive->env, archive->path, next) : err;
 }
 
 enum err archive_erasure_step(struct archive *archive, struct archive_erasure *erasure)

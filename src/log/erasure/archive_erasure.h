@@ -9,6 +9,7 @@
 #ifndef LOG_ERASURE_ARCHIVE_ERASURE_H
 #define LOG_ERASURE_ARCHIVE_ERASURE_H
 
+#include "base/env.h"
 #include "log/archive.h"
 
 /* As archive_ops.erase. */
@@ -16,5 +17,11 @@ MUST_USE enum err archive_erasure_step(struct archive *archive, struct archive_e
 
 /* All steps, for an archive that nobody else uses. */
 MUST_USE enum err archive_erasure_run(struct archive *archive);
+
+/* Check an LMDB file, then durably zero every byte that the newest transaction does not use, in
+ * LMDB_USAGE_PAGES pages from `*page` on. Nobody may read an older transaction. `*page` advances,
+ * and becomes 0 at the end of the file. Errors as lmdb_check_file(); a damaged file is not changed.
+ */
+MUST_USE enum err archive_erasure_zero_pages(struct env *env, const char *path, uint64_t *page);
 
 #endif

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/repair/lmdb_check.h"
 
+#include <lmdb.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "log/repair/read_error.h"
+
+_Static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9 && MDB_VERSION_PATCH < 90,
+    "reckon reads the file layout of LMDB 0.9; 0.9.90 and later have another");
 
 /* LMDB's file layout, in the machine's byte order and word size. */
 struct page_header {
@@ -52,7 +56,6 @@ enum { TREE_FLAGS = 0x7e, TREE_INTEGER_KEYS = 8 };
 
 enum {
     PAGE_SIZE_MIN = 4096,
-    PAGE_SIZE_MAX = 32768,
     KEY_MAX = 511,
     DEPTH_MAX = 16,
     TABLES_MAX = 64,
@@ -67,11 +70,6 @@ struct level {
     size_t nodes, next;
 };
 
-/* A page uses its first `head` and its last `tail` bytes. */
-struct page_use {
-    uint16_t head, tail;
-};
-
 struct checker {
     struct env_file *file;
     uint64_t file_size;
@@ -81,7 +79,7 @@ struct checker {
     size_t current; /* The page that an error names. */
     struct tree_record tables[TABLES_MAX];
     size_t tables_count;
-    struct page_use *uses; /* Of LMDB_ERASE_PAGES pages from `uses_first` on; may be NULL. */
+    struct lmdb_page_use *uses; /* Of LMDB_USAGE_PAGES pages from `uses_first` on; may be NULL. */
     size_t uses_first;
 
     /* The tree that is being walked. */
@@ -98,7 +96,6 @@ static void checker_deinit(struct checker *checker)
     env_file_close(&checker->file);
     free(checker->seen);
     free(checker->pages);
-    free(checker->uses);
 }
 
 static enum err read_exactly(struct checker *checker, uint64_t offset, void *base, size_t size)
@@ -127,9 +124,9 @@ static bool claim(struct checker *checker, size_t first, size_t count)
 static void note_use(struct checker *checker, size_t page, size_t head, size_t tail)
 {
     if (checker->uses != NULL && page >= checker->uses_first &&
-        page - checker->uses_first < LMDB_ERASE_PAGES) {
+        page - checker->uses_first < LMDB_USAGE_PAGES) {
         checker->uses[page - checker->uses_first] =
-            (struct page_use){(uint16_t)head, (uint16_t)tail};
+            (struct lmdb_page_use){(uint16_t)head, (uint16_t)tail};
     }
 }
 
@@ -374,7 +371,7 @@ static enum err read_meta(struct checker *checker, size_t number, struct meta_pa
         return err;
     }
     if (out_meta->header.flags != PAGE_META || out_meta->magic != MAGIC || out_meta->version != 1 ||
-        page_size < PAGE_SIZE_MIN || page_size > PAGE_SIZE_MAX ||
+        page_size < PAGE_SIZE_MIN || page_size > LMDB_PAGE_SIZE_MAX ||
         (page_size & (page_size - 1)) != 0 || (number > 0 && page_size != checker->page_size)) {
         return ERR_CORRUPT;
     }
@@ -417,7 +414,7 @@ static enum err check_all(struct checker *checker)
         return err;
     }
     checker->seen = calloc(checker->last_page / 8 + 1, 1);
-    checker->pages = malloc(DEPTH_MAX * (size_t)PAGE_SIZE_MAX);
+    checker->pages = malloc(DEPTH_MAX * (size_t)LMDB_PAGE_SIZE_MAX);
     if (checker->seen == NULL || checker->pages == NULL) {
         return ERR_NO_MEMORY;
     }
@@ -476,46 +473,18 @@ const uint8_t *lmdb_check_find_map(size_t page_size, struct bytes value)
 
 /* -- Erasing ----------------------------------------------------------------------------------- */
 
-/* Bytes in use are never written, so neither a reader nor a power cut sees a difference. */
-static enum err erase_page(struct checker *checker, size_t number)
+enum err lmdb_check_usage(struct env_file *file, uint64_t first, struct lmdb_usage *out_usage)
 {
-    static const uint8_t zeros[PAGE_SIZE_MAX];
-    const struct page_use use = checker->uses[number - checker->uses_first];
-    const uint64_t offset = (uint64_t)number * checker->page_size + use.head;
-    struct bytes unused = bytes_of(zeros, checker->page_size - use.head - use.tail);
-    enum err err = unused.size == 0 ? ERR_OK
-                                    : env_file_read(checker->file, offset, checker->pages,
-                                          unused.size, &unused.size);
+    AUTO(checker_deinit)
+    struct checker checker = {.file = file, .uses = out_usage->pages, .uses_first = (size_t)first};
+    enum err err = env_file_size(file, &checker.file_size);
 
-    return err == ERR_OK && memcmp(checker->pages, zeros, unused.size) != 0
-               ? env_file_write(checker->file, offset, &unused, 1)
-               : err;
-}
-
-enum err lmdb_check_erase(struct env *env, const char *path, uint64_t *page)
-{
-    AUTO(checker_deinit) struct checker checker = {.uses_first = (size_t)*page};
-    size_t next = checker.uses_first;
-    enum err err;
-
-    checker.uses = calloc(LMDB_ERASE_PAGES, sizeof *checker.uses);
-    err = checker.uses == NULL ? ERR_NO_MEMORY : env_file_open(env, path, 0, &checker.file, NULL);
-    if (err == ERR_OK) {
-        err = env_file_size(checker.file, &checker.file_size);
-    }
+    memset(out_usage, 0, sizeof *out_usage);
     if (err == ERR_OK) {
         err = check_all(&checker);
     }
-    /* A commit that failed may have written beyond the last page, so the file's size counts. */
-    while (err == ERR_OK && next < *page + LMDB_ERASE_PAGES &&
-           (uint64_t)next * checker.page_size < checker.file_size) {
-        err = erase_page(&checker, next++);
-    }
-    if (err == ERR_OK) {
-        err = env_file_sync(checker.file);
-    }
-    if (err == ERR_OK) {
-        *page = (uint64_t)next * checker.page_size < checker.file_size ? next : 0;
-    }
+    out_usage->file_size = checker.file_size;
+    out_usage->page_size = checker.page_size;
+    checker.file = NULL; /* The caller closes it. */
     return err;
 }

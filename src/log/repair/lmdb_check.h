@@ -24,12 +24,23 @@ bool lmdb_check_value(const uint8_t *map, size_t page_size, size_t last_page, st
 /* The address of page 0, from a small value that LMDB has returned. */
 const uint8_t *lmdb_check_find_map(size_t page_size, struct bytes value);
 
-#define LMDB_ERASE_PAGES 8192
+#define LMDB_USAGE_PAGES 8192
+#define LMDB_PAGE_SIZE_MAX 32768
 
-/* Check the file, then durably zero every byte that the newest transaction does not use, in
- * LMDB_ERASE_PAGES pages from `*page` on. Nobody may read an older transaction. `*page` advances,
- * and becomes 0 at the end of the file. Errors as lmdb_check_file(); a damaged file is not changed.
- */
-MUST_USE enum err lmdb_check_erase(struct env *env, const char *path, uint64_t *page);
+/* A page uses its first `head` and its last `tail` bytes. */
+struct lmdb_page_use {
+    uint16_t head, tail;
+};
+
+struct lmdb_usage {
+    uint64_t file_size;
+    size_t page_size;
+    struct lmdb_page_use pages[LMDB_USAGE_PAGES];
+};
+
+/* Check the file, and find the bytes that its newest transaction uses in the pages from `first` on.
+ * Errors as lmdb_check_file(). */
+MUST_USE enum err lmdb_check_usage(
+    struct env_file *file, uint64_t first, struct lmdb_usage *out_usage);
 
 #endif

@@ -75,7 +75,7 @@ TEST_WITH(writes_and_restarts_may_come_between_the_steps, tome_rig_setup, tome_r
     leak(rig);
     /* What a failed commit leaves, beyond the pages of the first step. */
     assert_int_equal(
-        env_file_write(file, (uint64_t)LMDB_ERASE_PAGES * 4096 + 9, &secret, 1), ERR_OK);
+        env_file_write(file, (uint64_t)LMDB_USAGE_PAGES * 4096 + 9, &secret, 1), ERR_OK);
     while (!erasure.is_done) {
         assert_int_equal(archive_erasure_step(rig->archive, &erasure), ERR_OK);
         assert_int_equal(archive_rig_append(rig, 10, 100), ERR_OK);
@@ -120,7 +120,8 @@ TEST_WITH(a_damaged_file_is_not_overwritten, tome_rig_setup, tome_rig_teardown)
 
     store_rig_flip(&rig->rig, "archive", 16); /* LMDB's magic number. */
     assert_int_equal(
-        lmdb_check_erase(rig->rig.env, store_rig_path(&rig->rig, "archive"), &page), ERR_CORRUPT);
+        archive_erasure_zero_pages(rig->rig.env, store_rig_path(&rig->rig, "archive"), &page),
+        ERR_CORRUPT);
     store_rig_flip(&rig->rig, "archive", 16);
     assert_intact(rig, TOME_RIG_ENTRIES);
 }
