@@ -15,6 +15,7 @@
 #include "cli/arguments.h"
 #include "cli/host_list.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/text_table.h"
 #include "server/data_dir.h"
 
 enum { ARENA_MAX = 64 << 20, TEXT_MAX = 16 << 20, ID_SHOWN = 12 };
@@ -203,23 +204,28 @@ static enum err show_json(const struct image_record *record, struct arena *arena
 }
 
 /* A line for each name; for an image without any by its digests. */
-static void show_text(const struct image_record *record)
+static void show_text(struct text_table *table, const struct image_record *record)
 {
     const char *const *names = record->names[0] != NULL ? record->names : record->digests;
 
     for (size_t i = 0; names[i] != NULL; i++) {
-        printf("%-60s  %.*s  %8.1f MiB%s\n", names[i], ID_SHOWN, record->id + 7,
-            (double)record->size / (1 << 20), image_index_is_pinned(record) ? "  pinned" : "");
+        text_table_add(table, bytes_of_string(names[i]));
+        text_table_format(table, "%.*s", ID_SHOWN, record->id + 7);
+        text_table_format(table, "%8.1f MiB", (double)record->size / (1 << 20));
+        text_table_format(table, "%s", image_index_is_pinned(record) ? "pinned" : "");
+        text_table_end_line(table);
     }
 }
 
 enum exit_code run_image_list(const struct arguments *arguments)
 {
+    AUTO(text_table_deinit) struct text_table table = {0};
     AUTO(work_close) struct image_work work = {0};
     AUTO(arena_deinit) struct arena arena = {0};
     struct image_index index = {0};
     enum err err = work_reopen(&work, arguments);
 
+    text_table_init(&table);
     arena_init(&arena, ARENA_MAX);
     if (err == ERR_OK) {
         err = image_store_index(work.store, &arena, &index, &work.error);
@@ -228,10 +234,10 @@ enum exit_code run_image_list(const struct arguments *arguments)
         if (arguments->json) {
             err = show_json(&index.records[i], &arena);
         } else {
-            show_text(&index.records[i]);
+            show_text(&table, &index.records[i]);
         }
     }
-    return work_end(&work, "image ls", err);
+    return work_end(&work, "image ls", err == ERR_OK ? text_table_print(&table) : err);
 }
 
 /* What no image needs any more goes at once, unless containers are made of it. While images are

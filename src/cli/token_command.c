@@ -90,7 +90,7 @@ static enum err write_table(const struct doc *tokens, struct buffer *out)
         text_table_add(&table, tree_text(token, "node"));
         text_table_end_line(&table);
     }
-    return text_table_write_styled(&table, terminal_style_of_stdout(), out);
+    return text_table_write_styled(&table, terminal_style_of(stdout), out);
 }
 
 static enum err print_tokens(const struct doc *tokens, bool is_json, struct error *error)

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/console_query.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/text_table.h"
 #include "schema/field/field.h"
 #include "server/join_record.h"
 #include "state/level.h"
@@ -21,7 +22,8 @@ enum { ARENA_MAX = 64 << 20, PAGE = 500 };
 
 struct report {
     bool is_json;
-    uint32_t count; /* Nodes that were printed. */
+    uint32_t count; /* Nodes so far. */
+    struct text_table *table;
 };
 
 /* Call `on_record` for every stored object of a resource. */
@@ -88,17 +90,20 @@ static enum err read_levels(struct console *console, const struct replica_status
     return read_all(console, LEVEL_GROUP, LEVEL_RESOURCE, on_level, out_levels, error);
 }
 
-static void print_servers(
+static enum err print_servers(
     const struct replica_status *status, const struct levels *levels, bool is_json)
 {
+    AUTO(text_table_deinit) struct text_table table = {0};
     const struct version_info *cluster = &levels->known[0];
 
+    text_table_init(&table);
     if (is_json) {
         printf("{\"level\":%u,\"neededVersion\":\"%s\",\"servers\":[", cluster->level,
             cluster->version);
     } else {
         printf("level %u: servers need version %s or newer\n\n", cluster->level, cluster->version);
-        printf("%-6s %-28s %-12s %s\n", "SERVER", "ADDRESS", "VERSION", "MAX FORMAT");
+        text_table_add_line(
+            &table, (const char *const[]){"SERVER", "ADDRESS", "VERSION", "MAX FORMAT", NULL});
     }
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct version_info *known = &levels->known[i + 1];
@@ -107,10 +112,14 @@ static void print_servers(
                 i > 0 ? "," : "", known->id, status->members[i].address, known->version,
                 known->level);
         } else {
-            printf("%-6" PRIu64 " %-28s %-12s %u\n", known->id, status->members[i].address,
-                known->version, known->level);
+            text_table_format(&table, "%" PRIu64, known->id);
+            text_table_format(&table, "%s", status->members[i].address);
+            text_table_format(&table, "%s", known->version);
+            text_table_format(&table, "%u", known->level);
+            text_table_end_line(&table);
         }
     }
+    return text_table_print(&table);
 }
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
@@ -155,11 +164,12 @@ static enum err on_node(void *data, const struct state_record *record, struct er
         printf("}");
     } else {
         if (report->count == 0) {
-            printf("\n%-35s %s\n", "NODE", "VERSION");
+            printf("\n");
+            text_table_add_line(report->table, (const char *const[]){"NODE", "VERSION", NULL});
         }
-        printf("%-35.*s ", TEXT_OF(key.name));
-        shown_text_print(stdout, version, false);
-        printf("\n");
+        text_table_add(report->table, key.name);
+        text_table_add(report->table, version);
+        text_table_end_line(report->table);
     }
     report->count++;
     return ERR_OK;
@@ -167,7 +177,8 @@ static enum err on_node(void *data, const struct state_record *record, struct er
 
 static enum err show_cluster(struct console *console, bool is_json, struct error *error)
 {
-    struct report report = {.is_json = is_json};
+    AUTO(text_table_deinit) struct text_table table = {0};
+    struct report report = {.is_json = is_json, .table = &table};
     struct status_record record;
     struct levels levels;
     enum err err = console_query_status(console, &record, error);
@@ -178,11 +189,19 @@ static enum err show_cluster(struct console *console, bool is_json, struct error
     if (err != ERR_OK) {
         return err;
     }
-    print_servers(&record.replica, &levels, is_json);
+    err = print_servers(&record.replica, &levels, is_json);
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    text_table_init(&table);
     fputs(is_json ? "],\"nodes\":[" : "", stdout);
     err = read_all(console, "", "nodes", on_node, &report, error);
     fputs(is_json && err == ERR_OK ? "]}\n" : "", stdout);
-    return err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = text_table_print(&table);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
 }
 
 enum exit_code run_version(const struct arguments *arguments)

@@ -16,6 +16,8 @@
 #include "cli/doctor/write_conflicts.h"
 #include "cli/history/console_fork.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/terminal_style_linux.h"
+#include "cli/output/word_wrap.h"
 #include "cli/recovery/backup_status.h"
 #include "cli/syntax/default_data.h"
 #include "schema/field/condition.h"
@@ -39,6 +41,7 @@ static void print_finding(void *data, const struct doctor_finding *finding)
     static const char *const states[] = {"fine", "warning", "trouble"};
     static const char *const labels[] = {"ok", "warning", "error"};
     struct report *report = data;
+    char label[96];
 
     report->has_error |= finding->state == DOCTOR_ERROR;
     if (report->is_json) {
@@ -50,7 +53,16 @@ static void print_finding(void *data, const struct doctor_finding *finding)
         printf("}\n");
         return;
     }
-    printf("%-8s %-13s ", labels[finding->state], finding->name);
+    (void)snprintf(label, sizeof label, "%-8s %-13s ", labels[finding->state], finding->name);
+    if (terminal_style_of(stdout).columns > 0) {
+        word_wrap_print(stdout, label, bytes_of_string(finding->text), WORD_WRAP_TEXT);
+        if (finding->next[0] != '\0') {
+            word_wrap_print(stdout, "         run:          ", bytes_of_string(finding->next),
+                WORD_WRAP_COMMAND);
+        }
+        return;
+    }
+    printf("%s", label);
     shown_text_print(stdout, bytes_of_string(finding->text), false);
     if (finding->next[0] != '\0') {
         printf("; run: ");

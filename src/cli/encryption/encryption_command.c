@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "cli/console_query.h"
 #include "cli/encryption/seal_query.h"
+#include "cli/output/text_table.h"
 #include "cli/progress.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
@@ -16,13 +17,39 @@ enum { POLL_MS = 200, BODY_MAX = 256 };
 
 /* -- List -------------------------------------------------------------------------------------- */
 
-static void print_counts(const struct seal_query *query, uint64_t secrets, uint64_t others)
+static void add_counts(
+    struct text_table *table, const struct seal_query *query, uint64_t secrets, uint64_t others)
 {
+    text_table_format(table, "%" PRIu64, secrets);
     if (query->others > 0) {
-        printf("  %-7" PRIu64 "  %" PRIu64, secrets, others);
-    } else {
-        printf("  %" PRIu64, secrets);
+        text_table_format(table, "%" PRIu64, others);
     }
+}
+
+static enum err print_table(const struct seal_query *query)
+{
+    AUTO(text_table_deinit) struct text_table table = {0};
+
+    text_table_init(&table);
+    text_table_add_line(&table, (const char *const[]){"KEY", "REVISION", "SECRETS",
+                                    query->others > 0 ? "OTHERS" : NULL, NULL});
+    for (unsigned i = 0; i < query->count; i++) {
+        char name[SEAL_KEYS_NAME_MAX];
+
+        seal_keys_name(query->keys[i].id, name);
+        text_table_format(&table, "%s", name);
+        text_table_format(&table, "%" PRIu64, query->keys[i].revision);
+        add_counts(&table, query, query->keys[i].secrets, query->keys[i].others);
+        text_table_add_line(
+            &table, (const char *const[]){query->keys[i].is_made ? NULL : "(being created)", NULL});
+    }
+    if (query->plain + query->plain_others > 0) {
+        text_table_add(&table, bytes_of_string("none"));
+        text_table_add(&table, bytes_of_string(""));
+        add_counts(&table, query, query->plain, query->plain_others);
+        text_table_end_line(&table);
+    }
+    return text_table_print(&table);
 }
 
 enum exit_code run_seal_list(const struct arguments *arguments)
@@ -43,18 +70,10 @@ enum exit_code run_seal_list(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&console, "encryption list", &error);
     }
-    printf("%-16s  %-10s  SECRETS%s\n", "KEY", "REVISION", query.others > 0 ? "  OTHERS" : "");
-    for (unsigned i = 0; i < query.count; i++) {
-        char name[SEAL_KEYS_NAME_MAX];
-        seal_keys_name(query.keys[i].id, name);
-        printf("%s  %-10" PRIu64, name, query.keys[i].revision);
-        print_counts(&query, query.keys[i].secrets, query.keys[i].others);
-        printf("%s\n", query.keys[i].is_made ? "" : " (being created)");
-    }
-    if (query.plain + query.plain_others > 0) {
-        printf("%-16s  %-10s", "none", "");
-        print_counts(&query, query.plain, query.plain_others);
-        printf("\n");
+    err = print_table(&query);
+    if (err != ERR_OK) {
+        (void)error_set(&error, err, "%s", err_text(err));
+        return console_fail(&console, "encryption list", &error);
     }
     return EXIT_CODE_OK;
 }

@@ -27,6 +27,8 @@ static void write_blame(struct history_printer *writing, const struct doc *answe
     const struct doc *deleted = doc_get(answer, bytes_of_string("deleted"));
     struct text_table *table = &writing->table;
 
+    text_table_add_line(
+        table, (const char *const[]){"REVISION", "TIME", "USER", "CLIENT", "FIELD", NULL});
     FOR_EACH (item, items) {
         const struct doc *who = doc_get(item, bytes_of_string("who"));
         long long before = (long long)tree_int(who, "before");
@@ -35,6 +37,7 @@ static void write_blame(struct history_printer *writing, const struct doc *answe
         } else {
             text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
         }
+        text_table_add(table, tree_text(who, "time"));
         history_command_add_author(writing, who);
         text_table_add(table, line_of(writing, item));
         text_table_end_line(table);

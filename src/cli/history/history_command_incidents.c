@@ -7,17 +7,51 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/history/incident_logs.h"
+#include "cli/output/word_wrap.h"
 #include "history/incidents/incidents.h"
 #include "history/replay/impersonation.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 
-enum { FIELDS_MAX = 3, CANDIDATES_MAX = 3, AFFECTED_MAX = 20, LOG_LINES_MAX = 5 };
+enum {
+    FIELDS_MAX = 3,
+    CANDIDATES_MAX = 3,
+    AFFECTED_MAX = 20,
+    LOG_LINES_MAX = 5,
+    TEXT_SIZE_MAX = 1012
+};
+
+static struct bytes label_of(struct history_printer *writing, const char *label)
+{
+    return text_format(writing->tree.arena, "  %-8s ", label);
+}
+
+/* Add `text` after `label`. On a terminal, it continues below the texts of the other labels. */
+static void add_wrapped(
+    struct history_printer *writing, struct bytes label, struct bytes text, enum word_wrap kind)
+{
+    const unsigned columns = terminal_style_of(stdout).columns;
+
+    do {
+        struct bytes line = word_wrap_next(&text, (unsigned)label.size, columns, kind);
+
+        text_table_add(&writing->table,
+            text_format(writing->tree.arena, "%.*s%.*s%s", TEXT_OF(label), TEXT_OF(line),
+                kind == WORD_WRAP_COMMAND && text.size > 0 ? WORD_WRAP_CONTINUATION : ""));
+        text_table_end_line(&writing->table);
+        label = label_of(writing, "");
+    } while (text.size > 0);
+}
 
 static void add_line(struct history_printer *writing, const char *label, struct bytes text)
 {
-    text_table_format(&writing->table, "  %-8s %.*s", label, TEXT_OF(text));
-    text_table_end_line(&writing->table);
+    text.size = text.size < TEXT_SIZE_MAX ? text.size : TEXT_SIZE_MAX;
+    add_wrapped(writing, label_of(writing, label), text, WORD_WRAP_TEXT);
+}
+
+static void add_command(struct history_printer *writing, const char *label, struct bytes command)
+{
+    add_wrapped(writing, label_of(writing, label), command, WORD_WRAP_COMMAND);
 }
 
 /* Format an incident's period: "since START (5m, ongoing)" or "START to END (5m)". */
@@ -125,14 +159,14 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
         add_line(writing, "warning:", tree_text(tree_at(item, "cause"), "warning"));
     }
     if (tree_at(item, "cause.gitops") != NULL) {
-        add_line(writing,
+        add_command(writing,
             "suspend:", command_of(writing, tree_text(tree_at(item, "cause.gitops"), "suspend")));
     }
     if (undo != NULL) {
-        add_line(writing, "undo:", command_of(writing, tree_text(undo, "command")));
+        add_command(writing, "undo:", command_of(writing, tree_text(undo, "command")));
     }
     if (tree_text(undo, "then").size > 0) {
-        add_line(writing, "then:", command_of(writing, tree_text(undo, "then")));
+        add_command(writing, "then:", command_of(writing, tree_text(undo, "then")));
     }
     if (obstacle.size > 0 || tree_text(undo, "note").size > 0) {
         add_line(writing, "note:", obstacle.size > 0 ? obstacle : tree_text(undo, "note"));
@@ -155,7 +189,7 @@ static void write_undo(struct history_printer *writing, const struct doc *item)
                 TEXT_OF(incidents_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
                 TEXT_OF(tree_text(tree_at(item, "start"), "time")));
         }
-        add_line(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
+        add_command(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
     }
 }
 
@@ -277,10 +311,11 @@ static void write_incident(
 {
     const struct doc *through = tree_at(item, "through"), *root = tree_at(item, "root");
 
-    text_table_format(&writing->table, "%.*s  %.*s  %.*s",
-        TEXT_OF(history_command_name(writing, tree_at(item, "workload"))),
-        TEXT_OF(tree_text(item, "symptom")), TEXT_OF(period_of(writing, item, answer)));
-    text_table_end_line(&writing->table);
+    add_wrapped(writing, bytes_of_string(""),
+        text_format(writing->tree.arena, "%.*s  %.*s  %.*s",
+            TEXT_OF(history_command_name(writing, tree_at(item, "workload"))),
+            TEXT_OF(tree_text(item, "symptom")), TEXT_OF(period_of(writing, item, answer))),
+        WORD_WRAP_TEXT);
     if (tree_text(item, "id").size > 0) {
         add_line(writing, "id:", tree_text(item, "id"));
     }

@@ -15,8 +15,8 @@
 #include "cli/history/kubectl_call.h"
 #include "cli/history/plan_print.h"
 #include "cli/history/rollback_command.h"
-#include "cli/output/shown_print.h"
 #include "cli/output/terminal_prompt_linux.h"
+#include "cli/output/word_wrap.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 
@@ -42,10 +42,14 @@ struct undoing {
 
 static void print_line(FILE *file, const char *prefix, struct bytes text)
 {
-    (void)fputs(prefix, file);
-    shown_text_print(file, text, false);
-    (void)fputs("\n", file);
+    word_wrap_print(file, prefix, text, WORD_WRAP_TEXT);
     (void)fflush(file);
+}
+
+static void print_command(const char *prefix, struct bytes command)
+{
+    word_wrap_print(stdout, prefix, command, WORD_WRAP_COMMAND);
+    (void)fflush(stdout);
 }
 
 static bool may_ask(const struct undoing *undoing)
@@ -110,14 +114,14 @@ static enum err run_kubectl(struct undoing *undoing, struct bytes command)
     const char *words[WORDS_MAX] = {NULL};
 
     if (undoing->arguments->dry_run) {
-        print_line(stdout, "Would run: ", command);
+        print_command("Would run: ", command);
         return ERR_OK;
     }
     if (undoing->call.data != NULL || !split_command(undoing, command, words)) {
-        print_line(stdout, "Run this command yourself: ", command);
+        print_command("Run this command yourself: ", command);
         return ERR_OK;
     }
-    print_line(stdout, "Running: ", command);
+    print_command("Running: ", command);
     return kubectl_call_run(&undoing->call, words + 1, &undoing->error);
 }
 
@@ -198,17 +202,17 @@ static enum err run_commands(
         return err;
     }
     if (may_ask(undoing)) {
-        print_line(stdout, "Plan: ", command);
+        print_command("Plan: ", command);
         if (request != NULL) {
             plan_print(&(struct plan_print){.arena = &undoing->arena}, &plan);
         }
-        print_line(stdout, then.size > 0 ? "Then: " : "", then);
+        print_command(then.size > 0 ? "Then: " : "", then);
         if (!terminal_prompt_confirm(question)) {
             return error_set(&undoing->error, ERR_CANCELED, "nothing was changed");
         }
     }
     if (request != NULL) {
-        print_line(stdout, undoing->arguments->dry_run ? "Would run: " : "Running: ", command);
+        print_command(undoing->arguments->dry_run ? "Would run: " : "Running: ", command);
     }
     err = request != NULL ? roll_back(undoing, request, &plan) : run_kubectl(undoing, command);
     return err == ERR_OK && then.size > 0 ? run_kubectl(undoing, then) : err;
@@ -301,7 +305,7 @@ static enum err offer_alternatives(struct undoing *undoing)
             "The workloads have not recovered. Revert the undo?");
     }
     if (inverse.count > 0 && err == ERR_CANCELED) {
-        print_line(stdout, "To revert the undo: ", tree_text(&inverse, "command"));
+        print_command("To revert the undo: ", tree_text(&inverse, "command"));
     }
     return err == ERR_CANCELED ? ERR_OK : err;
 }

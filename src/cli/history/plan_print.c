@@ -9,6 +9,7 @@
 #include "cli/history/kubectl_call.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
+#include "cli/output/word_wrap.h"
 #include "history/diff/diff.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -141,7 +142,7 @@ static void print_table(const struct plan_print *print, const struct doc *items,
 {
     size_t width = 0;
 
-    if (terminal_style_of_stdout().columns > 0 && print_fitted(print, items, row_of) == ERR_OK) {
+    if (terminal_style_of(stdout).columns > 0 && print_fitted(print, items, row_of) == ERR_OK) {
         return;
     }
     FOR_EACH (element, items) {
@@ -184,12 +185,9 @@ static void print_breakage(const struct plan_print *print, const struct doc *ans
     FOR_EACH (finding, tree_at(answer, "breakage")) {
         struct bytes name = name_of(&qualified, finding);
 
-        shown_text_print(file,
-            text_format(print->arena, "%.*s would break %s: %.*s", TEXT_OF(name),
-                text_is(tree_text(finding, "when"), "now") ? "now" : "at its next restart",
-                TEXT_OF(tree_text(finding, "why"))),
-            false);
-        (void)fputs("\n", file);
+        word_wrap_format(file, "%.*s would break %s: %.*s", TEXT_OF(name),
+            text_is(tree_text(finding, "when"), "now") ? "now" : "at its next restart",
+            TEXT_OF(tree_text(finding, "why")));
     }
 }
 
@@ -203,12 +201,9 @@ void plan_print(const struct plan_print *print, const struct doc *answer)
 void plan_print_warnings(const struct doc *answer, struct arena *arena)
 {
     FOR_EACH (one, tree_at(answer, "consequences")) {
-        shown_text_print(stderr,
-            text_format(arena, "Consequence: %.*s %.*s/%.*s %.*s",
-                TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, arena)),
-                TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why"))),
-            false);
-        (void)fprintf(stderr, "\n");
+        word_wrap_format(stderr, "Consequence: %.*s %.*s/%.*s %.*s",
+            TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, arena)),
+            TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why")));
     }
     print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }

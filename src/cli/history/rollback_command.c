@@ -16,6 +16,7 @@
 #include "cli/history/plan_print.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/terminal_prompt_linux.h"
+#include "cli/output/word_wrap.h"
 #include "cli/remote/source_rollback.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -268,16 +269,16 @@ static void warn_of_replacements(const struct doc *changes)
 {
     FOR_EACH (change, changes) {
         if (text_is(tree_text(change, "action"), "replace")) {
-            printf(
+            word_wrap_format(stdout,
                 "Warning: the consequences of recreating the replaced objects are not predicted. "
-                "If that would destroy data, they stay deleted.\n");
+                "If that would destroy data, they stay deleted.");
             return;
         }
     }
 }
 
 /* Write the command for the same objects and target revision as `answer`. */
-static void write_command(FILE *file, const struct rollback *rollback, const struct doc *answer)
+static struct bytes command_of(struct rollback *rollback, const struct doc *answer)
 {
     const struct arguments *arguments = rollback->arguments;
     const long long until = (long long)tree_int(answer, "until");
@@ -301,45 +302,52 @@ static void write_command(FILE *file, const struct rollback *rollback, const str
         {" --restart", arguments->restart},
         {" --delete-data", tree_int(answer, "dataLoss") > 0},
     };
+    struct arena *arena = &rollback->arena;
+    struct bytes text = text_format(arena, "reckon %s", rollback->name);
 
-    fprintf(file, "reckon %s ", rollback->name);
     if (has_changes(rollback)) {
-        fprintf(file, "--plan %s", arguments->plan);
+        text = text_format(arena, "%.*s --plan %s", TEXT_OF(text), arguments->plan);
     } else if (arguments->session != NULL) {
-        fprintf(file, "--session %s", arguments->session);
+        text = text_format(arena, "%.*s --session %s", TEXT_OF(text), arguments->session);
     } else {
         for (int i = 0; i < arguments->operands_count; i++) {
-            fprintf(file, "%s ", arguments->operands[i]);
+            text = text_format(arena, "%.*s %s", TEXT_OF(text), arguments->operands[i]);
         }
-        fprintf(file, "%s--to %lld", arguments->operands_count > 0 ? "" : "--all ",
-            (long long)tree_int(answer, "to"));
+        text = text_format(arena, "%.*s %s--to %lld", TEXT_OF(text),
+            arguments->operands_count > 0 ? "" : "--all ", (long long)tree_int(answer, "to"));
     }
     if (until != 0 && arguments->until != NULL) {
-        fprintf(file, " --until %lld", until);
+        text = text_format(arena, "%.*s --until %lld", TEXT_OF(text), until);
     }
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (texts[i].value != NULL) {
-            fprintf(file, "%s%s", texts[i].name, texts[i].value);
+            text = text_format(arena, "%.*s%s%s", TEXT_OF(text), texts[i].name, texts[i].value);
         }
     }
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
-        fprintf(file, "%s", switches[i].is_given ? switches[i].name : "");
+        text = text_format(
+            arena, "%.*s%s", TEXT_OF(text), switches[i].is_given ? switches[i].name : "");
     }
+    return text;
 }
 
 /* Print the command that applies exactly this plan. */
-static void print_command(const struct rollback *rollback, const struct doc *answer)
+static void print_command(struct rollback *rollback, const char *label, const struct doc *answer)
 {
-    write_command(stdout, rollback, answer);
-    printf(" %s %.*s\n", has_changes(rollback) ? "--plan-id" : "--plan",
-        TEXT_OF(tree_text(answer, "plan")));
+    const struct bytes command = command_of(rollback, answer);
+
+    word_wrap_print(stdout, label,
+        text_format(&rollback->arena, "%.*s %s %.*s", TEXT_OF(command),
+            has_changes(rollback) ? "--plan-id" : "--plan", TEXT_OF(tree_text(answer, "plan"))),
+        WORD_WRAP_COMMAND);
 }
 
-static void print_outcome(const struct rollback *rollback, const struct doc *answer)
+static void print_outcome(struct rollback *rollback, const struct doc *answer)
 {
     long long refused = (long long)tree_int(answer, "refused");
     long long losses = (long long)tree_int(answer, "dataLoss");
     long long entries = (long long)tree_int(answer, "entries");
+    char label[96];
 
     if (refused > 0) {
         printf("Dry run: the plan cannot be applied, %lld of its changes are refused.\n", refused);
@@ -349,12 +357,12 @@ static void print_outcome(const struct rollback *rollback, const struct doc *ans
     } else if (!rollback->arguments->dry_run) {
         printf("Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
     } else if (losses > 0) {
-        printf("Dry run: this plan DESTROYS DATA (%lld claim%s). To apply it anyway: ", losses,
+        (void)snprintf(label, sizeof label,
+            "Dry run: this plan DESTROYS DATA (%lld claim%s). To apply it anyway: ", losses,
             losses == 1 ? "" : "s");
-        print_command(rollback, answer);
+        print_command(rollback, label, answer);
     } else {
-        printf("Dry run: nothing was changed. To apply this plan: ");
-        print_command(rollback, answer);
+        print_command(rollback, "Dry run: nothing was changed. To apply this plan: ", answer);
     }
 }
 
@@ -362,23 +370,20 @@ static void print_summary(struct rollback *rollback, const struct doc *answer)
 {
     uint32_t count = tree_count(tree_at(answer, "changes"));
     bool differs = tree_count(tree_at(answer, "consequences")) > 0;
+    struct bytes target = bytes_of_string("from the plan");
 
-    if (count == 0) {
-        printf("%s", differs ? "No changes are possible" : "Nothing to do: no changes");
-    } else {
-        printf("%u change%s", count, count == 1 ? "" : "s");
-    }
-    if (has_changes(rollback)) {
-        printf(" from the plan");
-    } else {
-        printf(" to restore revision %lld (%.*s)", (long long)tree_int(answer, "to"),
-            TEXT_OF(tree_text(answer, "time")));
+    if (!has_changes(rollback)) {
+        target = text_format(&rollback->arena, "to restore revision %lld (%.*s)",
+            (long long)tree_int(answer, "to"), TEXT_OF(tree_text(answer, "time")));
     }
     if (count == 0) {
-        printf("%s.\n", differs ? "; the differences above remain" : "");
-        return;
+        word_wrap_format(stdout, "%s %.*s%s.",
+            differs ? "No changes are possible" : "Nothing to do: no changes", TEXT_OF(target),
+            differs ? "; the differences above remain" : "");
+    } else {
+        word_wrap_format(stdout, "%u change%s %.*s; %.*s.", count, count == 1 ? "" : "s",
+            TEXT_OF(target), TEXT_OF(plan_deletions_summary(answer, &rollback->arena)));
     }
-    printf("; %.*s.\n", TEXT_OF(plan_deletions_summary(answer, &rollback->arena)));
 }
 
 static void print_plan(struct rollback *rollback, const struct doc *answer)
@@ -465,13 +470,11 @@ static enum err confirm(struct rollback *rollback, struct bytes deletions)
 
     (void)fflush(stdout);
     if (is_doubtful_revision(rollback->arguments)) {
-        fprintf(stderr,
-            "--to %s is a revision at the start of the log. For %s minutes ago, use --to -%sm.\n",
+        word_wrap_format(stderr,
+            "--to %s is a revision at the start of the log. For %s minutes ago, use --to -%sm.",
             moment, moment, moment);
     }
-    fprintf(stderr, "This deletes ");
-    shown_text_print(stderr, deletions, false);
-    fprintf(stderr, ".\n");
+    word_wrap_format(stderr, "This deletes %.*s.", TEXT_OF(deletions));
     if (!terminal_prompt_is_possible()) {
         return error_set(
             &rollback->error, ERR_CANCELED, "nothing was changed: to proceed, add --yes");
@@ -516,15 +519,14 @@ static void warn_of_parts(const struct rollback *rollback, const struct doc *pla
 {
     (void)fflush(stdout);
     if (tree_text(plan, "waitsFor").size > 0) {
-        fprintf(stderr, "Warning: the %s will not be atomic. Between its entries, it waits for ",
-            rollback->name);
-        shown_text_print(stderr, tree_text(plan, "waitsFor"), false);
-        fprintf(stderr, ".\n");
+        word_wrap_format(stderr,
+            "Warning: the %s will not be atomic. Between its entries, it waits for %.*s.",
+            rollback->name, TEXT_OF(tree_text(plan, "waitsFor")));
         return;
     }
-    fprintf(stderr,
+    word_wrap_format(stderr,
         "Warning: the %s will not be atomic. It is too large for one log entry, and takes up to "
-        "%lld.\n",
+        "%lld.",
         rollback->name, (long long)tree_int(plan, "entries"));
 }
 
@@ -542,9 +544,8 @@ static enum err commit_parts(struct rollback *rollback, const struct doc *reques
         !terminal_prompt_confirm("Continue?")) {
         return error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
     }
-    fprintf(stderr, "If it is interrupted, resume it with: ");
-    write_command(stderr, rollback, plan);
-    fprintf(stderr, "\n");
+    word_wrap_print(stderr, "If it is interrupted, resume it with: ", command_of(rollback, plan),
+        WORD_WRAP_COMMAND);
     err = rollback_command_commit_parts(
         &rollback->call, &rollback->tree, request, plan, &rollback->error);
     if (err != ERR_OK) {

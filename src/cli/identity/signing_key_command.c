@@ -9,6 +9,8 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "cli/console_query.h"
+#include "cli/output/shown_print.h"
+#include "cli/output/text_table.h"
 #include "server/authority.h"
 #include "state/level.h"
 
@@ -130,12 +132,16 @@ static enum err save(struct key_ring *ring, struct error *error)
                          : error_set(error, err, "%s", err_text(err));
 }
 
-static void print_keys(const struct key_ring *ring)
+static enum exit_code print_keys(const struct key_ring *ring)
 {
+    AUTO(text_table_deinit) struct text_table table = {0};
     const struct account_keys *keys = &ring->keys;
     unsigned signing = account_keys_signing(keys, ring->now_ms);
+    enum err err;
 
-    printf("%-43s   %-9s   %-9s   %s\n", "ID", "ALGORITHM", "STATE", "SIGNS FROM");
+    text_table_init(&table);
+    text_table_add_line(
+        &table, (const char *const[]){"ID", "ALGORITHM", "STATE", "SIGNS FROM", NULL});
     for (unsigned i = 0; i < keys->count; i++) {
         const struct account_key *item = &keys->items[i];
         const char *state = i < signing ? "verifying" : "pending";
@@ -144,10 +150,15 @@ static void print_keys(const struct key_ring *ring)
         if (item->start_ms != 0) {
             timestamp_write(item->start_ms, start);
         }
-        printf("%-43s   %-9s   %-9s   %s\n", jwt_key_id(item->key),
-            jws_algorithm_name(jwt_key_algorithm(item->key)), i == signing ? "signing" : state,
-            start);
+        text_table_add_line(&table, (const char *const[]){jwt_key_id(item->key),
+                                        jws_algorithm_name(jwt_key_algorithm(item->key)),
+                                        i == signing ? "signing" : state, start, NULL});
     }
+    err = text_table_print(&table);
+    if (err != ERR_OK) {
+        shown_text_print_error("signing-key", err, &(struct error){0});
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
 }
 
 enum exit_code run_signing_key_list(const struct arguments *arguments)
@@ -158,7 +169,9 @@ enum exit_code run_signing_key_list(const struct arguments *arguments)
     if (open_ring(&ring, arguments, &error) != ERR_OK) {
         return console_fail(&ring.console, "signing-key list", &error);
     }
-    print_keys(&ring);
+    if (print_keys(&ring) != EXIT_CODE_OK) {
+        return EXIT_CODE_FAILED;
+    }
     if (ring.keys.is_foreign) {
         fprintf(
             stderr, "The keys from before the restore belong to another CA, and are not used.\n");
@@ -193,8 +206,7 @@ enum exit_code run_signing_key_rotate(const struct arguments *arguments)
     if (err != ERR_OK || save(&ring, &error) != ERR_OK) {
         return console_fail(&ring.console, "signing-key rotate", &error);
     }
-    print_keys(&ring);
-    return EXIT_CODE_OK;
+    return print_keys(&ring);
 }
 
 /* Find a key by a substring of its ID. A full ID can start with a dash and look like a flag. */
@@ -253,6 +265,5 @@ enum exit_code run_signing_key_remove(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&ring.console, "signing-key remove", &error);
     }
-    print_keys(&ring);
-    return EXIT_CODE_OK;
+    return print_keys(&ring);
 }

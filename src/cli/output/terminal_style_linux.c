@@ -4,14 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
-struct terminal_style terminal_style_of_stdout(void)
+struct terminal_style terminal_style_of(FILE *file)
 {
     const char *no_colour = getenv("NO_COLOR"), *type = getenv("TERM");
     struct winsize size;
 
-    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0) {
+    if (ioctl(fileno(file), TIOCGWINSZ, &size) != 0) {
         return (struct terminal_style){0};
     }
     return (struct terminal_style){.columns = size.ws_col,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What standard output can show.
+ * What an output stream can show.
  *
  * Thread   any.
  */
@@ -8,6 +8,7 @@
 #define CLI_OUTPUT_TERMINAL_STYLE_LINUX_H
 
 #include <stdbool.h>
+#include <stdio.h>
 
 struct terminal_style {
     unsigned columns; /* 0: no limit. */
@@ -15,6 +16,6 @@ struct terminal_style {
 };
 
 /* All zero for a file or pipe. NO_COLOR and TERM=dumb turn colour off. */
-struct terminal_style terminal_style_of_stdout(void);
+struct terminal_style terminal_style_of(FILE *file);
 
 #endif

@@ -217,7 +217,7 @@ enum err text_table_write_styled(
 enum err text_table_print(const struct text_table *table)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
-    enum err err = text_table_write_styled(table, terminal_style_of_stdout(), &text);
+    enum err err = text_table_write_styled(table, terminal_style_of(stdout), &text);
 
     if (err == ERR_OK && text.size > 0) {
         (void)printf("%.*s", TEXT_OF(buffer_bytes(&text)));

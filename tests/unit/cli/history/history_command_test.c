@@ -74,6 +74,7 @@ TEST(a_diff_has_the_sizes_of_secrets)
         reckon_rig_run(&rig, "history", "secret/db", "-n", "shop", "-o", "json", DATA, NULL), 0);
     assert_printed("\"change\": \"deleted\"");
     assert_int_equal(reckon_rig_run(&rig, "blame", "secret/db", "-n", "shop", DATA, NULL), 0);
+    assert_printed("REVISION  TIME                  USER");
     assert_printed("data.password: 7 bytes\n");
     assert_int_equal(
         reckon_rig_run(&rig, "blame", "secret/db", "-n", "shop", "--show-secrets", DATA, NULL), 0);

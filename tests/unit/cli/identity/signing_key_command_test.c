@@ -20,7 +20,7 @@ TEST(a_key_is_added_with_the_algorithm_of_the_newest)
     assert_null(strstr(rig.out, "pending"));
     assert_int_equal(reckon_rig_run(&rig, "signing-key", "rotate", "--data", data, NULL), 0);
     assert_int_equal(reckon_rig_run(&rig, "signing-key", "list", "--data", data, NULL), 0);
-    assert_non_null(strstr(rig.out, "ES256       signing"));
-    assert_non_null(strstr(rig.out, "ES256       pending"));
+    assert_non_null(strstr(rig.out, "ES256      signing"));
+    assert_non_null(strstr(rig.out, "ES256      pending"));
     reckon_rig_deinit(&rig);
 }

@@ -16,7 +16,7 @@ static struct terminal_style style_of(const char *path, const char *no_colour)
     assert_int_equal(setenv("TERM", "xterm", 1) + setenv("NO_COLOR", no_colour, 1), 0);
     (void)ioctl(file, TIOCSWINSZ, &(struct winsize){.ws_col = 90});
     assert_int_equal(dup2(file, STDOUT_FILENO), STDOUT_FILENO);
-    style = terminal_style_of_stdout();
+    style = terminal_style_of(stdout);
     assert_int_equal(dup2(saved, STDOUT_FILENO), STDOUT_FILENO);
     assert_int_equal(close(saved) + close(file), 0);
     return style;
