@@ -28,7 +28,8 @@ class Guest:
         self.qemu = subprocess.Popen([
             "qemu-system-x86_64", "-accel", "tcg", "-m", "2048", "-nodefaults", "-no-reboot",
             "-display", "none", "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
-            "-append", "root=/dev/vda ro console=ttyS0 mitigations=off"
+            # With fixed addresses, QEMU translates a program once, and not at every start.
+            "-append", "root=/dev/vda ro console=ttyS0 mitigations=off norandmaps"
             + "".join(" systemd.mask=" + unit for unit in masked),
             "-drive", "file=%s/disk,format=raw,if=virtio" % self.work, "-device", "virtio-rng-pci",
             "-nic", "tap,ifname=lan,script=no,downscript=no,model=virtio-net-pci",

@@ -61,13 +61,14 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-vm-") as folder:
         guest = Guest(IMAGE, folder)
         try:
+            # The guest's clock counts instructions, so slow emulation causes no timeouts in it.
             guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work),
-                       "-smp", "2", masked=["apparmor.service", "ufw.service"])
+                       "-icount", "shift=0", masked=["apparmor.service", "ufw.service"])
             guest.run("mount /dev/vdb /opt; ln -s /opt/cni /usr/lib/cni; "
                       "ln -s /opt/bin/busybox /usr/local/bin/busybox")
             sys.exit(subprocess.call(guest.ssh_command(LAUNCH + shlex.join([
-                "env", "TMPDIR=/var/tmp", "tests/twin/%s_test.py" % test, "/opt/bin/reckon",
-                *options])), stdin=subprocess.DEVNULL))
+                "env", "TMPDIR=/var/tmp", "PYTHONUNBUFFERED=1", "tests/twin/%s_test.py" % test,
+                "/opt/bin/reckon", *options])), stdin=subprocess.DEVNULL))
         finally:
             guest.cut_power()
 
