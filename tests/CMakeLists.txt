@@ -28,6 +28,9 @@ if(support_sources)
     target_include_directories(test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
     target_compile_definitions(test_support PRIVATE
         WIRE_TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+    if(RECKON_QUICK)
+        reckon_unoptimized(test_support)
+    endif()
     # tests/support/alloc_fault.h fails the n-th allocation.
     target_link_options(test_support INTERFACE
         -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--undefined=__wrap_malloc)

@@ -7,7 +7,7 @@ endif()
 add_test(NAME docs/links COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
 add_test(NAME docs/references COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tools/references.py --check)
-set_tests_properties(docs/links docs/references PROPERTIES LABELS "docs;core" ${computes})
+set_tests_properties(docs/links docs/references PROPERTIES LABELS "docs;quick" ${computes})
 
 if(RECKON_CHECK)
     foreach(page quickstart install)

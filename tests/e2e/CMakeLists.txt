@@ -121,7 +121,10 @@ foreach(name subnets repair flows cni)
     e2e_test(${name} network/${name})
 endforeach()
 
-# These also run without --full.
+# ./package --all runs these on the release binaries.
 foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)
     set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
 endforeach()
+
+# The quick ./check: a rollout with real containers, its history, and a rollback.
+set_property(TEST e2e/transcript_calm e2e/history e2e/rollback APPEND PROPERTY LABELS quick)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # <folder>/<stem>_test.c becomes the test <folder>/<stem>. The files of a folder are linked into one
-# program, which runs one file per process: a link takes longer than compiling a test.
+# program, which runs one file per process: a link takes longer than compiling a test. A release
+# build has one program per module.
 
 # Tests whose code runs on more than one thread: ./check runs them under TSan as well.
 string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
@@ -12,6 +13,8 @@ string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
 string(JOIN "|" end_to_end "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$"
     "^(cli/recovery/point_restore|server/backup/backup_shipper)$"
     "^agent/runtime/(runtime_oci|engine_linux_container|engine_linux_records)$")
+# Tests that need a package which the quick ./check does not install.
+set(full_only "/(apparmor_linux|local_device_linux)$")
 # Tests outside schema/ that count comparisons with tests/support/work.h.
 set(counting "/(claims|service_pods|namespace_content|rollback|incidents)$")
 # Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a
@@ -31,27 +34,32 @@ add_custom_target(unit_tests)
 # Add the program `target`, with the libraries that the test `name` needs.
 function(unit_program target name)
     add_library(${target}_objects OBJECT)
-    target_compile_options(${target}_objects PRIVATE -include support/unit/unit_file.h)
     if(is_debug)
+        target_compile_options(${target}_objects PRIVATE -include support/unit/unit_file.h)
         # Test cases run once: optimizing them takes longer than it saves.
         target_compile_options(${target}_objects PRIVATE -O0)
         add_executable(${target})
     else()
-        # Optimization enables more warnings, so `all` compiles the tests, but does not link them.
-        target_compile_options(${target}_objects PRIVATE -g0)
+        # Only the quick ./check builds these.
+        reckon_unoptimized(${target}_objects)
+        set_target_properties(${target}_objects PROPERTIES EXCLUDE_FROM_ALL ON)
         add_executable(${target} EXCLUDE_FROM_ALL)
+        if(RECKON_QUICK AND NOT name MATCHES ${separate})
+            reckon_precompile(${target}_objects)
+        endif()
     endif()
     target_link_libraries(${target} PRIVATE ${target}_objects unit_main)
     add_dependencies(unit_tests ${target})
     if(NOT name MATCHES ${separate})
         add_custom_command(TARGET ${target} PRE_LINK COMMAND ${tests_dir}/support/unit/check_symbols
-            ${CMAKE_NM} $<TARGET_OBJECTS:${target}_objects> COMMAND_EXPAND_LISTS)
+            ${CMAKE_NM} "$<FILTER:$<TARGET_OBJECTS:${target}_objects>,EXCLUDE,gch$>"
+            COMMAND_EXPAND_LISTS)
     endif()
 
     set(libraries test_support)
     if(name MATCHES "^(cel|crd)/")
         set(libraries ${CMAKE_MATCH_1})
-    elseif(name MATCHES "^(log|log/divergence|log/health|server|server/health)/[^/]*$")
+    elseif(name MATCHES "^(log|server)/")
         list(APPEND libraries sim)
     elseif(name MATCHES "^bench/")
         list(APPEND libraries bench_support)
@@ -78,12 +86,18 @@ foreach(source ${sources})
     cmake_path(GET name PARENT_PATH group)
     if(name MATCHES ${separate})
         set(group ${name}_alone)
+    elseif(NOT is_debug)
+        string(REGEX REPLACE "/.*" "" group ${group})
     endif()
     string(REPLACE "/" "_" target unit_${group})
     if(NOT TARGET ${target})
         unit_program(${target} ${name})
     endif()
     target_sources(${target}_objects PRIVATE ${source})
+    if(NOT is_debug)
+        # In this form, the header follows the precompiled one and is not part of it.
+        set_property(SOURCE ${source} PROPERTY COMPILE_OPTIONS -Wp,-include,support/unit/unit_file.h)
+    endif()
     set(command ${target})
     if(NOT name MATCHES ${separate})
         set_property(SOURCE ${source} PROPERTY COMPILE_DEFINITIONS UNIT_FILE="${stem}")
@@ -91,10 +105,12 @@ foreach(source ${sources})
     endif()
 
     add_test(NAME ${name} COMMAND ${command})
-    set_tests_properties(${name} PROPERTIES LABELS unit ${computes}
+    set_tests_properties(${name} PROPERTIES LABELS "unit;quick" ${computes}
         ENVIRONMENT "${sanitizer_environment}" SKIP_RETURN_CODE 77)
     if(name MATCHES ${end_to_end})
         set_tests_properties(${name} PROPERTIES LABELS "unit;e2e" ${waits})
+    elseif(name MATCHES ${full_only})
+        set_tests_properties(${name} PROPERTIES LABELS unit)
     endif()
     if(RECKON_CHECK AND name MATCHES ${threaded})
         add_test(NAME tsan/${name} COMMAND ${PROJECT_SOURCE_DIR}/build/tsan/tests/${command})

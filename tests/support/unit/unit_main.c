@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FILES_MAX = 256, TESTS_MAX = 1024 };
+enum { FILES_MAX = 512, TESTS_MAX = 4096 };
 
 struct test_file {
     const char *name;

@@ -32,7 +32,7 @@ static void request(
     api_answer_deinit(&answer);
 }
 
-#define HAS(name, value, ...)                                                                      \
+#define EXPECT_SAMPLE(name, value, ...)                                                            \
     metric_line_is_there(&answer, name, (const char *const[]){__VA_ARGS__, NULL}, value)
 
 static const char json[] = "Content-Type: application/json\r\n";
@@ -58,13 +58,13 @@ TEST_WITH(only_requested_kinds_and_labels_are_exported, setup, teardown)
 {
     make_map("a", ",\"labels\":{\"app\":\"web\",\"team\":\"x\"}");
     read_state("resources=configmaps&metric-labels-allowlist=configmaps=[app]", "");
-    assert_true(HAS("kube_configmap_info{", "} 1", "\"a\""));
-    assert_true(HAS("kube_configmap_labels{", "} 1", "label_app=\"web\""));
-    assert_false(HAS("kube_configmap_labels{", "} 1", "team"));
-    assert_false(HAS("kube_namespace_created", "", ""));
+    assert_true(EXPECT_SAMPLE("kube_configmap_info{", "} 1", "\"a\""));
+    assert_true(EXPECT_SAMPLE("kube_configmap_labels{", "} 1", "label_app=\"web\""));
+    assert_false(EXPECT_SAMPLE("kube_configmap_labels{", "} 1", "team"));
+    assert_false(EXPECT_SAMPLE("kube_namespace_created", "", ""));
     api_answer_deinit(&answer);
     read_state("resources=configmaps", "");
-    assert_false(HAS("kube_configmap_labels", "", ""));
+    assert_false(EXPECT_SAMPLE("kube_configmap_labels", "", ""));
     api_answer_deinit(&answer);
 }
 
@@ -106,8 +106,8 @@ TEST_WITH(object_metrics_need_the_list_permission, setup, teardown)
         "\"rbac.authorization.k8s.io\",\"name\":\"alice\"}]}",
         201);
     read_state("", "Impersonate-User: alice\r\n");
-    assert_true(HAS("kube_namespace_created{", "", "\"one\""));
-    assert_false(HAS("kube_configmap_info", "", ""));
+    assert_true(EXPECT_SAMPLE("kube_namespace_created{", "", "\"one\""));
+    assert_false(EXPECT_SAMPLE("kube_configmap_info", "", ""));
     api_answer_deinit(&answer);
     request("GET", "/metrics/state", "Impersonate-User: bob\r\n", "", 403);
 }

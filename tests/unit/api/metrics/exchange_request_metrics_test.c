@@ -53,15 +53,18 @@ TEST_WITH(request_metrics_have_kubernetes_names, setup, teardown)
     assert_int_equal(answer.code, 200);
     assert_true(
         text_begins(api_answer_header(&answer, "Content-Type"), "text/plain; version=0.0.4"));
-#define HAS(value, ...)                                                                            \
+#define EXPECT_SAMPLE(value, ...)                                                                  \
     assert_true(has_line(                                                                          \
         "apiserver_request_total{", (const char *const[]){__VA_ARGS__, NULL}, "} " value))
-    HAS("1", "code=\"200\"", "resource=\"configmaps\"", "scope=\"namespace\"", "verb=\"LIST\"");
-    HAS("1", "code=\"404\"", "resource=\"configmaps\"", "scope=\"resource\"", "verb=\"GET\"");
-    HAS("1", "code=\"201\"", "resource=\"configmaps\"", "dry_run=\"All\"", "verb=\"POST\"");
-    HAS("1", "code=\"201\"", "resource=\"configmaps\"", "dry_run=\"\"", "verb=\"POST\"");
-    HAS("1", "code=\"200\"", "resource=\"configmaps\"", "verb=\"APPLY\"");
-    HAS("1", "code=\"200\"", "subresource=\"/livez\"", "resource=\"\"", "scope=\"\"");
+    EXPECT_SAMPLE(
+        "1", "code=\"200\"", "resource=\"configmaps\"", "scope=\"namespace\"", "verb=\"LIST\"");
+    EXPECT_SAMPLE(
+        "1", "code=\"404\"", "resource=\"configmaps\"", "scope=\"resource\"", "verb=\"GET\"");
+    EXPECT_SAMPLE(
+        "1", "code=\"201\"", "resource=\"configmaps\"", "dry_run=\"All\"", "verb=\"POST\"");
+    EXPECT_SAMPLE("1", "code=\"201\"", "resource=\"configmaps\"", "dry_run=\"\"", "verb=\"POST\"");
+    EXPECT_SAMPLE("1", "code=\"200\"", "resource=\"configmaps\"", "verb=\"APPLY\"");
+    EXPECT_SAMPLE("1", "code=\"200\"", "subresource=\"/livez\"", "resource=\"\"", "scope=\"\"");
     assert_true(has_line("kubernetes_build_info{", (const char *const[]){"\"v1.36.", NULL}, " 1"));
     api_answer_deinit(&answer);
 }
