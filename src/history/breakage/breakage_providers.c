@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recognizes the Secrets, ConfigMaps and claims that a controller or a Job will create. */
-#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
+
+#include "base/text_match.h"
 
 /* Whether a custom resource asks for the object, as those of cert-manager, External Secrets, Sealed
  * Secrets, Vault, Crossplane and the Secrets Store CSI driver do. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that the objects, keys and port names to which an object refers exist. */
-#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
+
+#include "base/text_match.h"
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
 {

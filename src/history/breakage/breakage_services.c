@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that a Service leads to pods, and that a connection through it arrives. */
-#include "base/text_match.h"
 #include "history/breakage/breakage_impl.h"
+
+#include "base/text_match.h"
 
 enum { LABELS_MAX = 4, ALIASES_MAX = 4, BACKENDS_MAX = 64 };
 
