@@ -24,9 +24,10 @@ from tools import sample_images
 
 IMAGE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "vm")
 # systemd would take the controllers that no unit uses away from the root cgroup. It does not
-# manage hugetlb, without which the kubelet exits.
+# manage hugetlb, without which the kubelet exits. The file limit is that of the agent's unit.
 LAUNCH = """cd /opt/reckon; modprobe -a loop fuse overlay
     echo +hugetlb >/sys/fs/cgroup/cgroup.subtree_control
+    ulimit -n 1048576
     export RECKON_CACHE=/opt RECKON_KUBERNETES=/opt RECKON_PATIENCE=900
     exec systemd-run --quiet --scope --property Delegate=yes --property TasksMax=infinity """
 

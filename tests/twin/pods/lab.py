@@ -35,17 +35,20 @@ IMAGES = {
     "rich": {"User": "app", "WorkingDir": "/home/app", "Cmd": ["from", "image"],
              "StopSignal": "SIGUSR1", "Env": ["PATH=/twin", "A=image", "OF_IMAGE=$(A)"]},
     "pause": {"Entrypoint": ["/twin/sleep", "2147483647"]}}
+# This needs CAP_SYS_RESOURCE. The agent detects its absence, but containerd must be told.
+CAN_LOWER_OOM_SCORE = subprocess.run(["sh", "-c", "echo -1000 >/proc/self/oom_score_adj"],
+                                     stderr=subprocess.DEVNULL, check=False).returncode == 0
 # The two settings for unprivileged users are the defaults since containerd 2.0.
 CONTAINERD_CONFIG = """version = 2
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.aufs"]
 [plugins."io.containerd.grpc.v1.cri"]
 sandbox_image = "%spause"
-restrict_oom_score_adj = true
+restrict_oom_score_adj = %s
 disable_apparmor = true
 enable_unprivileged_ports = true
 enable_unprivileged_icmp = true
 cni = {bin_dir = "/usr/lib/cni", conf_template = "/etc/cni/template"}
-""" % IMAGE
+""" % (IMAGE, json.dumps(not CAN_LOWER_OOM_SCORE))
 KUBELET_CONFIG = {
     "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
     "authentication": {"webhook": {"enabled": True}}, "clusterDNS": ["10.96.0.10"],
