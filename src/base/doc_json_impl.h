@@ -7,9 +7,9 @@
 #ifndef BASE_DOC_JSON_IMPL_H
 #define BASE_DOC_JSON_IMPL_H
 
-#include "base/short_text.h"
+#include <endian.h>
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte of a half is its lowest");
+#include "base/short_text.h"
 
 /* A comparison of vectors gives 0xff in each byte for which it holds. */
 union json_block {
@@ -27,10 +27,10 @@ ALWAYS_INLINE size_t doc_json_skip_plain(struct bytes text, size_t at)
         memcpy(&block, text.base + at, sizeof block);
         block.signed_bytes = (block.bytes < 0x20) | (block.bytes == '"') | (block.bytes == '\\');
         if (block.halves[0] != 0) {
-            return at + (size_t)__builtin_ctzll(block.halves[0]) / 8;
+            return at + (size_t)__builtin_ctzll(le64toh(block.halves[0])) / 8;
         }
         if (block.halves[1] != 0) {
-            return at + 8 + (size_t)__builtin_ctzll(block.halves[1]) / 8;
+            return at + 8 + (size_t)__builtin_ctzll(le64toh(block.halves[1])) / 8;
         }
     }
     while (

@@ -23,12 +23,8 @@ ALWAYS_INLINE uint64_t short_text_load(const uint8_t *at, size_t size)
     return word;
 }
 
-ALWAYS_INLINE bool short_text_is_equal(struct bytes a, struct bytes b)
+ALWAYS_INLINE bool short_text_words_are_equal(struct bytes a, struct bytes b)
 {
-#ifdef __SANITIZE_ADDRESS__
-    /* The tests for quadratic work count the calls of memcmp() (tests/support/work.h). */
-    return bytes_are_equal(a, b);
-#else
     size_t size = a.size;
 
     if (size != b.size) {
@@ -48,6 +44,15 @@ ALWAYS_INLINE bool short_text_is_equal(struct bytes a, struct bytes b)
     }
     return size == 0 || (a.base[0] == b.base[0] && a.base[size / 2] == b.base[size / 2] &&
                             a.base[size - 1] == b.base[size - 1]);
+}
+
+ALWAYS_INLINE bool short_text_is_equal(struct bytes a, struct bytes b)
+{
+#ifdef __SANITIZE_ADDRESS__
+    /* The tests for quadratic work count the calls of memcmp() (tests/support/work.h). */
+    return bytes_are_equal(a, b);
+#else
+    return short_text_words_are_equal(a, b);
 #endif
 }
 

@@ -142,8 +142,8 @@ const struct schema_struct *schema_struct_find(const char *name)
     return NULL;
 }
 
-/* tools/schema_tables.py computes the same hash. */
-/* The first field from `start` on whose name may be `name`; `field_count` if there is none. */
+/* The first field from `start` on whose name may be `name`; `field_count` if there is none.
+ * tools/schema_tables.py computes the same hash. */
 ALWAYS_INLINE size_t next_candidate(
     const struct schema_struct *object, struct bytes name, size_t start)
 {
