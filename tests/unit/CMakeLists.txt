@@ -13,8 +13,10 @@ string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
 string(JOIN "|" end_to_end "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$"
     "^(cli/recovery/point_restore|server/backup/backup_shipper)$"
     "^agent/runtime/(runtime_oci|engine_linux_container|engine_linux_records)$")
-# Tests that need a package which the quick ./check does not install.
-set(full_only "/(apparmor_linux|local_device_linux)$")
+# Tests that the quick ./check leaves out: two need further packages, and the others are the slowest.
+string(JOIN "|" full_only "/(apparmor_linux|local_device_linux)$"
+    "^log/(replica_image|replica_change_interrupted|archive_lmdb_bundle)$"
+    "/(crew_evaluation|cel_regex|snapshot_writer)$")
 # Tests outside schema/ that count comparisons with tests/support/work.h.
 set(counting "/(claims|service_pods|namespace_content|rollback|incidents)$")
 # Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a
