@@ -66,8 +66,14 @@ def kubectls_with_conda():
     return sorted([*kubectls(), str(conda.install("kubectl") / "bin/kubectl")], key=version)
 
 
+def resolve_kubectl(link):
+    """Follow links, but not to snap or k3s, which act as kubectl only under that name."""
+    real = os.path.realpath(link)
+    return real if "kubectl" in os.path.basename(real) else os.path.abspath(link)
+
+
 def named_kubectls():
-    return [os.path.realpath(one) for one in os.environ.get("RECKON_KUBECTL", "").split(":") if one]
+    return [resolve_kubectl(one) for one in os.environ.get("RECKON_KUBECTL", "").split(":") if one]
 
 
 def all_kubectls():
@@ -78,9 +84,9 @@ def all_kubectls():
     found += glob.glob(os.path.join(cache, "unpacked/*/usr/bin/kubectl"))
     link = shutil.which("kubectl")
     if link is not None:
-        real = os.path.realpath(link)
+        real = resolve_kubectl(link)
         found += glob.glob(os.path.join(os.path.dirname(real), "kubectl.1.*")) or [real]
-    return sorted({os.path.realpath(one) for one in found}, key=version)
+    return sorted({resolve_kubectl(one) for one in found}, key=version)
 
 
 @functools.cache
