@@ -82,6 +82,10 @@ class Refusals(Host):
         self.replace("unshare", "exit 1")
         self.refuses("must be privileged")
 
+    def test_a_windows_drive_in_wsl(self):
+        self.replace("stat", "echo v9fs")
+        self.refuses("v9fs; clone to a local")
+
     def test_without_root(self):
         self.refuses("./up --simulate", (*AS_NOBODY, "./up"))
 
