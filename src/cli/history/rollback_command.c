@@ -277,64 +277,11 @@ static void warn_of_replacements(const struct doc *changes)
     }
 }
 
-/* Write the command for the same objects and target revision as `answer`. */
-static struct bytes command_of(struct rollback *rollback, const struct doc *answer)
-{
-    const struct arguments *arguments = rollback->arguments;
-    const long long until = (long long)tree_int(answer, "until");
-    const struct {
-        const char *name, *value;
-    } texts[] = {
-        {" --until ", until == 0 ? arguments->until : NULL},
-        {" -n ", arguments->namespace},
-        {" --data ", arguments->data},
-        {" --kubeconfig ", arguments->login},
-        {" --context ", arguments->context},
-        {" --apply-to ", arguments->apply_to},
-        {" --apply-context ", arguments->apply_context},
-    };
-    const struct {
-        const char *name;
-        bool is_given;
-    } switches[] = {
-        {" --keep-new", arguments->keep_new},
-        {" --replace", arguments->replace},
-        {" --restart", arguments->restart},
-        {" --delete-data", tree_int(answer, "dataLoss") > 0},
-    };
-    struct arena *arena = &rollback->arena;
-    struct bytes text = text_format(arena, "reckon %s", rollback->name);
-
-    if (has_changes(rollback)) {
-        text = text_format(arena, "%.*s --plan %s", TEXT_OF(text), arguments->plan);
-    } else if (arguments->session != NULL) {
-        text = text_format(arena, "%.*s --session %s", TEXT_OF(text), arguments->session);
-    } else {
-        for (int i = 0; i < arguments->operands_count; i++) {
-            text = text_format(arena, "%.*s %s", TEXT_OF(text), arguments->operands[i]);
-        }
-        text = text_format(arena, "%.*s %s--to %lld", TEXT_OF(text),
-            arguments->operands_count > 0 ? "" : "--all ", (long long)tree_int(answer, "to"));
-    }
-    if (until != 0 && arguments->until != NULL) {
-        text = text_format(arena, "%.*s --until %lld", TEXT_OF(text), until);
-    }
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        if (texts[i].value != NULL) {
-            text = text_format(arena, "%.*s%s%s", TEXT_OF(text), texts[i].name, texts[i].value);
-        }
-    }
-    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
-        text = text_format(
-            arena, "%.*s%s", TEXT_OF(text), switches[i].is_given ? switches[i].name : "");
-    }
-    return text;
-}
-
 /* Print the command that applies exactly this plan. */
 static void print_command(struct rollback *rollback, const char *label, const struct doc *answer)
 {
-    const struct bytes command = command_of(rollback, answer);
+    const struct bytes command = rollback_command_line(
+        rollback->name, rollback->arguments, has_changes(rollback), answer, &rollback->arena);
 
     word_wrap_print(stdout, label,
         text_format(&rollback->arena, "%.*s %s %.*s", TEXT_OF(command),
@@ -544,7 +491,9 @@ static enum err commit_parts(struct rollback *rollback, const struct doc *reques
         !terminal_prompt_confirm("Continue?")) {
         return error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
     }
-    word_wrap_print(stderr, "If it is interrupted, resume it with: ", command_of(rollback, plan),
+    word_wrap_print(stderr, "If it is interrupted, resume it with: ",
+        rollback_command_line(
+            rollback->name, rollback->arguments, has_changes(rollback), plan, &rollback->arena),
         WORD_WRAP_COMMAND);
     err = rollback_command_commit_parts(
         &rollback->call, &rollback->tree, request, plan, &rollback->error);

@@ -24,4 +24,8 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
 MUST_USE enum err rollback_command_commit_parts(const struct kubectl_call *call, struct tree *tree,
     const struct doc *request, struct doc *plan, struct error *error);
 
+/* The shell command that repeats the subcommand `name`, with the revisions of its `answer`. */
+struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
+    bool has_plan_file, const struct doc *answer, struct arena *arena);
+
 #endif

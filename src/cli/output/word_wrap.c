@@ -66,7 +66,7 @@ void word_wrap_print(FILE *file, const char *label, struct bytes text, enum word
         (void)fputs(
             text.size > 0 && kind == WORD_WRAP_COMMAND ? WORD_WRAP_CONTINUATION "\n" : "\n", file);
         label = "";
-        indent = indent > columns / 3 ? 2 : indent;
+        indent = indent > columns * 2 / 5 ? 2 : indent;
     } while (text.size > 0);
 }
 

@@ -34,7 +34,3 @@ TEST(an_age_needs_no_sign)
     assert_int_equal(when.revision, 2);
     assert_int_equal(backup_flags_when("--to", "noon", 5000, &when, NULL), ERR_INVALID);
 }
-
-TEST(the_sandbox_hides_some_directories)
-{
-}
