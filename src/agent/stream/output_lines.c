@@ -16,6 +16,12 @@ void output_lines_init(struct output_lines *lines, const struct output_filter *f
     *lines = (struct output_lines){.filter = *filter};
 }
 
+void output_lines_limit(struct output_lines *lines, uint64_t count)
+{
+    lines->left = count;
+    lines->is_done = count == 0;
+}
+
 /* False for what is in no such form. `line` is without its end. */
 static bool read_record(struct bytes line, struct record *out_record)
 {
@@ -90,6 +96,10 @@ static enum err show(struct output_lines *lines, const struct record *record, st
     }
     if (err == ERR_OK && !lines->is_done && record->is_final) {
         err = add(lines, text, bytes_of("\n", 1));
+    }
+    if (record->is_final && lines->left > 0) {
+        lines->left--;
+        lines->is_done = lines->is_done || lines->left == 0;
     }
     *is_within = !record->is_final;
     return err;

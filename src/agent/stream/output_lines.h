@@ -35,10 +35,14 @@ struct output_lines {
     uint64_t shown;    /* Bytes of text so far. */
     bool is_within[2]; /* Of stdout and stderr: the next text goes on with a line. */
     bool is_skipping;  /* Inside a line that is too long. */
-    bool is_done;      /* The limit was reached: nothing more will be shown. */
+    bool is_done;      /* A limit was reached: nothing more will be shown. */
+    uint64_t left;     /* Lines that may still be shown; 0: no limit. */
 };
 
 void output_lines_init(struct output_lines *lines, const struct output_filter *filter);
+
+/* Show at most `count` lines. Call it before the first output_lines_decode(). */
+void output_lines_limit(struct output_lines *lines, uint64_t count);
 
 /* Read the whole lines at the beginning of `input` and append their text to `text`; says how many
  * bytes were used. ERR_TOO_BIG, ERR_NO_MEMORY: `text` cannot take it. */

@@ -354,6 +354,9 @@ enum err output_reader_create(
     reader->job.run = run_read;
     reader->job.on_done = on_read_done;
     output_lines_init(&reader->lines, &options->filter);
+    if (options->has_tail && !options->is_following) { /* The file may grow during the read. */
+        output_lines_limit(&reader->lines, options->tail_lines);
+    }
     buffer_init(&reader->raw, OUTPUT_READER_PIECE + OUTPUT_LINE_MAX + 1);
     buffer_init(&reader->text, TEXT_MAX);
     if (snprintf(reader->folder, sizeof reader->folder, "%s", options->folder) >=

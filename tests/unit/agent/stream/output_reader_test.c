@@ -192,6 +192,26 @@ static void a_reader_waits_until_it_is_asked_on(void **cmocka_state)
     rig_deinit(&rig);
 }
 
+static void a_tail_omits_lines_that_are_written_during_the_read(void **cmocka_state)
+{
+    struct rig rig;
+    (void)cmocka_state;
+
+    rig_init(&rig);
+    append(&rig, "0.log", LINE "1\n2026-12-18T15:04:01Z stdout P 2\n" LINE "b\n" LINE "3\n");
+    rig.is_holding = true;
+    assert_int_equal(begin(&rig, 0, 2, false), ERR_OK);
+    posix_world_run_until(&rig.world, &rig.count, 1);
+    append(&rig, "0.log", LINE "4\n");
+    rig.is_holding = false;
+    output_reader_next(rig.reader);
+    posix_world_run_until(&rig.world, &rig.ended, 1);
+    assert_int_equal(rig.result, ERR_OK);
+    assert_int_equal(rig.text.size, 5);
+    assert_memory_equal(rig.text.base, "2b\n3\n", 5);
+    rig_deinit(&rig);
+}
+
 static void a_reader_may_go_in_its_callback(void **cmocka_state)
 {
     struct rig rig;
@@ -228,6 +248,7 @@ int main(void)
         cmocka_unit_test(all_files_of_an_attempt_are_read_in_their_order),
         cmocka_unit_test(what_is_written_later_follows_over_a_rotation),
         cmocka_unit_test(a_reader_waits_until_it_is_asked_on),
+        cmocka_unit_test(a_tail_omits_lines_that_are_written_during_the_read),
         cmocka_unit_test(a_reader_may_go_in_its_callback),
         cmocka_unit_test(missing_output_is_told),
     };
