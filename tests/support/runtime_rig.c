@@ -208,7 +208,8 @@ int runtime_rig_main(int (*run)(void))
 
 void runtime_rig_open(struct runtime_rig *rig)
 {
-    struct engine_options options = {.dir = rig->data, .cgroup_parent = rig->group};
+    struct engine_options options = {
+        .dir = rig->data, .cgroup_parent = rig->group, .handlers = rig->handlers};
     struct error error = {0};
 
     if (runtime_oci_create(rig->world.env, &options, &rig->runtime, &error) != ERR_OK) {

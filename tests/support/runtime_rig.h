@@ -22,7 +22,8 @@ struct runtime_rig {
     struct image_rig images;
     char data[160];
     char logs[160];
-    char group[64]; /* Control group above all pods. */
+    char group[64];       /* Control group above all pods. */
+    const char *handlers; /* engine_options.handlers for the next runtime_rig_open(). */
     struct runtime *runtime;
     struct error error; /* Of the last answer. */
     char id[RUNTIME_ID_MAX + 1];

@@ -605,6 +605,9 @@ static void oci_destroy(struct runtime *runtime)
     for (size_t i = 0; i < RUNTIME_OCI_EXEC_WORKERS; i++) {
         env_worker_destroy(&oci->execs_workers[i]);
     }
+    for (size_t i = 0; i < RUNTIME_OCI_START_WORKERS; i++) {
+        env_worker_destroy(&oci->start_workers[i]);
+    }
     while (!list_is_empty(&oci->execs)) {
         struct exec_box *box = LIST_ITEM(list_pop_front(&oci->execs), struct exec_box, link);
 
@@ -716,6 +719,7 @@ enum err runtime_oci_create(struct env *env, const struct engine_options *option
     oci->watch_job.on_done = runtime_oci_on_watched;
     list_init(&oci->execs);
     list_init(&oci->pod_calls);
+    list_init(&oci->exec_starts);
     env_random(env, seed, sizeof seed);
     map_init(&oci->containers, seed, RUNTIME_OCI_CONTAINERS_MAX);
     map_init(&oci->sandboxes, seed, RUNTIME_OCI_CONTAINERS_MAX);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/runtime/runtime_oci_impl.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "agent/images/folder_linux.h"
@@ -46,6 +47,49 @@ static void answer_exec(struct call *call, const struct error *error)
     }
 }
 
+/* The OCI runtime starts a command inside the container's cgroup, which takes seconds under a low
+ * CPU limit. Choose the least busy worker, but let no container occupy more than its share. */
+static size_t choose_start_worker(const struct oci *oci, const char *id)
+{
+    unsigned pending[RUNTIME_OCI_START_WORKERS] = {0}, occupied = 0, least = UINT_MAX;
+    bool is_occupied[RUNTIME_OCI_START_WORKERS] = {false}; /* By this container. */
+    size_t chosen = 0;
+
+    for (struct list *link = oci->exec_starts.next; link != &oci->exec_starts; link = link->next) {
+        const struct call *other = LIST_ITEM(link, struct call, link);
+
+        pending[other->worker]++;
+        if (!is_occupied[other->worker] && strcmp(other->id, id) == 0) {
+            is_occupied[other->worker] = true;
+            occupied++;
+        }
+    }
+    for (size_t i = 0; i < RUNTIME_OCI_START_WORKERS; i++) {
+        bool is_allowed = is_occupied[i] || occupied < RUNTIME_OCI_START_WORKERS_PER_CONTAINER;
+
+        if (is_allowed && pending[i] < least) {
+            least = pending[i];
+            chosen = i;
+        }
+    }
+    return chosen;
+}
+
+static void submit_start(struct call *call)
+{
+    struct oci *oci = call->oci;
+    struct env_worker **worker;
+
+    call->worker = choose_start_worker(oci, call->id);
+    worker = &oci->start_workers[call->worker];
+    if (*worker == NULL && env_worker_create(oci->env, "exec-start", worker) != ERR_OK) {
+        runtime_oci_submit_exec(call); /* Out of threads: a delay is better than a failure. */
+        return;
+    }
+    list_push_back(&oci->exec_starts, &call->link);
+    env_worker_submit(*worker, &call->job);
+}
+
 void runtime_oci_exec(struct runtime *runtime, const struct runtime_exec *exec,
     runtime_exec_ready_fn on_ready, runtime_exec_ended_fn on_ended, void *data)
 {
@@ -54,7 +98,7 @@ void runtime_oci_exec(struct runtime *runtime, const struct runtime_exec *exec,
     call->on_ready = on_ready;
     call->on_ended = on_ended;
     runtime_oci_refuse(call, runtime_copy_exec(&call->arena, exec, &call->exec));
-    runtime_oci_submit_exec(call);
+    submit_start(call);
 }
 
 static void tell_exec(

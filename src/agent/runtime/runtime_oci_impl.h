@@ -15,6 +15,8 @@ enum {
     RUNTIME_OCI_POD_WORKERS = 16,
     RUNTIME_OCI_PULL_WORKERS = 2,
     RUNTIME_OCI_EXEC_WORKERS = 2,
+    RUNTIME_OCI_START_WORKERS = 32,
+    RUNTIME_OCI_START_WORKERS_PER_CONTAINER = 2,
     RUNTIME_OCI_CALL_ARENA_MAX = 16 << 20,
 };
 
@@ -43,6 +45,8 @@ struct oci {
     struct env_worker *images; /* Looks for those that are there, while others are pulled. */
     struct env_worker *pulls[RUNTIME_OCI_PULL_WORKERS];
     struct env_worker *execs_workers[RUNTIME_OCI_EXEC_WORKERS];
+    struct env_worker *start_workers[RUNTIME_OCI_START_WORKERS]; /* Created on first use. */
+    struct list exec_starts; /* Calls that wait or run on `start_workers`. */
     struct env_worker *watcher;
     struct env_worker *stats_collector; /* Nobody waits behind measurements. */
     unsigned next_pull, next_exec;
@@ -66,7 +70,7 @@ struct oci {
 
 struct call {
     struct env_job job;
-    struct list link; /* In oci.pod_calls, with the next two. */
+    struct list link; /* In oci.pod_calls or oci.exec_starts, with the next two. */
     char pod_uid[37];
     size_t worker;
     struct oci *oci;
@@ -125,7 +129,7 @@ void runtime_oci_refuse(struct call *call, enum err err);
 /* What belongs to a pod stays in order on one worker. */
 void runtime_oci_submit_for_pod(struct call *call, const char *pod_uid);
 
-/* Commands have workers of their own. */
+/* For short calls, such as collecting an exit code. Commands start on other workers. */
 void runtime_oci_submit_exec(struct call *call);
 
 struct box *runtime_oci_find(const struct map *boxes, const char *key);

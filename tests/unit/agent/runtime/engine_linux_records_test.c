@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Real containers with damaged records, interrupted starts and a broken OCI runtime. */
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -137,6 +139,63 @@ TEST(a_replaced_runtime_is_checked_again)
     (void)snprintf(engine.runc, sizeof engine.runc, "/bin/false");
     assert_int_equal(engine_check(&engine, &stamp, &error), ERR_IO);
     assert_int_equal(engine_check(&engine, &stamp, &error), ERR_IO);
+}
+
+/* Start the pod with an OCI runtime in which the command "stall" fails to start, but only after the
+ * returned file is closed. */
+static int open_stalling_pod(void)
+{
+    static const char script[] = "#!/bin/sh\n"
+                                 "PATH=$PATH:/usr/bin:/usr/sbin\n"
+                                 "case $* in *' stall') exec flock --shared \"$0\" false; esac\n"
+                                 "exec runc \"$@\"\n";
+    static char handlers[FOLDER_PATH_MAX];
+    const char *path = handlers + strlen("slow=");
+    struct runtime_sandbox slow = pod;
+    int lock;
+
+    (void)snprintf(handlers, sizeof handlers, "slow=%s/slow-runc", rig.images.dir);
+    assert_int_equal(folder_write(path, bytes_of_string(script), 0700, false, &rig.error), ERR_OK);
+    runtime_rig_close(&rig);
+    rig.handlers = handlers;
+    runtime_rig_open(&rig);
+    slow.handler = "slow";
+    assert_int_equal(runtime_rig_sandbox(&rig, &slow), ERR_OK);
+    lock = open(path, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(lock, LOCK_EX), 0);
+    return lock;
+}
+
+static void on_start_failed(void *data, const struct error *error, const struct runtime_exec_io *io)
+{
+    int *failures = data;
+
+    (void)io;
+    assert_non_null(error);
+    (*failures)++;
+}
+
+TEST_WITH(stalled_commands_do_not_delay_those_of_another_container, NULL, close_pod)
+{
+    enum { STALLED = 40 }; /* More than there are workers. */
+    static int failures;
+    const struct runtime_exec stall = {.id = rig.id, .command = (const char *[]){"stall", NULL}};
+    const struct runtime_exec probe = {
+        .id = rig.id, .command = (const char *[]){"/bin/true", NULL}};
+    int lock = open_stalling_pod(), ends = rig.exec_ends;
+
+    assert_int_equal(RUN("throttled", "/bin/sleep", "600"), ERR_OK);
+    for (int i = 0; i < STALLED; i++) {
+        rig.runtime->ops->exec(rig.runtime, &stall, on_start_failed, NULL, &failures);
+    }
+    assert_int_equal(RUN("healthy", "/bin/sleep", "600"), ERR_OK);
+    assert_int_equal(runtime_rig_exec(&rig, &probe), ERR_OK);
+    posix_world_run_until(&rig.world, &rig.exec_ends, ends + 1);
+    assert_int_equal(rig.exec_code, 0);
+    assert_int_equal(failures, 0);
+
+    folder_close(&lock);
+    posix_world_run_until(&rig.world, &failures, STALLED);
 }
 
 static int run(void)
