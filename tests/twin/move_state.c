@@ -12,7 +12,8 @@
 #include <string.h>
 
 #include "base/env_posix.h"
-#include "takeover/migration.h"
+#include "cli/arguments.h"
+#include "cli/migration/migration_command.h"
 
 enum { ARENA_MAX = 1 << 30 };
 
@@ -28,7 +29,7 @@ static enum err copy_objects(struct migration *migration)
     if (err != ERR_OK) {
         return err;
     }
-    err = takeover_create_data(migration, migration_get(migration, "dataDir"));
+    err = migration->ops->create_data(migration, migration_get(migration, "dataDir"));
     return err == ERR_OK ? migration_report(migration, FINDING_BLOCKER) : err;
 }
 
@@ -69,9 +70,11 @@ static enum err run(struct migration *migration, migration_fn copy)
 
 int main(int argc, char **argv)
 {
-    static const struct arguments arguments = {.yes = true};
-    struct migration migration = {
-        .arguments = &arguments, .arena = {.size_max = ARENA_MAX}, .name = "default"};
+    static const struct migration_options options = {.accepts_losses = true};
+    struct migration migration = {.options = &options,
+        .ops = &migration_command_ops,
+        .arena = {.size_max = ARENA_MAX},
+        .name = "default"};
     enum err err;
 
     if (argc != 3) {
