@@ -7,10 +7,10 @@ install(FILES ${PROJECT_SOURCE_DIR}/docs/man/reckon.1 DESTINATION ${CMAKE_INSTAL
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon
     RENAME copyright)
 install(FILES ${d3_copyright} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon)
-# The licences of the libraries that are linked statically, where Debian provides them.
+# The licences of the libraries that are linked statically, from Debian or tools/libraft.
 foreach(name archive ldns lmdb raft re2 sodium xxhash)
     file(GLOB notices ${cache}/source/${name}-*/debian/copyright
-        /usr/share/doc/lib${name}-dev/copyright)
+        ${cache}/lib${name}/release/LICENSE /usr/share/doc/lib${name}-dev/copyright)
     foreach(notice ${notices})
         install(FILES ${notice} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon
             RENAME copyright.lib${name})
