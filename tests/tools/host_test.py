@@ -30,7 +30,7 @@ class Host(unittest.TestCase):
         self.clone = self.work / "clone"
         for name in FILES:
             (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(TOP / name, self.clone / name)
+            shutil.copy(TOP / name, self.clone / name).chmod(0o755)
         (self.work / "bin").mkdir()
         self.environment = {"PATH": "%s/bin:/usr/bin:/usr/sbin:/bin:/sbin" % self.work,
                             "RECKON_CACHE": str(self.work / "cache")}
@@ -101,6 +101,22 @@ class Refusals(Host):
         self.assertNotRegex(text, "apt-get .*install")
 
 
+class RunningCluster(Host):
+    def test_it_is_kept_after_a_rebuild(self):
+        for name in "up", "release":
+            (self.clone / "build" / name).mkdir(parents=True)
+        reckon = shutil.copy("/bin/sh", self.clone / "build/release/reckon")
+        with subprocess.Popen([reckon], stdin=subprocess.PIPE) as cluster:
+            reckon.unlink()
+            (self.clone / "build/up/up.pid").write_text(str(cluster.pid))
+            for name in "check_host", "install":
+                (self.clone / "tools" / name).write_text("#!/bin/sh\necho apt\n")
+            (self.work / "link").symlink_to(self.clone)
+            self.replace("kubectl", "true")
+            for script in "./up", "../link/up":
+                self.assertIn("already running", self.output(script, code=0))
+
+
 class Libraft(Host):
     def setUp(self):
         super().setUp()
@@ -141,4 +157,5 @@ if __name__ == "__main__":
     if os.geteuid() != 0:
         print("not tested: this needs root")
         sys.exit(77)
+    os.umask(0o022)  # Some tests run as another user.
     unittest.main()
