@@ -510,6 +510,10 @@ static struct doc write_resources(struct writer *writer)
     if (writer->config->is_cgroup_v2) {
         /* A container without one of its processes is of no use: all go, and it starts again. */
         put(writer, &unified, "memory.oom.group", doc_text("1"));
+        /* The pod's cgroup has this limit too, but the container cannot see that one. */
+        if (writer->config->has_swap_limit) {
+            put(writer, &unified, "memory.swap.max", doc_text("0"));
+        }
         put(writer, &resources, "unified", unified);
     }
     put(writer, &resources, "devices", write_devices_rules(writer));

@@ -242,12 +242,14 @@ static void limits_and_namespaces_are_told(void **cmocka_state)
         doc_get(doc_lookup(&scene->doc, "linux.sysctl"), bytes_of_string("net.core.somaxconn")));
     assert_true(is_at(scene, "linux.cgroupsPath", "/a/b"));
     assert_null(doc_lookup(&scene->doc, "linux.resources.unified"));
-    scene->config.is_cgroup_v2 = true;
+    scene->config.is_cgroup_v2 = scene->config.has_swap_limit = true;
     scene->container.oom_score_adj = -997;
     scene->config.oom_score_min = -500;
     assert_int_equal(write_config(scene), ERR_OK);
     assert_non_null(doc_get(
         doc_lookup(&scene->doc, "linux.resources.unified"), bytes_of_string("memory.oom.group")));
+    assert_non_null(doc_get(
+        doc_lookup(&scene->doc, "linux.resources.unified"), bytes_of_string("memory.swap.max")));
     assert_int_equal(doc_lookup(&scene->doc, "process.oomScoreAdj")->integer, -500);
     assert_true(has(scene, "linux.maskedPaths", "/proc/kcore"));
     scene->container.security.is_proc_unmasked = true;
