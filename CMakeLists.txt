@@ -125,6 +125,7 @@ add_custom_command(OUTPUT ${schema_constants}
         ${schema_constants} ${schema_tables}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_rules.py
+        ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_index.py
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_constraints.py ${schema_tables} VERBATIM)
 set(field_tables ${CMAKE_CURRENT_BINARY_DIR}/generated/field_tables.c)
 add_custom_command(OUTPUT ${field_tables}

@@ -19,6 +19,7 @@ import sys
 
 sys.dont_write_bytecode = True  # The build must not write into the source tree.
 import schema_constraints  # noqa: E402 - after the line above
+import schema_index
 import schema_rules  # noqa: E402
 
 DEPTH_MAX = 24
@@ -458,7 +459,7 @@ class Writer:
         self.tables = tables
         self.lines = ["/* Made by tools/schema_tables.py from src/schema/groups. */",
                       '#include "schema/schema_impl.h"', "", "#include <stddef.h>", "",
-                      '#include "schema/builtin.h"', ""]
+                      '#include "schema/builtin.h"', '#include "schema/field/field_index.h"', ""]
         self.lists, self.docs = {}, {}
 
     def string_list(self, words):
@@ -539,9 +540,8 @@ class Writer:
         if numbered:
             self.lines.append("static const uint16_t %s_numbered[] = {%s};" % (
                 struct.symbol, ", ".join(map(str, numbered))))
-        self.lines.append("static const uint8_t %s_tags[] = {%s};" % (struct.symbol, ", ".join(
-            str((len(field.name) * 37 + ord(field.name[0]) * 5 + ord(field.name[-1])) % 256)
-            for field in struct.fields) or "0"))
+        self.lines.append("static const struct field_index %s_index = %s;" % (
+            struct.symbol, schema_index.initializer(struct)))
         version = struct.package.rsplit(".", 1)[1]
         self.lines.append("static const struct schema_struct %s = {%s};" % (
             struct.symbol, ", ".join([
@@ -549,7 +549,7 @@ class Writer:
             ".go_name = " + quote("%s.%s" % (version, struct.name)),
             ".doc = " + quote(struct.doc),
             ".fields = %s_fields" % struct.symbol, ".sorted = %s_sorted" % struct.symbol,
-            ".tags = %s_tags" % struct.symbol,
+            ".tags = %s_index.tags" % struct.symbol,
             ".numbered = " + ("%s_numbered" % struct.symbol if numbered else "NULL"),
             ".field_count = %d" % len(struct.fields), ".numbered_count = %d" % len(numbered),
             ".has_protobuf = " + ("false" if struct.is_json else "true"),

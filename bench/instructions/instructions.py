@@ -88,6 +88,18 @@ def operator_operations(server: Server) -> Iterator[tuple[str, Operation]]:
         lambda now: {"status": operator_objects.status(now)})
 
 
+def deployment_apply(server: Server) -> Operation:
+    path = "/apis/apps/v1/namespaces/default/deployments/web"
+    apply = send(server, "PATCH", path + "?fieldManager=bench",
+                 objects.deployment("web", 0, labels={"release": objects.ROUND}),
+                 "application/apply-patch+yaml")
+    # A controller whose writes conflict with the requests backs off, and would not be counted.
+    apply(0)
+    harness.wait_for("the Deployment is rolled out",
+                     lambda: b"NewReplicaSetAvailable" in server.must("GET", path))
+    return apply
+
+
 def operations(server: Server) -> Iterator[tuple[str, Operation]]:
     maps, pods = SPACE + "/configmaps", SPACE + "/pods"
     pod = objects.pod(schedulerName="another")
@@ -101,10 +113,7 @@ def operations(server: Server) -> Iterator[tuple[str, Operation]]:
                                    objects.running(), "application/strategic-merge-patch+json")
     yield "Pod list", send(server, "GET", pods + "")
     yield "Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND)
-    yield "Deployment apply", send(
-        server, "PATCH", "/apis/apps/v1/namespaces/default/deployments/web?fieldManager=bench",
-        objects.deployment("web", 0, labels={"release": objects.ROUND}),
-        "application/apply-patch+yaml")
+    yield "Deployment apply", deployment_apply(server)
     yield from operator_operations(server)
 
 

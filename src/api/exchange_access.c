@@ -350,9 +350,11 @@ static bool read_guise(struct exchange *exchange, struct guise *guise)
         const struct http_header *header = &exchange->head.headers[i];
         struct bytes prefix = bytes_of(header->name.base,
             header->name.size < strlen(extra_prefix) ? header->name.size : strlen(extra_prefix));
-        if (header->name.size > 12 &&
-            text_is_alike(bytes_of(header->name.base, 12), "impersonate-") &&
-            !check_name(exchange, header)) {
+        if (header->name.size <= 12 ||
+            !text_is_alike(bytes_of(header->name.base, 12), "impersonate-")) {
+            continue;
+        }
+        if (!check_name(exchange, header)) {
             return false;
         }
         if (text_is_alike(header->name, "impersonate-user")) {

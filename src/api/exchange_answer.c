@@ -133,6 +133,8 @@ static enum err write_protobuf(const struct doc *doc, struct buffer *body)
                          : err;
 }
 
+enum { USUAL_REQUEST_MAX = 8 << 10 };
+
 /* Encode the body in the negotiated format, and return its content type in `out_type`. */
 static enum err write_doc(struct exchange *exchange, const struct doc *doc, const char **out_type)
 {
@@ -152,6 +154,11 @@ static enum err write_doc(struct exchange *exchange, const struct doc *doc, cons
         return doc_yaml_encode(doc, body);
     }
     *out_type = "application/json";
+    /* The response to a write mostly repeats its request. */
+    if (exchange->body.size <= USUAL_REQUEST_MAX &&
+        buffer_reserve(body, exchange->body.size) == NULL) {
+        return ERR_NO_MEMORY;
+    }
     err = doc_json_encode(doc, is_pretty(exchange) ? DOC_JSON_PRETTY : DOC_JSON_COMPACT, body);
     return err == ERR_OK ? buffer_append(body, "\n", 1) : err;
 }

@@ -74,7 +74,6 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
     struct bytes version = tree_text(metadata, "resourceVersion");
     struct bytes name = tree_text(metadata, "name");
     struct bytes uid = tree_text(metadata, "uid");
-    struct bytes resource = failure_resource(&exchange->arena, exchange->route.kind);
     char text[UUID_TEXT_SIZE + 1] = "";
     uint64_t revision = 0;
     struct failure failure;
@@ -93,6 +92,8 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
         return fail_uid(exchange, uid);
     }
     if (uid.size > 0 && !text_is(uid, text)) {
+        struct bytes resource = failure_resource(&exchange->arena, exchange->route.kind);
+
         failure = failure_make(&exchange->arena, 409, "Conflict",
             "Operation cannot be fulfilled on %.*s \"%.*s\": Precondition failed: UID in "
             "precondition: %.*s, UID in object meta: %s",

@@ -92,12 +92,28 @@ static void seal(struct front_line *line, const struct bytes *parts, size_t coun
     line->is_failed = line->is_failed || err != ERR_OK;
 }
 
+/* Seal the next piece: head and body of a small answer are one record. */
+static void send_piece(struct front_line *line)
+{
+    struct bytes plain = buffer_rest(&line->plain, line->plain_at, FRONT_LINE_PIECE_SIZE);
+    struct bytes body = buffer_rest(&line->body, line->body_at, FRONT_LINE_PIECE_SIZE - plain.size);
+
+    line->turn_size += plain.size + body.size;
+    seal(line, (const struct bytes[]){plain, body}, 2);
+    buffer_use(&line->plain, &line->plain_at, plain.size);
+    buffer_use(&line->body, &line->body_at, body.size);
+}
+
 void front_line_write(struct front_line *line, const struct bytes *parts, size_t count)
 {
     size_t size = 0;
 
     for (size_t i = 0; i < count; i++) {
         size += parts[i].size;
+    }
+    /* Seal a waiting response header on its own, so that a large chunk need not be copied. */
+    if (size >= TLS_RECORD_SIZE_MAX && has_room(line) && front_line_unsent(line) > 0) {
+        send_piece(line);
     }
     if (size <= WRITE_SIZE && has_room(line) && front_line_unsent(line) == 0) {
         line->turn_size += size;
@@ -165,18 +181,6 @@ static void let_go(struct front_line *line)
     free(write->base);
     free(write);
     line->is_failed = true;
-}
-
-/* Seal the next piece: head and body of a small answer are one record. */
-static void send_piece(struct front_line *line)
-{
-    struct bytes plain = buffer_rest(&line->plain, line->plain_at, FRONT_LINE_PIECE_SIZE);
-    struct bytes body = buffer_rest(&line->body, line->body_at, FRONT_LINE_PIECE_SIZE - plain.size);
-
-    line->turn_size += plain.size + body.size;
-    seal(line, (const struct bytes[]){plain, body}, 2);
-    buffer_use(&line->plain, &line->plain_at, plain.size);
-    buffer_use(&line->body, &line->body_at, body.size);
 }
 
 bool front_line_is_tired(const struct front_line *line)

@@ -8,9 +8,16 @@
 #include "base/number.h"
 #include "base/utf8.h"
 
+/* Zeros after the copy, so that a scan stops there without comparing offsets. */
+enum { PADDING = 2 * sizeof(union json_block) };
+
+/* The text is copied whole only if it takes at most one of this many parts of the arena. */
+enum { COPY_SHARE = 64 };
+
 struct json_reader {
     struct bytes text;
-    size_t at; /* Offset of the next byte. */
+    uint8_t *copy; /* Of the text, into which strings point; NULL: each is copied on its own. */
+    size_t at;     /* Offset of the next byte. */
     struct arena *arena;
     struct error *error; /* May be NULL. */
     struct doc_builder builder;
@@ -212,7 +219,7 @@ ALWAYS_INLINE enum err read_string(struct json_reader *reader, struct bytes *out
         return fail_at(reader, end, ERR_MALFORMED, "control character in a string");
     }
     size = end - start;
-    copy = arena_alloc_text(reader->arena, size);
+    copy = reader->copy != NULL ? reader->copy + start : arena_alloc_text(reader->arena, size);
     if (copy == NULL) {
         return check_built(reader, arena_refusal(reader->arena, size));
     }
@@ -363,12 +370,6 @@ ALWAYS_INLINE enum err read_value(struct json_reader *reader)
     if (byte == '"') {
         err = read_string(reader, &text);
         value = doc_string(text);
-    } else if (byte == '{' && reader->text.size - reader->at > 1 &&
-               reader->text.base[reader->at + 1] == '}' && reader->builder.depth < DOC_DEPTH_MAX) {
-        /* managedFields consist mostly of empty objects. */
-        err = check_built(reader, doc_builder_value(&reader->builder, value));
-        reader->at += 2;
-        return err;
     } else if (byte == '{' || byte == '[') {
         return read_container(reader, byte == '{');
     } else {
@@ -402,13 +403,74 @@ static enum err read_key(struct json_reader *reader)
     return ERR_OK;
 }
 
+/* What the reader expects next in a container. */
+enum expected { EXPECTED_KEY, EXPECTED_VALUE, EXPECTED_SEPARATOR };
+
+/* The closing quote if a string without escapes starts at `at` in the copy; otherwise NULL. */
+ALWAYS_INLINE const uint8_t *plain_string_end(const uint8_t *at)
+{
+    size_t plain;
+
+    if (*at++ != '"') {
+        return NULL;
+    }
+    while ((plain = doc_json_plain_in_block(at)) == sizeof(union json_block)) {
+        at += plain;
+    }
+    return at[plain] == '"' ? at + plain : NULL;
+}
+
+/* Read members while their key has no escapes, and their value is such a string or an empty object,
+ * as most are. Everything else, and every error, is left to the general functions. */
+static enum expected read_plain_members(struct json_reader *reader)
+{
+    struct doc_builder *builder = &reader->builder;
+    struct doc_member *item = builder->items + builder->count;
+    const struct doc_member *limit = builder->items + builder->capacity;
+    const uint8_t *copy = reader->copy, *at = copy + reader->at, *end;
+    enum expected next = EXPECTED_KEY;
+
+    while (item < limit && (end = plain_string_end(at)) != NULL && end[1] == ':') {
+        struct doc *value = &item->value;
+
+        item->key = at + 1;
+        item->key_size = (uint32_t)(end - at - 1);
+        item->mark = (uint32_t)(at - copy);
+        item++;
+        at = end + 2 + (end[2] == ' ');
+        if ((end = plain_string_end(at)) != NULL) {
+            *value =
+                (struct doc){.type = DOC_STRING, .count = (uint32_t)(end - at - 1), .text = at + 1};
+            at = end + 1;
+        } else if (at[0] == '{' && at[1] == '}' && builder->depth < DOC_DEPTH_MAX) {
+            *value = doc_object();
+            at += 2;
+        } else {
+            builder->frames[builder->depth - 1].has_key = true;
+            next = EXPECTED_VALUE;
+            break;
+        }
+        if (*at != ',') {
+            next = EXPECTED_SEPARATOR;
+            break;
+        }
+        at += 1 + (at[1] == ' ');
+    }
+    builder->count = (uint32_t)(item - builder->items);
+    reader->at = (size_t)(at - copy);
+    return next;
+}
+
 /* Read one or more members or elements, with the commas between them. */
 static enum err read_items(struct json_reader *reader, bool is_object)
 {
     for (;; reader->at++) {
-        enum err err = is_object ? read_key(reader) : ERR_OK;
+        enum expected next = !is_object             ? EXPECTED_VALUE
+                             : reader->copy == NULL ? EXPECTED_KEY
+                                                    : read_plain_members(reader);
+        enum err err = next == EXPECTED_KEY ? read_key(reader) : ERR_OK;
 
-        if (err == ERR_OK) {
+        if (err == ERR_OK && next != EXPECTED_SEPARATOR) {
             err = read_value(reader);
         }
         if (err != ERR_OK || skip_space(reader) != ',') {
@@ -442,6 +504,23 @@ static enum err read_container(struct json_reader *reader, bool is_object)
     return err;
 }
 
+/* One copy is faster than one for each string, but also holds punctuation and white space. */
+static enum err copy_text(struct json_reader *reader)
+{
+    size_t size = reader->text.size;
+
+    if (size < PADDING || size > (reader->arena->size_max - reader->arena->size) / COPY_SHARE) {
+        return ERR_OK;
+    }
+    reader->copy = arena_alloc_text(reader->arena, size + PADDING);
+    if (reader->copy == NULL) {
+        return check_built(reader, arena_refusal(reader->arena, size + PADDING));
+    }
+    memcpy(reader->copy, reader->text.base, size);
+    memset(reader->copy + size, 0, PADDING);
+    return ERR_OK;
+}
+
 static enum err read_all(struct json_reader *reader)
 {
     size_t valid = utf8_valid_size(reader->text);
@@ -450,7 +529,10 @@ static enum err read_all(struct json_reader *reader)
     if (valid != reader->text.size) {
         return fail_at(reader, valid, ERR_MALFORMED, "not UTF-8");
     }
-    err = read_value(reader);
+    err = copy_text(reader);
+    if (err == ERR_OK) {
+        err = read_value(reader);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -478,6 +560,7 @@ enum err doc_json_decode_loose(struct bytes text, struct arena *arena, struct do
             text.size, DOC_SIZE_MAX);
     }
     reader.text = text;
+    reader.copy = NULL;
     reader.at = 0;
     reader.arena = arena;
     reader.error = error;

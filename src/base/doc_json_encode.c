@@ -154,7 +154,8 @@ ALWAYS_INLINE bool are_plain(uint64_t first, uint64_t second)
 {
     union json_block block = {.halves = {first, second}};
 
-    block.signed_bytes = (block.signed_bytes < 0x20) | (block.bytes == '"') | (block.bytes == '\\');
+    /* Flipping bit 1 swaps the quote with the space, which follows the control characters. */
+    block.signed_bytes = ((block.signed_bytes ^ 2) <= ' ') | (block.bytes == '\\');
     return (block.halves[0] | block.halves[1]) == 0;
 }
 
@@ -241,8 +242,11 @@ ALWAYS_INLINE uint8_t *put_value(
     if (value->type == DOC_STRING) {
         return put_string(writer, at, bytes_of(value->text, value->count));
     }
-    if (value->type == DOC_OBJECT && value->count == 0 && writer->depth < DOC_DEPTH_MAX) {
-        return put_byte(writer, put_byte(writer, at, '{'), '}');
+    if (value->count == 0 && value->type == DOC_OBJECT && writer->depth < DOC_DEPTH_MAX &&
+        writer->end - at >= 2) {
+        at[0] = '{';
+        at[1] = '}';
+        return at + 2;
     }
     return value->type < DOC_ARRAY ? put_scalar(writer, at, *value)
                                    : put_container(writer, at, value, is_sorted);
@@ -252,6 +256,24 @@ ALWAYS_INLINE uint8_t *put_separator(struct json_writer *writer, uint8_t *at, si
 {
     at = index > 0 ? put_byte(writer, at, ',') : at;
     return writer->indent > 0 ? put_line(writer, at) : at;
+}
+
+/* Write the separator, the key and the colon. */
+ALWAYS_INLINE uint8_t *put_key(
+    struct json_writer *writer, uint8_t *at, struct bytes key, size_t index)
+{
+    uint8_t *quote = at + (index > 0);
+
+    if (writer->indent == 0 && (size_t)(writer->end - at) >= key.size + 4 &&
+        copy_plain(quote + 1, key)) {
+        *at = ',';
+        *quote = '"';
+        quote[key.size + 1] = '"';
+        quote[key.size + 2] = ':';
+        return quote + key.size + 3;
+    }
+    at = put_byte(writer, put_escaped(writer, put_separator(writer, at, index), key), ':');
+    return writer->indent > 0 ? put_byte(writer, at, ' ') : at;
 }
 
 static uint8_t *put_members(
@@ -264,13 +286,12 @@ static uint8_t *put_members(
     for (size_t i = 0; i < count; i++) {
         const struct doc_member *member = &object->members[order == NULL ? i : order[i]];
 
-        at = put_string(writer, put_separator(writer, at, i), doc_key(member));
-        at = put_byte(writer, at, ':');
-        at = writer->indent > 0 ? put_byte(writer, at, ' ') : at;
+        at = put_key(writer, at, doc_key(member), i);
         /* Go clients keep managedFields[].fieldsV1 as raw bytes, so its key order is part of its
          * value. It is sorted here because a stored delta appends new keys. */
         at = put_value(writer, at, &member->value,
-            is_sorted || short_text_is_equal(bytes_of_string("fieldsV1"), doc_key(member)));
+            member->value.type >= DOC_ARRAY &&
+                (is_sorted || short_text_is_equal(bytes_of_string("fieldsV1"), doc_key(member))));
     }
     return at;
 }

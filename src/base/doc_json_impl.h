@@ -18,19 +18,29 @@ union json_block {
     uint64_t halves __attribute__((vector_size(16)));
 };
 
-/* The offset of the first quote, backslash or control character from `at` on, or the size. */
+/* The offset of the first quote, backslash or control character in the block at `at`, or its size.
+ */
+ALWAYS_INLINE size_t doc_json_plain_in_block(const uint8_t *at)
+{
+    union json_block block;
+
+    memcpy(&block, at, sizeof block);
+    block.signed_bytes = (block.bytes < 0x20) | (block.bytes == '"') | (block.bytes == '\\');
+    if (block.halves[0] != 0) {
+        return (size_t)__builtin_ctzll(le64toh(block.halves[0])) / 8;
+    }
+    return block.halves[1] != 0 ? 8 + (size_t)__builtin_ctzll(le64toh(block.halves[1])) / 8
+                                : sizeof block;
+}
+
+/* The same in `text` from `at` on. */
 ALWAYS_INLINE size_t doc_json_skip_plain(struct bytes text, size_t at)
 {
     for (; text.size - at >= sizeof(union json_block); at += sizeof(union json_block)) {
-        union json_block block;
+        size_t plain = doc_json_plain_in_block(text.base + at);
 
-        memcpy(&block, text.base + at, sizeof block);
-        block.signed_bytes = (block.bytes < 0x20) | (block.bytes == '"') | (block.bytes == '\\');
-        if (block.halves[0] != 0) {
-            return at + (size_t)__builtin_ctzll(le64toh(block.halves[0])) / 8;
-        }
-        if (block.halves[1] != 0) {
-            return at + 8 + (size_t)__builtin_ctzll(le64toh(block.halves[1])) / 8;
+        if (plain < sizeof(union json_block)) {
+            return at + plain;
         }
     }
     while (

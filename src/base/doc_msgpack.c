@@ -225,7 +225,11 @@ static enum err read_all(struct msgpack_reader *reader, struct doc *root)
     enum err err = ERR_OK;
 
     while (err == ERR_OK && value != NULL) {
-        err = read_value(reader, value);
+        const struct pack_reader *pack = &reader->pack;
+
+        err = pack->at < pack->size && (pack->base[pack->at] & ~PACK_FIXMAP_MAX) == PACK_FIXMAP
+                  ? begin(reader, DOC_OBJECT, value)
+                  : read_value(reader, value);
         value = NULL;
         while (err == ERR_OK && value == NULL && reader->depth > 0) {
             err = advance(reader, &value);
@@ -308,7 +312,7 @@ static enum err write_text(struct pack_writer *writer, struct bytes text)
     return ERR_OK;
 }
 
-NEVER_INLINE enum err write_value(struct pack_writer *writer, const struct doc *value)
+static enum err write_value(struct pack_writer *writer, const struct doc *value)
 {
     switch (value->type) {
     case DOC_NULL:
@@ -341,89 +345,132 @@ NEVER_INLINE enum err write_value(struct pack_writer *writer, const struct doc *
     }
 }
 
-/* Bytes of a member that has a short key and a short string. */
-enum { SHORT_MEMBER_MAX = 2 * (1 + PACK_FIXSTR_MAX) };
+/* Bytes of a short string with its header. */
+enum { SHORT_VALUE_MAX = 1 + PACK_FIXSTR_MAX };
 
-/* Write a short ASCII string to `at` and return its size with the header; 0 for any other. */
-ALWAYS_INLINE size_t put_short_text(uint8_t *at, struct bytes text)
+/* Each put function takes the cursor `at` in the buffer's free space, and returns it advanced. The
+ * buffer's size is only updated when write_value() is needed. */
+struct msgpack_writer {
+    struct pack_writer pack;
+    const uint8_t *limit; /* A short value fits at any cursor before this. */
+    enum doc_walk_order order;
+    uint8_t nowhere; /* The cursor and the limit if none fits, and after an error. */
+};
+
+static void close_cursor(struct msgpack_writer *writer, const uint8_t *at)
 {
-    *at = (uint8_t)(PACK_FIXSTR | text.size);
-    return text.size <= PACK_FIXSTR_MAX && short_text_is_ascii(text, at + 1) ? 1 + text.size : 0;
+    if (at != &writer->nowhere) {
+        writer->pack.buffer->size = (size_t)(at - writer->pack.buffer->base);
+    }
 }
 
-/* Write the key, and the value or its header. */
-ALWAYS_INLINE enum err write_member(struct pack_writer *writer, const struct doc_member *member)
+static uint8_t *open_cursor(struct msgpack_writer *writer, enum err err)
 {
-    struct buffer *buffer = writer->buffer;
-    const struct doc *value = &member->value;
-    size_t used = buffer->size, key_size = 0, size = 0;
-    enum err err;
+    struct buffer *buffer = writer->pack.buffer;
 
-    if (used + SHORT_MEMBER_MAX <= buffer->capacity &&
-        used + SHORT_MEMBER_MAX <= buffer->size_max) {
-        uint8_t *at = buffer->base + used;
-
-        key_size = put_short_text(at, doc_key(member));
-        if (key_size > 0 && value->type == DOC_STRING) {
-            size = put_short_text(at + key_size, bytes_of(value->text, value->count));
-        } else if (key_size > 0 && value->type == DOC_OBJECT && value->count <= PACK_FIXMAP_MAX) {
-            at[key_size] = (uint8_t)(PACK_FIXMAP | value->count);
-            size = 1;
-        }
-        buffer->size = used + key_size + size;
+    writer->pack.err = writer->pack.err == ERR_OK ? err : writer->pack.err;
+    if (writer->pack.err != ERR_OK || buffer_room(buffer) < SHORT_VALUE_MAX) {
+        writer->limit = &writer->nowhere;
+        return &writer->nowhere;
     }
-    if (size > 0) {
-        return ERR_OK;
-    }
-    err = key_size > 0 ? ERR_OK : write_text(writer, doc_key(member));
-    if (err == ERR_OK) {
-        err = write_value(writer, value);
-    }
-    return err == ERR_OK ? writer->err : err;
+    writer->limit = buffer->base + buffer->size + buffer_room(buffer) - SHORT_VALUE_MAX;
+    return buffer->base + buffer->size;
 }
 
-/* Write what follows the header of a container at `depth`. Recurses at most DOC_DEPTH_MAX times. */
-static enum err write_contents(
-    struct pack_writer *writer, const struct doc *container, enum doc_walk_order order, int depth)
+/* Write a scalar, or the header of a container. */
+NEVER_INLINE uint8_t *put_any(struct msgpack_writer *writer, const uint8_t *at, struct doc value)
 {
-    bool is_object = container->type == DOC_OBJECT;
-    uint32_t scratch[DOC_SMALL_MAX], count = container->count;
-    const uint32_t *sorted =
-        is_object && order == DOC_WALK_CANONICAL ? doc_canonical_order(container, scratch) : NULL;
-    enum err err = writer->err;
+    close_cursor(writer, at);
+    return open_cursor(
+        writer, writer->pack.err == ERR_OK ? write_value(&writer->pack, &value) : ERR_OK);
+}
 
-    for (size_t i = 0; err == ERR_OK && i < count; i++) {
-        const struct doc *value;
-
-        if (is_object) {
-            const struct doc_member *member = &container->members[sorted == NULL ? i : sorted[i]];
-
-            value = &member->value;
-            err = write_member(writer, member);
-        } else {
-            value = &container->elements[i];
-            err = write_value(writer, value);
-            err = err == ERR_OK ? writer->err : err;
-        }
-        if (value->type >= DOC_ARRAY && depth == DOC_DEPTH_MAX) {
-            return ERR_TOO_DEEP;
-        }
-        if (err == ERR_OK && value->type >= DOC_ARRAY && value->count > 0) {
-            err = write_contents(writer, value, order, depth + 1);
-        }
+ALWAYS_INLINE uint8_t *put_text(
+    struct msgpack_writer *writer, uint8_t *at, const uint8_t *text, uint32_t size)
+{
+    if (at >= writer->limit || size > PACK_FIXSTR_MAX ||
+        !short_text_is_ascii(bytes_of(text, size), at + 1)) {
+        return put_any(writer, at, doc_string(bytes_of(text, size)));
     }
-    return err;
+    *at = (uint8_t)(PACK_FIXSTR | size);
+    return at + 1 + size;
+}
+
+static uint8_t *put_contents(
+    struct msgpack_writer *writer, uint8_t *at, const struct doc *container, int depth);
+
+/* `depth` containers are open. */
+ALWAYS_INLINE uint8_t *put_value(
+    struct msgpack_writer *writer, uint8_t *at, const struct doc *value, int depth)
+{
+    uint32_t count = value->count;
+
+    if (value->type == DOC_STRING) {
+        return put_text(writer, at, value->text, count);
+    }
+    if (value->type < DOC_ARRAY) {
+        return put_any(writer, at, *value);
+    }
+    if (depth == DOC_DEPTH_MAX) {
+        close_cursor(writer, at);
+        return open_cursor(writer, ERR_TOO_DEEP);
+    }
+    if (at < writer->limit && count <= PACK_FIXMAP_MAX) {
+        *at++ = (uint8_t)((value->type == DOC_OBJECT ? PACK_FIXMAP : PACK_FIXARRAY) | count);
+    } else {
+        at = put_any(writer, at, *value);
+    }
+    return count == 0 ? at : put_contents(writer, at, value, depth + 1);
+}
+
+ALWAYS_INLINE uint8_t *put_member(
+    struct msgpack_writer *writer, uint8_t *at, const struct doc_member *member, int depth)
+{
+    return put_value(
+        writer, put_text(writer, at, member->key, member->key_size), &member->value, depth);
+}
+
+NEVER_INLINE uint8_t *put_sorted(
+    struct msgpack_writer *writer, uint8_t *at, const struct doc *object, int depth)
+{
+    uint32_t scratch[DOC_SMALL_MAX];
+    const uint32_t *sorted = doc_canonical_order(object, scratch);
+
+    for (size_t i = 0; i < object->count; i++) {
+        at = put_member(writer, at, &object->members[sorted[i]], depth);
+    }
+    return at;
+}
+
+/* Write what follows the header of a container that is not empty. Recurses at most DOC_DEPTH_MAX
+ * times. */
+static uint8_t *put_contents(
+    struct msgpack_writer *writer, uint8_t *at, const struct doc *container, int depth)
+{
+    if (writer->pack.err != ERR_OK) {
+        return at;
+    }
+    if (container->type == DOC_ARRAY) {
+        for (size_t i = 0; i < container->count; i++) {
+            at = put_value(writer, at, &container->elements[i], depth);
+        }
+        return at;
+    }
+    if (writer->order == DOC_WALK_CANONICAL) {
+        return put_sorted(writer, at, container, depth);
+    }
+    for (const struct doc_member *member = container->members, *end = member + container->count;
+         member < end; member++) {
+        at = put_member(writer, at, member, depth);
+    }
+    return at;
 }
 
 enum err doc_msgpack_encode(const struct doc *doc, enum doc_walk_order order, struct buffer *buffer)
 {
-    struct pack_writer writer;
-    enum err err;
+    struct msgpack_writer writer = {.order = order};
 
-    pack_writer_init(&writer, buffer);
-    err = write_value(&writer, doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    return doc->type >= DOC_ARRAY ? write_contents(&writer, doc, order, 1) : writer.err;
+    pack_writer_init(&writer.pack, buffer);
+    close_cursor(&writer, put_value(&writer, open_cursor(&writer, ERR_OK), doc, 0));
+    return writer.pack.err;
 }

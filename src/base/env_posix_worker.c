@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/env_posix_impl.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -17,6 +18,8 @@ struct env_worker {
     struct list submitted;  /* Jobs to run. */
     struct list done;       /* Jobs that ran. */
     bool is_ending;
+    atomic_bool
+        has_done; /* `done` is not empty. Read without the mutex, as most workers are idle. */
 };
 
 /* Move everything from `from` to the end of `to`. */
@@ -57,6 +60,7 @@ static void *run_worker(void *data)
         CHECK(pthread_mutex_lock(&worker->mutex) == 0);
         is_first = list_is_empty(&worker->done);
         list_push_back(&worker->done, &job->link);
+        atomic_store(&worker->has_done, true);
         CHECK(pthread_mutex_unlock(&worker->mutex) == 0);
         if (is_first) {
             env_posix_wake(worker->world);
@@ -107,8 +111,12 @@ void env_posix_worker_submit(struct env_worker *worker, struct env_job *job)
 
 static void collect(struct env_worker *worker)
 {
+    if (!atomic_load(&worker->has_done)) {
+        return;
+    }
     CHECK(pthread_mutex_lock(&worker->mutex) == 0);
     move_all(&worker->answers, &worker->done);
+    atomic_store(&worker->has_done, false);
     CHECK(pthread_mutex_unlock(&worker->mutex) == 0);
 }
 

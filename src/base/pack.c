@@ -221,7 +221,7 @@ bool pack_read_bool(struct pack_reader *reader)
     return take_head_of(reader, PACK_BOOL) != 0;
 }
 
-uint64_t pack_read_uint(struct pack_reader *reader, uint64_t max)
+NEVER_INLINE uint64_t read_any_uint(struct pack_reader *reader, uint64_t max)
 {
     uint64_t value;
     enum pack_type type = take_head(reader, &value);
@@ -231,6 +231,15 @@ uint64_t pack_read_uint(struct pack_reader *reader, uint64_t max)
         return 0;
     }
     return value;
+}
+
+uint64_t pack_read_uint(struct pack_reader *reader, uint64_t max)
+{
+    if (reader->err == ERR_OK && reader->at < reader->size && reader->base[reader->at] < FIXMAP &&
+        reader->base[reader->at] <= max) {
+        return reader->base[reader->at++];
+    }
+    return read_any_uint(reader, max);
 }
 
 int64_t pack_read_int(struct pack_reader *reader)
@@ -447,6 +456,41 @@ int pack_read_depth(struct pack_reader *reader)
     return (int)deepest;
 }
 
+struct bytes pack_read_any_depth(struct pack_reader *reader)
+{
+    const uint8_t *base = reader->base;
+    size_t start = reader->at, at = start, size = reader->err == ERR_OK ? reader->size : 0;
+    uint64_t left = 1; /* Values still to come, in all open containers. */
+
+    while (at < size) {
+        size_t first = base[at], step = short_sizes[first];
+
+        at += step;
+        if (__builtin_expect(step == 0, 0)) {
+            if (first < FIXSTR) {
+                left += first < FIXARRAY ? 2 * (first - FIXMAP) : first - FIXARRAY;
+                at++;
+            } else if (first == STR_8 && size - at > 1) {
+                at += 2 + (size_t)base[at + 1];
+            } else {
+                reader->at = at;
+                left += skip_one(reader);
+                at = reader->at;
+                size = reader->err == ERR_OK ? size : 0;
+            }
+        }
+        if (--left == 0) {
+            break;
+        }
+    }
+    if (left > 0 || at > size || reader->err != ERR_OK) {
+        pack_reader_fail(reader, ERR_MALFORMED);
+        return (struct bytes){0};
+    }
+    reader->at = at;
+    return bytes_of(base + start, at - start);
+}
+
 void pack_read_skip(struct pack_reader *reader)
 {
     size_t left = reader->err == ERR_OK ? reader->size - reader->at : 0;
@@ -516,6 +560,18 @@ static msgpack_packer packer_of(struct pack_writer *writer)
     return (msgpack_packer){.data = writer, .callback = on_packed};
 }
 
+/* A header of one byte, written directly if the buffer has room for it and `size` more bytes. */
+static inline bool write_fixed(struct pack_writer *writer, size_t header, size_t size)
+{
+    struct buffer *buffer = writer->buffer;
+
+    if (writer->err != ERR_OK || buffer_room(buffer) <= size) {
+        return false;
+    }
+    buffer->base[buffer->size++] = (uint8_t)header;
+    return true;
+}
+
 /* The packer's own results repeat what writer->err says. */
 
 void pack_write_nil(struct pack_writer *writer)
@@ -540,7 +596,9 @@ void pack_write_uint(struct pack_writer *writer, uint64_t value)
 {
     msgpack_packer packer = packer_of(writer);
 
-    msgpack_pack_uint64(&packer, value);
+    if (value >= FIXMAP || !write_fixed(writer, value, 0)) {
+        msgpack_pack_uint64(&packer, value);
+    }
 }
 
 uint8_t *pack_put_uint(uint8_t *at, uint64_t value)
@@ -592,18 +650,6 @@ static bool is_size_refused(struct pack_writer *writer, size_t size)
     return writer->err != ERR_OK;
 }
 
-/* A header of one byte, written directly if the buffer has room for it and `size` more bytes. */
-static inline bool write_fixed(struct pack_writer *writer, size_t header, size_t size)
-{
-    struct buffer *buffer = writer->buffer;
-
-    if (writer->err != ERR_OK || buffer_room(buffer) <= size) {
-        return false;
-    }
-    buffer->base[buffer->size++] = (uint8_t)header;
-    return true;
-}
-
 void pack_write_str(struct pack_writer *writer, struct bytes text)
 {
     msgpack_packer packer = packer_of(writer);
@@ -635,7 +681,9 @@ void pack_write_array(struct pack_writer *writer, uint32_t count)
 {
     msgpack_packer packer = packer_of(writer);
 
-    msgpack_pack_array(&packer, count);
+    if (count >= 16 || !write_fixed(writer, FIXARRAY | count, 0)) {
+        msgpack_pack_array(&packer, count);
+    }
 }
 
 void pack_write_map(struct pack_writer *writer, uint32_t count)

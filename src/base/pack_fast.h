@@ -11,10 +11,20 @@
 #include "base/short_text.h"
 
 /* First bytes that hold a size, and the largest sizes that they hold. */
-enum { PACK_FIXMAP = 0x80, PACK_FIXMAP_MAX = 15, PACK_FIXSTR = 0xa0, PACK_FIXSTR_MAX = 31 };
+enum {
+    PACK_FIXMAP = 0x80,
+    PACK_FIXMAP_MAX = 15,
+    PACK_FIXARRAY = 0x90,
+    PACK_FIXSTR = 0xa0,
+    PACK_FIXSTR_MAX = 31
+};
 
 /* Like pack_read_skip(). Returns the nesting depth, as compared with PACK_DEPTH_MAX. */
 int pack_read_depth(struct pack_reader *reader);
+
+/* Like pack_read_value(), but without the limit of PACK_DEPTH_MAX, which takes half of the time.
+ * For parts of a value whose depth was already checked, such as a stored object. */
+struct bytes pack_read_any_depth(struct pack_reader *reader);
 
 /* If a short ASCII string starts at `at` and at least one byte follows it before `end`, return its
  * end; its text starts at `at` + 1. Otherwise NULL. `at` is before `end`. */

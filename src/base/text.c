@@ -49,8 +49,11 @@ bool text_is_alike(struct bytes text, const char *word)
     if (text.size != strlen(word)) {
         return false;
     }
+    if (bytes_are_equal(text, bytes_of(word, text.size))) {
+        return true;
+    }
     for (size_t i = 0; i < text.size; i++) {
-        if (lower(text.base[i]) != lower((uint8_t)word[i])) {
+        if (text.base[i] != (uint8_t)word[i] && lower(text.base[i]) != lower((uint8_t)word[i])) {
             return false;
         }
     }

@@ -264,8 +264,8 @@ static void run_jobs(struct crew *crew, uint64_t now_ms)
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[i];
 
-        if (station->recording == NULL && has_room(crew) &&
-            recorder_due(station->recorder) <= now_ms) {
+        if (station->recording == NULL && recorder_due(station->recorder) <= now_ms &&
+            has_room(crew)) {
             crew_job_record(station, now_ms);
         }
     }

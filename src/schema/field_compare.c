@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/doc_fast.h"
 #include "base/text.h"
 
 /* -- Elements of lists by their names -----------------------------------------------------------
@@ -89,7 +90,9 @@ static void compare_below(struct tree *tree, const struct field_shape *shape, st
     struct field_node below[NODES];
 
     if (before == NULL && shape->form == FIELD_LEAF) {
-        tree_set_bytes(tree, &out[ADDED].below, key, doc_object());
+        if (tree->err == ERR_OK) {
+            tree->err = doc_object_add(&out[ADDED].below, tree->arena, key, doc_object());
+        }
         return;
     }
     below[ADDED] = below[MODIFIED] = below[REMOVED] = field_node_empty();
@@ -117,7 +120,8 @@ static void compare_members(struct tree *tree, const struct field_shape *shape,
     }
     for (uint32_t i = 0; after != NULL && after->type == DOC_OBJECT && i < after->count; i++) {
         struct bytes key = doc_key(&after->members[i]);
-        if (doc_get(before, key) == NULL && field_shape_below(shape, key, &below)) {
+        if ((before == NULL || doc_get(before, key) == NULL) &&
+            field_shape_below(shape, key, &below)) {
             compare_below(
                 tree, &below, field_key_of_name(tree, key), NULL, &after->members[i].value, out);
         }

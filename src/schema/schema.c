@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/short_text.h"
 #include "base/text.h"
+#include "schema/field/field_index.h"
 #include "schema/schema_impl.h"
 
 const struct schema_group_version *schema_group_versions(size_t *out_count)
@@ -142,36 +143,22 @@ const struct schema_struct *schema_struct_find(const char *name)
     return NULL;
 }
 
-/* The first field from `start` on whose name may be `name`; `field_count` if there is none.
- * tools/schema_tables.py computes the same hash. */
-ALWAYS_INLINE size_t next_candidate(
-    const struct schema_struct *object, struct bytes name, size_t start)
+/* The keys of a decoded object are the names in the table themselves. */
+ALWAYS_INLINE bool is_field(const struct schema_struct *object, size_t number, struct bytes name)
 {
-    const uint64_t ones = 0x0101010101010101U;
-    uint8_t tag = (uint8_t)(name.size * 37 + (size_t)name.base[0] * 5 + name.base[name.size - 1]);
-    size_t at = start, count = object->field_count;
-
-    for (; at + 8 <= count; at += 8) {
-        uint64_t word = bytes_get_u64(object->tags + at) ^ ones * tag;
-        uint64_t zeros = (word - ones) & ~word & ones * 0x80;
-
-        if (zeros != 0) {
-            return at + (size_t)__builtin_ctzll(zeros) / 8;
-        }
-    }
-    while (at < count && object->tags[at] != tag) {
-        at++;
-    }
-    return at;
+    return field_index_of(object)->sizes[number] == name.size &&
+           (name.base == (const uint8_t *)object->fields[number].name ||
+               short_text_is_equal(name, bytes_of(object->fields[number].name, name.size)));
 }
 
 NEVER_INLINE const struct schema_field *find_by_tag(
-    const struct schema_struct *object, struct bytes name, size_t candidate)
+    const struct schema_struct *object, struct bytes name, size_t start)
 {
-    for (; candidate < object->field_count;
-         candidate = next_candidate(object, name, candidate + 1)) {
-        if (short_text_is_equal(name, bytes_of_string(object->fields[candidate].name))) {
-            return &object->fields[candidate];
+    uint8_t tag = field_index_tag(name);
+
+    for (size_t at = start; at < object->field_count; at++) {
+        if (object->tags[at] == tag && is_field(object, at, name)) {
+            return &object->fields[at];
         }
     }
     return NULL;
@@ -217,13 +204,8 @@ const struct schema_field *schema_field_find(const struct schema_struct *object,
     if (object == NULL || object->tags == NULL || name.size == 0) {
         return find_in_sorted(object, name);
     }
-    at = next_candidate(object, name, 0);
-    /* The keys of a decoded object are the names in the table themselves. */
-    if (at < object->field_count && name.base == (const uint8_t *)object->fields[at].name &&
-        object->fields[at].name[name.size] == '\0') {
-        return &object->fields[at];
-    }
-    return find_by_tag(object, name, at);
+    at = field_index_of(object)->slots[field_index_tag(name) % FIELD_INDEX_SLOTS];
+    return is_field(object, at, name) ? &object->fields[at] : find_by_tag(object, name, at + 1);
 }
 
 const struct schema_field *schema_union_field(

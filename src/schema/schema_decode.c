@@ -3,8 +3,10 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/doc_fast.h"
 #include "base/doc_number.h"
 #include "base/short_text.h"
+#include "schema/field/field_index.h"
 #include "schema/quantity.h"
 #include "schema/schema_decode_scalar.h"
 #include "schema/tree.h"
@@ -198,19 +200,16 @@ static enum err decode_field(
     return err;
 }
 
-/* Fields that are written even where they are unset. */
-static enum err add_always(struct decoder *decoder, const struct schema_struct *object,
-    const struct location *at, struct doc *out_object)
+/* Fields that are written even where they are unset; `missing` is a mask of them. */
+NEVER_INLINE enum err add_always(struct decoder *decoder, const struct schema_struct *object,
+    uint64_t missing, const struct location *at, struct doc *out_object)
 {
     struct doc empty = doc_object();
 
-    for (uint16_t i = 0; i < object->field_count; i++) {
-        const struct schema_field *field = &object->fields[i];
+    while (missing != 0) {
+        const struct schema_field *field = &object->fields[field_index_take(&missing)];
         struct doc value = doc_null();
 
-        if ((field->flags & SCHEMA_ALWAYS) == 0 || tree_member(out_object, field->name) != NULL) {
-            continue;
-        }
         if (field->shape == SCHEMA_ONE && field->type == SCHEMA_OBJECT) {
             struct location below = location_field(at, field->name);
             enum err err = decode_struct(decoder, field->object, &empty, &below, &value);
@@ -226,10 +225,11 @@ static enum err add_always(struct decoder *decoder, const struct schema_struct *
     return decoder->tree.err;
 }
 
+/* `field` is that of the member's key, or NULL. */
 ALWAYS_INLINE enum err decode_member(struct decoder *decoder, const struct schema_struct *object,
-    const struct doc_member *member, const struct location *at, struct doc *out_object)
+    const struct schema_field *field, const struct doc_member *member, const struct location *at,
+    struct doc *out_object)
 {
-    const struct schema_field *field = schema_field_find(object, doc_key(member));
     struct location below = {.above = at, .name = doc_key(member), .kind = LOCATION_FIELD};
     struct spot spot = {.owner = object, .field = field, .at = &below};
     struct doc value = doc_null();
@@ -245,13 +245,8 @@ ALWAYS_INLINE enum err decode_member(struct decoder *decoder, const struct schem
     if (member->value.type == DOC_NULL) {
         return ERR_OK;
     }
-    if (member->value.type == DOC_STRING && member->value.count > 0 &&
-        field->type == SCHEMA_STRING && field->shape == SCHEMA_ONE) {
-        tree_set_bytes(
-            &decoder->tree, out_object, bytes_of(field->name, member->key_size), member->value);
-        return decoder->tree.err;
-    }
-    err = decode_field(decoder, &spot, &member->value, &value);
+    err = field->shape == SCHEMA_ONE ? decode_one(decoder, &spot, &member->value, &value)
+                                     : decode_field(decoder, &spot, &member->value, &value);
     if (err != ERR_OK) {
         return err;
     }
@@ -262,15 +257,24 @@ ALWAYS_INLINE enum err decode_member(struct decoder *decoder, const struct schem
     is_kept = (field->flags & (SCHEMA_POINTER | SCHEMA_ALWAYS)) != 0 ||
               (field->type == SCHEMA_OBJECT && field->shape == SCHEMA_ONE);
     if (is_kept || !schema_scalar_is_zero(&value)) {
-        tree_set_bytes(&decoder->tree, out_object, bytes_of(field->name, member->key_size), value);
+        err = doc_object_add(
+            out_object, decoder->tree.arena, bytes_of(field->name, member->key_size), value);
     }
-    return decoder->tree.err;
+    return err == ERR_OK ? decoder->tree.err : err;
+}
+
+/* Whether the value is a string that decoding keeps as it is, as most are. */
+static bool is_plain_string(const struct schema_field *field, const struct doc *value)
+{
+    return value->type == DOC_STRING && value->count > 0 && field != NULL &&
+           field->type == SCHEMA_STRING && field->shape == SCHEMA_ONE;
 }
 
 /* Recurses along the document: DOC_DEPTH_MAX. */
 static enum err decode_struct(struct decoder *decoder, const struct schema_struct *object,
     const struct doc *doc, const struct location *at, struct doc *out_object)
 {
+    uint64_t missing = field_index_of(object)->always;
     struct doc made = doc_object();
     enum err err;
 
@@ -281,11 +285,20 @@ static enum err decode_struct(struct decoder *decoder, const struct schema_struc
         doc->count < object->field_count ? doc->count : object->field_count, &made);
     decoder->depth++;
     for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
-        err = decode_member(decoder, object, &doc->members[i], at, &made);
+        const struct doc_member *member = &doc->members[i];
+        const struct schema_field *field = schema_field_find(object, doc_key(member));
+
+        err = is_plain_string(field, &member->value)
+                  ? doc_object_add(&made, decoder->tree.arena,
+                        bytes_of(field->name, member->key_size), member->value)
+                  : decode_member(decoder, object, field, member, at, &made);
+        if (missing != 0 && field != NULL && member->value.type != DOC_NULL) {
+            missing &= ~((uint64_t)1 << (field - object->fields));
+        }
     }
     decoder->depth--;
-    if (err == ERR_OK) {
-        err = add_always(decoder, object, at, &made);
+    if (err == ERR_OK && missing != 0) {
+        err = add_always(decoder, object, missing, at, &made);
     }
     *out_object = made.count == 0 ? doc_object() : made; /* Copies of it must not share room. */
     return err;
@@ -308,7 +321,9 @@ static enum err coerce_metadata(struct decoder *decoder, const struct schema_fie
     }
     *out_value = doc_object();
     for (uint32_t i = 0; doc->type == DOC_OBJECT && i < doc->count; i++) {
-        enum err err = decode_member(decoder, field->object, &doc->members[i], at, out_value);
+        const struct doc_member *member = &doc->members[i];
+        enum err err = decode_member(decoder, field->object,
+            schema_field_find(field->object, doc_key(member)), member, at, out_value);
 
         if (err != ERR_OK && err != ERR_MALFORMED) {
             return err;
@@ -342,7 +357,9 @@ static enum err prune_members(struct decoder *decoder, const struct schema_field
         } else {
             err = prune(decoder, schema, &member->value, &below, &value);
         }
-        tree_set_bytes(&decoder->tree, out_value, doc_key(member), value);
+        if (err == ERR_OK) {
+            err = doc_object_add(out_value, decoder->tree.arena, doc_key(member), value);
+        }
     }
     return err == ERR_OK ? decoder->tree.err : err;
 }
@@ -440,6 +457,7 @@ enum err schema_decode(const struct schema_struct *object, const struct doc *doc
         return error_set(error, ERR_MALFORMED, "json: cannot unmarshal %s into Go value of type %s",
             word, object->go_name);
     }
+    CHECK(object->is_custom || object->tags != NULL); /* The list of a custom kind has no index. */
     err = object->is_custom ? prune_resource(&decoder, object, doc, &made)
                             : decode_struct(&decoder, object, doc, NULL, &made);
     return finish(&decoder, err, &made, out_object);

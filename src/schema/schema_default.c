@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/schema_default.h"
 
+#include "schema/field/field_index.h"
 #include "schema/fill.h"
 
 typedef void (*fill_fn)(struct tree *tree, struct doc *object);
@@ -34,7 +35,8 @@ static void fill_member(
                                            ? schema_field_find(structure, doc_key(member))
                                            : NULL;
 
-    if (field == NULL || field->type != SCHEMA_OBJECT) {
+    if (field == NULL || field->type != SCHEMA_OBJECT ||
+        !field_index_of(field->object)->has_defaults) {
         return;
     }
     if (value->type == DOC_OBJECT && field->shape == SCHEMA_ONE) {
@@ -57,10 +59,8 @@ static void fill_struct(
     if (structure->fill != SCHEMA_FILL_NONE) {
         fills[structure->fill](tree, object);
     }
-    for (uint16_t i = 0; tree->err == ERR_OK && i < structure->field_count; i++) {
-        if (structure->fields[i].fallback != NULL) {
-            fill_fallback(tree, &structure->fields[i], object);
-        }
+    for (uint64_t left = field_index_of(structure)->defaulted; tree->err == ERR_OK && left != 0;) {
+        fill_fallback(tree, &structure->fields[field_index_take(&left)], object);
     }
     for (uint32_t i = 0; tree->err == ERR_OK && i < object->count; i++) {
         fill_member(tree, structure, &object->members[i]);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/short_text.h"
 #include "schema/checked.h"
+#include "schema/field/field_index.h"
 #include "schema/quantity.h"
 #include "schema/tree.h"
 #include "schema/validation/issue_paths.h"
@@ -175,28 +176,32 @@ static void validate_struct(struct validation *validation, const struct schema_s
     const struct doc *object, const struct location *at)
 {
     const struct doc *values[SCHEMA_FIELDS_MAX];
+    uint64_t present = 0;
 
     if (object->type != DOC_OBJECT || structure->is_recursive) {
         return;
     }
     /* Most fields are absent, so the members are looked up, not the fields. */
-    CHECK(structure->field_count <= SCHEMA_FIELDS_MAX);
-    memset(values, 0, structure->field_count * sizeof(const struct doc *));
     for (uint32_t i = 0; i < object->count; i++) {
         const struct schema_field *field =
             schema_field_find(structure, doc_key(&object->members[i]));
 
         if (field != NULL) {
             values[field - structure->fields] = &object->members[i].value;
+            present |= (uint64_t)1 << (field - structure->fields);
         }
     }
-    for (uint16_t i = 0; i < structure->field_count; i++) {
+    for (uint64_t left = present | field_index_of(structure)->checked; left != 0;) {
+        size_t i = field_index_take(&left);
         const struct schema_field *field = &structure->fields[i];
+        const struct doc *value = (present >> i & 1) != 0 ? values[i] : NULL;
 
-        if (has_rules(field, values[i])) {
-            struct location below = location_field(at, field->name);
+        if (has_rules(field, value)) {
+            struct location below = {.above = at,
+                .name = bytes_of(field->name, field_index_of(structure)->sizes[i]),
+                .kind = LOCATION_FIELD};
 
-            validate_field(validation, field, object, values[i], &below);
+            validate_field(validation, field, object, value, &below);
         }
     }
     if (structure->check != SCHEMA_CHECK_NONE) {

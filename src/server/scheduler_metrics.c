@@ -82,7 +82,7 @@ void scheduler_metrics_change(
     if (waiting == NULL) {
         struct pod_glance before;
 
-        if (change->before != NULL) {
+        if (waits && change->before != NULL) {
             pod_glance_read(change->before, &before);
         }
         /* Pods that were already pending when this server became leader are not timed. */

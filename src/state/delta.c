@@ -11,7 +11,7 @@
 /* What stands first in an edit. */
 enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3 };
 
-enum { EDIT_VALUES_MAX = 3 };
+enum { EDIT_VALUES_MAX = 3, USUAL_EDITS = 16 };
 
 /* One edit of a map's key or an array's item; all point into the delta. */
 struct edit {
@@ -42,7 +42,7 @@ struct delta_run {
     struct buffer edits; /* struct edit, those of the innermost frame last. */
     struct frame frames[DELTA_DEPTH_MAX];
     int depth;
-    int deepest;  /* Nesting depth of the deepest value that may be copied to the result. */
+    int deepest;  /* Nesting depth of the deepest operand. */
     enum err err; /* The first error that neither reader nor writer has. */
 };
 
@@ -68,18 +68,30 @@ static bool is_failed(const struct delta_run *run)
     return run->err != ERR_OK || run->body.err != ERR_OK || run->writer.err != ERR_OK;
 }
 
-static struct bytes read_value(struct delta_run *run, struct pack_reader *reader)
+/* The operands of the top level contain all others, so only their depth is measured: what is copied
+ * from the body keeps its depth. Further down the edits are known to be one whole value, so the
+ * last operand extends to their end. */
+static struct bytes read_operand(struct delta_run *run, struct pack_reader *reader, bool is_last)
 {
     size_t start = reader->at;
-    int depth = pack_read_depth(reader);
+    int depth;
 
+    if (run->depth > 0 && is_last && reader->err == ERR_OK) {
+        reader->at = reader->size;
+        return bytes_of(reader->base + start, reader->size - start);
+    }
+    if (run->depth > 0) {
+        return pack_read_any_depth(reader);
+    }
+    depth = pack_read_depth(reader);
     run->deepest = depth > run->deepest ? depth : run->deepest;
     return reader->err == ERR_OK ? bytes_of(reader->base + start, reader->at - start)
                                  : bytes_of(NULL, 0);
 }
 
 /* Read the array that an edit is: its code and what the code takes. */
-static void read_edit(struct delta_run *run, struct pack_reader *reader, struct edit *edit)
+static void read_edit(
+    struct delta_run *run, struct pack_reader *reader, bool is_last, struct edit *edit)
 {
     uint32_t count = pack_read_array(reader, EDIT_VALUES_MAX);
     enum pack_type wanted;
@@ -96,12 +108,12 @@ static void read_edit(struct delta_run *run, struct pack_reader *reader, struct 
     if ((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
-    edit->operand = read_value(run, reader);
+    edit->operand = read_operand(run, reader, is_last && count == 2);
     if (count == 3) {
         if (pack_reader_next(reader) != PACK_ARRAY) {
             pack_reader_fail(reader, ERR_MALFORMED);
         }
-        edit->appended = read_value(run, reader);
+        edit->appended = read_operand(run, reader, is_last);
     }
 }
 
@@ -123,7 +135,7 @@ static void push_edits(struct delta_run *run, bool is_map, struct bytes packed)
         } else {
             edit.index = (uint32_t)pack_read_uint(&reader, UINT32_MAX);
         }
-        read_edit(run, &reader, &edit);
+        read_edit(run, &reader, i + 1 == count, &edit);
         if (before != NULL &&
             (is_map ? bytes_compare(before->key, edit.key) >= 0 : before->index >= edit.index)) {
             pack_reader_fail(&reader, ERR_MALFORMED);
@@ -213,15 +225,12 @@ static struct edit *find_edit(struct delta_run *run, struct frame *frame, struct
 /* Copy or edit the next item of the innermost frame. */
 static void step_item(struct delta_run *run, struct frame *frame)
 {
-    struct bytes packed_key = {0};
+    size_t start = run->body.at;
     struct bytes key = {0};
     struct edit *edit = NULL;
 
     if (frame->is_map) {
-        size_t start = run->body.at;
-
         key = pack_read_str(&run->body, SIZE_MAX);
-        packed_key = bytes_of(run->body.base + start, run->body.at - start);
     }
     if (is_failed(run)) {
         return;
@@ -239,9 +248,11 @@ static void step_item(struct delta_run *run, struct frame *frame)
         return;
     }
     frame->count++;
-    pack_write_raw(&run->writer, packed_key);
     if (edit == NULL) {
-        pack_write_raw(&run->writer, read_value(run, &run->body));
+        (void)pack_read_any_depth(&run->body);
+    }
+    pack_write_raw(&run->writer, bytes_of(run->body.base + start, run->body.at - start));
+    if (edit == NULL) {
         return;
     }
     edit->is_used = true;
@@ -328,15 +339,19 @@ static enum err check_result(const struct buffer *out)
 enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
 {
     struct delta_run run = {0};
+    size_t expected = body.size + delta.size;
     enum err err;
 
     CHECK(out->size == 0);
-    if (body.size <= out->size_max && buffer_reserve(out, body.size) == NULL) {
+    if (expected <= out->size_max && buffer_reserve(out, expected) == NULL) {
         return ERR_NO_MEMORY;
     }
     pack_reader_init(&run.body, body);
     pack_writer_init(&run.writer, out);
     buffer_init(&run.edits, DELTA_EDITS_MAX * sizeof(struct edit));
+    if (buffer_reserve(&run.edits, USUAL_EDITS * sizeof(struct edit)) == NULL) {
+        return ERR_NO_MEMORY;
+    }
     push_frame(&run, true, delta, (struct bytes){0});
     while (!is_failed(&run) && run.depth > 0) {
         struct frame *frame = &run.frames[run.depth - 1];

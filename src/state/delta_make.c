@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
+#include "base/pack_fast.h"
 #include "state/delta.h"
 
 /* Differences further down are written as whole values: nothing of ours nests so deep that it would
@@ -45,7 +47,8 @@ struct edits {
 
 struct making {
     struct arena *arena;
-    enum err err; /* The first. */
+    struct buffer scratch; /* For pack_parts(). */
+    enum err err;          /* The first. */
 };
 
 static bool make_edit(struct making *making, struct bytes before, struct bytes after,
@@ -80,7 +83,7 @@ static struct bytes read_value(struct pack_reader *reader, const struct piece *l
 
     if (likely == NULL || next.size > reader->size - reader->at ||
         !bytes_are_equal(next, likely->value)) {
-        return pack_read_value(reader);
+        return pack_read_any_depth(reader);
     }
     reader->at += next.size;
     return next;
@@ -98,10 +101,9 @@ static const struct piece *counterpart(const struct pieces *other, uint32_t inde
     return other != NULL && index < other->count ? &other->items[index] : NULL;
 }
 
-/* `other` holds the pieces of the old version, or is NULL. Below the top level `packed` is known to
- * be one whole value, so its last piece extends to its end. */
-static struct pieces split(
-    struct making *making, struct bytes packed, const struct pieces *other, unsigned levels)
+/* `other` holds the pieces of the old version, or is NULL. `packed` is known to be one whole value,
+ * so its last piece extends to its end. */
+static struct pieces split(struct making *making, struct bytes packed, const struct pieces *other)
 {
     bool is_map = type_of(packed) == PACK_MAP;
     struct pieces pieces = {0};
@@ -118,7 +120,7 @@ static struct pieces split(
         if (is_map) {
             piece->key = pack_read_str(&reader, SIZE_MAX);
         }
-        if (i + 1 == count && levels < LEVELS) {
+        if (i + 1 == count) {
             piece->value = bytes_of(packed.base + reader.at, packed.size - reader.at);
             reader.at = packed.size;
         } else {
@@ -187,12 +189,27 @@ static int compare_edits(const void *a, const void *b)
     return bytes_compare(((const struct edit *)a)->key, ((const struct edit *)b)->key);
 }
 
+/* For a few edits, insertion sort is faster than qsort(). */
+static void sort_edits(struct edits *edits)
+{
+    if (edits->count > FEW) {
+        qsort(edits->items, edits->count, sizeof edits->items[0], compare_edits);
+        return;
+    }
+    for (uint32_t i = 1; i < edits->count; i++) {
+        struct edit edit = edits->items[i], *at = &edits->items[i];
+
+        for (; at > edits->items && compare_edits(at - 1, &edit) > 0; at--) {
+            *at = at[-1];
+        }
+        *at = edit;
+    }
+}
+
 /* The edits of two maps, sorted by key. */
 static struct edits compare_maps(
-    struct making *making, struct bytes before, struct bytes after, unsigned levels)
+    struct making *making, struct pieces from, struct pieces to, unsigned levels)
 {
-    struct pieces from = split(making, before, NULL, levels);
-    struct pieces to = split(making, after, &from, levels);
     struct edits edits = {
         .items = take(making, (size_t)from.count + to.count + 1, sizeof(struct edit))};
 
@@ -215,18 +232,16 @@ static struct edits compare_maps(
                 (struct edit){.is_member = true, .key = from.items[i].key, .code = EDIT_REMOVE};
         }
     }
-    if (making->err == ERR_OK && edits.count > 1) {
-        qsort(edits.items, edits.count, sizeof edits.items[0], compare_edits);
+    if (making->err == ERR_OK) {
+        sort_edits(&edits);
     }
     return edits;
 }
 
-/* The edits of two arrays, and the items that `after` has more. */
-static struct edits compare_arrays(struct making *making, struct bytes before, struct bytes after,
+/* The edits of two arrays, and the items that `to` has more. */
+static struct edits compare_arrays(struct making *making, struct pieces from, struct pieces to,
     unsigned levels, struct pieces *out_more)
 {
-    struct pieces from = split(making, before, NULL, levels);
-    struct pieces to = split(making, after, &from, levels);
     struct edits edits = {.items = take(making, (size_t)from.count + 1, sizeof(struct edit))};
 
     for (uint32_t i = 0; i < from.count && making->err == ERR_OK; i++) {
@@ -271,12 +286,11 @@ static struct bytes pack_parts(struct making *making, enum edit_code code,
     const struct edits *edits, const struct pieces *more)
 {
     struct pack_writer writer;
-    struct buffer buffer;
     const uint8_t *copy = NULL;
     size_t size;
 
-    buffer_init(&buffer, DOC_SIZE_MAX);
-    pack_writer_init(&writer, &buffer);
+    buffer_clear(&making->scratch);
+    pack_writer_init(&writer, &making->scratch);
     pack_write_array(&writer, more->count > 0 ? 3 : 2);
     pack_write_uint(&writer, code);
     write_edits(&writer, edits);
@@ -287,12 +301,11 @@ static struct bytes pack_parts(struct making *making, enum edit_code code,
         pack_write_raw(&writer, more->items[i].value);
     }
     making->err = pack_writer_result(&writer);
-    size = buffer.size;
+    size = making->scratch.size;
     if (making->err == ERR_OK) {
-        copy = arena_copy(making->arena, buffer_bytes(&buffer));
+        copy = arena_copy(making->arena, buffer_bytes(&making->scratch));
         making->err = copy == NULL ? arena_refusal(making->arena, size) : ERR_OK;
     }
-    buffer_deinit(&buffer);
     return bytes_of(copy, copy == NULL ? 0 : size);
 }
 
@@ -313,7 +326,7 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     unsigned levels, struct edit *out_edit)
 {
     enum pack_type type;
-    struct pieces more = {0};
+    struct pieces from, to, more = {0};
     struct edits edits;
     struct bytes parts;
 
@@ -328,8 +341,10 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     if (levels == 0) {
         return !is_alike(making, before, after);
     }
-    edits = type == PACK_MAP ? compare_maps(making, before, after, levels - 1)
-                             : compare_arrays(making, before, after, levels - 1, &more);
+    from = split(making, before, NULL);
+    to = split(making, after, &from);
+    edits = type == PACK_MAP ? compare_maps(making, from, to, levels - 1)
+                             : compare_arrays(making, from, to, levels - 1, &more);
     if (making->err != ERR_OK || (edits.count == 0 && more.count == 0)) {
         return false;
     }
@@ -341,21 +356,56 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     return true;
 }
 
-enum err delta_make(
-    struct bytes before, struct bytes after, struct arena *arena, struct buffer *out_delta)
+/* Append the delta, and return the members of `after`. */
+static struct pieces make(
+    struct making *making, struct bytes before, struct bytes after, struct buffer *out_delta)
 {
-    struct making making = {.arena = arena};
     struct pack_writer writer;
+    struct pieces from, to;
     struct edits edits;
 
     if (type_of(before) != PACK_MAP || type_of(after) != PACK_MAP) {
-        return ERR_MALFORMED;
+        making->err = ERR_MALFORMED;
+        return (struct pieces){0};
     }
-    edits = compare_maps(&making, before, after, LEVELS);
-    if (making.err != ERR_OK) {
-        return making.err;
+    from = split(making, before, NULL);
+    to = split(making, after, &from);
+    edits = compare_maps(making, from, to, LEVELS);
+    if (making->err == ERR_OK) {
+        pack_writer_init(&writer, out_delta);
+        write_edits(&writer, &edits);
+        making->err = pack_writer_result(&writer);
     }
-    pack_writer_init(&writer, out_delta);
-    write_edits(&writer, &edits);
-    return pack_writer_result(&writer);
+    return to;
+}
+
+enum err delta_make(
+    struct bytes before, struct bytes after, struct arena *arena, struct buffer *out_delta)
+{
+    struct making making = {.arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+
+    (void)make(&making, before, after, out_delta);
+    buffer_deinit(&making.scratch);
+    return making.err;
+}
+
+enum err delta_make_checked(struct bytes before, struct bytes after, struct arena *arena,
+    struct buffer *out_delta, bool *out_is_usable)
+{
+    AUTO(buffer_deinit) struct buffer applied = {.size_max = out_delta->size_max};
+    struct making making = {.arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct pieces wanted = make(&making, before, after, out_delta);
+    enum err err = making.err;
+
+    *out_is_usable = err == ERR_OK && out_delta->size < after.size / 2 &&
+                     delta_apply(before, buffer_bytes(out_delta), &applied) == ERR_OK;
+    if (*out_is_usable && !bytes_are_equal(buffer_bytes(&applied), after)) {
+        /* If only the order of members differs, nothing is left to edit. */
+        struct edits left =
+            compare_maps(&making, split(&making, buffer_bytes(&applied), &wanted), wanted, LEVELS);
+
+        *out_is_usable = making.err == ERR_OK && left.count == 0;
+    }
+    buffer_deinit(&making.scratch);
+    return err;
 }

@@ -205,21 +205,6 @@ enum err object_doc_pack(const struct doc *doc, struct arena *arena, struct buff
     return tree.err != ERR_OK ? tree.err : doc_msgpack_encode(&stored, DOC_WALK_AS_IS, out_body);
 }
 
-/* Whether the delta makes of `before` what `after` says, but for the order of members: then there
- * is nothing left to edit, and a map without keys is one byte. */
-static bool is_right(
-    struct bytes before, struct bytes after, struct bytes delta, struct arena *arena)
-{
-    AUTO(buffer_deinit) struct buffer made = {0};
-    AUTO(buffer_deinit) struct buffer left = {0};
-
-    buffer_init(&made, OBJECT_BODY_MAX);
-    buffer_init(&left, OBJECT_BODY_MAX);
-    return delta_apply(before, delta, &made) == ERR_OK &&
-           (bytes_are_equal(buffer_bytes(&made), after) ||
-               (delta_make(buffer_bytes(&made), after, arena, &left) == ERR_OK && left.size == 1));
-}
-
 enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
     struct arena *arena, struct buffer *out_payload, bool *out_is_delta)
 {
@@ -237,9 +222,7 @@ enum err object_doc_pack_change(const struct object *before, const struct doc *d
     if (err != ERR_OK) {
         return err;
     }
-    err = delta_make(object_body(before), buffer_bytes(&body), arena, &delta);
-    *out_is_delta = err == ERR_OK && delta.size < body.size / 2 &&
-                    is_right(object_body(before), buffer_bytes(&body), buffer_bytes(&delta), arena);
+    err = delta_make_checked(object_body(before), buffer_bytes(&body), arena, &delta, out_is_delta);
     if (*out_is_delta) {
         chosen = &delta;
     } else if (err == ERR_TOO_BIG || err == ERR_TOO_DEEP || err == ERR_MALFORMED) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "state/object_key.h"
 
+#include "base/short_text.h"
 #include "base/utf8.h"
 
 enum { SEPARATOR = 0, BEHIND_SEPARATOR = 1, DELETE_CHARACTER = 0x7f };
@@ -28,7 +29,7 @@ static bool is_printable(uint64_t word)
 }
 
 /* The common case of is_part(), a word at a time. False does not mean that the part is invalid. */
-static bool is_plain(struct bytes part)
+ALWAYS_INLINE bool is_plain(struct bytes part)
 {
     if (part.size < 4) {
         return part.size == 0;
@@ -45,16 +46,10 @@ static bool is_plain(struct bytes part)
     return is_printable(bytes_get_u64(part.base + part.size - 8));
 }
 
-static bool is_part(struct bytes part, size_t size_min, size_t size_max)
+NEVER_INLINE bool is_valid_text(struct bytes part)
 {
     uint8_t bits = 0;
 
-    if (part.size < size_min || part.size > size_max) {
-        return false;
-    }
-    if (is_plain(part)) {
-        return true;
-    }
     for (size_t i = 0; i < part.size; i++) {
         if (part.base[i] < ' ' || part.base[i] == DELETE_CHARACTER) {
             return false;
@@ -62,6 +57,12 @@ static bool is_part(struct bytes part, size_t size_min, size_t size_max)
         bits |= part.base[i];
     }
     return bits < 0x80 || utf8_is_valid(part);
+}
+
+ALWAYS_INLINE bool is_part(struct bytes part, size_t size_min, size_t size_max)
+{
+    return part.size >= size_min && part.size <= size_max &&
+           (is_plain(part) || is_valid_text(part));
 }
 
 enum err object_key_validate(const struct object_key *key)

@@ -2,6 +2,7 @@
 #include "state/object_peek.h"
 
 #include "base/pack.h"
+#include "base/pack_fast.h"
 #include "base/short_text.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -10,12 +11,16 @@ enum { PLACES_MAX = 64 };
 
 enum { PARTS = 3 }; /* metadata, spec and status. */
 
-/* Where a member of a part stands in the body, or with `part` PARTS a part itself. */
+/* Where a member of a part stands in the body, or with `part` PARTS a part itself. An object keeps
+ * an array of these, followed by one byte of tag_of() for each. */
 struct place {
-    uint32_t at;  /* Of its name; the value follows. */
-    uint32_t end; /* Of the value. */
-    uint32_t tag;
+    uint32_t at : 24; /* Of its name; the value follows. */
+    uint32_t name_size : 8;
+    uint32_t end : 24; /* Of the value. */
+    uint32_t part : 8;
 };
+
+_Static_assert(OBJECT_BODY_MAX < 1 << 24, "an offset fits a place");
 
 /* -- Where members stand ----------------------------------------------------------------------- */
 
@@ -29,9 +34,9 @@ static unsigned part_of(struct bytes name)
 }
 
 /* The size and last letter of a name, and its part: these tell most members apart. */
-static uint32_t tag_of(struct bytes name, unsigned part)
+static uint8_t tag_of(struct bytes name, unsigned part)
 {
-    return (uint32_t)name.size << 16 | (uint32_t)name.base[name.size - 1] << 8 | part;
+    return (uint8_t)(name.size * 37 + name.base[name.size - 1] + (size_t)part * 64);
 }
 
 /* The reader stands behind the value of `name`, which is not empty. */
@@ -39,7 +44,8 @@ static struct place place_of(const struct pack_reader *reader, struct bytes name
 {
     return (struct place){.at = (uint32_t)(name.base - reader->base),
         .end = (uint32_t)reader->at,
-        .tag = tag_of(name, part)};
+        .name_size = (uint32_t)name.size,
+        .part = part};
 }
 
 /* Note the members of the map that comes next; returns how many places there are then. */
@@ -51,14 +57,26 @@ static unsigned note_part(
     for (uint32_t i = 0; i < members; i++) {
         struct bytes name = pack_read_str(reader, UINT8_MAX);
 
-        pack_read_skip(reader);
-        if (pack_reader_result(reader) != ERR_OK || name.size == 0) {
+        (void)pack_read_any_depth(reader);
+        if (reader->err != ERR_OK || name.size == 0) {
             pack_reader_fail(reader, ERR_MALFORMED);
             return count;
         }
         places[count++] = place_of(reader, name, part);
     }
     return count;
+}
+
+static void keep_places(struct object *object, const struct place *places, size_t count)
+{
+    uint8_t noted[PLACES_MAX * (sizeof *places + 1)], *tags = noted + count * sizeof *places;
+    const uint8_t *body = object_body(object).base;
+
+    memcpy(noted, places, count * sizeof *places);
+    for (size_t i = 0; i < count; i++) {
+        tags[i] = tag_of(bytes_of(body + places[i].at, places[i].name_size), places[i].part);
+    }
+    object_keep_text(object, OBJECT_PLACES, bytes_of(noted, count * (sizeof *places + 1)));
 }
 
 void object_peek_prepare(struct object *object)
@@ -90,26 +108,27 @@ void object_peek_prepare(struct object *object)
         }
     }
     if (pack_reader_end(&reader) == ERR_OK) { /* Else it is searched each time. */
-        object_keep_text(object, OBJECT_PLACES, bytes_of(places, count * sizeof places[0]));
+        keep_places(object, places, count);
     }
 }
 
 /* The reader ends with the value. */
-static bool find_place(const struct object *object, struct bytes noted, unsigned part,
+ALWAYS_INLINE bool find_place(const struct object *object, struct bytes noted, unsigned part,
     struct bytes name, struct pack_reader *out_reader)
 {
-    const struct place *place = (const void *)noted.base;
-    const struct place *end = (const void *)(noted.base + noted.size);
-    struct bytes body = object_body(object);
-    uint32_t wanted;
+    const struct place *places = (const void *)noted.base;
+    const uint8_t *end = noted.base + noted.size, *tags = end - noted.size / (sizeof *places + 1);
 
-    if (name.size == 0 || name.size > UINT8_MAX) {
+    if (name.size == 0) {
         return false;
     }
-    wanted = tag_of(name, part);
-    for (; place < end; place++) {
-        if (place->tag == wanted &&
-            short_text_is_equal(bytes_of(body.base + place->at, name.size), name)) {
+    for (const uint8_t *tag = tags;
+         (tag = memchr(tag, tag_of(name, part), (size_t)(end - tag))) != NULL; tag++) {
+        const struct place *place = &places[tag - tags];
+        struct bytes body = object_body(object);
+
+        if (place->part == part &&
+            short_text_is_equal(bytes_of(body.base + place->at, place->name_size), name)) {
             *out_reader = (struct pack_reader){
                 .base = body.base, .size = place->end, .at = place->at + name.size};
             return true;

@@ -3,6 +3,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/pack.h"
+#include "base/pack_fast.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -77,8 +78,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     pack_reader_init(&reader, bytes_of(data, size));
     while (pack_reader_next(&reader) != PACK_NONE) {
         size_t at = reader.at;
-        struct bytes value = pack_read_value(&reader);
+        struct pack_reader unlimited = reader;
+        struct bytes value = pack_read_value(&reader), same = pack_read_any_depth(&unlimited);
 
+        CHECK(
+            reader.err == ERR_TOO_DEEP || (unlimited.err == reader.err && same.size == value.size));
         CHECK(reader.err != ERR_OK || (value.base == data + at && value.size > 0));
     }
     copy(bytes_of(data, size), &first, &err);

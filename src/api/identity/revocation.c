@@ -74,7 +74,9 @@ bool revocation_is_among(const struct change_list *changes)
     struct object_key key;
 
     for (uint32_t i = 0; i < changes->count; i++) {
-        if (object_key_decode(change_key(&changes->items[i]), &key) == ERR_OK &&
+        struct bytes encoded = change_key(&changes->items[i]);
+
+        if (text_begins(encoded, GROUP) && object_key_decode(encoded, &key) == ERR_OK &&
             text_is(key.group, GROUP) && text_is(key.resource, RESOURCE)) {
             return true;
         }

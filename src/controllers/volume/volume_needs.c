@@ -241,7 +241,11 @@ bool volume_needs_may_have(const struct object *pod)
     static const char *const words[] = {"persistentVolumeClaim", "volumeClaimTemplate"};
     struct bytes volumes = object_peek_value(pod, "spec", "volumes");
 
-    for (size_t i = 0; volumes.size > 0 && i < sizeof words / sizeof words[0]; i++) {
+    /* Both words have this letter, and memchr() is much faster than memmem(). */
+    if (volumes.size == 0 || memchr(volumes.base, 'C', volumes.size) == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         if (memmem(volumes.base, volumes.size, words[i], strlen(words[i])) != NULL) {
             return true;
         }

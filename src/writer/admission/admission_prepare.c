@@ -143,7 +143,9 @@ bool admission_prepare(struct tree *tree, const struct view *view, const struct 
 {
     if (kind->builtin == KIND_POD && old != NULL) {
         prepare_pod(tree, view, part, old, object);
-    } else if (kind->builtin == KIND_NAMESPACE && part == NULL) {
+        return part == NULL;
+    }
+    if (kind->builtin == KIND_NAMESPACE && part == NULL) {
         prepare_namespace(tree, old, object);
     } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && part == NULL) {
         prepare_claim(tree, old, object);

@@ -196,6 +196,23 @@ static void head_and_body_are_one_record_and_one_write(void **cmocka_state)
     tls_context_destroy(&tls);
 }
 
+static void a_large_chunk_follows_the_header_without_a_copy(void **cmocka_state)
+{
+    struct buffer body = make_body(TLS_RECORD_SIZE_MAX);
+    struct bytes chunk = buffer_bytes(&body);
+    struct rig rig;
+    (void)cmocka_state;
+
+    rig_init(&rig, NULL);
+    assert_int_equal(buffer_append(&rig.line.plain, "head ", 5), ERR_OK);
+    front_line_write(&rig.line, &chunk, 1);
+    assert_int_equal(front_line_unsent(&rig.line), 0);
+    assert_int_equal(rig.line.output.size, 5 + chunk.size);
+    assert_memory_equal(rig.line.output.base, "head b", 6);
+    buffer_deinit(&body);
+    rig_deinit(&rig);
+}
+
 static void what_the_client_says_is_read_and_the_end_is_told(void **cmocka_state)
 {
     struct tls_context *tls = make_tls();
@@ -326,6 +343,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(head_and_body_are_one_record_and_one_write),
+        cmocka_unit_test(a_large_chunk_follows_the_header_without_a_copy),
         cmocka_unit_test(what_the_client_says_is_read_and_the_end_is_told),
         cmocka_unit_test(a_client_that_takes_nothing_is_noticed_and_costs_little),
         cmocka_unit_test(what_is_taken_in_part_is_followed_by_its_rest),

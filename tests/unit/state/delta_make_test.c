@@ -125,6 +125,7 @@ static void a_delta_that_was_made_makes_what_it_was_made_for(void **cmocka_state
         AUTO(buffer_deinit) struct buffer delta = {.size_max = SIZE_MAX};
         AUTO(buffer_deinit) struct buffer made = {.size_max = OBJECT_BODY_MAX};
         struct doc from = doc_object(), to, back;
+        bool is_usable;
         struct tree tree;
         arena_init(&arena, 64 << 20);
         tree_init(&tree, &arena);
@@ -141,7 +142,31 @@ static void a_delta_that_was_made_makes_what_it_was_made_for(void **cmocka_state
         assert_int_equal(delta_apply(buffer_bytes(&before), buffer_bytes(&delta), &made), ERR_OK);
         assert_int_equal(doc_msgpack_decode(buffer_bytes(&made), &arena, &back, NULL), ERR_OK);
         assert_true(doc_is_equal(&back, &to));
+        buffer_clear(&made);
+        assert_int_equal(delta_make_checked(buffer_bytes(&before), buffer_bytes(&after), &arena,
+                             &made, &is_usable),
+            ERR_OK);
+        assert_true(bytes_are_equal(buffer_bytes(&made), buffer_bytes(&delta)));
+        assert_int_equal(is_usable, delta.size < after.size / 2);
     }
+}
+
+/* No delta can add a key a second time. */
+static void a_delta_with_a_wrong_result_is_not_usable(void **cmocka_state)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    AUTO(buffer_deinit) struct buffer from = {.size_max = SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer to = {.size_max = SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = SIZE_MAX};
+    bool is_usable = true;
+
+    (void)cmocka_state;
+    assert_int_equal(
+        delta_make_checked(packed(&from, "{'long':'a text that is long','a':1}"),
+            packed(&to, "{'long':'a text that is long','a':1,'a':2}"), &arena, &delta, &is_usable),
+        ERR_OK);
+    assert_true(delta.size < to.size / 2);
+    assert_false(is_usable);
 }
 
 static void without_memory_none_is_made(void **cmocka_state)
@@ -173,6 +198,7 @@ int main(void)
         cmocka_unit_test(small_changes_make_small_deltas),
         cmocka_unit_test(what_is_no_map_has_no_delta),
         cmocka_unit_test(a_delta_that_was_made_makes_what_it_was_made_for),
+        cmocka_unit_test(a_delta_with_a_wrong_result_is_not_usable),
         cmocka_unit_test(without_memory_none_is_made),
     };
 
