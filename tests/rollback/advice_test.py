@@ -29,7 +29,7 @@ ADVICE = re.compile(r"""
 USAGE_ERROR = re.compile(r"cannot be combined|requires --|is required|\bexpected\b")
 NOT_ADVICE = ["that you may not get", "--apply-to needs a mirror",
               # Parts of the command that a dry run prints.
-              "%.*s --plan %s", "%.*s --session %s", "%.*s --until %lld"]
+              "%.*s --until %lld"]
 # Advice that no case follows, and why.
 NOT_FOLLOWED = {
     "give a revision instead": "needs a clock that steps back",

@@ -5,6 +5,14 @@
 #include "history/incidents/incidents.h"
 #include "schema/tree.h"
 
+static struct bytes with_word(
+    struct bytes text, const char *prefix, const char *word, struct arena *arena)
+{
+    const struct bytes quoted = incidents_quote(bytes_of_string(word), arena);
+
+    return text_format(arena, "%.*s%s%.*s", TEXT_OF(text), prefix, TEXT_OF(quoted));
+}
+
 struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
     bool has_plan_file, const struct doc *answer, struct arena *arena)
 {
@@ -32,12 +40,12 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
     struct bytes text = text_format(arena, "reckon %s", name);
 
     if (has_plan_file) {
-        text = text_format(arena, "%.*s --plan %s", TEXT_OF(text), arguments->plan);
+        text = with_word(text, " --plan ", arguments->plan, arena);
     } else if (arguments->session != NULL) {
-        text = text_format(arena, "%.*s --session %s", TEXT_OF(text), arguments->session);
+        text = with_word(text, " --session ", arguments->session, arena);
     } else {
         for (int i = 0; i < arguments->operands_count; i++) {
-            text = text_format(arena, "%.*s %s", TEXT_OF(text), arguments->operands[i]);
+            text = with_word(text, " ", arguments->operands[i], arena);
         }
         text = text_format(arena, "%.*s %s--to %lld", TEXT_OF(text),
             arguments->operands_count > 0 ? "" : "--all ", (long long)tree_int(answer, "to"));
@@ -47,8 +55,7 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
     }
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (texts[i].value != NULL) {
-            text = text_format(arena, "%.*s%s%.*s", TEXT_OF(text), texts[i].name,
-                TEXT_OF(incidents_quote(bytes_of_string(texts[i].value), arena)));
+            text = with_word(text, texts[i].name, texts[i].value, arena);
         }
     }
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
