@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/patch_strategic.h"
 
+#include <stdlib.h>
+
 #include "schema/patch_merge.h"
 #include "schema/places.h"
 #include "schema/tree.h"
@@ -161,8 +163,22 @@ static uint32_t place_in(struct keyed *keyed, struct bytes key)
     return key.base == NULL ? PLACES_NONE : places_first(&keyed->places, key);
 }
 
+/* An element's position in its list, and what it is sorted by. */
+struct ranked {
+    uint32_t rank, at;
+};
+
+static int compare_ranked(const void *a, const void *b)
+{
+    const struct ranked *left = a, *right = b;
+
+    return left->rank != right->rank ? (left->rank > right->rank) - (left->rank < right->rank)
+                                     : (left->at > right->at) - (left->at < right->at);
+}
+
 /* Bring `list` into order: what `order` names in its order, the rest between as before (`server`):
- * an element that is not named comes before the first named one that it preceded. */
+ * an element that is not named comes before the first named one that it preceded. Elements with
+ * the same key, such as the TCP and UDP port 53, all stay and move together. */
 static enum err put_in_order(struct merger *merger, const struct schema_field *field,
     const struct doc *order, const struct doc *server, struct doc *list)
 {
@@ -170,37 +186,33 @@ static enum err put_in_order(struct merger *merger, const struct schema_field *f
     struct keyed in_order = keyed_of(merger, field, order);
     struct keyed in_list = keyed_of(merger, field, list);
     struct keyed in_server = keyed_of(merger, field, server);
-    uint32_t *named = arena_alloc_array(tree->arena, order->count, sizeof *named);
+    struct ranked *ranked = arena_alloc_array(tree->arena, list->count, sizeof *ranked);
     struct doc sorted = doc_array();
-    uint32_t named_count = 0, i = 0, j = 0;
+    uint32_t named_count = 0;
 
-    if (named == NULL && tree->err == ERR_OK) {
-        tree->err = arena_refusal(tree->arena, order->count * sizeof *named);
+    if (ranked == NULL || tree->err != ERR_OK) {
+        return tree->err != ERR_OK ? tree->err
+                                   : arena_refusal(tree->arena, list->count * sizeof *ranked);
     }
-    for (uint32_t place = 0; tree->err == ERR_OK && place < order->count; place++) {
-        uint32_t at = place_in(&in_list, in_order.keys[place]);
+    for (uint32_t at = 0; at < list->count; at++) {
+        uint32_t named = place_in(&in_order, in_list.keys[at]);
+        uint32_t first = in_list.keys[at].base == NULL ? at : place_in(&in_list, in_list.keys[at]);
 
-        /* Of names that stand twice in the order the first counts. */
-        if (at != PLACES_NONE && place_in(&in_order, in_order.keys[place]) == place) {
-            named[named_count++] = at;
-        }
+        ranked[at] =
+            (struct ranked){.rank = named != PLACES_NONE ? named : order->count + first, .at = at};
+        named_count += named != PLACES_NONE;
     }
-    while (tree->err == ERR_OK && (i < list->count || j < named_count)) {
-        bool takes_rest = j == named_count;
+    qsort(ranked, list->count, sizeof *ranked, compare_ranked);
+    for (uint32_t named = 0, rest = named_count; named < named_count || rest < list->count;) {
+        bool takes_rest = named == named_count;
 
-        if (i < list->count && place_in(&in_order, in_list.keys[i]) != PLACES_NONE) {
-            i++;
-            continue;
-        }
-        if (i < list->count && j < named_count) {
-            uint32_t left = place_in(&in_server, in_list.keys[i]);
-            uint32_t right = place_in(&in_server, in_list.keys[named[j]]);
+        if (named < named_count && rest < list->count) {
+            uint32_t left = place_in(&in_server, in_list.keys[ranked[rest].at]);
+            uint32_t right = place_in(&in_server, in_list.keys[ranked[named].at]);
 
-            takes_rest = left != PLACES_NONE && right != PLACES_NONE && left < right;
+            takes_rest = right != PLACES_NONE && left < right;
         }
-        tree_append(tree, &sorted, list->elements[takes_rest ? i : named[j]]);
-        i += takes_rest ? 1 : 0;
-        j += takes_rest ? 0 : 1;
+        tree_append(tree, &sorted, list->elements[ranked[takes_rest ? rest++ : named++].at]);
     }
     if (tree->err == ERR_OK) {
         *list = sorted;
@@ -211,99 +223,80 @@ static enum err put_in_order(struct merger *merger, const struct schema_field *f
 static enum err merge_struct(struct merger *merger, const struct schema_struct *structure,
     const struct doc *target, const struct doc *patch, struct doc *out_result);
 
-/* A list into which the elements of a patch are merged one by one. An element is known by its
- * group: all of one key, in the list or the patch, are in the group of the first. */
-struct joining {
-    struct doc list;   /* What is deleted stays in it until all are merged. */
-    uint32_t *groups;  /* Of each element in the list, with room for those of the patch. */
-    uint32_t *present; /* Of each group: 1 + the place of its first element, 0 for none. */
-    uint32_t *deleted; /* Of each group: its elements before this place are deleted. */
-};
-
-/* One element of the patch into the list. */
-static enum err merge_element(struct merger *merger, const struct schema_field *field,
-    const struct doc *element, uint32_t group, struct joining *joining)
+/* The elements of the list `patch` that delete a key, or all others. */
+static struct doc select_deletions(
+    struct merger *merger, const struct schema_field *field, const struct doc *patch, bool wanted)
 {
-    struct doc *list = &joining->list;
-    uint32_t place = joining->present[group];
-    struct doc value = *element;
-    enum err err = ERR_OK;
+    struct doc selected = doc_array();
 
-    if (field->merge_key != NULL &&
-        (element->type != DOC_OBJECT || identity(field, element) == NULL)) {
-        return error_set(merger->error, ERR_INVALID,
-            "map: an element of %s does not contain declared merge key: %s", field->name,
-            field->merge_key);
-    }
-    if (field->merge_key != NULL && directive_of(element) == DIRECTIVE_DELETE) {
-        joining->present[group] = 0;
-        joining->deleted[group] = list->count;
-        return ERR_OK;
-    }
-    if (place > 0) {
-        if (field->merge_key != NULL) {
-            err = merge_struct(merger, field->object, &list->elements[place - 1], element, &value);
-            list->elements[place - 1] = value;
+    for (uint32_t i = 0; patch != NULL && patch->type == DOC_ARRAY && i < patch->count; i++) {
+        const struct doc *element = &patch->elements[i];
+        bool is_deletion = field->merge_key != NULL && identity(field, element) != NULL &&
+                           directive_of(element) == DIRECTIVE_DELETE;
+
+        if (is_deletion == wanted) {
+            tree_append(&merger->tree, &selected, *element);
         }
-        return err;
     }
-    if (field->merge_key != NULL) {
-        err = clean_struct(merger, field->object, element, &value);
-    }
-    joining->groups[list->count] = group;
-    joining->present[group] = list->count + 1;
-    tree_append(&merger->tree, list, value);
-    return err == ERR_OK ? merger->tree.err : err;
+    return selected;
 }
 
-static uint32_t *numbers(struct tree *tree, uint32_t count)
+/* `target` without the elements that `patch`, which may be NULL, deletes. As in Kubernetes,
+ * deletions come first, wherever they stand in the patch. */
+static struct doc after_deletions(struct merger *merger, const struct schema_field *field,
+    const struct doc *target, const struct doc *patch)
 {
-    uint32_t *made = arena_alloc_array(tree->arena, count, sizeof *made);
+    struct doc deletions = select_deletions(merger, field, patch, true), kept = doc_array();
+    struct keyed deleted, present;
 
-    if (made == NULL && tree->err == ERR_OK) {
-        tree->err = arena_refusal(tree->arena, count * sizeof *made);
-    } else if (made != NULL && count > 0) {
-        memset(made, 0, count * sizeof *made);
+    if (deletions.count == 0) {
+        return *target;
     }
-    return made;
+    deleted = keyed_of(merger, field, &deletions);
+    present = keyed_of(merger, field, target);
+    for (uint32_t i = 0; merger->tree.err == ERR_OK && i < target->count; i++) {
+        if (place_in(&deleted, present.keys[i]) == PLACES_NONE) {
+            tree_append(&merger->tree, &kept, target->elements[i]);
+        }
+    }
+    return kept;
 }
 
-/* The group of an element whose key is first at `place`, or that has none. */
-static uint32_t group_of(uint32_t place, uint32_t own)
-{
-    return place == PLACES_NONE ? own : place;
-}
-
+/* Merge each element of `patch`, which has no deletions, into the first one with its key, or append
+ * it. A list of scalars loses its duplicates. */
 static enum err merge_elements(struct merger *merger, const struct schema_field *field,
     const struct doc *target, const struct doc *patch, struct doc *out_list)
 {
     struct tree *tree = &merger->tree;
-    struct keyed before = keyed_of(merger, field, target), after = keyed_of(merger, field, patch);
-    uint32_t count = target->count + patch->count;
-    struct joining joining = {.list = tree_shallow(tree, target),
-        .groups = numbers(tree, count),
-        .present = numbers(tree, count),
-        .deleted = numbers(tree, count)};
-    struct doc kept = doc_array();
-    enum err err = tree->err;
+    struct doc all = tree_shallow(tree, target), kept = doc_array();
+    struct keyed keyed;
+    enum err err;
 
-    for (uint32_t i = 0; err == ERR_OK && i < target->count; i++) {
-        uint32_t group = group_of(place_in(&before, before.keys[i]), i);
-
-        joining.groups[i] = group;
-        joining.present[group] = group + 1;
+    for (uint32_t i = 0; i < patch->count; i++) {
+        tree_append(tree, &all, patch->elements[i]);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < patch->count; i++) {
-        uint32_t place = place_in(&before, after.keys[i]);
+    keyed = keyed_of(merger, field, &all);
+    err = tree->err;
+    for (uint32_t i = target->count; err == ERR_OK && field->merge_key != NULL && i < all.count;
+         i++) {
+        const struct doc *element = &patch->elements[i - target->count];
+        uint32_t first = place_in(&keyed, keyed.keys[i]);
+        struct doc value = *element;
 
-        if (place == PLACES_NONE) {
-            place = target->count + group_of(place_in(&after, after.keys[i]), i);
+        if (first == PLACES_NONE) {
+            return error_set(merger->error, ERR_INVALID,
+                "map: an element of %s does not contain declared merge key: %s", field->name,
+                field->merge_key);
         }
-        err = merge_element(merger, field, &patch->elements[i], place, &joining);
+        err = first == i
+                  ? clean_struct(merger, field->object, element, &value)
+                  : merge_struct(merger, field->object, &all.elements[first], element, &value);
+        all.elements[first] = value;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < joining.list.count; i++) {
-        if (i >= joining.deleted[joining.groups[i]]) {
-            tree_append(tree, &kept, joining.list.elements[i]);
+    for (uint32_t i = 0; err == ERR_OK && i < all.count; i++) {
+        if ((field->merge_key != NULL && i < target->count) ||
+            place_in(&keyed, keyed.keys[i]) == i) {
+            tree_append(tree, &kept, all.elements[i]);
         }
     }
     *out_list = kept;
@@ -324,13 +317,16 @@ static bool replaces_list(const struct doc *patch)
 static enum err merge_list(struct merger *merger, const struct schema_field *field,
     const struct doc *target, const struct doc *patch, struct doc *out_result)
 {
+    struct doc kept, changes;
     enum err err;
 
     if ((field->flags & SCHEMA_MERGE) == 0 || replaces_list(patch)) {
         return clean_field(merger, field, patch, out_result);
     }
-    err = merge_elements(merger, field, target, patch, out_result);
-    return err == ERR_OK ? put_in_order(merger, field, patch, target, out_result) : err;
+    kept = after_deletions(merger, field, target, patch);
+    changes = select_deletions(merger, field, patch, false);
+    err = merge_elements(merger, field, &kept, &changes, out_result);
+    return err == ERR_OK ? put_in_order(merger, field, &changes, &kept, out_result) : err;
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -454,15 +450,16 @@ static enum err delete_from(
 /* The order of the list that was there, as far as `now` has its elements. As many new ones as went
  * have taken their places, at its end: so Kubernetes puts them behind what others have added. */
 static struct doc order_before(struct merger *merger, const struct schema_field *field,
-    const struct doc *before, const struct doc *now)
+    const struct doc *before, const struct doc *patch, const struct doc *now)
 {
     struct tree *tree = &merger->tree;
-    struct keyed old = keyed_of(merger, field, before), new = keyed_of(merger, field, now);
+    struct doc kept = after_deletions(merger, field, before, patch);
+    struct keyed old = keyed_of(merger, field, &kept), new = keyed_of(merger, field, now);
     struct doc order = doc_array();
 
-    for (uint32_t i = 0; tree->err == ERR_OK && i < before->count; i++) {
+    for (uint32_t i = 0; tree->err == ERR_OK && i < kept.count; i++) {
         if (place_in(&new, old.keys[i]) != PLACES_NONE) {
-            tree_append(tree, &order, before->elements[i]);
+            tree_append(tree, &order, kept.elements[i]);
         }
     }
     for (uint32_t i = 0; tree->err == ERR_OK && i < now->count && order.count < before->count;
@@ -476,7 +473,8 @@ static struct doc order_before(struct merger *merger, const struct schema_field 
 
 /* "$setElementOrder/<list>" */
 static enum err set_order(struct merger *merger, const struct schema_struct *structure,
-    const struct doc *target, const struct doc_member *member, struct doc *object)
+    const struct doc *target, const struct doc *patch, const struct doc_member *member,
+    struct doc *object)
 {
     struct bytes name = behind(doc_key(member), ORDER);
     const struct schema_field *field = schema_field_find(structure, name);
@@ -495,7 +493,9 @@ static enum err set_order(struct merger *merger, const struct schema_struct *str
         before = &none;
     }
     own = *list;
-    server = field->merge_key == NULL ? *before : order_before(merger, field, before, list);
+    server = field->merge_key == NULL
+                 ? *before
+                 : order_before(merger, field, before, doc_get(patch, name), list);
     err = put_in_order(merger, field, &member->value, &server, &own);
     *list = own;
     return err;
@@ -515,7 +515,7 @@ static enum err merge_directives(struct merger *merger, const struct schema_stru
     }
     for (uint32_t i = 0; err == ERR_OK && i < patch->count; i++) {
         if (behind(doc_key(&patch->members[i]), ORDER).size > 0) {
-            err = set_order(merger, structure, target, &patch->members[i], object);
+            err = set_order(merger, structure, target, patch, &patch->members[i], object);
         }
     }
     return err;

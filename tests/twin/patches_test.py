@@ -1,0 +1,91 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Compares strategic merge patches of lists with kube-apiserver, also where merge keys repeat.
+
+usage: patches_test.py RECKON [SEED [OBJECTS]]
+"""
+
+import random
+import sys
+import tempfile
+
+from tests.e2e import server_group
+from tests.programs import harness
+from tests.programs.harness import expect
+from tests.twin import client
+
+TEMPLATES = "/api/v1/namespaces/%s/podtemplates" % client.NAMESPACE
+STRATEGIC = "application/strategic-merge-patch+json"
+PATCHES = 20
+
+
+def random_keys(dice, least=0):
+    return dice.choices(["example.com/" + letter for letter in "abcde"], k=dice.randint(least, 5))
+
+
+def variables(keys, version):
+    return [{"name": key, "value": "%s %d" % (version, at)} for at, key in enumerate(keys)]
+
+
+def template(metadata, container):
+    return {"metadata": metadata,
+            "template": {"spec": {"containers": [{"name": "c", "image": "i", **container}]}}}
+
+
+def random_patch(dice):
+    """As from kubectl, the changed elements are a subsequence of the order."""
+    order = random_keys(dice)
+    changed = [key for key in order if dice.randrange(2)]
+    env = variables(changed, "new")
+    for key in random_keys(dice)[:dice.randrange(3)]:
+        env.insert(dice.randint(0, len(env)), {"name": key, "$patch": "delete"})
+    metadata, container = {"finalizers": changed} if changed else {}, {"env": env} if env else {}
+    if order and dice.randrange(3):
+        metadata["$setElementOrder/finalizers"] = order
+        container["$setElementOrder/env"] = [{"name": key} for key in order]
+    return template(metadata, container)
+
+
+def patched(server, name, patch, has_duplicates):
+    code, _, body = server.ask("PATCH", "%s/%s?dryRun=All" % (TEMPLATES, name), patch, STRATEGIC)
+    expect(code == 200, (patch, body))
+    # After Kubernetes removes duplicate scalars, their order depends on the capacity of a slice.
+    return ((sorted if has_duplicates else list)(body["metadata"]["finalizers"]),
+            body["template"]["spec"]["containers"][0].get("env"))
+
+
+def differences(servers, dice, name):
+    keys = random_keys(dice, least=1)
+    stored = template({"name": name, "finalizers": keys}, {"env": variables(keys, "old")})
+    for server in servers:
+        code, _, body = server.ask("POST", TEMPLATES, stored)
+        expect(code == 201, body)
+    for _ in range(PATCHES):
+        patch = random_patch(dice)
+        results = [patched(server, name, patch, len(set(keys)) < len(keys)) for server in servers]
+        for theirs, ours in zip(*results):
+            if theirs != ours:
+                yield "stored %s\npatch %s\nKubernetes %s\nreckon %s" % (keys, patch, theirs, ours)
+
+
+def main():
+    harness.enter("kubernetes")
+    seed, count = (*map(int, sys.argv[2:]), *(1, 30)[len(sys.argv) - 2:])
+    with tempfile.TemporaryDirectory(prefix="twin-") as theirs, \
+            tempfile.TemporaryDirectory(prefix="twin-") as ours, \
+            harness.Kubernetes(theirs) as peer, server_group.Group(sys.argv[1], ours) as group:
+        peer.start_etcd()
+        peer.start_api()
+        peer.wait_for_path("/readyz")
+        group.begin(1)
+        servers = [client.Server(peer.ports["api"], peer.tls, is_peer=True),
+                   client.Server(6443, group.tls, is_peer=False)]
+        dice = random.Random(seed)
+        found = [one for number in range(count)
+                 for one in differences(servers, dice, "t%d" % number)]
+    print("seed %d: %d of %d lists differ" % (seed, len(found), 2 * count * PATCHES))
+    expect(not found, "\n\n".join(found[:5]))
+
+
+if __name__ == "__main__":
+    main()
