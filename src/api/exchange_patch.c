@@ -18,10 +18,9 @@ static void fail_unsupported(struct exchange *exchange)
 }
 
 /* A patch that is one, but does not fit the object. */
-static void fail_to_fit(struct exchange *exchange)
+static void fail_to_fit(struct exchange *exchange, const char *message)
 {
-    struct failure failure = failure_make(&exchange->arena, 422, "Invalid",
-        "the server rejected our request due to an error in our request");
+    struct failure failure = failure_make(&exchange->arena, 422, "Invalid", "%s", message);
 
     failure.has_details = true;
     exchange_fail(exchange, failure);
@@ -69,13 +68,18 @@ static void note_unknown(struct exchange *exchange, const struct doc *operations
 }
 
 /* Answer what a patch function has said. */
-static bool judge(struct exchange *exchange, enum err err, const struct error *error)
+static bool judge(
+    struct exchange *exchange, enum media_body form, enum err err, const struct error *error)
 {
     if (err == ERR_OK) {
         return true;
     }
     if (err == ERR_INVALID) {
-        fail_to_fit(exchange);
+        /* Kubernetes gives no cause for a JSON patch. */
+        fail_to_fit(
+            exchange, form == MEDIA_BODY_STRATEGIC_PATCH
+                          ? error->text
+                          : "the server rejected our request due to an error in our request");
     } else if (err == ERR_MALFORMED) {
         exchange_fail(exchange, failure_bad(&exchange->arena, "%s", error->text));
     } else {
@@ -141,7 +145,7 @@ bool exchange_patch_doc(struct exchange *exchange, const struct schema_kind *kin
     } else {
         err = merge_strategic(exchange, kind, old, &patch, out_patched, &error);
     }
-    if (!judge(exchange, err, &error)) {
+    if (!judge(exchange, form, err, &error)) {
         return false;
     }
     exchange->patch.is_map = form == MEDIA_BODY_STRATEGIC_PATCH;

@@ -288,6 +288,9 @@ static enum err merge_elements(struct merger *merger, const struct schema_field 
                 "map: an element of %s does not contain declared merge key: %s", field->name,
                 field->merge_key);
         }
+        if (directive_of(element) == DIRECTIVE_BAD) {
+            return error_set(merger->error, ERR_INVALID, UNKNOWN_DIRECTIVE);
+        }
         err = first == i
                   ? clean_struct(merger, field->object, element, &value)
                   : merge_struct(merger, field->object, &all.elements[first], element, &value);
@@ -364,6 +367,9 @@ static enum err merge_member(struct merger *merger, const struct schema_field *f
     struct doc value = *patch;
     enum err err;
 
+    if (target == NULL && directive_of(patch) == DIRECTIVE_DELETE) {
+        return ERR_OK;
+    }
     if (target == NULL || target->type != patch->type || field == NULL ||
         (field->flags & SCHEMA_REPLACE) != 0) {
         err = target != NULL && field == NULL
@@ -471,6 +477,40 @@ static struct doc order_before(struct merger *merger, const struct schema_field 
     return order;
 }
 
+/* The changed elements must be a subsequence of the order. kubectl breaks this rule if keys repeat,
+ * and its patch would then overwrite the wrong elements. */
+static enum err check_order(struct merger *merger, const struct schema_field *field,
+    const struct doc *order, const struct doc *patch)
+{
+    uint32_t next = 0;
+
+    for (uint32_t i = 0; i < order->count; i++) {
+        if (identity(field, &order->elements[i]) == NULL) {
+            return error_set(merger->error, ERR_INVALID,
+                "map: an element of " ORDER "%s does not contain declared merge key: %s",
+                field->name, field->merge_key);
+        }
+    }
+    for (uint32_t i = 0;
+         order->count > 0 && patch != NULL && patch->type == DOC_ARRAY && i < patch->count; i++) {
+        const struct doc *key = identity(field, &patch->elements[i]);
+
+        if (directive_of(&patch->elements[i]) != DIRECTIVE_NONE) {
+            continue;
+        }
+        while (next < order->count && !doc_is_equal(key, identity(field, &order->elements[next]))) {
+            next++;
+        }
+        if (next++ == order->count) {
+            return error_set(merger->error, ERR_INVALID,
+                "the order in patch list %s doesn't match $setElementOrder list; if its elements "
+                "share a merge key, use kubectl replace",
+                field->name);
+        }
+    }
+    return ERR_OK;
+}
+
 /* "$setElementOrder/<list>" */
 static enum err set_order(struct merger *merger, const struct schema_struct *structure,
     const struct doc *target, const struct doc *patch, const struct doc_member *member,
@@ -488,6 +528,10 @@ static enum err set_order(struct merger *merger, const struct schema_struct *str
     if (list == NULL || list->type != DOC_ARRAY || field == NULL ||
         (field->flags & SCHEMA_MERGE) == 0) {
         return ERR_OK;
+    }
+    err = check_order(merger, field, &member->value, doc_get(patch, name));
+    if (err != ERR_OK) {
+        return err;
     }
     if (before == NULL || before->type != DOC_ARRAY) {
         before = &none;

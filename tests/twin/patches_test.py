@@ -33,9 +33,11 @@ def template(metadata, container):
 
 
 def random_patch(dice):
-    """As from kubectl, the changed elements are a subsequence of the order."""
+    """Where keys repeat, kubectl may send changed elements in an order that must be refused."""
     order = random_keys(dice)
     changed = [key for key in order if dice.randrange(2)]
+    if dice.randrange(3) == 0:
+        changed.sort()
     env = variables(changed, "new")
     for key in random_keys(dice)[:dice.randrange(3)]:
         env.insert(dice.randint(0, len(env)), {"name": key, "$patch": "delete"})
@@ -48,6 +50,9 @@ def random_patch(dice):
 
 def patched(server, name, patch, has_duplicates):
     code, _, body = server.ask("PATCH", "%s/%s?dryRun=All" % (TEMPLATES, name), patch, STRATEGIC)
+    # Kubernetes refuses with 500, and reckon with 422.
+    if "doesn't match $setElementOrder list" in body.get("message", ""):
+        return "refused", "refused"
     expect(code == 200, (patch, body))
     # After Kubernetes removes duplicate scalars, their order depends on the capacity of a slice.
     return ((sorted if has_duplicates else list)(body["metadata"]["finalizers"]),

@@ -95,8 +95,7 @@ static void a_map_is_emptied_as_a_whole(void **cmocka_state)
         patch(structure, target, "{\"data\":{\"$patch\":\"delete\"}}", "{\"data\":{}}", NULL),
         ERR_OK);
     assert_int_equal(
-        patch(structure, "{}", "{\"data\":{\"$patch\":\"delete\"}}", "{\"data\":{}}", NULL),
-        ERR_OK);
+        patch(structure, "{}", "{\"data\":{\"$patch\":\"delete\"}}", "{}", NULL), ERR_OK);
     assert_int_equal(patch(structure, target, "{\"data\":{\"$patch\":\"merge\",\"a\":null}}",
                          "{\"data\":{\"b\":\"2\"}}", NULL),
         ERR_OK);
@@ -235,6 +234,21 @@ static void elements_of_one_key_are_deleted_together_and_may_come_back(void **cm
         "{\"name\":\"b\",\"image\":\"2\"}]");
 }
 
+/* As kube-apiserver 1.34 answers. */
+static void directives_also_count_where_the_target_is_absent(void **cmocka_state)
+{
+    static const char *const refused[] = {"{\"containers\":[{\"name\":\"b\",\"$patch\":\"bad\"}]}",
+        "{\"$setElementOrder/containers\":[1,null]}"};
+
+    (void)cmocka_state;
+    assert_pod_spec("{}", "{\"affinity\":{\"$patch\":\"delete\"}}", "{}");
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        assert_int_equal(patch("io.k8s.api.core.v1.PodSpec", "{\"containers\":[{\"name\":\"a\"}]}",
+                             refused[i], NULL, NULL),
+            ERR_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +258,7 @@ int main(void)
         cmocka_unit_test(only_retained_keys_stay),
         cmocka_unit_test(elements_come_in_the_order_that_was_set),
         cmocka_unit_test(a_new_element_takes_the_place_of_one_that_goes),
+        cmocka_unit_test(directives_also_count_where_the_target_is_absent),
         cmocka_unit_test(what_does_not_fit_is_refused),
         cmocka_unit_test(unknown_fields_are_kept_for_decoding_to_name),
         cmocka_unit_test(recorded_patches_give_the_recorded_objects),
