@@ -162,17 +162,33 @@ static void list_planned(struct search *search)
     }
 }
 
+/* Pods restart only if the annotation changes. If the last restart was in the same second, the
+ * workload's revision serves as the fraction of that second. */
+static void set_restart_time(const struct search *search, struct rollback_step *step)
+{
+    struct tree *tree = &search->rollback->tree;
+    const struct doc *last = doc_path_get(&step->old, ROLLBACK_RESTARTED);
+    struct doc now = doc_string(search->source->now_text);
+    const struct bytes second = bytes_of(now.text, now.count > 0 ? now.count - 1 : 0); /* No "Z". */
+
+    if (last != NULL && last->type == DOC_STRING && last->count > second.size &&
+        bytes_are_equal(bytes_of(last->text, second.size), second)) {
+        now = tree_format(
+            tree, "%.*s.%09lluZ", TEXT_OF(second), (unsigned long long)object_revision(step->now));
+    }
+    doc_path_set(tree, &step->wanted, ROLLBACK_RESTARTED, &now);
+}
+
 /* A workload that is restored anyway gets no second step. */
 static void restart_restored(const struct search *search)
 {
     struct rollback *rollback = search->rollback;
-    const struct doc now = doc_string(search->source->now_text);
 
     for (uint32_t i = 0; i < rollback->count; i++) {
         struct rollback_step *step = &rollback->steps[i];
 
         if (step->verb == ROLLBACK_RESTORE && has(&search->restarted, step->now)) {
-            doc_path_set(&rollback->tree, &step->wanted, ROLLBACK_RESTARTED, &now);
+            set_restart_time(search, step);
         }
     }
 }
@@ -181,7 +197,6 @@ static enum err restart(struct search *search, const struct object *object)
 {
     struct rollback *rollback = search->rollback;
     struct rollback_step step = {.verb = ROLLBACK_RESTART, .now = object};
-    struct doc now = doc_string(search->source->now_text);
     enum err err = object_key_decode(object_key_encoded(object), &step.key);
 
     if (has(&search->restarted, object)) {
@@ -203,7 +218,7 @@ static enum err restart(struct search *search, const struct object *object)
         return err;
     }
     step.wanted = tree_shallow(&rollback->tree, &step.old);
-    doc_path_set(&rollback->tree, &step.wanted, ROLLBACK_RESTARTED, &now);
+    set_restart_time(search, &step);
     return rollback_add(rollback, &step);
 }
 

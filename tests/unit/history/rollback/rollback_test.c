@@ -546,6 +546,22 @@ TEST_WITH(pods_that_read_restored_config_are_listed_or_restarted, setup, teardow
         "2026-12-21T02:06:05Z"));
 }
 
+TEST_WITH(a_second_restart_within_one_second_changes_the_template, setup, teardown)
+{
+    const struct rollback_step *step;
+
+    put_deployment("", "kubectl.kubernetes.io/restartedAt: '2026-12-21T02:06:05Z'", "i", 1, "");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {k: a}}");
+    put_readers();
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {k: b}}");
+    one.options.restarts = true;
+    assert_string_equal(plot(), "restore configmaps/a, restart deployments/d");
+    step = &one.rollback.steps[1];
+    assert_false(doc_is_equal(
+        tree_at(&step->old, "spec.template"), tree_at(&step->wanted, "spec.template")));
+}
+
 /* Named objects arrive in the order in which users changed them, not sorted by kind. */
 TEST_WITH(config_readers_are_listed_when_several_objects_are_restored, setup, teardown)
 {
