@@ -112,9 +112,10 @@ def operations(server: Server) -> Iterator[tuple[str, Operation]]:
     yield "Pod status patch", send(server, "PATCH", pods + "/p%s/status" % objects.ROUND,
                                    objects.running(), "application/strategic-merge-patch+json")
     yield "Pod list", send(server, "GET", pods + "")
-    yield "Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND)
     yield "Deployment apply", deployment_apply(server)
     yield from operator_operations(server)
+    # Last, because the garbage collector checks each pod again some seconds later.
+    yield "Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND)
 
 
 def measure(options: argparse.Namespace) -> Iterator[tuple[str, Counts]]:
