@@ -22,7 +22,7 @@ enum {
 /* Like pack_read_skip(). Returns the nesting depth, as compared with PACK_DEPTH_MAX. */
 int pack_read_depth(struct pack_reader *reader);
 
-/* Like pack_read_value(), but without the limit of PACK_DEPTH_MAX, which takes half of the time.
+/* Like pack_read_value(), but faster, because it does not check PACK_DEPTH_MAX.
  * For parts of a value whose depth was already checked, such as a stored object. */
 struct bytes pack_read_any_depth(struct pack_reader *reader);
 

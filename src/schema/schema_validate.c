@@ -182,6 +182,7 @@ static void validate_struct(struct validation *validation, const struct schema_s
         return;
     }
     /* Most fields are absent, so the members are looked up, not the fields. */
+    CHECK(structure->field_count <= SCHEMA_FIELDS_MAX);
     for (uint32_t i = 0; i < object->count; i++) {
         const struct schema_field *field =
             schema_field_find(structure, doc_key(&object->members[i]));

@@ -42,7 +42,7 @@ struct delta_run {
     struct buffer edits; /* struct edit, those of the innermost frame last. */
     struct frame frames[DELTA_DEPTH_MAX];
     int depth;
-    int deepest;  /* Nesting depth of the deepest operand. */
+    int deepest;  /* Nesting depth of the deepest value that may be copied to the result. */
     enum err err; /* The first error that neither reader nor writer has. */
 };
 
@@ -68,25 +68,30 @@ static bool is_failed(const struct delta_run *run)
     return run->err != ERR_OK || run->body.err != ERR_OK || run->writer.err != ERR_OK;
 }
 
-/* The operands of the top level contain all others, so only their depth is measured: what is copied
- * from the body keeps its depth. Further down the edits are known to be one whole value, so the
- * last operand extends to their end. */
-static struct bytes read_operand(struct delta_run *run, struct pack_reader *reader, bool is_last)
+static struct bytes read_value(struct delta_run *run, struct pack_reader *reader)
 {
     size_t start = reader->at;
-    int depth;
+    int depth = pack_read_depth(reader);
 
-    if (run->depth > 0 && is_last && reader->err == ERR_OK) {
-        reader->at = reader->size;
-        return bytes_of(reader->base + start, reader->size - start);
-    }
-    if (run->depth > 0) {
-        return pack_read_any_depth(reader);
-    }
-    depth = pack_read_depth(reader);
     run->deepest = depth > run->deepest ? depth : run->deepest;
     return reader->err == ERR_OK ? bytes_of(reader->base + start, reader->at - start)
                                  : bytes_of(NULL, 0);
+}
+
+/* The operands of the top level contain all others, so only their depth is measured. Further down
+ * the edits are known to be one whole value, so the last operand extends to their end. */
+static struct bytes read_operand(struct delta_run *run, struct pack_reader *reader, bool is_last)
+{
+    size_t start = reader->at;
+
+    if (run->depth == 0) {
+        return read_value(run, reader);
+    }
+    if (!is_last || reader->err != ERR_OK) {
+        return pack_read_any_depth(reader);
+    }
+    reader->at = reader->size;
+    return bytes_of(reader->base + start, reader->size - start);
 }
 
 /* Read the array that an edit is: its code and what the code takes. */
@@ -249,7 +254,7 @@ static void step_item(struct delta_run *run, struct frame *frame)
     }
     frame->count++;
     if (edit == NULL) {
-        (void)pack_read_any_depth(&run->body);
+        (void)read_value(run, &run->body);
     }
     pack_write_raw(&run->writer, bytes_of(run->body.base + start, run->body.at - start));
     if (edit == NULL) {

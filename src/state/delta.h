@@ -9,7 +9,6 @@
  * Thread   any: pure functions.
  * Limit    DELTA_EDITS_MAX edits open at once, DELTA_DEPTH_MAX levels; OBJECT_BODY_MAX bytes of
  *          result. The work is at most proportional to the body and, per level, to the delta.
- *          The depth of a body is not checked again.
  * Promise  the same body and delta give the same bytes everywhere: what is not edited is copied as
  *          it stands, in its order; new keys follow behind, in the delta's order.
  */
@@ -29,15 +28,16 @@
  * ERR_TOO_BIG by a limit or by that of `out`. After an error `out` holds nothing of use. */
 MUST_USE enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out);
 
-/* Append to `out_delta` what makes `after` of `before`, two whole bodies: the members of maps may
+/* Append to `out_delta` what makes `after` of `before`, two bodies: the members of maps may
  * then stand in another order. Where that is no shorter than `after` itself, a put says it better.
  * The delta of equal bodies is empty, a map without keys. ERR_MALFORMED where one is no map;
  * ERR_TOO_DEEP, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err delta_make(
     struct bytes before, struct bytes after, struct arena *arena, struct buffer *out_delta);
 
-/* The same into an empty buffer. The delta is usable if it has less than half the size of `after`,
- * and applying it was seen to give `after`, within the buffer's limit. */
+/* The same into an empty buffer, for bodies that are known to be well-formed. The delta is usable
+ * if it has less than half the size of `after`, and applying it was seen to give `after`, within
+ * the buffer's limit. */
 MUST_USE enum err delta_make_checked(struct bytes before, struct bytes after, struct arena *arena,
     struct buffer *out_delta, bool *out_is_usable);
 

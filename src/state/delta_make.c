@@ -379,12 +379,25 @@ static struct pieces make(
     return to;
 }
 
+static enum err check_body(struct bytes body)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, body);
+    pack_read_skip(&reader);
+    return pack_reader_end(&reader);
+}
+
 enum err delta_make(
     struct bytes before, struct bytes after, struct arena *arena, struct buffer *out_delta)
 {
     struct making making = {.arena = arena, .scratch.size_max = DOC_SIZE_MAX};
 
-    (void)make(&making, before, after, out_delta);
+    making.err = check_body(before);
+    making.err = making.err != ERR_OK ? making.err : check_body(after);
+    if (making.err == ERR_OK) {
+        (void)make(&making, before, after, out_delta);
+    }
     buffer_deinit(&making.scratch);
     return making.err;
 }

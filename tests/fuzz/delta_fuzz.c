@@ -32,11 +32,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     CHECK(bytes_are_equal(buffer_bytes(&out), buffer_bytes(&again)));
-    pack_reader_init(&reader, body);
-    pack_read_skip(&reader);
-    if (reader.err == ERR_TOO_DEEP) {
-        return 0; /* No command can store such a body. */
-    }
     pack_reader_init(&reader, buffer_bytes(&out));
     CHECK(pack_reader_next(&reader) == PACK_MAP);
     pack_read_skip(&reader);

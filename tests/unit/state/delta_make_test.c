@@ -55,6 +55,8 @@ static void what_is_no_map_has_no_delta(void **cmocka_state)
     arena_init(&arena, 1 << 20);
     assert_int_equal(
         delta_make(bytes_of("\x80", 1), bytes_of("\x90", 1), &arena, &delta), ERR_MALFORMED);
+    assert_int_equal(delta_make(bytes_of("\x80", 1), bytes_of("\x81\xa1k\xa2v", 5), &arena, &delta),
+        ERR_MALFORMED);
     assert_int_equal(
         delta_make(bytes_of("\x81", 1), bytes_of("\x80", 1), &arena, &delta), ERR_MALFORMED);
 }
