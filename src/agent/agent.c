@@ -16,36 +16,6 @@ enum { RETRY_MS = 2000 };
 
 static void begin(struct agent *agent);
 
-/* -- Workers ----------------------------------------------------------------------------------- */
-
-static void on_gone(void *data, struct pod_worker *worker)
-{
-    struct agent *agent = data;
-
-    (void)map_remove(&agent->workers, bytes_of_string(pod_worker_uid(worker)));
-    pod_worker_destroy(&worker);
-}
-
-static void add_worker(struct agent *agent, const struct doc *pod, bool is_adopted)
-{
-    struct pod_worker *worker;
-    enum err err = pod_worker_create(&agent->shared, pod, &worker);
-
-    if (err == ERR_OK) {
-        err = map_set(&agent->workers, bytes_of_string(pod_worker_uid(worker)), worker);
-        if (err != ERR_OK) {
-            pod_worker_destroy(&worker);
-        }
-    }
-    if (err != ERR_OK) {
-        event_recorder_warn(agent->recorder, (struct event_about){.kind = "Pod"}, pod, "Failed",
-            err == ERR_TOO_MANY ? "the node already has 4096 pods" : err_text(err));
-        return;
-    }
-    orphans_hand_over(agent->found_orphans, worker);
-    pod_worker_start(worker, is_adopted);
-}
-
 /* -- Pods -------------------------------------------------------------------------------------- */
 
 static struct bytes uid_of(const struct doc *doc)
@@ -87,7 +57,7 @@ static void on_pod_changed(
             pod_worker_update(worker, now);
         }
     } else if (agent->shutdown == NULL) {
-        add_worker(agent, now, false);
+        agent_workers_add(agent, now, false);
     }
 }
 
@@ -223,6 +193,7 @@ static void on_node_changed(
     agent->options.volumes->source.node = now;
     attachments_look(agent->attachments, doc_lookup(now, "status"));
     node_look(agent->node, now);
+    agent->inventory.node = now;
     stats_collector_look(agent->stats_collector, now);
     if (agent->csi_node != NULL) {
         csi_node_look(agent->csi_node, now);
@@ -310,12 +281,12 @@ static void begin(struct agent *agent)
     /* Pods that are here already come first: new ones must not take their host ports. */
     while (reflector_next(agent->pods, &cursor, &key, &pod)) {
         if (orphans_has(agent->found_orphans, uid_of(pod))) {
-            add_worker(agent, pod, true);
+            agent_workers_add(agent, pod, true);
         }
     }
     for (cursor = 0; reflector_next(agent->pods, &cursor, &key, &pod);) {
         if (map_get(&agent->workers, uid_of(pod)) == NULL) {
-            add_worker(agent, pod, false);
+            agent_workers_add(agent, pod, false);
         }
     }
     orphans_clean(agent->found_orphans, is_known, agent);
@@ -598,6 +569,7 @@ static enum err create_parts(struct agent *agent)
     err = err == ERR_OK ? create_eviction_manager(agent) : err;
     err = err == ERR_OK ? create_stats(agent) : err;
     err = err == ERR_OK ? create_attachments(agent) : err;
+    err = err == ERR_OK ? agent_restore_start(agent) : err;
     err = err == ERR_OK ? create_csi_node(agent) : err;
     err = err == ERR_OK ? service_feed_create(options->env, options->client, &agent->feed) : err;
     err = err == ERR_OK ? create_services(agent) : err;
@@ -671,7 +643,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .tls = agent->tls,
         .devices = agent->devices,
         .next_worker = next_worker,
-        .on_gone = on_gone,
+        .on_gone = agent_workers_remove,
         .data = agent};
     set_hooks(agent);
     err = orphans_create(options->env, options->runtime, options->network, options->volumes,
@@ -719,6 +691,8 @@ void agent_destroy(struct agent **pointer)
     service_range_end(&agent->range);
     service_feed_destroy(&agent->feed);
     node_destroy(&agent->node);
+    env_timer_destroy(&agent->restore_timer);
+    volume_inventory_deinit(&agent->inventory);
     csi_node_destroy(&agent->csi_node);
     tls_context_destroy(&agent->tls);
     trash_purge_deinit(&agent->trash);

@@ -30,6 +30,7 @@
 #include "agent/node.h"
 #include "agent/object_source.h"
 #include "agent/pod/orphans.h"
+#include "agent/restore/volume_inventory.h"
 #include "agent/shutdown/node_shutdown.h"
 #include "agent/stats/stats_collector.h"
 #include "agent/volumes/attachments.h"
@@ -59,6 +60,9 @@ struct agent {
     struct device_manager *devices; /* NULL if device support is disabled. */
     struct volumes_source objects;  /* Fetches through `source`. */
     struct attachments *attachments;
+    struct volume_inventory inventory;
+    struct env_timer *restore_timer;
+    uint64_t incarnation;    /* The last one that the workers were told of. */
     struct tls_context *tls; /* TLS context for the pod workers' handlers. */
     struct reflector *pods;
     struct reflector *nodes;  /* Watches only this node. */
@@ -89,6 +93,15 @@ struct agent {
     char pod_cidrs[64];                 /* In the format of network.h. */
     char address6[NETWORK_ADDRESS_MAX]; /* The node's IPv6 address, once pods have IPv6. */
 };
+
+/* Start a worker for the pod. `is_adopted` is as in pod_worker_start(). */
+void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted);
+
+/* The callback for a worker that has ended; `data` is the agent. */
+void agent_workers_remove(void *data, struct pod_worker *worker);
+
+/* From now on, report the pods and volumes after each restore. ERR_NO_MEMORY. */
+MUST_USE enum err agent_restore_start(struct agent *agent);
 
 /* Create `devices`, if the options ask for it. */
 MUST_USE enum err agent_devices_create(struct agent *agent);

@@ -399,6 +399,7 @@ static void on_due(void *data)
     }
     pod_worker_resize(worker);
     sync_probers(worker);
+    pod_worker_save_result(worker);
     pod_worker_report(worker);
     if (worker->life.stage == POD_GONE) {
         pod_output_remove(worker->shared.env, worker->shared.data_dir, &worker->copy->spec);
@@ -633,6 +634,9 @@ static void recover_lost_containers(struct pod_worker *worker)
 void pod_worker_start(struct pod_worker *worker, bool is_adopted)
 {
     worker->is_adopted = is_adopted;
+    if (pod_worker_load_result(worker)) {
+        return;
+    }
     recover_lost_containers(worker);
     pod_worker_recover_sizes(worker);
     pod_worker_admit(worker);
@@ -737,6 +741,10 @@ static void delay_status_of_new_image(struct pod_worker *worker, const struct do
 
 void pod_worker_update(struct pod_worker *worker, const struct doc *pod)
 {
+    if (pod_worker_is_ahead(worker, pod)) {
+        pod_worker_vanish(worker);
+        return;
+    }
     delay_status_of_new_image(worker, pod);
     /* After a failure, what is known goes on to be true. */
     if (pod_worker_replace_copy(worker, pod, tree_at(&worker->copy->doc, "spec")) &&

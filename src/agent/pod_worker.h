@@ -74,6 +74,9 @@ void pod_worker_start(struct pod_worker *worker, bool is_adopted);
 /* The Pod has changed. */
 void pod_worker_update(struct pod_worker *worker, const struct doc *pod);
 
+/* The cluster was restored. It may lack a status that was sent, even if the Pod looks unchanged. */
+void pod_worker_report_again(struct pod_worker *worker);
+
 /* The API has no such Pod any more. */
 void pod_worker_vanish(struct pod_worker *worker);
 

@@ -102,9 +102,10 @@ struct pod_worker {
     bool is_adopted;
     bool is_forgetting; /* The API is to be asked to forget the Pod. */
     bool is_status_due;
-    bool is_prepare_due; /* The volumes of an adopted pod could not all be checked yet. */
-    bool is_refreshing;  /* Volumes. */
-    bool is_refresh_due; /* There was news while they were filled, or before the pod ran. */
+    bool is_result_saved; /* In pod_results.h. */
+    bool is_prepare_due;  /* The volumes of an adopted pod could not all be checked yet. */
+    bool is_refreshing;   /* Volumes. */
+    bool is_refresh_due;  /* There was news while they were filled, or before the pod ran. */
     struct api_request *status_request;
     struct api_request *forget_request;
     struct arena sent_arena; /* Of the status that was sent last. */
@@ -190,6 +191,18 @@ void pod_worker_resize(struct pod_worker *worker);
 
 /* Before the start: take the sizes in effect from the status that an earlier agent has written. */
 void pod_worker_recover_sizes(struct pod_worker *worker);
+
+/* -- Restores (pod_worker_restore.c) ----------------------------------------------------------- */
+
+/* Once the pod has finished, record that on the node. */
+void pod_worker_save_result(struct pod_worker *worker);
+
+/* If the pod finished before a restore, start the worker with that result and return true. */
+bool pod_worker_load_result(struct pod_worker *worker);
+
+/* Whether `pod` undoes a change that a worker cannot undo, such as a deletion. The worker must then
+ * end, and the agent creates another. */
+bool pod_worker_is_ahead(const struct pod_worker *worker, const struct doc *pod);
 
 /* -- Admission (pod_worker_admission.c) -------------------------------------------------------- */
 

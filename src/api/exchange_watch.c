@@ -666,13 +666,14 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
 
 /* -- The beginning ----------------------------------------------------------------------------- */
 
-/* The client may know changes that a point-in-time restore has undone. */
+/* The client may know changes that a restore or a recovery has undone. */
 static bool precedes_restore(const struct view *view, uint64_t revision)
 {
-    const struct object_key key = timeline_key();
-    const struct object *timeline = view_get(view, &key);
+    const struct object_key keys[] = {timeline_key(), incarnation_key()};
+    const struct object *timeline = view_get(view, &keys[0]), *recovery = view_get(view, &keys[1]);
 
-    return timeline != NULL && revision < object_revision(timeline);
+    return (timeline != NULL && revision < object_revision(timeline)) ||
+           (recovery != NULL && revision < object_revision(recovery));
 }
 
 static void subscribe(struct exchange *exchange)

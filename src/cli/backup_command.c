@@ -4,8 +4,8 @@
  *
  * A backup is a copy of one server's archive: every retained entry and the newest state image. A
  * restore creates a one-member cluster from it. The log and the cluster ID are kept; the CA and all
- * certificates are new, so former members cannot connect. Continuous backups are restored by
- * cli/recovery/point_restore.h.
+ * certificates are new, unless they come from cli/recovery/snapshot_ca.h. Continuous backups are
+ * restored by cli/recovery/point_restore.h.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -25,6 +25,8 @@
 #include "cli/recovery/new_cluster.h"
 #include "cli/recovery/point_restore.h"
 #include "cli/recovery/restore_marker.h"
+#include "cli/recovery/restore_review.h"
+#include "cli/recovery/snapshot_ca.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
@@ -158,6 +160,9 @@ static enum err receive_backup(struct console *console, const char *path,
         }
         progress_deinit(&receiving.progress);
     }
+    if (err == ERR_OK && console->arguments->with_ca) {
+        err = snapshot_ca_append(console->env, console->arguments->data, path, error);
+    }
     if (err == ERR_OK) {
         err = backup_offline_finish(console->env, path, key_id, out_size, error);
     } else if (err == ERR_CORRUPT) {
@@ -177,12 +182,15 @@ static enum err receive_backup(struct console *console, const char *path,
     return err;
 }
 
-static void report(const char *path, uint64_t size, const struct seal_query_key *key)
+static void report(
+    const struct arguments *arguments, uint64_t size, const struct seal_query_key *key)
 {
     char key_name[SEAL_KEYS_NAME_MAX];
 
-    printf("%s: %" PRIu64 " bytes\n", path, size);
-    if (key != NULL) {
+    printf("%s: %" PRIu64 " bytes\n", arguments->operands[0], size);
+    if (arguments->with_ca) {
+        printf("its CA and Secrets need the backup key (reckon backup key)\n");
+    } else if (key != NULL) {
         seal_keys_name(key->id, key_name);
         printf("its Secrets need the key (reckon encryption key) %s\n", key_name);
     }
@@ -217,12 +225,12 @@ static enum exit_code back_up_running(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&console, "backup", &error);
     }
-    report(arguments->operands[0], size, key);
+    report(arguments, size, key);
     return EXIT_CODE_OK;
 }
 
 static enum err back_up_stopped(
-    struct stopped_server *server, const char *path, struct error *error)
+    struct stopped_server *server, const struct arguments *arguments, struct error *error)
 {
     const struct seal_query_key *key;
     struct seal_query keys;
@@ -236,11 +244,12 @@ static enum err back_up_stopped(
         return err;
     }
     key = keys.secrets + keys.others > 0 ? seal_query_newest(&keys) : NULL;
-    err = backup_offline_write(server, path, id_of(key), &size, error);
+    err = backup_offline_write(
+        server, arguments->operands[0], arguments->with_ca, id_of(key), &size, error);
     if (err != ERR_OK) {
         return err;
     }
-    report(path, size, key);
+    report(arguments, size, key);
     fprintf(stderr,
         "reckon backup: the server is stopped; its log ends at term %" PRIu64 ", index %" PRIu64
         "%s\n",
@@ -272,6 +281,10 @@ enum exit_code run_backup(const struct arguments *arguments)
         fprintf(stderr, "reckon backup: --offline requires --data and excludes --server\n");
         return EXIT_CODE_USAGE;
     }
+    if (arguments->with_ca && (arguments->data == NULL || arguments->ca != NULL)) {
+        fprintf(stderr, "reckon backup: --with-ca requires a server's --data and excludes --ca\n");
+        return EXIT_CODE_USAGE;
+    }
     if (arguments->data == NULL || arguments->server != NULL) {
         return back_up_running(arguments);
     }
@@ -292,7 +305,7 @@ enum exit_code run_backup(const struct arguments *arguments)
         return back_up_running(&redirected);
     }
     if (err == ERR_OK) {
-        err = back_up_stopped(&server, arguments->operands[0], &error);
+        err = back_up_stopped(&server, arguments, &error);
     }
     return err == ERR_OK ? EXIT_CODE_OK : fail("backup", err, &error);
 }
@@ -630,7 +643,8 @@ static enum err mark_restore(
     }
     err = verify_copy(arguments, archive, &view, error);
     if (err == ERR_OK) {
-        err = restore_marker_append(env, archive, view, address_of(arguments));
+        err = restore_marker_append(
+            env, archive, view, address_of(arguments), arguments->backup_key != NULL);
         if (err != ERR_OK) {
             error_set(error, err, "cannot record the restore in the log: %s", err_text(err));
         }
@@ -661,7 +675,9 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
         err = check_without_checksum(env, arguments->operands[0], dir, error);
     }
     if (err == ERR_OK) { /* What the file says of them was checked with it. */
-        err = bring_keys(env, arguments, dir, error);
+        err = arguments->backup_key != NULL
+                  ? snapshot_ca_extract(env, dir, arguments->backup_key, error)
+                  : bring_keys(env, arguments, dir, error);
     }
     if (err == ERR_OK) {
         err = forget_journal(env, dir, error);
@@ -679,6 +695,7 @@ static enum err restore(struct env *env, const struct arguments *arguments, stru
         .dir = arguments->data,
         .doing = "restoring",
         .address = address_of(arguments),
+        .keeps_ca = arguments->backup_key != NULL,
         .on_fill = fill,
         .data = &restoring};
     struct new_cluster made;
@@ -692,16 +709,16 @@ static enum err restore(struct env *env, const struct arguments *arguments, stru
 }
 
 /* What is wrong with the flags; NULL: nothing. */
-static const char *check_flags(const struct arguments *arguments)
+static const char *check_flags(const struct arguments *arguments, bool is_continuous)
 {
     if (arguments->data == NULL) {
         return "--data is missing";
     }
-    if (arguments->backup_key != NULL) {
-        return arguments->seal_key != NULL || arguments->yes
-                   ? "--encryption-keys and --yes are for snapshot files, not for continuous "
-                     "backups"
-                   : NULL;
+    if (arguments->backup_key != NULL && (arguments->seal_key != NULL || arguments->yes)) {
+        return "--encryption-keys and --yes are for snapshot files, and exclude --backup-key";
+    }
+    if (is_continuous) {
+        return NULL;
     }
     return backup_store_is_s3(arguments->operands[0]) || arguments->moment != NULL ||
                    arguments->period != NULL || arguments->timeline != NULL ||
@@ -717,17 +734,22 @@ enum exit_code run_restore(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     struct error error = {0};
+    const bool is_continuous =
+        arguments->backup_key != NULL && !snapshot_ca_is_file(arguments->operands[0]);
+    const char *problem = check_flags(arguments, is_continuous);
     enum err err;
 
-    if (check_flags(arguments) != NULL) {
-        fprintf(stderr, "reckon restore: %s\n", check_flags(arguments));
+    if (problem != NULL) {
+        fprintf(stderr, "reckon restore: %s\n", problem);
         return EXIT_CODE_USAGE;
     }
     err = env_posix_create(&env);
     if (err == ERR_OK) {
-        err = arguments->backup_key != NULL
-                  ? point_restore_run(env, arguments, address_of(arguments), &error)
-                  : restore(env, arguments, &error);
+        err = is_continuous ? point_restore_run(env, arguments, address_of(arguments), &error)
+                            : restore(env, arguments, &error);
+    }
+    if (err == ERR_OK && arguments->restore == NULL) { /* `reckon init` asks the nodes too. */
+        restore_review_print_directory(env, arguments->data);
     }
     return err == ERR_OK ? EXIT_CODE_OK : fail("restore", err, &error);
 }

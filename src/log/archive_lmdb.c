@@ -365,22 +365,36 @@ static enum err archive_lmdb_open_usual(struct env *env, const char *dir, bool i
 
 #define IDENTITY_SIZE 24
 
+static void encode_identity(const struct archive_identity *identity, uint8_t out[IDENTITY_SIZE])
+{
+    memcpy(out, identity->cluster_id, 16);
+    bytes_put_u64(out + 16, identity->server_id);
+}
+
+static enum err put_identity(struct archive *archive, MDB_txn *txn, void *data)
+{
+    uint8_t bytes[IDENTITY_SIZE];
+
+    encode_identity(data, bytes);
+    return archive_meta_put(archive, txn, ARCHIVE_META_IDENTITY, bytes_of(bytes, sizeof bytes));
+}
+
 static enum err set_identity(struct archive *archive, MDB_txn *txn, void *data)
 {
-    const struct archive_identity *identity = data;
     uint8_t bytes[IDENTITY_SIZE];
     struct bytes content = {0};
     enum err err = archive_meta_get(archive, txn, ARCHIVE_META_IDENTITY, &content);
 
-    memcpy(bytes, identity->cluster_id, 16);
-    bytes_put_u64(bytes + 16, identity->server_id);
+    encode_identity(data, bytes);
     if (err == ERR_OK) {
         return bytes_are_equal(content, bytes_of(bytes, sizeof bytes)) ? ERR_OK : ERR_EXISTS;
     }
-    if (err != ERR_NOT_FOUND) {
-        return err;
-    }
-    return archive_meta_put(archive, txn, ARCHIVE_META_IDENTITY, bytes_of(bytes, sizeof bytes));
+    return err == ERR_NOT_FOUND ? put_identity(archive, txn, data) : err;
+}
+
+enum err archive_lmdb_replace_identity(struct archive *archive, struct archive_identity *identity)
+{
+    return archive_lmdb_write(archive, put_identity, identity);
 }
 
 static enum err archive_lmdb_set_identity(

@@ -39,4 +39,8 @@ bool archive_lmdb_is_first_release(struct archive *archive);
 MUST_USE enum err archive_lmdb_salvage(
     struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
 
+/* Give a restored copy another identity, which set_identity refuses. */
+MUST_USE enum err archive_lmdb_replace_identity(
+    struct archive *archive, struct archive_identity *identity);
+
 #endif

@@ -9,6 +9,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/groups/apps/template_generation.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/seal_file.h"
@@ -217,6 +218,8 @@ enum err handback_check(struct migration *migration)
     migration_set(migration, "logEnd", "");
     findings_add(&migration->findings, FINDING_DIFFERENCE,
         "history is not copied, and settings changed since the takeover are not translated");
+    findings_add(&migration->findings, FINDING_DIFFERENCE,
+        "the annotation " TEMPLATE_GENERATION " of DaemonSets is raised; no pod restarts");
     export.view = view;
     err = run_export(migration, &export);
     if (err != ERR_OK) {

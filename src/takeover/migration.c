@@ -8,7 +8,6 @@
 #include "base/env_posix.h"
 
 #define ARENA_MAX ((size_t)8 << 30)
-#define ABORTING "abort"
 
 static void deinit(struct migration *migration)
 {
@@ -97,7 +96,7 @@ static enum err begin(struct migration *migration)
 
     root = root != NULL ? root : "/etc/kubernetes";
     migration->manifests = migration_format(migration, "%s/manifests", root);
-    migration->dir = migration_format(migration, "%s/reckon-takeover", root);
+    migration->dir = migration_format(migration, "%s/" MIGRATION_DIRECTORY, root);
     if (!folder_has(migration->manifests)) {
         return error_set(&migration->error, ERR_NOT_FOUND,
             "%s is missing: run this as root on a control-plane machine of a kubeadm cluster",
@@ -126,13 +125,13 @@ static enum err run_abort(struct migration *migration)
         migration_print(migration, "%s aborted: nothing had been changed.", plan->title);
         return ERR_OK;
     }
-    if (!migration_is(migration, plan->name, ABORTING)) {
+    if (!migration_is(migration, plan->name, MIGRATION_ABORTING)) {
         err = plan->allow_abort(migration);
     }
     if (err != ERR_OK) {
         return err;
     }
-    err = migration_save(migration, plan->name, ABORTING);
+    err = migration_save(migration, plan->name, MIGRATION_ABORTING);
     if (err != ERR_OK) {
         return err;
     }
@@ -204,7 +203,7 @@ static enum err run(struct migration *migration)
     if (migration->options->is_abort) {
         return run_abort(migration);
     }
-    if (migration_is(migration, migration->plan->name, ABORTING)) {
+    if (migration_is(migration, migration->plan->name, MIGRATION_ABORTING)) {
         return error_set(
             &migration->error, ERR_CONFLICT, "an abort was interrupted: finish it with --abort");
     }

@@ -22,7 +22,9 @@
 #include "takeover/migration_ops.h"
 #include "takeover/static_pod.h"
 
+#define MIGRATION_DIRECTORY "reckon-takeover"
 #define MIGRATION_DONE "done"
+#define MIGRATION_ABORTING "abort"
 #define MIGRATION_DECISIONS_MAX 50000
 
 struct migration;

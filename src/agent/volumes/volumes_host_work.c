@@ -5,6 +5,7 @@
 
 #include "agent/host/disk_use_linux.h"
 #include "agent/images/folder_linux.h"
+#include "agent/restore/lost_volume.h"
 #include "agent/volumes/csi_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "agent/volumes/volume_gauge_linux.h"
@@ -105,6 +106,7 @@ static enum err mount_persistent(struct volumes_call *call, const struct volume_
             return volume_mount_expand_local(
                 &mount, &call->arena, &plan->parts[0].has_grown, error);
         }
+        err = lost_volume_check(call->host->env, mount.data_dir, part->answer, error);
         mount.out_is_group_skipped = &plan->parts[0].is_group_skipped;
         mount.is_shared = mount.group != VOLUME_NO_GROUP &&
                           volume_users_is_shared(call->host->dir, call->pod_uid,

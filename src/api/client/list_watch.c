@@ -165,6 +165,11 @@ static void on_watch_ended(void *data, const struct api_outcome *outcome)
     if (watch->is_gone || outcome->result == ERR_GONE) {
         watch->revision[0] = '\0';
     }
+    /* The server is back, so the pause that grew during its outage must not delay the list. */
+    if (watch->options.hooks->on_failed == NULL &&
+        (watch->code == HTTP_GONE || outcome->result == ERR_GONE)) {
+        watch->pause_ms = PAUSE_FIRST_MS;
+    }
     if (has_lasted && !watch->is_gone && outcome->result != ERR_TIMEOUT) {
         watch->current_ms = env_wall_ms(watch->options.env);
     }

@@ -12,6 +12,7 @@
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/doctor/doctor_machine_linux.h"
+#include "cli/doctor/migration_check.h"
 #include "cli/doctor/pod_checks_linux.h"
 #include "cli/doctor/write_conflicts.h"
 #include "cli/history/fork/console_fork.h"
@@ -19,6 +20,7 @@
 #include "cli/output/terminal_style_linux.h"
 #include "cli/output/word_wrap.h"
 #include "cli/recovery/backup_status.h"
+#include "cli/recovery/restore_review.h"
 #include "cli/syntax/default_data.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -428,7 +430,8 @@ static enum err check_cluster(struct console *console, struct report *report, st
         return err;
     }
     write_conflicts_check(console, print_finding, report);
-    return check_nodes(console, report, error);
+    err = check_nodes(console, report, error);
+    return err == ERR_OK ? restore_review_check(console, print_finding, report, error) : err;
 }
 
 /* Run the pod network checks if there is an agent directory at, in or next to `data`. */
@@ -453,6 +456,7 @@ enum exit_code run_doctor(const struct arguments *arguments)
 
     if (arguments->server == NULL) {
         doctor_machine_check(data, print_finding, &report);
+        migration_check_run("/etc/kubernetes", print_finding, &report);
         check_pods(data, &report);
     }
     if (arguments->server != NULL || arguments->login != NULL || arguments->context != NULL ||

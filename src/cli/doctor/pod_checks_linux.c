@@ -19,14 +19,13 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "cli/access/admin_api.h"
-#include "cli/access/admin_tls.h"
 #include "cli/node/api_servers.h"
+#include "cli/node/node_login.h"
 #include "cli/node/node_settings.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
-#define NODE_PREFIX "system:node:"
 #define RUNNING_PODS "/api/v1/pods?limit=500&fieldSelector=status.phase%3DRunning"
 
 enum {
@@ -43,11 +42,9 @@ enum {
 struct checks {
     const char *dir;
     struct env *env;
-    struct tls_context *tls;
+    struct node_login login;
     struct api_client *client;
     struct arena arena;
-    struct pki_identity identity;
-    const char *node;
     struct doc policies;
     struct doc slices;
     struct doc local_pods;
@@ -58,7 +55,7 @@ struct checks {
 static void checks_deinit(struct checks *checks)
 {
     api_client_destroy(&checks->client);
-    tls_context_destroy(&checks->tls);
+    node_login_deinit(&checks->login);
     env_posix_destroy(&checks->env);
     arena_deinit(&checks->arena);
 }
@@ -78,33 +75,6 @@ __attribute__((format(printf, 3, 4))) static void report(
 
 /* -- The API ----------------------------------------------------------------------------------- */
 
-static enum err load_credentials(struct checks *checks, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer ca = {.size_max = DATA_FILE_SIZE_MAX};
-    AUTO(pki_secret_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
-    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err =
-        data_dir_read(checks->env, checks->dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_read_node(checks->env, checks->dir, &certificate, &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_identity_read(buffer_bytes(&certificate), &checks->identity, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (!text_begins(bytes_of_string(checks->identity.common_name), NODE_PREFIX)) {
-        return error_set(error, ERR_INVALID, "pki/node.crt is not a node certificate");
-    }
-    checks->node = checks->identity.common_name + strlen(NODE_PREFIX);
-    return admin_tls_create_from(
-        buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), &checks->tls, error);
-}
-
 static enum err connect_api(struct checks *checks, struct error *error)
 {
     AUTO(api_servers_destroy) struct api_servers *servers = NULL;
@@ -114,7 +84,7 @@ static enum err connect_api(struct checks *checks, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    err = load_credentials(checks, error);
+    err = node_login_init(&checks->login, checks->env, checks->dir, error);
     if (err != ERR_OK) {
         return err;
     }
@@ -123,7 +93,7 @@ static enum err connect_api(struct checks *checks, struct error *error)
         return err;
     }
     options.env = checks->env;
-    options.tls = checks->tls;
+    options.tls = checks->login.tls;
     options.addresses = api_servers_list(servers)->items;
     options.addresses_count = api_servers_list(servers)->count;
     return api_client_create(&options, &checks->client);
@@ -201,7 +171,7 @@ static enum err find_source(struct checks *checks, struct error *error)
     enum err err =
         get(checks, "/apis/networking.k8s.io/v1/networkpolicies", &checks->policies, error);
 
-    snprintf(path, sizeof path, "%s,spec.nodeName%%3D%s", RUNNING_PODS, checks->node);
+    snprintf(path, sizeof path, "%s,spec.nodeName%%3D%s", RUNNING_PODS, checks->login.node);
     if (err != ERR_OK) {
         return err;
     }
@@ -293,7 +263,7 @@ static enum err check_local(
     report(finding, DOCTOR_FINE, "untested: this node has no second pod");
     FOR_EACH (pod, GET_LIST(&checks->local_pods, ObjectList.items)) {
         if (pod != checks->source && find_address(checks, pod, &ip)) {
-            if (reaches_pod(checks, &ip, bytes_of_string(checks->node), finding)) {
+            if (reaches_pod(checks, &ip, bytes_of_string(checks->login.node), finding)) {
                 report(finding, DOCTOR_FINE, "pod %.*s reaches pod %.*s on this node",
                     TEXT_OF(GET_TEXT(checks->source, Object.metadata.name)),
                     TEXT_OF(GET_TEXT(pod, Object.metadata.name)));
@@ -317,7 +287,7 @@ static enum err check_remote(
     for (uint32_t i = 0; i < tree_count(items) && reached_count < POD_CHECKS_NODES_MAX; i++) {
         struct bytes node = GET_TEXT(&items->elements[i], Object.metadata.name);
 
-        if (text_is(node, checks->node) || !find_remote(checks, &items->elements[i], &ip)) {
+        if (text_is(node, checks->login.node) || !find_remote(checks, &items->elements[i], &ip)) {
             continue;
         }
         if (!reaches_pod(checks, &ip, node, finding)) {

@@ -23,6 +23,7 @@ struct api_servers {
     const char *dir;
     struct host_list list;
     struct buffer endpoints; /* One address per line. */
+    struct buffer file;      /* The content that was last read or written. */
     bool are_endpoints_stale;
     bool is_saved;
     bool has_warned; /* A failure to save the file was already logged. */
@@ -182,6 +183,33 @@ static enum err refresh(struct api_servers *servers, struct buffer *out)
     return ERR_OK;
 }
 
+static void remember_file(struct api_servers *servers, struct buffer *lines)
+{
+    struct buffer former = servers->file;
+
+    servers->file = *lines;
+    *lines = former;
+}
+
+/* Switch to the address that `reckon reconnect` has written. */
+static void reload_file(struct api_servers *servers)
+{
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = DATA_FILE_SIZE_MAX};
+    struct host_list list = {0};
+
+    if (data_dir_read(servers->env, servers->dir, DATA_FILE_API_SERVERS, &lines, NULL) != ERR_OK ||
+        bytes_are_equal(buffer_bytes(&lines), buffer_bytes(&servers->file)) ||
+        host_list_read(&list, buffer_bytes(&lines), NULL) != ERR_OK || list.count == 0) {
+        return;
+    }
+    (void)!host_list_read(&servers->list, buffer_bytes(&lines), NULL);
+    /* The next round adds the endpoints again, and keeps the address that is then in use. */
+    buffer_clear(&servers->endpoints);
+    servers->are_endpoints_stale = true;
+    servers->is_saved = false;
+    remember_file(servers, &lines);
+}
+
 static void on_timer_expired(void *data)
 {
     struct api_servers *servers = data;
@@ -191,6 +219,7 @@ static void on_timer_expired(void *data)
     if (servers->are_endpoints_stale) {
         read_endpoints(servers);
     }
+    reload_file(servers);
     if (refresh(servers, &lines) != ERR_OK || servers->is_saved ||
         api_client_set_addresses(servers->client, servers->list.items, servers->list.count) !=
             ERR_OK) {
@@ -198,7 +227,9 @@ static void on_timer_expired(void *data)
     }
     servers->is_saved = data_dir_update(servers->env, servers->dir, DATA_FILE_API_SERVERS,
                             buffer_bytes(&lines), &error) == ERR_OK;
-    if (!servers->is_saved && !servers->has_warned) {
+    if (servers->is_saved) {
+        remember_file(servers, &lines);
+    } else if (!servers->has_warned) {
         trace(TRACE_WARNING, "agent", "cannot save the servers' addresses: %s", error.text);
     }
     servers->has_warned = !servers->is_saved;
@@ -231,13 +262,14 @@ enum err api_servers_create(
     }
     servers->env = env;
     servers->dir = dir;
+    buffer_init(&servers->file, DATA_FILE_SIZE_MAX);
     buffer_init(&servers->endpoints, HOST_LIST_TEXT_MAX / 2);
     err = data_dir_read(env, dir, DATA_FILE_API_SERVERS, &lines, error);
     if (err == ERR_OK &&
         host_list_read(&servers->list, buffer_bytes(&lines), NULL) == ERR_TOO_BIG) {
         err = error_set(error, ERR_TOO_BIG, "%s/api-servers is too long", dir);
     }
-    buffer_clear(&lines);
+    remember_file(servers, &lines);
     if (err == ERR_OK &&
         (refresh(servers, &lines) != ERR_OK ||
             env_timer_create(env, on_timer_expired, servers, &servers->timer) != ERR_OK)) {
@@ -264,6 +296,7 @@ void api_servers_destroy(struct api_servers **pointer)
     }
     env_timer_destroy(&servers->timer);
     buffer_deinit(&servers->endpoints);
+    buffer_deinit(&servers->file);
     free(servers);
 }
 

@@ -3,7 +3,8 @@
  * The list of API server addresses that an agent uses. It combines the file that the agent wrote
  * when it joined, the endpoints of the Service default/kubernetes, and the address of the server in
  * the sibling directory "server". The last matters if that server changes its address and no other
- * server is left to announce it. Every change is written back to the file.
+ * server is left to announce it. Every change is written back to the file. If another
+ * process changes the file, the agent switches to its addresses.
  *
  * Owner    create/destroy; destroy it before the client and the feed that it follows.
  * Thread   loop thread.

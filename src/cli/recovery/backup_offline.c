@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "cli/recovery/backup_checksum.h"
 #include "cli/recovery/backup_verify.h"
+#include "cli/recovery/snapshot_ca.h"
 #include "server/data_dir.h"
 
 struct appending {
@@ -119,7 +120,7 @@ enum err backup_offline_finish(struct env *env, const char *path,
 }
 
 /* Build the backup as the archive of the scratch directory `dir`, then move it to `path`. */
-static enum err build(struct data_log *log, const char *dir, const char *path,
+static enum err build(struct data_log *log, const char *dir, const char *path, bool with_ca,
     const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error)
 {
     char copy[PATH_MAX + sizeof "/archive"];
@@ -137,6 +138,9 @@ static enum err build(struct data_log *log, const char *dir, const char *path,
     if (err == ERR_OK) {
         err = backup_verify_file(log->env, copy, error);
     }
+    if (err == ERR_OK && with_ca) {
+        err = snapshot_ca_append(log->env, log->dir, copy, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -147,7 +151,7 @@ static enum err build(struct data_log *log, const char *dir, const char *path,
     return data_dir_rename(log->env, copy, path, error);
 }
 
-enum err backup_offline_write(struct stopped_server *server, const char *path,
+enum err backup_offline_write(struct stopped_server *server, const char *path, bool with_ca,
     const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error)
 {
     AUTO(env_file_close) struct env_file *existing = NULL;
@@ -167,7 +171,7 @@ enum err backup_offline_write(struct stopped_server *server, const char *path,
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", path, err_text(err));
     }
-    err = build(&server->log, dir, path, key_id, out_size, error);
+    err = build(&server->log, dir, path, with_ca, key_id, out_size, error);
     if (data_dir_remove(env, dir, NULL) != ERR_OK && err == ERR_OK) {
         fprintf(stderr, "reckon backup: cannot remove the temporary directory %s\n", dir);
     }

@@ -13,9 +13,10 @@
 #include "security/seal.h"
 
 /* Write the backup to the new file `path`. `key_id` is the key that its Secrets need, or zeros.
- * ERR_EXISTS, ERR_NO_SPACE, ERR_IO; the error names the file. */
+ * `with_ca` adds the section of snapshot_ca.h. ERR_EXISTS, ERR_NO_SPACE, ERR_IO; the error names
+ * the file. */
 MUST_USE enum err backup_offline_write(struct stopped_server *server, const char *path,
-    const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error);
+    bool with_ca, const uint8_t key_id[SEAL_ID_SIZE], uint64_t *out_size, struct error *error);
 
 /* Make the archive file `path` a backup: append its checksum, and flush it and its directory. */
 MUST_USE enum err backup_offline_finish(struct env *env, const char *path,

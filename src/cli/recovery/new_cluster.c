@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "cli/recovery/restore_marker.h"
 #include "log/archive_lmdb.h"
 #include "log/members.h"
 #include "log/store.h"
@@ -27,18 +28,15 @@ static enum err append_members(struct run *run, uint64_t id, const char *address
 }
 
 enum err new_cluster_write_members(struct store *store, const struct store_start *start,
-    const char *address, const struct entry *command, struct error *error)
+    const char *address, const struct lockout_options *lockout, struct error *error)
 {
     AUTO(run_unref) struct run *run = run_create(0);
     uint64_t term = (start->term > start->mark.term ? start->term : start->mark.term) + 1;
     enum err err =
         run == NULL ? ERR_NO_MEMORY : append_members(run, start->identity.server_id, address, term);
 
-    if (err == ERR_OK && command != NULL) {
-        err = run_append(run, &(struct entry){.term = term,
-                                  .type = ENTRY_COMMAND,
-                                  .header = command->header,
-                                  .body = command->body});
+    if (err == ERR_OK && lockout != NULL) {
+        err = restore_marker_add(run, lockout, term);
     }
     if (err == ERR_OK) {
         run_set_first_index(run, store_start_last(start) + 1);

@@ -13,6 +13,7 @@
 #include <limits.h>
 
 #include "base/env.h"
+#include "cli/recovery/lockout.h"
 #include "log/store.h"
 
 struct new_cluster_options {
@@ -42,8 +43,9 @@ MUST_USE enum err new_cluster_make(const struct new_cluster_options *options,
     struct new_cluster *out_cluster, struct error *error);
 
 /* Append to a store that was just opened the entry that makes its server the only member, at
- * `address`, followed by `command` (NULL: none). Both become durable in one step. */
+ * `address`, followed by those of a recovery unless `lockout` is NULL. All become durable in one
+ * step. */
 MUST_USE enum err new_cluster_write_members(struct store *store, const struct store_start *start,
-    const char *address, const struct entry *command, struct error *error);
+    const char *address, const struct lockout_options *lockout, struct error *error);
 
 #endif

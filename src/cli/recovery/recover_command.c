@@ -3,8 +3,9 @@
  * reckon recover: turn the data directory of a stopped server into a one-member cluster, in place.
  *
  * The CA, the cluster ID and the whole log are kept, journal included. One journal record adds the
- * new membership and an entry that marks every other server as removed and revokes its
- * certificates. Running the command again is harmless, so an interrupted run is simply repeated.
+ * new membership, skips the revisions that lost entries may have used, marks every other server as
+ * removed and revokes its certificates. Running the command again is harmless, so an interrupted
+ * run is simply repeated.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "cli/arguments.h"
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
+#include "cli/recovery/restore_review.h"
 #include "cli/recovery/stopped_server.h"
 #include "log/archive_lmdb.h"
 #include "server/address_book.h"
@@ -43,7 +45,7 @@ static void recovery_deinit(struct recovery *recovery)
  * The removal marker is cleared last, because a removed server may start only once it is the only
  * member. */
 static enum err write_locked(struct recovery *recovery, struct store *store,
-    const struct store_start *start, const struct entry *lockout, struct error *error)
+    const struct store_start *start, const struct lockout_options *lockout, struct error *error)
 {
     const struct certificates_options certificates = {.env = recovery->env,
         .dir = recovery->dir,
@@ -70,8 +72,6 @@ static enum err write_locked(struct recovery *recovery, struct store *store,
 
 static enum err write_recovery(struct recovery *recovery, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
-    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
     AUTO(store_start_deinit) struct store_start start = {0};
     AUTO(store_close) struct store *store = NULL;
     const struct store_options options = {.dir = recovery->dir,
@@ -84,18 +84,14 @@ static enum err write_recovery(struct recovery *recovery, struct error *error)
         .server_id = recovery->server.log.identity.server_id,
         .address = recovery->book.list[0],
         .command = "reckon recover"};
-    enum err err = lockout_encode(&lockout, &header, &body);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return error_set(error, err, "cannot remove the other members: %s", err_text(err));
-    }
     data_log_close(&recovery->server.log); /* Release the lock, which store_open() needs. */
     err = store_open(recovery->env, &options, &store, &start, error);
     if (err != ERR_OK) {
         return err;
     }
-    return write_locked(recovery, store, &start,
-        &(struct entry){.header = buffer_bytes(&header), .body = buffer_bytes(&body)}, error);
+    return write_locked(recovery, store, &start, &lockout, error);
 }
 
 /* -- Checks ------------------------------------------------------------------------------------ */
@@ -255,5 +251,8 @@ enum exit_code run_recover(const struct arguments *arguments)
         return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
     }
     report(&recovery, arguments->dry_run);
+    if (!arguments->dry_run && recovery.server.members.count > 1) {
+        restore_review_print_stopped(env, recovery.server.view);
+    }
     return EXIT_CODE_OK;
 }

@@ -3,7 +3,6 @@
 
 #include "api/history/timeline.h"
 #include "base/auto.h"
-#include "cli/recovery/lockout.h"
 #include "log/archive_lmdb.h"
 #include "log/entry.h"
 #include "server/backup/backup_object.h"
@@ -94,8 +93,18 @@ static enum err copy_timeline(const struct view *view, struct buffer *out)
                                 &(struct backup_name){.timeline = BACKUP_TIMELINE_FIRST}, out);
 }
 
-enum err restore_marker_append(
-    struct env *env, struct archive *archive, const struct view *view, const char *address)
+enum err restore_marker_add(struct run *run, const struct lockout_options *options, uint64_t term)
+{
+    enum err err = ERR_OK;
+
+    for (unsigned left = MARGIN_MIN / ENTRY_OPERATIONS_MAX + 1; err == ERR_OK && left > 0; left--) {
+        err = add_entry(run, options, term, left == 1);
+    }
+    return err;
+}
+
+enum err restore_marker_append(struct env *env, struct archive *archive, const struct view *view,
+    const char *address, bool keeps_ca)
 {
     AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     AUTO(buffer_deinit) struct buffer timeline = {.size_max = OBJECT_BODY_MAX};
@@ -119,6 +128,10 @@ enum err restore_marker_append(
     }
     if (err == ERR_OK) {
         err = copy_timeline(view, &timeline);
+    }
+    if (err == ERR_OK && keeps_ca) {
+        identity.server_id = lockout_unused_id(view, &members);
+        err = archive_lmdb_replace_identity(archive, &identity);
     }
     if (err != ERR_OK) {
         return err;

@@ -9,15 +9,22 @@
 #ifndef CLI_RECOVERY_RESTORE_MARKER_H
 #define CLI_RECOVERY_RESTORE_MARKER_H
 
+#include "cli/recovery/lockout.h"
 #include "log/archive.h"
 #include "state/view.h"
 
 /* The number of revisions to skip if the snapshot's last write is `age_ms` old. */
 uint64_t restore_marker_margin(uint64_t age_ms);
 
+/* Add the entries of a recovery to `run`: the smallest skip, and the lockout. Fails like
+ * lockout_encode(). */
+MUST_USE enum err restore_marker_add(
+    struct run *run, const struct lockout_options *options, uint64_t term);
+
 /* `view` is the state at the end of the archive, and `address` that of the restored server.
+ * With `keeps_ca`, the server gets a new ID, so that the snapshot's source is locked out too.
  * ERR_NOT_FOUND: the archive has no cluster identity. Other errors are those of the archive. */
-MUST_USE enum err restore_marker_append(
-    struct env *env, struct archive *archive, const struct view *view, const char *address);
+MUST_USE enum err restore_marker_append(struct env *env, struct archive *archive,
+    const struct view *view, const char *address, bool keeps_ca);
 
 #endif

@@ -51,7 +51,7 @@ enum err config_edit_set(struct buffer *text, const char *name, const char *valu
     if (err != ERR_OK) {
         return err;
     }
-    err = append_setting(&next, name, value);
+    err = value == NULL ? ERR_OK : append_setting(&next, name, value);
     if (err == ERR_OK) {
         struct buffer former = *text;
 

@@ -9,8 +9,8 @@
 
 #include "base/buffer.h"
 
-/* Remove the setting `name` from `text`, with all its lines, and append it with `value`.
- * ERR_TOO_BIG, ERR_NO_MEMORY, ERR_INVALID (not UTF-8): `text` is then unchanged. */
+/* Remove the setting `name` from `text`, with all its lines, and append it unless `value` is
+ * NULL. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_INVALID (not UTF-8): `text` is then unchanged. */
 MUST_USE enum err config_edit_set(struct buffer *text, const char *name, const char *value);
 
 #endif

@@ -11,7 +11,9 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/join_token.h"
+#include "cli/recovery/restore_review.h"
 #include "cli/setup/service_setup.h"
+#include "cli/setup/setup_restore.h"
 #include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
@@ -29,6 +31,7 @@ struct setup {
     char config_dir[PROGRAM_SIZE + sizeof CONFIG_DIR];
     char token[TOKEN_TEXT_MAX + 1]; /* The join token; empty on the first machine. */
     struct service_setup server, agent;
+    bool is_restored; /* The cluster has been restored or recovered. */
 };
 
 static void setup_deinit(struct setup *setup)
@@ -174,6 +177,8 @@ static enum err start_server(struct setup *setup, struct error *error)
     }
     if (setup->token[0] != '\0') {
         err = service_setup_set_token(&setup->server, setup->token, error);
+    } else if (setup->arguments->restore != NULL) {
+        err = setup_restore_run(&setup->server, setup->arguments, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -229,7 +234,7 @@ static enum exit_code finish(const char *words, enum err err, const struct error
         fprintf(
             stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
     }
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
 }
 
 /* -- reckon init ------------------------------------------------------------------------------- */
@@ -250,7 +255,7 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (setup->arguments->backup_to != NULL) {
+    if (setup->arguments->backup_to != NULL && setup->arguments->restore == NULL) {
         printf("\nThe backup cannot be restored without its key. Save the output of this command "
                "outside the cluster:\n\n    reckon backup key\n");
     }
@@ -289,7 +294,6 @@ static void print_server_flags(const struct arguments *arguments)
             }
         }
     }
-    printf("%s", arguments->disable_agent ? " --disable-agent" : "");
 }
 
 static bool is_on_loopback(const struct setup *setup)
@@ -316,6 +320,10 @@ static enum err print_join_commands(struct setup *setup, struct error *error)
         if (err == ERR_OK) {
             printf("\n    reckon join --role server");
             print_server_flags(setup->arguments);
+            /* The flag leaves an existing agent running, so every machine keeps its role. */
+            if (setup->arguments->disable_agent || setup->is_restored) {
+                printf(" --disable-agent");
+            }
             printf(" %s\n", setup->token);
         }
     }
@@ -333,6 +341,48 @@ static enum err print_join_commands(struct setup *setup, struct error *error)
     return ERR_OK;
 }
 
+/* A restore must not make a node of a machine that has the CA key, unless a flag asks for it. */
+static bool needs_agent(const struct setup *setup)
+{
+    bool has_agent_flag = false;
+
+    for (int flag = 0; flag < FLAG_COUNT; flag++) {
+        has_agent_flag |= flag != FLAG_address && is_for(setup->arguments, flag, SUBCOMMAND_agent);
+    }
+    return !setup->arguments->disable_agent &&
+           (!setup->is_restored || setup->agent.is_member || has_agent_flag);
+}
+
+/* The steps of `reckon init` once its server runs. */
+static enum err complete_cluster(struct setup *setup, struct error *error)
+{
+    const struct arguments arguments = {.data = setup->server.settings.data};
+    AUTO(console_close) struct console console = {0};
+    uint64_t incarnation = 0;
+    enum err err = console_open(&console, &arguments, error);
+
+    if (err == ERR_OK) {
+        err = restore_review_incarnation(&console, &incarnation, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    setup->is_restored = incarnation != 0;
+    if (needs_agent(setup)) {
+        err = start_agent(setup, true, error);
+    } else if (!setup->arguments->disable_agent) {
+        printf("this machine runs no pods; to change that, run the command for nodes below\n");
+    }
+    if (err == ERR_OK) {
+        err = write_kubeconfig(setup, error);
+    }
+    if (err == ERR_OK) {
+        err = print_join_commands(setup, error);
+    }
+    return err == ERR_OK && setup->is_restored ? restore_review_print_running(&console, error)
+                                               : err;
+}
+
 static enum err init_cluster(struct setup *setup, struct error *error)
 {
     enum err err = begin(setup, error);
@@ -340,16 +390,12 @@ static enum err init_cluster(struct setup *setup, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (setup->agent.is_member && !setup->server.is_member) {
+    if (setup->agent.is_member && !setup->server.is_member && setup->arguments->restore == NULL) {
         return error_set(error, ERR_EXISTS, "this machine is already a node of a cluster (%s)",
             setup->agent.settings.data);
     }
-    err = start(setup, true, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_kubeconfig(setup, error);
-    return err == ERR_OK ? print_join_commands(setup, error) : err;
+    err = start_server(setup, error);
+    return err == ERR_OK ? complete_cluster(setup, error) : err;
 }
 
 enum exit_code run_init(const struct arguments *arguments)
@@ -358,7 +404,7 @@ enum exit_code run_init(const struct arguments *arguments)
     struct error error = {0};
     enum err err;
 
-    if (!has_valid_flags(arguments, "init", true)) {
+    if (!has_valid_flags(arguments, "init", true) || !setup_restore_has_valid_flags(arguments)) {
         return EXIT_CODE_USAGE;
     }
     err = init_cluster(&setup, &error);

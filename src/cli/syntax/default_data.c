@@ -79,7 +79,8 @@ void default_data_find(struct env *env, const struct default_data_variables *var
         found = has_kubeconfig(env, variables, arguments) ? NULL : find_server(env, parent);
     } else if (subcommand->id == SUBCOMMAND_backup_key) {
         found = find_server(env, parent);
-    } else if (arguments_is_in_group(subcommand->words, "image")) {
+    } else if (arguments_is_in_group(subcommand->words, "image") ||
+               subcommand->id == SUBCOMMAND_reconnect) {
         found = find_node(env, parent);
     }
     if (found != NULL) {

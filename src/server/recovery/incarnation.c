@@ -2,13 +2,7 @@
 #include "server/recovery/incarnation.h"
 
 #include "base/pack.h"
-#include "state/level.h"
 #include "state/object_peek.h"
-
-struct object_key incarnation_key(void)
-{
-    return object_key_of(LEVEL_GROUP, "incarnations", "", "current");
-}
 
 uint64_t incarnation_of(const struct object *object)
 {

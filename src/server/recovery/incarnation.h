@@ -8,10 +8,9 @@
 #ifndef SERVER_RECOVERY_INCARNATION_H
 #define SERVER_RECOVERY_INCARNATION_H
 
+#include "api/history/timeline.h"
 #include "base/buffer.h"
 #include "state/view.h"
-
-struct object_key incarnation_key(void);
 
 /* The number stored in the incarnation object; 0 for NULL, which means that the cluster was never
  * recovered. */

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Creates and removes the agent's pod workers.
+ */
+#include "agent/agent_impl.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "schema/field/field.h"
+
+void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted)
+{
+    struct pod_worker *worker;
+    enum err err = pod_worker_create(&agent->shared, pod, &worker);
+
+    if (err == ERR_OK) {
+        err = map_set(&agent->workers, bytes_of_string(pod_worker_uid(worker)), worker);
+        if (err != ERR_OK) {
+            pod_worker_destroy(&worker);
+        }
+    }
+    if (err != ERR_OK) {
+        event_recorder_warn(agent->recorder, (struct event_about){.kind = "Pod"}, pod, "Failed",
+            err == ERR_TOO_MANY ? "the node already has 4096 pods" : err_text(err));
+        return;
+    }
+    orphans_hand_over(agent->found_orphans, worker);
+    pod_worker_start(worker, is_adopted);
+}
+
+/* The worker's pod, if a restore has brought it back. */
+static const struct doc *find_restored(const struct agent *agent, const struct pod_worker *worker)
+{
+    const struct pod_spec *spec = pod_worker_spec(worker);
+    char key[REFLECTOR_KEY_MAX];
+    const struct doc *pod;
+
+    (void)snprintf(key, sizeof key, "%.*s/%.*s", TEXT_OF(spec->namespace), TEXT_OF(spec->name));
+    pod = reflector_get(agent->pods, key);
+    /* The response to the worker's own deletion can be ahead of the watch. */
+    if (pod_worker_life(worker)->is_working && HAS(pod, Pod.metadata.deletionTimestamp)) {
+        return NULL;
+    }
+    return bytes_are_equal(GET_TEXT(pod, Pod.metadata.uid), spec->uid) ? pod : NULL;
+}
+
+void agent_workers_remove(void *data, struct pod_worker *worker)
+{
+    struct agent *agent = data;
+    const struct doc *restored = find_restored(agent, worker);
+
+    (void)map_remove(&agent->workers, bytes_of_string(pod_worker_uid(worker)));
+    pod_worker_destroy(&worker);
+    if (restored != NULL && agent->shutdown == NULL) {
+        agent_workers_add(agent, restored, false);
+    }
+}

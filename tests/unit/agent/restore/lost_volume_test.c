@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/restore/lost_volume.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "server/data_dir.h"
+#include "support/yaml_doc.h"
+#include "unit/unit.h"
+
+static const struct doc *volume(int created_s, const char *path)
+{
+    return yaml_doc(
+        "{metadata: {creationTimestamp: '1970-01-01T00:00:%02dZ'}, spec: {local: {path: %s}}}",
+        created_s, path);
+}
+
+TEST(only_a_volume_from_before_the_restore_needs_its_directory)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    char dir[] = "/tmp/reckon-lost-XXXXXX", path[64];
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/a"), NULL), ERR_OK);
+    assert_int_equal(
+        data_dir_write(env, dir, DATA_FILE_INCARNATION, bytes_of_string("10500\n"), NULL), ERR_OK);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/a"), NULL), ERR_GONE);
+    assert_int_equal(lost_volume_check(env, dir, volume(10, "persistent/a"), NULL), ERR_OK);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "/persistent/a"), NULL), ERR_OK);
+    (void)snprintf(path, sizeof path, "%s/persistent/a", dir);
+    assert_int_equal(data_dir_make(env, path, NULL), ERR_OK);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/a"), NULL), ERR_OK);
+    assert_int_equal(data_dir_remove(env, dir, NULL), ERR_OK);
+}

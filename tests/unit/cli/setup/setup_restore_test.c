@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/setup/setup_restore.h"
+
+#include "unit/unit.h"
+
+/* tests/docs/drill_test.py restores whole machines. */
+TEST(a_target_without_a_backup_creates_no_empty_cluster)
+{
+    struct arguments arguments = {0};
+
+    assert_true(setup_restore_has_valid_flags(&arguments));
+    arguments.given[FLAG_moment] = true;
+    assert_false(setup_restore_has_valid_flags(&arguments));
+    arguments.restore = "backup";
+    assert_false(setup_restore_has_valid_flags(&arguments));
+    arguments.backup_key = "key";
+    assert_true(setup_restore_has_valid_flags(&arguments));
+}
