@@ -32,3 +32,17 @@ foreach(name setup production)
     set_tests_properties(docs/${name} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
+
+function(drill_test name)
+    add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/drill_test.py $<TARGET_FILE:reckon> ${ARGN})
+    set_tests_properties(docs/${name} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        ENVIRONMENT "${sanitizer_environment}")
+endfunction()
+
+drill_test(drill earliest new-address)
+if(RECKON_LONG)
+    foreach(seed RANGE 2 5)
+        drill_test(drill-${seed} --seed ${seed} same-address new-address snapshot same-address)
+    endforeach()
+endif()

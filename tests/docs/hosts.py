@@ -111,6 +111,7 @@ class Host:
         self.holder.wait(timeout=PATIENCE_S)
 
     def set_address(self, address):
+        self.address = address
         self.run("ip -4 address flush dev eth0; ip address add %s/24 dev eth0; "
                  "ip route add default via 10.0.0.254" % address)
 

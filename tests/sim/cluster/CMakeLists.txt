@@ -3,7 +3,7 @@
 file(GLOB kube_sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 list(FILTER kube_sim_sources EXCLUDE REGEX "(_test|_run)\\.c$")
 add_library(kube_sim STATIC ${kube_sim_sources})
-target_link_libraries(kube_sim PUBLIC sim agent api controllers)
+target_link_libraries(kube_sim PUBLIC sim agent api controllers cli)
 
 add_executable(kube_sim_run kube_sim_run.c)
 target_link_libraries(kube_sim_run PRIVATE kube_sim)
@@ -33,6 +33,8 @@ if(NOT RECKON_FUZZ)
                 COMMAND ${kube_sim_program} --rollback --nodes 2 --seed ${first} --count 100)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
+        add_test(NAME sim/restore COMMAND ${kube_sim_program} --restore --count ${RECKON_SEEDS})
+        set_tests_properties(sim/restore PROPERTIES LABELS sim ${computes})
         # One seed for each kind of breaking change, and two for each failure without a cause.
         set(incidents_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/incidents_run)
         add_test(NAME sim/incidents COMMAND ${incidents_program} --count 28 --undo)

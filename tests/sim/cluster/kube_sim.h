@@ -34,6 +34,7 @@ struct kube_sim_options {
     uint32_t nodes_count;
     bool is_back;          /* Focus on rollbacks, and kill leaders during them. */
     bool is_rollback;      /* Check the rollback property instead (rollback_sim.h). */
+    bool is_restore;       /* Restore the server under running nodes (restore_sim.h). */
     uint64_t journal_size; /* See sim_plane_options. */
     bool is_verbose;
 };
@@ -54,6 +55,7 @@ struct simulated_node {
     bool is_harmed;  /* The node is down or partitioned. */
     bool is_deleted; /* Its Node was deleted, and the agent has not been restarted since. */
     uint64_t heals_ms;
+    uint64_t power_cuts;
 };
 
 /* Records that a pod stopped being ready without a decision of its controller. */
@@ -101,6 +103,7 @@ struct kube_sim {
     struct rollback_client back;
     struct rollback_sim *rollback;  /* If set, replaces the random users. */
     struct incident_sim *incidents; /* Runs the containers in place of simulated_node_act(). */
+    uint64_t incarnation;           /* Real agents read it from TLS certificates. */
     uint64_t requests, refusals, exits, harms, returns;
     uint64_t kills; /* Leaders killed while a client waited for a rollback. */
     uint64_t backs; /* Rollback entries that rollback_client_check() found. */

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/compression.h"
 #include "sim/cluster/kube_sim.h"
+#include "sim/cluster/restore_sim.h"
 #include "sim/cluster/rollback_sim.h"
 
 enum {
@@ -30,7 +31,7 @@ struct run_options {
 
 static const char usage[] =
     "usage: kube_sim_run [--seed N] [--count N] [--servers N] [--nodes N] [--back]\n"
-    "                 [--rollback] [--twice] [--log FILE] [--verbose]\n"
+    "                 [--rollback] [--restore] [--twice] [--log FILE] [--verbose]\n"
     "\n"
     "Runs a whole cluster per seed: servers, nodes and users in one process on virtual time.\n"
     "\n"
@@ -40,6 +41,7 @@ static const char usage[] =
     "  --nodes N    from 1 to 8 (default 3)\n"
     "  --back       little but ways back, each with a leader that may die before its answer\n"
     "  --rollback   check that rollbacks do what their plans say, and nothing else\n"
+    "  --restore    restore the only server to earlier points while the nodes keep running\n"
     "  --twice      run each seed twice and compare the hashes\n"
     "  --log FILE   write the log, packed: tests/golden/decisions-1.bin is that of --seed 49\n"
     "  --verbose    tell what happens\n";
@@ -103,6 +105,9 @@ static uint64_t run(const struct kube_sim_options *options, const char *log, boo
 static uint64_t run_either(
     const struct kube_sim_options *options, const char *log, bool *out_is_well)
 {
+    if (options->is_restore) {
+        return restore_sim_run(options, out_is_well);
+    }
     return options->is_rollback ? rollback_sim_run(options, out_is_well)
                                 : run(options, log, out_is_well);
 }
@@ -123,9 +128,10 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
         printf("replay: %s --seed %" PRIu64 " --servers %" PRIu32 " --nodes %" PRIu32
                "%s --verbose\n",
             options->program, seed, kube.servers_count, kube.nodes_count,
-            kube.is_rollback ? " --rollback"
-            : kube.is_back   ? " --back"
-                             : "");
+            kube.is_rollback  ? " --rollback"
+            : kube.is_restore ? " --restore"
+            : kube.is_back    ? " --back"
+                              : "");
     }
     return is_well;
 }
@@ -137,7 +143,7 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
         {"nodes", required_argument, NULL, 'n'}, {"twice", no_argument, NULL, 't'},
         {"back", no_argument, NULL, 'b'}, {"log", required_argument, NULL, 'l'},
         {"rollback", no_argument, NULL, 'r'}, {"verbose", no_argument, NULL, 'v'},
-        {NULL, 0, NULL, 0}};
+        {"restore", no_argument, NULL, 'R'}, {NULL, 0, NULL, 0}};
     int option;
 
     *out_options = (struct run_options){
@@ -167,6 +173,9 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
         case 'r':
             out_options->kube.is_rollback = true;
             break;
+        case 'R':
+            out_options->kube.is_restore = true;
+            break;
         case 'l':
             out_options->log = optarg;
             break;
@@ -180,7 +189,8 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
     return optind == argc && out_options->kube.nodes_count >= 1 &&
            out_options->kube.nodes_count <= KUBE_SIM_NODES_MAX &&
            out_options->kube.servers_count >= 1 &&
-           out_options->kube.servers_count <= SIM_PLANE_SERVERS;
+           out_options->kube.servers_count <=
+               (out_options->kube.is_restore ? 1 : SIM_PLANE_SERVERS);
 }
 
 int main(int argc, char **argv)

@@ -39,6 +39,7 @@ static void open_agent(struct simulated_node *node)
         .name = node->name,
         .address = node->address,
         .resolv_conf = "resolv.conf",
+        .incarnation = node->kube->options.is_restore ? &node->kube->incarnation : NULL,
         .host = &node->facts};
 
     make_folders(env);
@@ -138,6 +139,7 @@ static void crash(struct simulated_node *node)
     env_sim_host_crash(node->host, is_alone ? ENV_SIM_KILLED : ENV_SIM_POWER_LOST);
     close_agent(node);
     if (!is_alone) {
+        node->power_cuts++;
         runtime_paper_restart(node->paper);
     }
 }

@@ -440,7 +440,9 @@ void simulated_user_act(struct kube_sim *kube)
         act_on_some(kube, view, "pods");
         break;
     case 4:
-        rollback_client_act(kube, view);
+        if (!kube->options.is_restore) { /* Its checks assume one history. */
+            rollback_client_act(kube, view);
+        }
         break;
     default:
         act_on_line(kube, view, &lines[below(kube, LINES)]);

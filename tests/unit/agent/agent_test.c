@@ -267,12 +267,13 @@ static void a_condition_that_somebody_else_has_changed_is_set_right(void **cmock
         api_answer_deinit(&rig.answer);
         await_text(POD, "status.conditions.2.status", "True");
     }
-    rig.incarnation++; /* A restore can take back any part of the status. */
     api_rig_request(&rig.api, "PATCH", POD "/status",
         "Content-Type: application/merge-patch+json\r\n",
         bytes_of_string("{\"status\":{\"phase\":\"Pending\"}}"), &rig.answer);
     assert_int_equal(rig.answer.code, 200);
     api_answer_deinit(&rig.answer);
+    posix_world_run_for(&rig.api.world, 100);
+    rig.incarnation++; /* A restore can take back a status whose watch event never came. */
     await_text(POD, "status.phase", "Running");
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "server/data_dir.h"
@@ -33,5 +34,5 @@ TEST(only_a_volume_from_before_the_restore_needs_its_directory)
     (void)snprintf(path, sizeof path, "%s/persistent/a", dir);
     assert_int_equal(data_dir_make(env, path, NULL), ERR_OK);
     assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/a"), NULL), ERR_OK);
-    assert_int_equal(data_dir_remove(env, dir, NULL), ERR_OK);
+    assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
 }

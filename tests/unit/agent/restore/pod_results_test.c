@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "server/data_dir.h"
@@ -34,7 +35,7 @@ static int setup(void **cmocka_state)
 static int teardown(void **cmocka_state)
 {
     (void)cmocka_state;
-    assert_int_equal(data_dir_remove(pods.env, dir, NULL), ERR_OK);
+    assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
     env_posix_destroy(&pods.env);
     return 0;
 }

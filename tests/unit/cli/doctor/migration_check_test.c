@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "server/data_dir.h"
@@ -46,5 +47,5 @@ TEST(an_unfinished_migration_names_the_command_that_ends_it)
         env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &lock, NULL), ERR_OK);
     migration_check_run(dir, keep, &finding);
     assert_non_null(strstr(finding.text, "a handback is running"));
-    assert_int_equal(data_dir_remove(env, dir, NULL), ERR_OK);
+    assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
 }

@@ -37,5 +37,5 @@ TEST_WITH(doctor_mentions_a_restore_only_after_one, setup, teardown)
     assert_int_equal(reckon_rig_start(&rig, 1, NULL, NULL), RECKON_RIG_SERVING);
     (void)reckon_rig_run(&rig, "doctor", DATA(1), NULL);
     assert_non_null(strstr(rig.out, "nothing needs attention after the restore"));
-    assert_true(reckon_rig_figure(&rig, 1, "revision") > 4000000);
+    assert_true(reckon_rig_figure(&rig, 1, "appliedRevision") > 4000000);
 }
