@@ -153,8 +153,7 @@ def a_deleted_namespace_is_there_again(shop):
 
 
 def what_cannot_change_is_replaced(shop):
-    """--replace recreates an immutable object. Runs with every kubectl, because old versions fail
-    when they wait for the deletion of an object that is already gone."""
+    """--replace recreates an immutable object. Runs with every kubectl."""
     then = shop.revision()
     for kubectl in machine.kubectls():
         shop.use(kubectl)
@@ -171,14 +170,15 @@ def half_a_replacement_says_how_to_go_on(shop):
     shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"},"immutable":true}')
     failing = os.path.join(shop.folder, "failing")
     with open(failing, "w", encoding="utf-8") as file:
-        file.write('#!/bin/sh\ncase "$*" in *configmaps/*) exit 1 ;; esac\n'
+        file.write('#!/bin/sh\nfor request; do :; done\n'
+                   'if grep -q progress "$request" && ! grep -q plan "$request"; then exit 1; fi\n'
                    'exec %s "$@"\n' % kubectl)
     os.chmod(failing, 0o755)
     shop.use(failing)
-    shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace", code=1,
-                expect="not recreated.*reckon undelete configmaps/settings -n shop --to " + then)
+    text = shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace", code=1,
+                       expect="Entry 1 is committed.*is incomplete")
     shop.use(kubectl)
-    shop.plugin("undelete", "cm/settings", "-n", "shop", "--to", then, expect="Done")
+    shop.plugin(*re.search("resume it with: reckon (.*)", text)[1].split(), expect="Done")
     shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")
 
 

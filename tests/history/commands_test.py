@@ -225,9 +225,10 @@ def a_replacement_undoes_no_later_change(shell):
     shell.run("revert %d --replace" % shell.patch("frozen", data={"a": "2"}, immutable=True))
     assert shell.data("frozen") == {"a": "1"}
     bad = shell.patch("frozen", data={"a": "2"}, immutable=True)
-    later = shell.patch("frozen", metadata={"labels": {"version": "5"}})
-    assert "later changes" in shell.run(f"revert {bad} --replace --partial", 1).stderr
-    assert revision_of(shell.api.get(MAPS + "/frozen")) == later
+    shell.patch("frozen", metadata={"labels": {"version": "5"}})
+    shell.run(f"revert {bad} --replace")
+    assert shell.data("frozen") == {"a": "1"}
+    assert shell.api.get(MAPS + "/frozen")["metadata"]["labels"] == {"version": "5"}
 
 
 def a_tenant_is_told_what_is_missing(shell):

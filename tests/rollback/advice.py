@@ -138,6 +138,15 @@ class User:
     def roll_back(self, target, *flags, fails=False):
         self.reckon("rollback", self.namespace, "--to", target, "--yes", *flags, fails=fails)
 
+    def post(self, request, code=200):
+        """Send a request to the Rollback API. By default, it is for the user's namespace."""
+        response = self.cluster.client.ask("POST", "/record/rollback", {
+            "objects": [{"type": "ns", "name": self.namespace.name}], "sequence": True, **request},
+            codes=[code])
+        self.output = response.get("message", "")
+        self.transcript += self.output + "\n"
+        return response
+
     def name_kept(self, key, target):
         """Roll back an object by the name in its keep line."""
         self.reckon("rollback", self.printed("keep +(%s) " % key.operand()),

@@ -42,7 +42,7 @@ def data_loss_in_the_source(user):
     user.wait(claim, lambda one: one is None)
 
 
-@follows("delete it in the source, then repeat the rollback", needs_mirror=True)
+@follows("delete it in the source, undelete it with the same --to", needs_mirror=True)
 def immutable_in_the_source(user):
     good = user.break_settings()
     user.cluster.patch(user.settings, immutable=True)
@@ -50,7 +50,9 @@ def immutable_in_the_source(user):
     user.roll_back(good, "--replace", apply_to(user), fails=True)
     user.delete(user.settings)
     user.mark()
-    user.run(user.command)
+    user.reckon("undelete", user.settings, "--to", good, apply_to(user))
+    user.mark()
+    user.roll_back(good, "--replace", apply_to(user))
     user.expect_restored()
 
 

@@ -34,18 +34,6 @@ def token_without_its_account(user):
     user.wait(token, lambda one: "token" in one.get("data", {}))
 
 
-@follows("when they are gone, run:", "reckon undelete ")
-def replacement_is_denied(user):
-    good = user.break_settings()
-    user.cluster.patch(user.settings, immutable=True)
-    quota = user.create("ResourceQuota", "none", spec={"hard": {"configmaps": "0"}})
-    user.wait(quota, lambda one: "used" in one["status"])
-    user.reckon("rollback", user.settings, "--to", good, "--replace", fails=True)
-    user.delete(quota)
-    user.run(user.printed(r"run:\s+(.*)"))
-    user.expect_restored()
-
-
 @follows("for the state before that operation, roll back with --to")
 def target_inside_a_helm_upgrade(user):
     def upgrade(version):

@@ -30,29 +30,14 @@ def contents_of_a_recreated_object(user):
     user.printed("(blue)")
 
 
-@follows("reckon rollback can do that")
-def revert_of_an_immutable_object(user):
-    user.cluster.patch(user.settings, data={"colour": "red"}, immutable=True)
-    bad = last_revision(user)
-    user.cluster.patch(user.settings, metadata={"labels": {"later": "yes"}})
-    user.cluster.patch(user.settings, metadata={"labels": None})
-    user.reckon("revert", bad, "--replace", fails=True)
-    user.reckon("rollback", user.settings, "--to", bad - 1, "--replace")
-    user.expect_restored()
-
-
 @follows("to undo those too, roll it back with only --to")
-def replacement_with_later_changes(user):
+def replacement_by_an_older_client(user):
     good = user.break_settings()
     user.cluster.patch(user.settings, immutable=True)
     bad = user.mark()
-    user.roll_back(good, "--until", bad, "--replace --dry-run")
     user.cluster.patch(user.settings, metadata={"labels": {"later": "yes"}})
-    latest = last_revision(user)
-    for flags in "", "--replace --dry-run", "--replace":
-        user.roll_back(good, "--until", bad, flags, fails=True)
-        user.printed(r"later changes \((metadata.labels.later)\)")
-    expect(last_revision(user) == latest, "no change")
+    user.post({"to": good, "until": bad, "replace": True, "sequence": False}, 409)
+    user.printed(r"later changes \((metadata.labels.later)\)")
     user.reckon("rollback", user.settings, user.printed("with only (--to .* --replace)"))
     user.expect_restored()
 

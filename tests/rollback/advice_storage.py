@@ -81,18 +81,39 @@ def recreated_claim(user):
     user.await_bound(claim, volume)
 
 
-@follows("name this claim too, in reckon rollback --to")
-def claim_outside_the_scope(user):
-    claim, volume = local_claim(user, "data-store-0")
+def stateful_set(user):
     labels = {"app": "store"}
-    workload = user.create("StatefulSet", "store", spec={
+    return user.create("StatefulSet", "store", spec={
         "selector": {"matchLabels": labels},
         "template": {"metadata": {"labels": labels},
                      "spec": {"containers": [{"name": "db", "image": "db"}]}},
         "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}]})
+
+
+@follows()
+def trashed_claim_returns_with_its_stateful_set(user):
+    claim, volume = local_claim(user, "data-store-0")
+    surplus, other = local_claim(user, "data-store-1"), local_claim(user, "data-stove-0")
+    workload = stateful_set(user)
+    good = user.mark()
+    user.cluster.patch(workload, spec={"replicas": 0})
+    for key, trashed in (claim, volume), surplus, other:
+        user.delete(key)
+        user.wait(trashed, lambda one: one is None)
+    user.reckon("rollback", workload, "--to", good)
+    user.await_bound(claim, volume)
+    expect(len(user.cluster.find(user.key(claim.kind, ""))["items"]) == 1, "no other claim")
+
+
+@follows("name this claim too, in reckon rollback --to")
+def claim_that_was_terminating(user):
+    claim, volume = local_claim(user, "data-store-0")
+    workload = stateful_set(user)
+    user.cluster.patch(claim, metadata=HOLD)
+    user.delete(claim, wait=False)
     user.delete(workload)
-    user.delete(claim)
+    user.release(claim)
     user.wait(volume, lambda one: one is None)
     user.reckon("undelete", workload, "--dry-run")
     user.reckon(user.printed(r"too, in reckon (rollback --to \d+)"), claim.operand(), workload)

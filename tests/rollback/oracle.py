@@ -212,8 +212,9 @@ class Verdict:
         for key, wanted in goals.items():
             if wanted and key not in self.before:
                 yield from (one.name for one in containers(key) if not goals.get(one))
-            if self.is_partial and "recreating it would undo" in self.output and wanted not in (
-                    None, intent(self.target.get(key)), intent(self.before.get(key))):
+            if (self.is_partial and self.request.is_remote
+                    and "recreating it would undo" in self.output and wanted not in (
+                        None, intent(self.target.get(key)), intent(self.before.get(key)))):
                 yield key.name
             if node_ports(wanted) and any(
                     node_ports(wanted) & node_ports(goals[one]) for one in goals if one != key):

@@ -6,8 +6,9 @@
  *                                            ▲                                 │          │
  *                                            └────── a concurrent change ──────┴──────────┘
  *
- * If the plan is too large for one log entry, it is planned again from the same state, and reduced
- * to its first part.
+ * If the plan takes several log entries, it is planned again from the same state, and reduced to
+ * its first part. To predict the later entries, the same stages run again on the simulated state,
+ * without the commit (exchange_rollback_sequence.c).
  */
 #include "api/history/exchange_rollback_impl.h"
 
@@ -18,6 +19,7 @@
 #include "api/history/exchange_past.h"
 #include "api/history/exchange_plan.h"
 #include "api/history/past_access.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "state/mirror.h"
@@ -60,6 +62,13 @@ void exchange_rollback_deinit(struct exchange *exchange)
     end_simulation(exchange);
     forget_part(back->rollback);
     memory_budget_hold(&back->rollback->held, 0);
+    if (back->rollback->stage != STAGE_SINGLE) {
+        exchange->rbac = NULL;
+    }
+    rights_deinit(&back->rollback->prediction.rights);
+    rollback_sequence_deinit(&back->rollback->prediction.sequence);
+    memory_budget_hold(&back->rollback->prediction.held, 0);
+    rollback_progress_deinit(&back->rollback->progress);
     view_release(&back->rollback->now);
     view_release(&back->rollback->services);
     object_map_deinit(&back->rollback->scan.finished);
@@ -119,6 +128,7 @@ static void on_latest(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
+    CHECK(rollback->stage == STAGE_SINGLE || rollback->stage == STAGE_COMMITTING);
     if (!exchange_rollback_check_client(exchange)) {
         return;
     }
@@ -131,60 +141,49 @@ static void on_latest(struct exchange *exchange)
     }
 }
 
-/* A plan ID is REVISION-HASH. Only the hashes are compared, because unrelated writes advance the
- * revision. */
-static bool check_plan_id(struct exchange *exchange)
-{
-    const struct exchange_rollback *rollback = exchange->past.back.rollback;
-    struct bytes expected = rollback->plan_id, found = rollback->found_id, revision;
-
-    if (expected.size == 0 || rollback->part.has_step != NULL ||
-        (text_next(&expected, '-', &revision) && text_next(&found, '-', &revision) &&
-            bytes_are_equal(expected, found))) {
-        return true;
-    }
-    return exchange_reject(exchange, 409, "Conflict",
-        "nothing was changed: plan %.*s is out of date; repeat the dry run",
-        TEXT_OF(rollback->plan_id));
-}
-
 /* A part may not lose more data than the whole plan, which is what the user has approved. */
 static bool has_unapproved_loss(const struct exchange_rollback *rollback)
 {
     uint32_t losses = rollback->plan.data_losses;
 
     return (losses > 0 && !rollback->deletes_data) ||
-           (rollback->part.has_step != NULL && losses > rollback->part.data_losses);
+           (rollback->stage == STAGE_SINGLE && rollback->part.has_step != NULL &&
+               losses > rollback->part.data_losses);
+}
+
+static void plan_first_part(struct exchange *exchange)
+{
+    if (exchange->past.back.rollback->parts_count == 0 || exchange_rollback_select_part(exchange)) {
+        plan_again(exchange);
+    }
+}
+
+/* A mirror's plan is for its source, and never becomes a log entry. */
+static bool has_writes(const struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    return rollback->writing.count > 0 && rollback->plan.refused == 0 &&
+           !(exchange->is_dry_run && view_is_mirror(rollback->now));
 }
 
 /* Answer a dry run, refuse the plan, or go on to commit it. */
 static void decide(struct exchange *exchange)
 {
-    struct exchange_rollback *rollback = exchange->past.back.rollback;
-    struct rollback *plan = &rollback->plan;
-    /* A mirror's plan is for its source, and never becomes a log entry. */
-    const bool has_writes = rollback->writing.count > 0 && plan->refused == 0 &&
-                            !(exchange->is_dry_run && view_is_mirror(rollback->now));
-    enum err err = rollback_plan_id(plan, view_stat(rollback->now)->revision, &rollback->found_id);
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
 
-    if (err != ERR_OK) {
-        exchange_rollback_fail(exchange, err);
-        return;
-    }
-    if (!check_plan_id(exchange) || (has_writes && !exchange_rollback_check_size(exchange))) {
-        return;
-    }
-    if (!exchange->is_dry_run && plan->refused > 0) {
+    if (!exchange->is_dry_run && rollback->plan.refused > 0) {
         exchange_rollback_fail_refused(exchange);
-    } else if (!exchange->is_dry_run && has_writes && has_unapproved_loss(rollback)) {
+    } else if (!exchange->is_dry_run && has_unapproved_loss(rollback)) {
         exchange_rollback_fail_data_loss(exchange);
-    } else if (exchange->is_dry_run || !has_writes ||
+    } else if (exchange->is_dry_run || rollback->stage == STAGE_PREDICTED ||
+               !has_writes(exchange) ||
                (rollback->parts_count > 0 && rollback->overflow == OVERFLOW_PREVIEW)) {
         exchange_rollback_respond(exchange, 0);
     } else if (rollback->parts_count == 0) {
         exchange_read(exchange, false, on_latest);
-    } else if (exchange_rollback_select_part(exchange)) {
-        plan_again(exchange);
+    } else {
+        plan_first_part(exchange);
     }
 }
 
@@ -210,33 +209,103 @@ static void find_breakage(struct exchange *exchange)
     decide(exchange);
 }
 
+/* Fill in the states that the breakage check compares. */
+static enum err describe_change(struct exchange *exchange, struct breakage_request *request)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback_outcome *outcome;
+    struct rollback *pods;
+
+    if (rollback->stage == STAGE_PREDICTED) {
+        request->before = rollback->now;
+        request->after = rollback_sequence_view(&rollback->prediction.sequence);
+        request->changed = &rollback->prediction.sequence.changed;
+        request->simulated = &rollback->prediction.pods;
+        return ERR_OK;
+    }
+    outcome = rollback_simulation_outcome(rollback->simulation);
+    pods = arena_alloc(&exchange->arena, sizeof *pods);
+    if (pods == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *pods = (struct rollback){.tree.arena = &exchange->arena};
+    request->before = outcome->before;
+    request->after = outcome->settled;
+    request->changed = &outcome->changed;
+    request->simulated = pods;
+    return rollback_consequences_of_new_pods(pods, outcome);
+}
+
 static void start_breakage(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    const struct rollback_outcome *outcome = rollback_simulation_outcome(rollback->simulation);
-    struct rollback *pods = arena_alloc(&exchange->arena, sizeof *pods);
-    enum err err = ERR_NO_MEMORY;
+    struct breakage_request request = {.now_ms = rollback->writing.source.now_ms,
+        .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
+        .may_read = exchange_rollback_may_read,
+        .data = exchange};
+    const enum err err = describe_change(exchange, &request);
 
-    if (pods != NULL) {
-        *pods = (struct rollback){.tree.arena = &exchange->arena};
-        err = rollback_consequences_of_new_pods(pods, outcome);
-    }
-    if (err == ERR_OK) {
-        rollback->breakage = breakage_create(&(struct breakage_request){.before = outcome->before,
-            .after = outcome->settled,
-            .changed = &outcome->changed,
-            .simulated = pods,
-            .now_ms = rollback->writing.source.now_ms,
-            .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
-            .may_read = exchange_rollback_may_read,
-            .data = exchange});
-    }
+    rollback->breakage = err == ERR_OK ? breakage_create(&request) : NULL;
     if (rollback->breakage == NULL) {
         exchange_rollback_fail(exchange, err != ERR_OK ? err : ERR_NO_MEMORY);
         return;
     }
     rollback->simulated_ns = 0;
     find_breakage(exchange);
+}
+
+static void on_predicted(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    if (!exchange_rollback_check_plan_id(exchange)) {
+        return;
+    }
+    if (exchange->is_dry_run &&
+        (rollback->simulation != NULL || rollback->stage == STAGE_PREDICTED)) {
+        start_breakage(exchange);
+    } else {
+        decide(exchange);
+    }
+}
+
+static void on_entry_predicted(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    if (!exchange_rollback_add_entry(exchange) || !exchange_rollback_check_client(exchange)) {
+        return;
+    }
+    end_simulation(exchange);
+    forget_part(rollback);
+    exchange_pause(exchange, rollback->stage == STAGE_PREDICTED ? on_predicted : plan_again);
+}
+
+static void on_simulated(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const enum err err =
+        rollback_plan_id(&rollback->plan, view_stat(rollback->now)->revision, &rollback->found_id);
+
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+        return;
+    }
+    if (has_writes(exchange) && !exchange_rollback_check_size(exchange)) {
+        return;
+    }
+    if (rollback->stage == STAGE_PREDICTING) {
+        on_entry_predicted(exchange);
+    } else if (rollback->stage == STAGE_COMMITTING) {
+        if (exchange_rollback_check_progress(exchange)) {
+            decide(exchange);
+        }
+    } else if (!rollback->options.recreates || !has_writes(exchange) ||
+               !exchange_rollback_has_more(rollback)) {
+        on_predicted(exchange);
+    } else if (exchange_rollback_begin_sequence(exchange)) {
+        plan_first_part(exchange);
+    }
 }
 
 static void simulate(struct exchange *exchange)
@@ -278,11 +347,7 @@ static void simulate(struct exchange *exchange)
         exchange_rollback_fail(exchange, err);
         return;
     }
-    if (exchange->is_dry_run) {
-        start_breakage(exchange);
-    } else {
-        decide(exchange);
-    }
+    on_simulated(exchange);
 }
 
 void exchange_rollback_predict(struct exchange *exchange)
@@ -295,7 +360,16 @@ void exchange_rollback_predict(struct exchange *exchange)
         return;
     }
     if (writing->count == 0 || rollback->plan.refused > 0) {
-        decide(exchange);
+        on_simulated(exchange);
+        return;
+    }
+    /* Of a sequence, only the next entry is simulated. */
+    if (rollback->stage != STAGE_SINGLE && rollback->part.has_step == NULL &&
+        !exchange_rollback_divide(exchange)) {
+        return;
+    }
+    if (rollback->parts_count > 0) {
+        plan_first_part(exchange);
         return;
     }
     rollback->simulated.is_exempt = !exchange_rollback_has_budget(exchange);
@@ -359,7 +433,8 @@ static bool make_plan(struct exchange *exchange)
     const struct rollback_source source = exchange_rollback_source(exchange);
     enum err err;
 
-    rollback->options.is_split = rollback->overflow == OVERFLOW_SPLIT;
+    rollback->options.is_split =
+        rollback->overflow == OVERFLOW_SPLIT || rollback->stage != STAGE_SINGLE;
     err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
     rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
     if (err == ERR_NOT_FOUND) {
@@ -375,6 +450,10 @@ static bool make_plan(struct exchange *exchange)
     }
     if (rollback->on_planned != NULL) {
         return rollback->on_planned(exchange);
+    }
+    if (rollback->stage != STAGE_SINGLE) {
+        return exchange_rollback_filter(exchange) && exchange_rollback_authorize_steps(exchange) &&
+               exchange_rollback_authorize_later(exchange);
     }
     return exchange_rollback_authorize_steps(exchange) &&
            (!source.is_fork || exchange_plan_check(exchange, &rollback->changes, &rollback->plan));
@@ -399,8 +478,12 @@ static void on_present(struct exchange *exchange)
     struct route route = exchange->route;
     bool is_part = rollback->part.has_step != NULL;
 
-    /* The same state gives the same plan. Conflicts show at the commit. */
-    if (is_part || rollback->scan.keeps_view) {
+    if (rollback->stage == STAGE_PREDICTING) {
+        exchange->rbac = NULL;
+        view_release(&exchange->view);
+        exchange->view = view_ref(rollback_sequence_view(&rollback->prediction.sequence));
+    } else if (is_part || rollback->scan.keeps_view) {
+        /* The same state gives the same plan. Conflicts show at the commit. */
         rollback->scan.keeps_view = false;
         view_release(&exchange->view);
         exchange->view = view_ref(rollback->now);

@@ -11,9 +11,11 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "state/registry/type_registry.h"
+
+#define ACCOUNT_PREFIX "system:serviceaccount:"
 
 enum { OPERANDS_MAX = 256, OPERANDS_SIZE_MAX = 128 << 10 }; /* Of one command. */
-#include "state/registry/type_registry.h"
 
 /* Build the RBAC action for getting an object from the state `past` (NULL for the current state).
  * If its namespace has been deleted since, the action is cluster-wide. */
@@ -210,4 +212,59 @@ bool exchange_rollback_authorize_steps(struct exchange *exchange)
         }
     }
     return true;
+}
+
+/* -- Later entries ----------------------------------------------------------------------------- */
+
+/* Whether the user is a ServiceAccount that the predicted entries delete, along with its tokens. */
+static bool loses_account(const struct exchange *exchange)
+{
+    const struct rollback_sequence *sequence = &exchange->past.back.rollback->prediction.sequence;
+    const struct bytes user = exchange->actor.user;
+    struct object_key key = {.resource = bytes_of_string("serviceaccounts")};
+
+    if (!text_begins(user, ACCOUNT_PREFIX)) {
+        return false;
+    }
+    key.name = bytes_of(user.base + strlen(ACCOUNT_PREFIX), user.size - strlen(ACCOUNT_PREFIX));
+    return text_next(&key.name, ':', &key.namespace) &&
+           view_get(sequence->views[0], &key) != NULL &&
+           view_get(rollback_sequence_view(sequence), &key) == NULL;
+}
+
+static bool forbid_later(struct exchange *exchange, const struct rbac_action *action)
+{
+    exchange_forbid_because(exchange, action,
+        text_format(&exchange->arena,
+            "nothing was changed: the plan removes this permission before its entry %u needs it",
+            exchange->past.back.rollback->prediction.sequence.entries + 1));
+    return false;
+}
+
+bool exchange_rollback_authorize_later(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_rollback_prediction *prediction = &rollback->prediction;
+    struct rbac_action action = {
+        .verb = bytes_of_string("post"), .path = bytes_of_string("/record/rollback")};
+    const bool has_role = exchange_may(exchange, &action); /* Or else a webhook has allowed it. */
+
+    if (prediction->sequence.entries == 0) {
+        return true;
+    }
+    exchange->rbac = rights_get(&prediction->rights, rollback_sequence_view(&prediction->sequence));
+    if (exchange->rbac == NULL) {
+        return exchange_check(exchange, ERR_NO_MEMORY);
+    }
+    if ((has_role && !exchange_may(exchange, &action)) || loses_account(exchange)) {
+        return forbid_later(exchange, &action);
+    }
+    for (uint32_t i = 0; i < rollback->plan.count; i++) {
+        action = action_of(exchange, &rollback->plan.steps[i], "get");
+        if (!exchange_may(exchange, &action) ||
+            !may_change(exchange, &rollback->plan.steps[i], &action)) {
+            return forbid_later(exchange, &action);
+        }
+    }
+    return exchange_rollback_authorize_scope(exchange, NULL);
 }

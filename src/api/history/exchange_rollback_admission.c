@@ -78,6 +78,53 @@ bool exchange_rollback_repairs_rule(
     return false;
 }
 
+/* A prediction does not call a webhook that its earlier entries change. Its server may not run yet,
+ * and a URL from the past must not receive today's objects. */
+static void assume_answers(struct exchange *exchange)
+{
+    struct exchange_rollback_prediction *prediction = &exchange->past.back.rollback->prediction;
+    struct tree *tree = &prediction->sequence.plan.tree;
+    struct webhook_cache *cache = &exchange->webhooks.cache;
+    struct webhook_call *call;
+    uint32_t cursor = 0;
+
+    while ((call = webhook_cache_next_open(cache, &cursor)) != NULL) {
+        struct doc text;
+
+        if (!rollback_sequence_changes_webhook(&prediction->sequence, call->target.owner,
+                GET_TEXT(call->target.client_config,
+                    AdmissionregistrationWebhookClientConfig.service.namespace))) {
+            continue;
+        }
+        text = tree_format(tree,
+            "the answer of webhook \"%.*s\" in entry %u, because an earlier entry changes its "
+            "configuration or its server",
+            TEXT_OF(call->target.name), prediction->sequence.entries + 1);
+        if (!tree_has(&prediction->unknown, &text)) {
+            tree_append(tree, &prediction->unknown, text);
+        }
+        if (call->target.type == WEBHOOK_CONVERSION) {
+            webhook_cache_finish(cache, call, WEBHOOK_FAILED,
+                bytes_of_string("its answer cannot be predicted"), bytes_of(NULL, 0));
+        } else {
+            webhook_cache_finish(
+                cache, call, WEBHOOK_ALLOWED, bytes_of(NULL, 0), bytes_of(NULL, 0));
+        }
+    }
+}
+
+void exchange_rollback_call_webhooks(struct exchange *exchange)
+{
+    if (exchange->past.back.rollback->stage == STAGE_PREDICTING) {
+        assume_answers(exchange);
+        if (exchange->webhooks.cache.open_count == 0) {
+            exchange_pause(exchange, exchange_resume_attempt);
+            return;
+        }
+    }
+    exchange_call_webhooks(exchange);
+}
+
 static struct bytes with_advice(
     struct exchange *exchange, const struct rollback_step *step, struct bytes message)
 {
@@ -100,6 +147,16 @@ void exchange_rollback_fail_step(
     struct writing *writing = &rollback->writing;
     const bool has_choice = !rollback->options.is_exact && rollback->changes.type == DOC_NULL;
 
+    /* A webhook's server starts, and quota is freed, some time after the entry before. */
+    if (err == ERR_FORBIDDEN && (!writing->is_denied || find_call(writing) != NULL) &&
+        exchange_rollback_respond_waiting(exchange, step, writing->failure.message)) {
+        return;
+    }
+    if (err == ERR_FORBIDDEN && rollback->prediction.sequence.entries > 0) {
+        writing->failure.message =
+            text_format(&exchange->arena, "nothing was changed: entry %u would be refused: %.*s",
+                rollback->prediction.sequence.entries + 1, TEXT_OF(writing->failure.message));
+    }
     if (has_choice && err == ERR_FORBIDDEN) {
         writing->failure.message = with_advice(exchange, step, writing->failure.message);
         /* kubectl would print a policy's causes instead of the message. */

@@ -11,6 +11,7 @@
 #include "history/breakage/breakage_access.h"
 #include "history/diff/field_hunks.h"
 #include "history/rollback/execution/rollback_manifests.h"
+#include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_parts.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -41,20 +42,41 @@ static void show_key(struct tree *tree, const struct schema_kind *kind,
     tree_set(tree, result, "name", doc_string(key->name));
 }
 
-/* The fields that a step changes, as a list and as one line of text. */
-static void show_fields(
-    struct tree *tree, const struct rollback_step *step, bool has_hunks, struct doc *result)
+/* A recreated object is compared with the one that it replaces. */
+static void find_replaced_fields(struct exchange *exchange, struct tree *tree,
+    const struct rollback_step *step, struct diff *out)
 {
+    const struct route route = exchange->route;
+    struct doc old, wanted = rollback_restorable_fields(tree, step->kind, &step->wanted);
+
+    exchange->route.kind = step->kind;
+    if (exchange_doc_of(exchange, step->replaced, 0, tree->arena, &old) == ERR_OK) {
+        old = rollback_restorable_fields(tree, step->kind, &old);
+        diff_find(tree, step->kind, &old, &wanted, 0, out);
+    }
+    exchange->route = route;
+}
+
+/* The fields that a step changes, as a list and as one line of text. */
+static void show_fields(struct exchange *exchange, struct tree *tree,
+    const struct rollback_step *step, struct doc *result)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const bool has_hunks = exchange->is_dry_run && rollback->batch == NULL;
     struct diff diff = {0};
     struct doc fields;
 
-    if (step->verb != ROLLBACK_RESTORE && step->verb != ROLLBACK_RESTART) {
+    if (step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_RESTART) {
+        diff_find(tree, step->kind, &step->old, &step->wanted, 0, &diff);
+    } else if (step->verb == ROLLBACK_UNDELETE && step->replaced != NULL) {
+        find_replaced_fields(exchange, tree, step, &diff);
+    } else {
         return;
     }
-    diff_find(tree, step->kind, &step->old, &step->wanted, 0, &diff);
     fields = diff_doc(tree, &diff);
     /* Hunks only repeat the values, so they must not make a large plan fail. */
-    if (has_hunks && tree->arena->size < RESPONSE_MAX / 4) {
+    if (has_hunks &&
+        tree->arena->size + rollback->prediction.sequence.arena.size < RESPONSE_MAX / 4) {
         field_hunks_add(tree, &fields);
     }
     tree_set(tree, result, "words",
@@ -77,7 +99,7 @@ static struct doc show_readers(
     return readers;
 }
 
-static struct doc show_step(
+struct doc exchange_rollback_show_step(
     struct exchange *exchange, struct tree *tree, const struct rollback_step *step)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -94,7 +116,7 @@ static struct doc show_step(
     if (readers.count > 0) {
         tree_set(tree, &result, "keptBy", readers);
     }
-    show_fields(tree, step, exchange->is_dry_run && rollback->batch == NULL, &result);
+    show_fields(exchange, tree, step, &result);
     if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {
         tree_set(tree, &result, "source", rollback_manifests_request(tree, step));
     }
@@ -154,7 +176,8 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
         tree_append(tree, &list, hidden);
         losses++;
     }
-    if (plan->is_incomplete || plan->refused > 0) {
+    if ((plan->is_incomplete || plan->refused > 0) &&
+        exchange->past.back.rollback->stage != STAGE_PREDICTED) {
         restarts = 0;
         for (uint32_t i = 0; i < plan->count; i++) {
             restarts += changes_template(&plan->steps[i]);
@@ -253,11 +276,56 @@ static void show_source(
     }
 }
 
+/* The request for the next entry. Relative times move on, and the default target of an undelete
+ * changes once the object is back, so it has revisions. */
+static struct doc next_request(const struct exchange *exchange, struct tree *tree)
+{
+    const struct exchange_back *back = &exchange->past.back;
+    const struct exchange_rollback *rollback = back->rollback;
+    const struct bytes progress = rollback_progress_encode(&rollback->progress, tree->arena);
+    struct doc request = tree_shallow(tree, &rollback->request);
+
+    tree->err = progress.size == 0 ? ERR_NO_MEMORY : tree->err;
+    tree_set(tree, &request, "to", doc_uint(back->revision));
+    if (rollback->has_until) {
+        tree_set(tree, &request, "until", doc_uint(rollback->scan.history.until));
+    }
+    doc_path_set(tree, &request, "plan", NULL);
+    tree_set_some(tree, &request, "plan", rollback->prediction.first_id);
+    tree_set(tree, &request, "ifTooLarge", doc_text("continue"));
+    tree_set(tree, &request, "progress", doc_string(progress));
+    return request;
+}
+
+static void show_prediction(
+    const struct exchange *exchange, struct tree *tree, struct doc *response)
+{
+    const struct exchange_rollback_prediction *prediction =
+        &exchange->past.back.rollback->prediction;
+
+    tree_set(tree, response, "entries", doc_uint(prediction->sequence.entries));
+    if (prediction->wait != NULL) {
+        tree_set(tree, response, "waitsFor", doc_text(prediction->wait));
+    }
+    if (prediction->unknown.count > 0) {
+        tree_set(tree, response, "notPredicted", prediction->unknown);
+    }
+    if (!exchange->is_dry_run) {
+        tree_set(tree, response, "next", next_request(exchange, tree));
+    }
+}
+
 static void show_parts(const struct exchange *exchange, struct tree *tree, struct doc *response)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
 
-    if (rollback->part.has_step != NULL) {
+    if (rollback->stage == STAGE_PREDICTED) {
+        show_prediction(exchange, tree, response);
+    } else if (rollback->stage == STAGE_COMMITTING && exchange_rollback_has_more(rollback)) {
+        tree_set(tree, response, "remaining",
+            doc_uint(rollback_progress_remaining(&rollback->progress)));
+        tree_set(tree, response, "next", next_request(exchange, tree));
+    } else if (rollback->part.has_step != NULL) {
         tree_set(tree, response, "remaining",
             doc_uint(rollback->part.steps_count - rollback->plan.count));
     } else if (rollback->parts_count > 0) {
@@ -275,16 +343,21 @@ static void show_parts(const struct exchange *exchange, struct tree *tree, struc
 
 void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
 {
-    const struct exchange_rollback *rollback = exchange->past.back.rollback;
-    const struct rollback *plan = &rollback->plan;
-    struct doc result = doc_object(), changes = doc_array();
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct rollback *plan = &rollback->plan;
+    const bool is_predicted = rollback->stage == STAGE_PREDICTED;
+    struct doc result = doc_object();
+    struct doc changes = is_predicted ? rollback->prediction.changes : doc_array();
     char time[TIMESTAMP_SIZE + 1];
     struct tree tree = {.arena = &exchange->arena};
 
     exchange->arena.size_max += RESPONSE_MAX;
     timestamp_write(rollback->time_ms, time);
-    for (uint32_t i = 0; i < plan->count; i++) {
-        tree_append(&tree, &changes, show_step(exchange, &tree, &plan->steps[i]));
+    if (rollback->stage == STAGE_COMMITTING) {
+        rollback_progress_commit(&rollback->progress, plan, !exchange_rollback_has_more(rollback));
+    }
+    for (uint32_t i = 0; !is_predicted && i < plan->count; i++) {
+        tree_append(&tree, &changes, exchange_rollback_show_step(exchange, &tree, &plan->steps[i]));
     }
     if (rollback->batch != NULL) {
         result = tree_shallow(&tree, &rollback->more);
@@ -312,6 +385,27 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &result);
     }
+}
+
+bool exchange_rollback_respond_waiting(
+    struct exchange *exchange, const struct rollback_step *step, struct bytes why)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct tree tree = {.arena = &exchange->arena};
+    struct doc result = doc_object();
+
+    /* Only the request for the first entry has a plan ID. */
+    if (rollback->stage != STAGE_COMMITTING || rollback->plan_id.size > 0) {
+        return false;
+    }
+    tree_set(&tree, &result, "waiting",
+        tree_format(
+            &tree, "%s/%.*s: %.*s", step->kind->singular, TEXT_OF(step->key.name), TEXT_OF(why)));
+    tree_set(&tree, &result, "next", rollback->request);
+    if (exchange_check(exchange, tree.err)) {
+        exchange_answer(exchange, 200, &result);
+    }
+    return true;
 }
 
 /* -- Errors ------------------------------------------------------------------------------------ */

@@ -15,7 +15,9 @@
 #include "api/history/rollback_slots.h"
 #include "base/memory_budget.h"
 #include "history/breakage/breakage.h"
+#include "history/rollback/execution/rollback_progress.h"
 #include "history/rollback/prediction/rollback_consequences.h"
+#include "history/rollback/prediction/rollback_sequence.h"
 #include "history/rollback/scope/rollback_history.h"
 
 enum { ROLLBACK_ATTEMPTS_MAX = 5 };
@@ -55,8 +57,33 @@ struct exchange_rollback_part {
     uint32_t data_losses; /* Of the whole plan. */
 };
 
+/*
+ * A request with `sequence` whose plan takes several entries writes nothing. It predicts all of
+ * them, and returns the request for the first. That one returns the request for the second.
+ *
+ *   SINGLE ──▶ PREDICTING ──▶ PREDICTED          COMMITTING (a request with `progress`)
+ */
+enum rollback_stage { STAGE_SINGLE, STAGE_PREDICTING, STAGE_PREDICTED, STAGE_COMMITTING };
+
+/* What outlives the attempts while the entries are predicted. Texts are in the sequence's arena. */
+struct exchange_rollback_prediction {
+    struct rollback_sequence sequence;
+    struct rollback pods;  /* Workloads whose new pods would not start. */
+    struct doc changes;    /* Of the response. */
+    struct doc unknown;    /* What could not be predicted, as texts. */
+    struct bytes first_id; /* The ID of the steps that were planned from the current state. */
+    const char *wait;      /* What later entries wait for; NULL: nothing. */
+    struct rights rights;  /* After the entries so far. */
+    bool is_dry_run;       /* Of the request. */
+    size_t held;           /* Bytes of the memory budget. */
+};
+
 struct exchange_rollback {
+    enum rollback_stage stage;
+    struct exchange_rollback_prediction prediction;
+    struct rollback_progress progress;
     /* The request. */
+    struct doc request;
     struct when to, until;
     bool has_until;
     bool deletes_data;
@@ -118,6 +145,31 @@ struct rollback_source exchange_rollback_source(struct exchange *exchange);
  * to a dry run. */
 void exchange_rollback_predict(struct exchange *exchange);
 
+/* -- exchange_rollback_sequence.c -------------------------------------------------------------- */
+
+/* Whether another entry must follow the one that is planned. */
+static inline bool exchange_rollback_has_more(const struct exchange_rollback *rollback)
+{
+    return rollback->parts_count > 0 || rollback->part.has_step != NULL ||
+           rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE);
+}
+
+/* Enter STAGE_PREDICTING, after the whole plan was simulated. */
+bool exchange_rollback_begin_sequence(struct exchange *exchange);
+
+/* Add the simulated entry to the prediction. After the last, the stage is STAGE_PREDICTED, and the
+ * plan and its ID are those of all entries. */
+bool exchange_rollback_add_entry(struct exchange *exchange);
+
+/* Reduce a new plan to what is left to do. */
+bool exchange_rollback_filter(struct exchange *exchange);
+
+/* Check the entry that is about to be committed against the prediction. */
+bool exchange_rollback_check_progress(struct exchange *exchange);
+
+/* Compare `found_id` with the ID of the request. */
+bool exchange_rollback_check_plan_id(struct exchange *exchange);
+
 /* exchange_rollback_request.c: parse the body. */
 bool exchange_rollback_read_request(struct exchange *exchange);
 
@@ -129,6 +181,9 @@ bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct v
 
 /* Check that the user may read and write the object of every step. */
 bool exchange_rollback_authorize_steps(struct exchange *exchange);
+
+/* The same with the permissions that the predicted entries leave. These stay in exchange->rbac. */
+bool exchange_rollback_authorize_later(struct exchange *exchange);
 
 /* Whether the user may get an object today. Sends no response. */
 bool exchange_rollback_may_get(
@@ -171,14 +226,21 @@ MUST_USE enum err exchange_rollback_encode(struct exchange *exchange);
 bool exchange_rollback_repairs_rule(
     const struct exchange *exchange, const struct rollback_step *step);
 
+/* Make the pending webhook calls, and repeat the attempt. */
+void exchange_rollback_call_webhooks(struct exchange *exchange);
+
 /* Respond with the error of writing `step`, and with what the user can do about it. */
 void exchange_rollback_fail_step(
     struct exchange *exchange, const struct rollback_step *step, enum err err);
 
 /* -- exchange_rollback_parts.c ----------------------------------------------------------------- */
 
-/* Encode the command, and check that the log would accept it, or else divide the plan. */
+/* Once per attempt: encode the command, and check that the log would accept it, or else divide the
+ * plan. */
 bool exchange_rollback_check_size(struct exchange *exchange);
+
+/* Divide the rest of a sequence, before its simulation. `parts_count` is 0 if it is one entry. */
+bool exchange_rollback_divide(struct exchange *exchange);
 
 /* Record the first part of the divided plan for the next attempt. */
 bool exchange_rollback_select_part(struct exchange *exchange);
@@ -195,6 +257,14 @@ void exchange_rollback_fail_entry(struct exchange *exchange);
 /* Respond with 200 and the plan. `revision` is that of the log entry, or 0 if nothing was
  * written. */
 void exchange_rollback_respond(struct exchange *exchange, uint64_t revision);
+
+/* A step as an item of the response's "changes". */
+struct doc exchange_rollback_show_step(
+    struct exchange *exchange, struct tree *tree, const struct rollback_step *step);
+
+/* Between two entries, respond that `step` must wait because of `why`, and return true. */
+bool exchange_rollback_respond_waiting(
+    struct exchange *exchange, const struct rollback_step *step, struct bytes why);
 
 /* Respond with 409, listing the refused steps or the claims that would lose their data. */
 void exchange_rollback_fail_refused(struct exchange *exchange);

@@ -150,9 +150,11 @@ static bool check_order(struct exchange *exchange)
         const struct rollback_step *step = &rollback->plan.steps[i];
 
         if (step->awaits_admission && rollback->parts[i] == 0) {
-            return exchange_reject(exchange, 409, "Conflict",
-                "nothing was changed: %s/%.*s: %.*s; to get past it, see reckon admission suspend",
-                step->kind->singular, TEXT_OF(step->key.name), TEXT_OF(step->why));
+            return !exchange_rollback_respond_waiting(exchange, step, step->why) &&
+                   exchange_reject(exchange, 409, "Conflict",
+                       "nothing was changed: %s/%.*s: %.*s; to get past it, see reckon admission "
+                       "suspend",
+                       step->kind->singular, TEXT_OF(step->key.name), TEXT_OF(step->why));
         }
     }
     return true;
@@ -237,7 +239,8 @@ static struct doc failed_webhook_namespaces(struct tree *tree, const struct webh
     return namespaces;
 }
 
-static bool divide(struct exchange *exchange)
+/* If the plan `does_fit` into one entry and its order allows that, `parts_count` stays 0. */
+static bool divide(struct exchange *exchange, bool does_fit)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct rollback *plan = &rollback->plan;
@@ -246,6 +249,7 @@ static bool divide(struct exchange *exchange)
     const struct rollback_parts_options options = {.sizes = sizes,
         .size_max = PART_SIZE,
         .restarts = rollback->options.restarts,
+        .recreates = rollback->options.recreates,
         .is_cluster = rollback->scopes->kind == NULL && !rollback->has_until,
         .webhook_namespaces =
             failed_webhook_namespaces(&tree, rollback->writing.source.webhook_cache)};
@@ -270,32 +274,48 @@ static bool divide(struct exchange *exchange)
 
         pending += is_added ? sizes[i] : 0;
     }
-    return check_order(exchange) && check_parts(exchange) && check_resource_quotas(exchange) &&
-           check_quota(exchange, pending);
+    if (!check_order(exchange)) {
+        return false;
+    }
+    if (does_fit && rollback->parts_count == 1) {
+        rollback->parts_count = 0;
+    }
+    /* A sequence checks each entry by itself. */
+    return rollback->stage != STAGE_SINGLE ||
+           (check_parts(exchange) && check_resource_quotas(exchange) &&
+               check_quota(exchange, pending));
+}
+
+bool exchange_rollback_divide(struct exchange *exchange)
+{
+    return divide(exchange, true);
 }
 
 bool exchange_rollback_check_size(struct exchange *exchange)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const bool may_divide = rollback->overflow != OVERFLOW_REFUSE &&
+                            rollback->part.has_step == NULL && rollback->stage == STAGE_SINGLE;
     enum err err = exchange_rollback_encode(exchange);
 
     if (err != ERR_OK && err != ERR_TOO_BIG) {
         exchange_rollback_fail(exchange, err);
         return false;
     }
-    if (rollback->overflow != OVERFLOW_REFUSE && rollback->part.has_step == NULL &&
-        rollback_parts_wait(&rollback->plan) != NULL) {
-        return divide(exchange);
+    if (may_divide && (rollback_parts_wait(&rollback->plan) != NULL ||
+                          (rollback->options.recreates &&
+                              rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE)))) {
+        return divide(exchange, err == ERR_OK && command_fits(exchange));
     }
     if (err == ERR_OK && command_fits(exchange)) {
         /* The leader checks the quota of a real run. */
         return !exchange->is_dry_run || check_quota(exchange, 0);
     }
-    if (rollback->overflow == OVERFLOW_REFUSE || rollback->part.has_step != NULL) {
+    if (!may_divide) {
         exchange_rollback_fail_entry(exchange);
         return false;
     }
-    return divide(exchange);
+    return divide(exchange, false);
 }
 
 /* -- The first part ---------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include "api/history/exchange_plan.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
 enum { OBJECTS_MAX = 1024 };
@@ -118,8 +119,8 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 /* A fork's plan has its own base revision and objects. */
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
-    static const char *const others[] = {
-        "to", "until", "objects", "keepNew", "onlyGone", "replace", "ifTooLarge", "session"};
+    static const char *const others[] = {"to", "until", "objects", "keepNew", "onlyGone", "replace",
+        "ifTooLarge", "session", "sequence", "progress"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
     struct tree tree = {.arena = &exchange->arena};
@@ -155,6 +156,31 @@ static bool read_overflow(struct exchange *exchange, const struct doc *request)
            exchange_bad_request(exchange, "ifTooLarge: expected refuse, preview or split");
 }
 
+/* A later request of a sequence has a value of ifTooLarge that servers before 0.8.0 refuse. They
+ * would ignore its progress. */
+static bool read_sequence(struct exchange *exchange, const struct doc *request)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    rollback->request = *request;
+    if (tree_at(request, "progress") == NULL) {
+        rollback->options.recreates =
+            tree_is_true(request, "sequence") && !view_is_mirror(exchange->shared->window.view);
+        rollback->overflow = rollback->options.recreates ? OVERFLOW_PREVIEW : OVERFLOW_REFUSE;
+        return read_overflow(exchange, request) &&
+               (!rollback->options.recreates || rollback->overflow == OVERFLOW_PREVIEW ||
+                   exchange_bad_request(exchange, "sequence: ifTooLarge must be preview or unset"));
+    }
+    rollback->stage = STAGE_COMMITTING;
+    rollback->overflow = OVERFLOW_SPLIT;
+    rollback->options.recreates = true;
+    return (text_is(tree_text(request, "ifTooLarge"), "continue") && !exchange->is_dry_run &&
+               !view_is_mirror(exchange->shared->window.view) &&
+               rollback_progress_decode(tree_text(request, "progress"), &rollback->progress) ==
+                   ERR_OK) ||
+           exchange_bad_request(exchange, "progress: the \"next\" of a response is expected");
+}
+
 bool exchange_rollback_read_request(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -184,7 +210,7 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     if (rollback->scan.history.session.size > 0 && !rollback->has_until) {
         return exchange_bad_request(exchange, "session: requires until");
     }
-    return read_overflow(exchange, &request) &&
+    return read_sequence(exchange, &request) &&
            read_objects(exchange, tree_at(&request, "objects")) &&
            (wants_last_version(exchange, &request) ||
                read_when(exchange, &request, "to", &rollback->to)) &&

@@ -173,8 +173,8 @@ static enum err write_any(
 }
 
 /* Write the step. If an admission rule that the plan repairs refuses it, leave it to a later entry.
- * It is then written without the rules, but only for the prediction: such a plan is always divided,
- * and the part to commit is admitted anew. */
+ * It is then written without the rules, but only to divide the plan. Each entry is admitted anew,
+ * also when it is predicted. */
 static enum err write_or_postpone(
     struct exchange *exchange, struct writing *writing, struct rollback_step *step)
 {
@@ -298,7 +298,7 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
     }
     if (is_pending && exchange_rollback_hold_memory(exchange)) {
         exchange->route = route;
-        exchange_call_webhooks(exchange);
+        exchange_rollback_call_webhooks(exchange);
     }
     return !is_pending;
 }

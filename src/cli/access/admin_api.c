@@ -17,8 +17,6 @@
 enum {
     RESPONSE_MS = 300000, /* Queries and rollbacks of a whole cluster can be slow. */
     PROBE_MS = 10000,
-    DELETION_MS = 120000,
-    POLL_MS = 200,
     ARENA_MAX = 256 << 20
 };
 
@@ -198,41 +196,6 @@ enum err admin_api_delete(const char *dir, const char *path, struct error *error
     return err == ERR_OK ? request(&connection, ask, &arena, &response, error) : err;
 }
 
-/* Build the URL path of an object such as "deployments.apps/web", using the preferred version of
- * its API group. */
-static enum err find_path(struct connection *connection, const char *namespace, const char *object,
-    struct arena *arena, const char **out_path, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer escaped = {.size_max = API_CLIENT_TARGET_MAX};
-    struct bytes name = bytes_of_string(object), group, resource;
-    struct bytes prefix = bytes_of_string("/api/v1");
-    enum err err;
-
-    (void)text_next(&name, '/', &group);
-    (void)text_next(&group, '.', &resource);
-    err = url_escape(name, &escaped);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (group.size > 0) {
-        struct doc found;
-        prefix = text_format(arena, "/apis/%.*s", TEXT_OF(group));
-        err = prefix.base == NULL
-                  ? ERR_NO_MEMORY
-                  : get(connection, (const char *)prefix.base, arena, &found, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        prefix = text_format(
-            arena, "/apis/%.*s", TEXT_OF(GET_TEXT(&found, APIGroup.preferredVersion.groupVersion)));
-    }
-    *out_path = (const char *)text_format(arena, "%.*s%s%s/%.*s/%.*s", TEXT_OF(prefix),
-        namespace != NULL ? "/namespaces/" : "", namespace != NULL ? namespace : "",
-        TEXT_OF(resource), TEXT_OF(buffer_bytes(&escaped)))
-                    .base;
-    return *out_path != NULL ? ERR_OK : ERR_NO_MEMORY;
-}
-
 static void on_paused(void *data)
 {
     struct call *call = data;
@@ -253,34 +216,4 @@ enum err admin_api_pause(struct env *env, uint64_t delay_ms)
     env_timer_start(timer, delay_ms, 0);
     env_posix_run(env);
     return call.err;
-}
-
-enum err admin_api_await_deletion(
-    const char *dir, const char *namespace, const char *object, struct error *error)
-{
-    AUTO(disconnect) struct connection connection = {0};
-    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    const char *path = NULL;
-    enum err err = connect_to(&connection, dir, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_path(&connection, namespace, object, &arena, &path, error);
-    for (int waited_ms = 0; err == ERR_OK && waited_ms < DELETION_MS; waited_ms += POLL_MS) {
-        AUTO(arena_deinit) struct arena scratch = {.size_max = ARENA_MAX};
-        struct doc found;
-        err = get(&connection, path, &scratch, &found, error);
-        if (err == ERR_NOT_FOUND) {
-            *error = (struct error){0};
-            return ERR_OK;
-        }
-        if (err == ERR_OK) {
-            err = admin_api_pause(connection.console.env, POLL_MS);
-        }
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return error_set(error, ERR_TIMEOUT, "%s is still terminating", object);
 }

@@ -40,9 +40,4 @@ MUST_USE enum err admin_api_delete(const char *dir, const char *path, struct err
 /* Run the loop of `env` between two polls. ERR_CANCELED if a signal arrives first. */
 MUST_USE enum err admin_api_pause(struct env *env, uint64_t delay_ms);
 
-/* Wait until `object` ("configmaps/settings", "deployments.apps/web") is gone. `namespace` is NULL
- * for a cluster-scoped one. ERR_TIMEOUT after two minutes; other errors as above. */
-MUST_USE enum err admin_api_await_deletion(
-    const char *dir, const char *namespace, const char *object, struct error *error);
-
 #endif

@@ -15,21 +15,9 @@
 #include "schema/field/field.h"
 #include "schema/schema_validate.h"
 
+#define PARTIAL "what was changed again since stays"
+
 /* -- Steps ------------------------------------------------------------------------------------- */
-
-const char *rollback_verb_name(enum rollback_verb verb)
-{
-    static const char *const names[] = {
-        [ROLLBACK_RESTORE] = "restore",
-        [ROLLBACK_UNDELETE] = "undelete",
-        [ROLLBACK_DELETE] = "delete",
-        [ROLLBACK_REPLACE] = "replace",
-        [ROLLBACK_RESTART] = "restart",
-        [ROLLBACK_REFUSE] = "refuse",
-    };
-
-    return names[verb];
-}
 
 static enum err add_step(struct rollback_planner *planner, const struct rollback_subject *subject,
     struct rollback_step step)
@@ -39,6 +27,7 @@ static enum err add_step(struct rollback_planner *planner, const struct rollback
     step.key = subject->key;
     step.then = subject->then;
     step.now = subject->now;
+    step.replaced = subject->replaced;
     step.old = subject->is;
     rollback_facts_note_gitops(planner, &step);
     return rollback_add(planner->rollback, &step);
@@ -185,45 +174,6 @@ static bool has_returning_owner(const struct rollback_planner *planner, const st
     return object != NULL && rollback_owner_is_recreated(planner->source, planner->scope, object);
 }
 
-static enum err replace(
-    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes why)
-{
-    struct rollback_step step = {.verb = ROLLBACK_REPLACE, .why = why};
-
-    if (subject->kind->builtin == KIND_JOB && !rollback_is_finished(subject->kind, &subject->was)) {
-        rollback_add_note(
-            planner->tree, &step, bytes_of_string("the old Job runs again unless it has finished"));
-    }
-    return add_step(planner, subject, step);
-}
-
-static enum err plan_immutable(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *target, struct bytes why)
-{
-    const struct bytes lost = rollback_keeps_lost_by_replacement(planner, subject, target);
-
-    if (planner->options->replaces && lost.size == 0) {
-        return replace(planner, subject, why);
-    }
-    if (planner->options->is_exact || planner->source->is_fork) {
-        return refuse(planner, subject, why);
-    }
-    /* Such as a Helm hook. Its former run is over, so there is nothing to go back to. */
-    if (!subject->is_named && rollback_is_finished(subject->kind, &subject->was)) {
-        return skip(planner, subject, bytes_of_string("had finished, and was created again since"));
-    }
-    if (lost.size > 0) {
-        return refuse(planner, subject,
-            text_format(planner->tree->arena,
-                "%.*s; %.*s: to undo those too, roll it back with only --to %llu --replace",
-                TEXT_OF(why), TEXT_OF(lost),
-                (unsigned long long)view_stat(planner->source->then)->revision));
-    }
-    return refuse(planner, subject,
-        text_format(
-            planner->tree->arena, "%.*s; to delete and recreate it, add --replace", TEXT_OF(why)));
-}
-
 static enum err restore(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct tree *tree = planner->tree;
@@ -236,7 +186,7 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return err;
     }
     if (planner->is_partial) {
-        step.why = bytes_of_string("what was changed again since stays");
+        step.why = bytes_of_string(PARTIAL);
     }
     step.managers = planner->options->is_exact
                         ? rollback_exact_managers(planner, subject)
@@ -259,8 +209,13 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     if (err != ERR_OK) {
         return err;
     }
-    return immutable.size == 0 ? add_step(planner, subject, step)
-                               : plan_immutable(planner, subject, &target, immutable);
+    if (immutable.size == 0) {
+        return add_step(planner, subject, step);
+    }
+    step = (struct rollback_step){.why = immutable};
+    return rollback_replacement_choose(planner, subject, &target, &step)
+               ? add_step(planner, subject, step)
+               : skip(planner, subject, step.why);
 }
 
 /* -- Deleted objects --------------------------------------------------------------------------- */
@@ -294,6 +249,7 @@ static bool prepare_undelete(struct rollback_planner *planner,
         break;
     case KIND_REPLICA_SET:
         rollback_siblings_shrink(planner->tree, source->then, source->now, &step->wanted);
+        rollback_replacement_shrink(planner, subject, &step->wanted);
         break;
     case KIND_CRON_JOB: /* A recreated CronJob must not run its missed schedules. */
         doc_path_set(planner->tree, &step->wanted, "status", NULL);
@@ -322,6 +278,9 @@ static enum err undelete(struct rollback_planner *planner, const struct rollback
     if (step.keeps_status) {
         step.managers = rollback_managers_combine(planner->tree, &subject->was, &subject->was);
     }
+    if (planner->is_partial) {
+        step.why = bytes_of_string(PARTIAL);
+    }
     rollback_facts_undelete(planner, subject, &step);
     if (!prepare_undelete(planner, subject, &step)) {
         planner->reason = bytes_of_string("it had finished");
@@ -334,6 +293,20 @@ static enum err undelete(struct rollback_planner *planner, const struct rollback
     rollback_owner_trim(
         planner->tree, planner->source, planner->scope, subject->key.namespace, &step.wanted);
     return add_step(planner, subject, step);
+}
+
+static enum err recreate(struct rollback_planner *planner, struct rollback_subject subject)
+{
+    const char *obstacle;
+
+    if (redacted_is(subject.then) ||
+        (subject.after != NULL && (redacted_is(subject.replaced) ||
+                                      erased_versions_include(subject.then, subject.after)))) {
+        return refuse_redacted(planner, &subject);
+    }
+    obstacle = rollback_replacement_prepare(planner, &subject);
+    return obstacle != NULL ? refuse(planner, &subject, bytes_of_string(obstacle))
+                            : undelete(planner, &subject);
 }
 
 /* -- Objects with a controller ----------------------------------------------------------------- */
@@ -580,6 +553,9 @@ static enum err choose_step(
     struct object_owner owner;
     struct rollback_step rescue;
 
+    if (subject->replaced != NULL) {
+        return recreate(planner, *subject);
+    }
     if (rollback_claim_rescue(planner, subject, &rescue)) {
         return add_step(planner, subject, rescue);
     }
@@ -668,7 +644,7 @@ static const char *keep_others_changes(
     const struct change *change;
     uint32_t cursor = 0;
 
-    while (subject->after != NULL && subject->now != NULL &&
+    while (subject->after != NULL && (subject->now != NULL || subject->replaced != NULL) &&
            (change = rollback_history_next_other(
                 planner->source->history, subject->after, &cursor)) != NULL) {
         struct doc before, after;
@@ -709,6 +685,7 @@ static enum err plan_difference(struct rollback_planner *planner, struct rollbac
     planner->reason = bytes_of(NULL, 0);
     planner->is_partial = planner->is_collected = false;
     exclusion = rollback_exclusion(planner, subject);
+    subject->replaced = exclusion == NULL ? rollback_replacement_find(planner, subject) : NULL;
     exclusion = exclusion != NULL ? exclusion : keep_others_changes(planner, subject);
     if (exclusion == NULL) {
         err = plan_opened(planner, subject);
@@ -797,4 +774,21 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
         arena_release(planner->source->arena, mark);
     }
     return err;
+}
+
+enum err rollback_plan_object(
+    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
+{
+    const struct rollback_source *source = planner->source;
+    struct rollback_subject subject = {.kind = kind,
+        .key = *key,
+        .then = view_get(source->then, key),
+        .after = source->after == NULL ? NULL : view_get(source->after, key),
+        .now = view_get(source->now, key),
+        .is_named = true};
+
+    if (subject.then == NULL && subject.now == NULL) {
+        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
+    }
+    return rollback_plan_subject(planner, &subject);
 }

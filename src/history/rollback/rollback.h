@@ -12,7 +12,8 @@
  *                and a finished Job must not run again.
  *   prediction/  runs the controllers on a copy of the planned state, and lists what they do.
  *   execution/   decides when an automatic rollback starts, and turns a plan into manifests for a
- *                mirror's source. src/api/history authorizes and commits a plan.
+ *                mirror's source. It also holds a rollback of several entries to its plan.
+ *                src/api/history authorizes and commits a plan.
  *
  * Why the rules hold (decisions 0092, 0212 and 0280):
  * - Steps go through today's validation and admission. Writing the old bytes back would let users
@@ -53,7 +54,10 @@ struct rollback_scope {
 struct rollback_options {
     bool keeps_new; /* Do not delete objects that were created since. */
     bool replaces; /* Delete objects whose immutable fields differ; a second plan recreates them. */
-    bool restarts; /* Restart workloads whose pods would not see a restored ConfigMap or Secret. */
+    /* That second plan is made with the same options, and recreates the objects with their later
+     * changes. Otherwise a replacement that would lose such changes is refused. */
+    bool recreates;
+    bool restarts;  /* Restart workloads whose pods would not see a restored ConfigMap or Secret. */
     bool only_gone; /* Only recreate deleted objects. */
     /* Revert the change from `then` to `after` of exactly the named objects, whatever their kind,
      * and refuse those whose fields were changed again (rollback_exact.c). */
@@ -113,12 +117,15 @@ struct rollback_step {
     bool needs_operator;   /* It has a finalizer, and the plan deletes its operator. */
     bool awaits_admission; /* An admission rule refuses it until other steps have taken effect. */
     bool needs_history;    /* `volume` has changed after the source's volume history ends. */
+    bool is_mutated;       /* Admission has changed `wanted`. */
+    uint32_t signature;    /* Set by rollback_progress_filter(). */
     const struct schema_kind *kind;
     struct object_key key;
-    const struct object *then;   /* NULL: it did not exist. */
-    const struct object *now;    /* NULL: it does not exist. */
-    const struct object *volume; /* The PersistentVolume to reserve for a recreated claim. */
-    const struct object *trash;  /* The TrashedVolume that a recreated claim gets back. */
+    const struct object *replaced; /* What an earlier entry deleted for this step; or NULL. */
+    const struct object *then;     /* NULL: it did not exist. */
+    const struct object *now;      /* NULL: it does not exist. */
+    const struct object *volume;   /* The PersistentVolume to reserve for a recreated claim. */
+    const struct object *trash;    /* The TrashedVolume that a recreated claim gets back. */
     /* Why `volume` may hold another claim's data; empty if it is safe. */
     struct bytes volume_risk;
     struct doc old;      /* The document of `now`, or null. */
@@ -139,7 +146,8 @@ enum rollback_effect {
     ROLLBACK_HAS_OPERATOR,  /* What its operator does is not simulated. */
     ROLLBACK_WARNS,         /* The restored object will cause trouble. */
     ROLLBACK_LACKS_NODES,   /* New pods of a workload fit on no node. */
-    ROLLBACK_REFUSES_PODS   /* A quota or admission refuses new pods of a workload. */
+    ROLLBACK_REFUSES_PODS,  /* A quota or admission refuses new pods of a workload. */
+    ROLLBACK_DIFFERS        /* After the last of several entries, the object is not as planned. */
 };
 
 /* An indirect effect of a plan, as opposed to one of its steps. */
@@ -180,8 +188,11 @@ MUST_USE enum err rollback_plan_describe(struct rollback *rollback,
 
 /* Add a ROLLBACK_KEEPS line if admission has made `written` differ from `desired`. ERR_NO_MEMORY.
  */
-MUST_USE enum err rollback_report_mutation(struct rollback *rollback,
-    const struct rollback_step *step, const struct doc *desired, const struct doc *written);
+MUST_USE enum err rollback_report_mutation(struct rollback *rollback, struct rollback_step *step,
+    const struct doc *desired, const struct doc *written);
+
+/* Whether the plan has a step with this verb. */
+bool rollback_has_verb(const struct rollback *rollback, enum rollback_verb verb);
 
 /* Remove the ROLLBACK_KEEPS lines of new objects that controllers go on to delete. */
 void rollback_drop_deleted_keeps(

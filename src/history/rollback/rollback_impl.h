@@ -36,8 +36,9 @@ struct rollback_subject {
     const struct schema_kind *kind;
     struct object_key key;
     const struct object *then, *after, *now;
-    struct doc was, is; /* The documents of `then` and `now`, or null. */
-    bool is_named;      /* The request names it. */
+    const struct object *replaced; /* From rollback_replacement_find(). */
+    struct doc was, is;            /* The documents of `then` and `now`, or null. */
+    bool is_named;                 /* The request names it. */
 };
 
 static inline bool rollback_is_terminating(const struct object *object)
@@ -94,7 +95,7 @@ MUST_USE enum err rollback_definitions_review(struct rollback_planner *planner);
 MUST_USE enum err rollback_plan_subject(
     struct rollback_planner *planner, struct rollback_subject *subject);
 
-/* rollback_scope.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
+/* rollback.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
 MUST_USE enum err rollback_plan_object(
     struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key);
 
@@ -170,6 +171,24 @@ struct bytes rollback_exact_keeps(
 struct doc rollback_exact_managers(
     struct rollback_planner *planner, const struct rollback_subject *subject);
 
+/* -- rollback_replacement.c -------------------------------------------------------------------- */
+
+/* Make `step` a replacement or refusal; its `why` names an immutable field. False: it is kept. */
+bool rollback_replacement_choose(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *target, struct rollback_step *step);
+
+/* The version that an earlier entry has deleted in order to recreate the object; or NULL. */
+const struct object *rollback_replacement_find(
+    const struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* Add the later changes of `replaced` to `was`. Returns why it cannot be recreated now, or NULL. */
+const char *rollback_replacement_prepare(
+    struct rollback_planner *planner, struct rollback_subject *subject);
+
+/* Scale a ReplicaSet to zero if it returns with a replaced Deployment. */
+void rollback_replacement_shrink(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set);
+
 /* -- rollback_custom.c ------------------------------------------------------------------------- */
 
 /* Whether the CRD of the custom resource `key` is deleted or terminating now. */
@@ -218,6 +237,9 @@ bool rollback_claim_holds(const struct object *claim, const struct object *volum
 
 /* rollback_claim_newer.c: add the claims that recreated custom resources got after the target. */
 MUST_USE enum err rollback_claim_plan_newer(struct rollback_planner *planner);
+
+/* rollback_claim_templates.c: add the trashed claims that restored StatefulSets will use. */
+MUST_USE enum err rollback_claim_plan_templates(struct rollback_planner *planner);
 
 /* rollback_claim_rescue.c: cancel the deletion of a claim that a pod still holds. Returns whether
  * the subject is such a claim, and `out_step` is set. */
@@ -270,9 +292,9 @@ bool rollback_job_undelete(struct rollback_planner *planner, const struct rollba
     struct rollback_step *step);
 
 /* rollback_stale_pods.c: list the pods that read a restored ConfigMap or Secret only at start,
- * through environment variables or a subPath. With `restarts`, restart their workloads. Errors as
- * rollback_plan(). */
-MUST_USE enum err rollback_find_stale_pods(
-    struct rollback *rollback, const struct rollback_source *source, bool restarts);
+ * through environment variables or a subPath. With options->restarts, restart their workloads.
+ * Errors as rollback_plan(). */
+MUST_USE enum err rollback_find_stale_pods(struct rollback *rollback,
+    const struct rollback_source *source, const struct rollback_options *options);
 
 #endif

@@ -44,7 +44,7 @@ function drawUndo({ object, who, undo: { command, request, then, note } }, signa
     type: "button", class: "main", hidden: true,
     onclick: () => openBack(`Undo revision ${who.revision} of ${nameOf(object)}`, request, undefined, then),
   }, "Roll back…");
-  const read = () => fill(plan, ask("/record/rollback", { body: { ...request, dryRun: true }, signal }), (answer) => {
+  const read = () => fill(plan, ask("/record/rollback", { body: { ...request, dryRun: true, sequence: true }, signal }), (answer) => {
     button.hidden = answer.changes.length === 0 || answer.mirror === true;
     return drawPlan(answer);
   }, read);

@@ -14,7 +14,7 @@ import { TIME_EXAMPLES, parseWhen } from "./time_input.js";
 const OPTIONS = [
   { name: "keepNew", label: "Keep objects that were created since" },
   { name: "restart", label: "Restart pods that read a restored ConfigMap or Secret only at start" },
-  { name: "replace", label: "Delete objects with changed immutable fields, so that they can be recreated" },
+  { name: "replace", label: "Delete and recreate objects whose immutable fields have changed" },
 ];
 
 const ACTIONS = {
@@ -25,9 +25,11 @@ const ACTIONS = {
 const EFFECTS = {
   deleteData: "loses its data", reuseVolume: "is at risk", restartPods: "restarts", deletePods: "deletes",
   runJob: "runs", delete: "is deleted by a controller", keep: "is left unchanged",
-  unknown: "has an operator", warning: "needs attention",
+  unknown: "has an operator", warning: "needs attention", differs: "is not as planned",
 };
 const LOSSES = ["deleteData", "reuseVolume"];
+const POLL_MS = 1000;
+const WAIT_MS = 120000;
 
 function drawObject({ kind, name, namespace }) {
   return [h("span", { class: "object" }, `${kind}/${name}`), namespace && h("span", { class: "quiet" }, ` ${namespace}`)];
@@ -49,6 +51,14 @@ function drawChange(change) {
     keptBy && h("p", { class: "quiet" }, `These pods keep the old values until they restart: ${keptBy.join(", ")}`));
 }
 
+// A plan of several entries has a list for each.
+function drawChanges(changes) {
+  return [...new Set(changes.map(({ entry }) => entry))].map((number) => [
+    number && h("h4", {}, `Entry ${number}`),
+    h("ul", {}, changes.filter(({ entry }) => entry === number).map(drawChange)),
+  ]);
+}
+
 // The effects of a plan on objects and pods, as `reckon rollback` counts them.
 function summarize({ changes, consequences, incomplete, omitted, refused, restarts }) {
   const isPartial = incomplete || omitted > 0 || refused > 0 || consequences.some(({ effect }) => effect === "unknown");
@@ -68,7 +78,9 @@ function summarize({ changes, consequences, incomplete, omitted, refused, restar
 }
 
 // The response to a dry run.
-export function drawPlan({ breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when }) {
+export function drawPlan(answer) {
+  const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
+  const { entries, notPredicted = [], waitsFor } = answer;
   const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
   const unchecked = omissionsOf({ notChecked }).map((text) => h("p", { class: "caution" }, text));
 
@@ -81,7 +93,9 @@ export function drawPlan({ breakage = [], changes, consequences = [], incomplete
     refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
     incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences. Preview one namespace or workload at a time."),
     unchecked,
-    h("ul", {}, changes.map(drawChange)),
+    entries > 1 && h("p", { class: "caution" }, `This takes ${entries} log entries, and is not atomic.`, waitsFor && ` Between them, it waits for ${waitsFor}.`),
+    notPredicted.map((text) => h("p", { class: "caution" }, `Not predicted: ${text}.`)),
+    drawChanges(changes),
     listed,
     breakage.map((one) => h("p", { class: "removed" },
       `${one.kind}/${one.name} would break ${one.when === "now" ? "now" : "at its next restart"}: ${one.why}`)),
@@ -124,7 +138,7 @@ class Back {
     const to = parseWhen(this.moment.value.trim());
     const chosen = this.boxes.map((box) => [box.name, box.checked || undefined]);
 
-    return ask("/record/rollback", { body: { ...this.request, ...(to && { to }), ...Object.fromEntries(chosen), ...more }, signal });
+    return ask("/record/rollback", { body: { ...this.request, sequence: true, ...(to && { to }), ...Object.fromEntries(chosen), ...more }, signal });
   }
 
   // The dry run. Only the plan that it shows can be applied.
@@ -171,19 +185,59 @@ class Back {
     ];
   }
 
+  // Repeats the request for an entry while the server says that it must wait.
+  async commitEntry(body) {
+    const end = performance.now() + WAIT_MS;
+
+    for (;;) {
+      const answer = await ask("/record/rollback", { body });
+
+      if (!answer.waiting) {
+        return answer;
+      }
+      if (performance.now() > end) {
+        throw new Error(answer.waiting);
+      }
+      put(this.plan, h("p", {}, `Waiting for ${answer.waiting}`));
+      await new Promise((resolve) => { setTimeout(resolve, POLL_MS); });
+    }
+  }
+
+  // Commits the entries of a plan that has several. Each response has the next request.
+  async commitEntries(plan) {
+    const result = { ...plan, entries: 0, surprises: [] };
+
+    this.moment.value = plan.to; // "Try again" must resume with the same target.
+    try {
+      for (let answer = plan; answer.next;) {
+        answer = await this.commitEntry(answer.next);
+        this.isDone = true;
+        result.entries += answer.revision ? 1 : 0;
+        result.revision = answer.revision ?? result.revision;
+        result.surprises.push(...answer.consequences.filter(({ effect }) => effect === "keep" || effect === "differs"));
+        put(this.plan, h("p", {}, `Entry ${result.entries} of ${plan.entries} is committed. Keep this page open.`));
+      }
+    } catch (error) {
+      throw new Error(`Stopped after ${result.entries} of ${plan.entries} entries, which stay: ${error.message}`);
+    }
+    return result;
+  }
+
   async carryOut() {
     const { plan, to, dataLoss } = this.shown;
     const reason = this.reason.value.trim() || undefined;
+    const sent = this.send({ plan, reason, ...(dataLoss > 0 && { deleteData: true }), ...(!this.request.onlyGone && { to: String(to) }) });
 
     this.go.disabled = true;
-    await fill(this.plan, this.send({ plan, reason, ...(dataLoss > 0 && { deleteData: true }), ...(!this.request.onlyGone && { to: String(to) }) }),
-      ({ revision, changes, consequences = [], omitted, reason: recorded }) => {
-        const kept = this.request.until ? consequences.filter(({ effect }) => effect === "keep") : [];
-        const outcome = kept.length > 0 || (this.request.until && omitted > 0) ? "Partly reverted" : "Done";
+    await fill(this.plan, sent.then((answer) => answer.next ? this.commitEntries(answer) : answer),
+      ({ revision, changes, consequences = [], entries, omitted, reason: recorded, surprises = [] }) => {
+        const kept = [...consequences.filter(({ effect }) => this.request.until && effect === "keep"), ...surprises];
+        const success = this.request.until && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
+        const outcome = surprises.some(({ effect }) => effect === "differs") ? "Not as planned" : success;
 
         this.isDone = this.go.hidden = this.reason.hidden = true;
         put(this.leave, "Close").focus();
-        return [h("p", {}, `${outcome}, in one entry: ${count(changes.length, "change")}, revision ${revision}. `,
+        return [h("p", {}, `${outcome}, in ${entries > 1 ? `${entries} entries` : "one entry"}: ${count(changes.length, "change")}, revision ${revision}. `,
           h("a", { href: address("changes", {}), onclick: () => this.dialog.close() }, "Show in the list of changes")),
         kept.length > 0 && h("ul", {}, kept.map(drawConsequence)),
         reason && !recorded && h("p", { class: "caution" }, "The reason was not recorded: that needs a server of version 0.8.0 or newer."),

@@ -254,6 +254,25 @@ def missing_permissions_are_named(here, view, created):
         wait_in(view, "dialog .caution", "you may not")
 
 
+def a_replacement_takes_two_entries(here, view):
+    here.kubectl("create", "configmap", "frozen", "--from-literal=colour=blue")
+    before = revision(here)
+    here.kubectl("patch", "configmap/frozen", "-p", '{"data":{"colour":"red"},"immutable":true}')
+    view.run("document.querySelector('dialog')?.close()")
+    visit(view, "changes", namespace="default", **{"from": before})
+    view.wait_for("1 change after revision %s." % before)
+    view.click(".row")
+    view.click(".side button", "Roll back")
+    view.wait_for("cannot be restored")
+    view.click("dialog summary", "Options")
+    view.click("dialog [name=replace]")
+    view.wait_for("This takes 2 log entries")
+    view.click("dialog .main:enabled")
+    view.wait_for("Done, in 2 entries")
+    view.click("dialog a", "Show in the list")
+    expect_equal(here.kubectl("get", "configmap/frozen", "-o", "jsonpath={.data.colour}"), "blue")
+
+
 def check(here):
     here.cluster.start(1)
     here.kubectl("create", "namespace", "shop")
@@ -275,6 +294,7 @@ def check(here):
         a_shared_session_id_does_not_merge_users(view)
         secrets_stay_hidden(here, view)
         a_partial_revert_says_so(here, view)
+        a_replacement_takes_two_entries(here, view)
         check_complaints(view)
         unclear_times_are_refused(view)
         missing_permissions_are_named(here, view, created)

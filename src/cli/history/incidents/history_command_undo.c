@@ -135,6 +135,7 @@ static enum err check_rollback(
     enum err err;
 
     tree_set(&tree, &trial, "dryRun", doc_bool(true));
+    tree_set(&tree, &trial, "sequence", doc_bool(true));
     err = tree.err != ERR_OK ? tree.err : doc_json_encode(&trial, DOC_JSON_COMPACT, &text);
     if (err != ERR_OK) {
         return err;

@@ -219,50 +219,6 @@ enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct erro
     return kubectl_call_read(&(struct kubectl_call){0}, words, out, error);
 }
 
-static bool is_gone(const struct kubectl_call *call, const char *namespace, const char *object)
-{
-    AUTO(end) struct run run = {0};
-    AUTO(buffer_deinit) struct buffer name = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
-    struct error error = {0};
-    enum err err = begin(&run, call, &error);
-
-    run.args[run.count++] = "get";
-    run.args[run.count++] = "--ignore-not-found";
-    run.args[run.count++] = "--output=name";
-    run.args[run.count++] = object;
-    add(&run, "--namespace", namespace);
-    return err == ERR_OK && execute(&run, &error) == ERR_OK &&
-           data_dir_read_path(run.env, run.response, &name, &error) == ERR_OK && name.size == 0;
-}
-
-static enum err wait_for_deletion(
-    const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
-{
-    AUTO(end) struct run run = {0};
-    enum err err = begin(&run, call, error);
-
-    run.args[run.count++] = "wait";
-    run.args[run.count++] = "--for=delete";
-    run.args[run.count++] = "--timeout=120s";
-    run.args[run.count++] = object;
-    add(&run, "--namespace", namespace);
-    return err == ERR_OK ? execute(&run, error) : err;
-}
-
-enum err kubectl_call_await_deletion(
-    const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
-{
-    enum err err;
-
-    if (call->data != NULL) {
-        return admin_api_await_deletion(call->data, namespace, object, error);
-    }
-    /* `kubectl wait` in version 1.20 fails if the object is already gone, so check separately. */
-    err = is_gone(call, namespace, object) ? ERR_OK
-                                           : wait_for_deletion(call, namespace, object, error);
-    return err == ERR_REFUSED && is_gone(call, namespace, object) ? ERR_OK : err;
-}
-
 /* Read the kubeconfig, reduced to the selected context with its cluster and user. */
 static enum err read_config(const struct kubectl_call *call, struct arena *arena,
     struct doc *out_config, struct error *error)

@@ -23,7 +23,7 @@
 struct kubectl_call {
     const char *kubeconfig; /* NULL: kubectl's default. */
     const char *context;    /* NULL: the current one. */
-    /* If set, kubectl is not run: raw calls and waits go to the server on this data directory, as
+    /* If set, kubectl is not run: raw calls go to the server on this data directory, as
      * administrator (cli/access/admin_api.h), and the namespace is "default". */
     const char *data;
     bool is_quiet; /* Discard kubectl's error messages. */
@@ -58,14 +58,6 @@ MUST_USE enum err kubectl_call_fetch(
 /* Append the manifests that the kustomization in `dir` builds. Returns ERR_TOO_BIG, or the errors
  * of kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct error *error);
-
-/*
- * Wait until `object`, such as "configmaps/settings" or "deployments.apps/web", is deleted.
- * ERR_REFUSED: it still exists, and kubectl has printed that. See kubectl_call_raw() for other
- * errors.
- */
-MUST_USE enum err kubectl_call_await_deletion(const struct kubectl_call *call,
-    const char *namespace, const char *object, struct error *error);
 
 /* Get the namespace of the kubeconfig context. Returns the errors of kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,

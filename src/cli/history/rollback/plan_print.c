@@ -172,6 +172,28 @@ static void print_table(const struct plan_print *print, const struct doc *items,
     }
 }
 
+/* Each of several entries gets a table. */
+static void print_changes(const struct plan_print *print, const struct doc *changes)
+{
+    struct doc entry = doc_array();
+
+    for (uint32_t at = 0; at < tree_count(changes) && changes->type == DOC_ARRAY;
+         at += entry.count) {
+        const int64_t number = tree_int(&changes->elements[at], "entry");
+
+        entry.elements = &changes->elements[at];
+        entry.count = 1;
+        while (at + entry.count < changes->count &&
+               tree_int(&entry.elements[entry.count], "entry") == number) {
+            entry.count++;
+        }
+        if (number > 0) {
+            printf("Entry %lld:\n", (long long)number);
+        }
+        print_table(print, &entry, row_of_change);
+    }
+}
+
 /* Print the changes in full whose rows left something out. */
 static void print_details(const struct plan_print *print, const struct doc *answer)
 {
@@ -210,7 +232,7 @@ static void note_new_objects(const struct doc *answer)
         const struct bytes action = tree_text(change, "action");
 
         creates |= text_is(action, "create");
-        recreates |= text_is(action, "undelete") || text_is(action, "replace");
+        recreates |= text_is(action, "undelete") && tree_at(change, "fields") == NULL;
     }
     if (creates) {
         word_wrap_format(
@@ -233,6 +255,11 @@ static void print_consequences(const struct plan_print *print, const struct doc 
     }
     if (tree_int(answer, "omitted") > 0) {
         printf("... and %lld more.\n", (long long)tree_int(answer, "omitted"));
+    }
+    FOR_EACH (text, tree_at(answer, "notPredicted")) {
+        if (text->type == DOC_STRING) {
+            word_wrap_format(stdout, "Not predicted: %.*s.", TEXT_OF(doc_bytes(text)));
+        }
     }
     if (tree_is_true(answer, "incomplete")) {
         printf("Warning: the plan is too large to predict all of its consequences.\n");
@@ -258,7 +285,7 @@ static void print_breakage(const struct plan_print *print, const struct doc *ans
 
 void plan_print(const struct plan_print *print, const struct doc *answer)
 {
-    print_table(print, tree_at(answer, "changes"), row_of_change);
+    print_changes(print, tree_at(answer, "changes"));
     print_details(print, answer);
     print_consequences(print, answer);
     print_breakage(print, answer, stdout);

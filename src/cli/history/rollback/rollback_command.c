@@ -158,37 +158,39 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     }
     if (!has_changes(rollback)) {
         tree_set(tree, &request, "ifTooLarge", doc_text("preview"));
+        tree_set(tree, &request, "sequence", doc_bool(true));
     }
     *out_request = request;
     return ERR_OK;
 }
 
+/* Servers before 0.8.0 ignore "sequence", and leave the later entries to the client. */
+static bool needs_newer_server(const struct doc *answer)
+{
+    if (tree_is_true(answer, "mirror") || tree_int(answer, "refused") > 0) {
+        return false;
+    }
+    FOR_EACH (change, tree_at(answer, "changes")) {
+        if (tree_int(change, "entry") == 0 &&
+            (tree_int(answer, "entries") > 0 || text_is(tree_text(change, "action"), "replace"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err post(struct rollback *rollback, const struct doc *request, struct doc *out_answer)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
-    enum err err = rollback->tree.err;
+    const enum err err = rollback_command_post(rollback, request, &rollback->arena, out_answer);
 
-    if (err == ERR_OK) {
-        err = doc_json_encode(request, DOC_JSON_COMPACT, &text);
-    }
-    return err == ERR_OK ? kubectl_call_raw(&rollback->call, "/record/rollback",
-                               buffer_bytes(&text), &rollback->arena, out_answer, &rollback->error)
-                         : error_set(&rollback->error, err, "%s", err_text(err));
+    return err != ERR_OK || !needs_newer_server(out_answer)
+               ? err
+               : error_set(&rollback->error, ERR_INVALID,
+                     "nothing was changed: this plan takes several entries, so a server before "
+                     "0.8.0 needs a client of its own version");
 }
 
 /* -- The response ------------------------------------------------------------------------------ */
-
-static void warn_of_replacements(const struct doc *changes)
-{
-    FOR_EACH (change, changes) {
-        if (text_is(tree_text(change, "action"), "replace")) {
-            word_wrap_format(stdout,
-                "Warning: the consequences of recreating the replaced objects are not predicted. "
-                "If that would destroy data, they stay deleted.");
-            return;
-        }
-    }
-}
 
 /* Print the command that applies exactly this plan. */
 static void print_command(struct rollback *rollback, const char *label, const struct doc *answer)
@@ -261,9 +263,6 @@ static void print_plan(struct rollback *rollback, const struct doc *answer)
                    .has_namespaces = arguments->operands_count == 0 || arguments->apply_to != NULL,
                    .is_forward = has_changes(rollback)},
         answer);
-    if (arguments->dry_run && arguments->apply_to == NULL) {
-        warn_of_replacements(tree_at(answer, "changes"));
-    }
     print_summary(rollback, answer);
 }
 
@@ -351,6 +350,20 @@ static enum err confirm(struct rollback *rollback, struct bytes deletions)
                : error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
 }
 
+static void warn_of_parts(const struct rollback *rollback, const struct doc *plan)
+{
+    (void)fflush(stdout);
+    if (tree_text(plan, "waitsFor").size > 0) {
+        word_wrap_format(stderr,
+            "Warning: the %s will not be atomic. Between its entries, it waits for %.*s.",
+            rollback->name, TEXT_OF(tree_text(plan, "waitsFor")));
+        return;
+    }
+    word_wrap_format(stderr,
+        "Warning: the %s will not be atomic. It is too large for one log entry, and takes %lld.",
+        rollback->name, (long long)tree_int(plan, "entries"));
+}
+
 static enum err post_dry_run(
     struct rollback *rollback, const struct doc *request, struct doc *out_plan)
 {
@@ -376,7 +389,7 @@ static enum err preview(struct rollback *rollback, struct doc *request)
         tree_set(tree, request, "to", doc_int(tree_int(&plan, "to")));
     }
     tree_set(tree, request, "plan", doc_string(tree_text(&plan, "plan")));
-    deletions = find_critical(rollback, &plan);
+    deletions = is_guarded(rollback) ? find_critical(rollback, &plan) : bytes_of(NULL, 0);
     if (deletions.size == 0) {
         return ERR_OK;
     }
@@ -384,6 +397,10 @@ static enum err preview(struct rollback *rollback, struct doc *request)
         print_plan(rollback, &plan);
         rollback->is_plan_shown = true;
     }
+    if (tree_int(&plan, "entries") > 0) {
+        warn_of_parts(rollback, &plan);
+    }
+    rollback->is_confirmed = true;
     return confirm(rollback, deletions);
 }
 
@@ -397,7 +414,7 @@ static enum err preview_revert(struct rollback *rollback, struct doc *request)
         return err;
     }
     tree_set(&rollback->tree, request, "plan", doc_string(tree_text(&plan, "plan")));
-    err = rollback_command_check_revert(rollback, request, &plan);
+    err = rollback_command_check_revert(rollback, &plan);
     if (err == ERR_CONFLICT && rollback->arguments->json) {
         plan_print_json(&plan);
     } else if (err == ERR_CONFLICT && tree_is_true(&plan, "mirror")) {
@@ -411,32 +428,17 @@ static enum err preview_revert(struct rollback *rollback, struct doc *request)
 
 /* -- Several entries --------------------------------------------------------------------------- */
 
-static void warn_of_parts(const struct rollback *rollback, const struct doc *plan)
-{
-    (void)fflush(stdout);
-    if (tree_text(plan, "waitsFor").size > 0) {
-        word_wrap_format(stderr,
-            "Warning: the %s will not be atomic. Between its entries, it waits for %.*s.",
-            rollback->name, TEXT_OF(tree_text(plan, "waitsFor")));
-        return;
-    }
-    word_wrap_format(stderr,
-        "Warning: the %s will not be atomic. It is too large for one log entry, and takes up to "
-        "%lld.",
-        rollback->name, (long long)tree_int(plan, "entries"));
-}
-
 /* The server has only returned `plan`. Show it, and commit it a part at a time. */
-static enum err commit_parts(struct rollback *rollback, const struct doc *request, struct doc *plan)
+static enum err commit_parts(struct rollback *rollback, struct doc *plan)
 {
-    enum err err;
-
     if (!rollback->arguments->json && !rollback->is_plan_shown) {
         print_plan(rollback, plan);
         rollback->is_plan_shown = true;
     }
-    warn_of_parts(rollback, plan);
-    if (!rollback->arguments->yes && terminal_prompt_is_possible() &&
+    if (!rollback->is_confirmed) {
+        warn_of_parts(rollback, plan);
+    }
+    if (!rollback->is_confirmed && !rollback->arguments->yes && terminal_prompt_is_possible() &&
         !terminal_prompt_confirm("Continue?")) {
         return error_set(&rollback->error, ERR_CANCELED, "nothing was changed");
     }
@@ -444,12 +446,7 @@ static enum err commit_parts(struct rollback *rollback, const struct doc *reques
         rollback_command_line(
             rollback->name, rollback->arguments, has_changes(rollback), plan, &rollback->arena),
         WORD_WRAP_COMMAND);
-    err = rollback_command_commit_parts(
-        &rollback->call, &rollback->tree, request, plan, &rollback->error);
-    if (err != ERR_OK) {
-        fprintf(stderr, "The %s is incomplete; any entries listed above stay.\n", rollback->name);
-    }
-    return err;
+    return rollback_command_commit_entries(rollback, plan);
 }
 
 /* -- --apply-to -------------------------------------------------------------------------------- */
@@ -476,88 +473,6 @@ static enum err apply_to_source(struct rollback *rollback, const struct doc *ans
     err = source_rollback_apply(rollback->arguments, answer, &rollback->error);
     if (err == ERR_OK && tree_count(tree_at(answer, "changes")) > 0) {
         print_outcome(rollback, answer);
-    }
-    return err;
-}
-
-/* -- --replace --------------------------------------------------------------------------------- */
-
-static enum err await_deletion(struct rollback *rollback, const struct doc *change)
-{
-    struct bytes group = tree_text(change, "group"), namespace = tree_text(change, "namespace");
-    struct bytes object =
-        text_format(&rollback->arena, "%.*s%s%.*s/%.*s%c", TEXT_OF(tree_text(change, "resource")),
-            group.size > 0 ? "." : "", TEXT_OF(group), TEXT_OF(tree_text(change, "name")), '\0');
-    struct bytes namespace_text = text_format(&rollback->arena, "%.*s%c", TEXT_OF(namespace), '\0');
-
-    return object.size == 0 || namespace_text.size == 0
-               ? error_set(&rollback->error, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY))
-               : kubectl_call_await_deletion(&rollback->call,
-                     namespace.size > 0 ? (const char *)namespace_text.base : NULL,
-                     (const char *)object.base, &rollback->error);
-}
-
-/* Recreate `objects` as they were at revision `to`. --delete-data is not passed on, because no dry
- * run has shown the user which data this request would destroy. */
-static enum err recreate(struct rollback *rollback, struct doc objects, int64_t to)
-{
-    struct tree *tree = &rollback->tree;
-    struct doc request = doc_object(), response = doc_null();
-    enum err err;
-
-    tree_set(tree, &request, "to", doc_int(to));
-    tree_set(tree, &request, "onlyGone", doc_bool(true));
-    tree_set(tree, &request, "objects", objects);
-    if (rollback->arguments->reason != NULL) {
-        tree_set(tree, &request, "reason", doc_text(rollback->arguments->reason));
-    }
-    err = post(rollback, &request, &response);
-    if (err == ERR_OK) {
-        print_response(rollback, &response);
-    }
-    return err;
-}
-
-static void print_undeletes(struct rollback *rollback, const struct doc *objects, int64_t to)
-{
-    fprintf(stderr,
-        "reckon %s: the objects to replace were deleted but not recreated; when they are gone, "
-        "run:\n",
-        rollback->name);
-    FOR_EACH (object, objects) {
-        const struct bytes group = tree_text(object, "group");
-        const struct bytes namespace = tree_text(object, "namespace");
-
-        shown_text_print(stderr,
-            text_format(&rollback->arena, "reckon undelete %.*s%s%.*s/%.*s%s%.*s --to %lld",
-                TEXT_OF(tree_text(object, "resource")), group.size > 0 ? "." : "", TEXT_OF(group),
-                TEXT_OF(tree_text(object, "name")), namespace.size > 0 ? " -n " : "",
-                TEXT_OF(namespace), (long long)to),
-            false);
-        fprintf(stderr, "\n");
-    }
-}
-
-/* Wait until the objects to be replaced are gone, and recreate them. */
-static enum err replace(struct rollback *rollback, const struct doc *answer)
-{
-    const struct doc *changes = tree_at(answer, "changes");
-    struct doc objects = doc_array();
-    int64_t to = tree_int(answer, "to");
-    enum err err = ERR_OK;
-
-    FOR_EACH (change, changes) {
-        if (text_is(tree_text(change, "action"), "replace")) {
-            tree_append(
-                &rollback->tree, &objects, rollback_command_object(&rollback->tree, change));
-            err = err == ERR_OK ? await_deletion(rollback, change) : err;
-        }
-    }
-    if (err == ERR_OK && objects.count > 0) {
-        err = recreate(rollback, objects, to);
-    }
-    if (err != ERR_OK) {
-        print_undeletes(rollback, &objects, to);
     }
     return err;
 }
@@ -648,7 +563,9 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     if (err == ERR_OK && arguments->revision != 0) {
         err = preview_revert(rollback, &request);
     }
-    if (err == ERR_OK && arguments->apply_to == NULL && is_guarded(rollback)) {
+    /* An older server would delete the objects to replace at once. */
+    if (err == ERR_OK && arguments->apply_to == NULL &&
+        (is_guarded(rollback) || (arguments->replace && !arguments->dry_run))) {
         err = preview(rollback, &request);
     }
     if (err == ERR_OK) {
@@ -657,7 +574,7 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->dry_run) {
         warn_of_parts(rollback, &answer);
     } else if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->apply_to == NULL) {
-        err = commit_parts(rollback, &request, &answer);
+        err = commit_parts(rollback, &answer);
     }
     if (err != ERR_OK) {
         return err;
@@ -673,7 +590,6 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
         err = apply_to_source(rollback, &answer);
     } else {
         print_response(rollback, &answer);
-        err = arguments->dry_run || is_mirror ? ERR_OK : replace(rollback, &answer);
     }
     if (err == ERR_OK && arguments->fail_on_breakage) {
         err = plan_print_check_breakage(&answer, &rollback->error);

@@ -17,12 +17,19 @@ struct rollback {
     struct tree tree;
     struct doc changes; /* The contents of the --plan file; null if there is none. */
     bool is_plan_shown; /* The plan was printed before a question. */
+    bool is_confirmed;  /* The user has been asked. */
     bool is_partial;    /* A revert leaves, or may leave, part of the change. */
     struct error error;
 };
 
-/* Convert an item of a response into an object reference for a rollback request. */
-struct doc rollback_command_object(struct tree *tree, const struct doc *named);
+/* Send a request to /record/rollback. Errors as kubectl_call_raw(). */
+MUST_USE enum err rollback_command_post(struct rollback *rollback, const struct doc *request,
+    struct arena *arena, struct doc *out_response);
+
+/* Commit the entries of `plan`, and report each on standard error. `plan` gets the "revision" of
+ * the last, and the number of "entries". ERR_CONFLICT: the result is not as planned. ERR_TIMEOUT,
+ * and the errors of kubectl_call_raw(). */
+MUST_USE enum err rollback_command_commit_entries(struct rollback *rollback, struct doc *plan);
 
 /* A session, revision or plan file is reverted as a whole, so -n must cover each of its objects.
  * ERR_INVALID. */
@@ -41,8 +48,7 @@ MUST_USE enum err rollback_command_read_revision(
 /* Set `is_partial` if `plan` has, or may have, a `keep` line. */
 void rollback_command_note_keeps(struct rollback *rollback, const struct doc *plan);
 
-/* ERR_CONFLICT if `plan` would leave part of the change without --partial, or undo a later one. */
-MUST_USE enum err rollback_command_check_revert(
-    struct rollback *rollback, const struct doc *request, const struct doc *plan);
+/* ERR_CONFLICT if `plan` would leave part of the change without --partial. */
+MUST_USE enum err rollback_command_check_revert(struct rollback *rollback, const struct doc *plan);
 
 #endif

@@ -6,14 +6,14 @@
 
 #include "base/text.h"
 #include "cli/history/history_command.h"
-#include "cli/history/rollback/plan_print.h"
 #include "schema/field/field.h"
 
 #define ERASED "the data that is needed to revert this revision was erased"
 
 enum { OBJECTS_MAX = 1024 }; /* The most that a request can name. */
 
-struct doc rollback_command_object(struct tree *tree, const struct doc *named)
+/* Convert an item of a response into an object reference for a rollback request. */
+static struct doc reference_of(struct tree *tree, const struct doc *named)
 {
     static const char *const parts[] = {"group", "resource", "namespace", "name"};
     struct doc object = doc_object();
@@ -43,7 +43,7 @@ enum err rollback_command_check_namespace(struct rollback *rollback, const struc
 static enum err add_object(struct rollback *rollback, const struct doc *item, struct doc *objects)
 {
     struct tree *tree = &rollback->tree;
-    struct doc object = rollback_command_object(tree, tree_at(item, "object"));
+    struct doc object = reference_of(tree, tree_at(item, "object"));
 
     if (text_is(tree_text(&object, "resource"), "namespaces")) {
         tree_set(tree, &object, "withoutContents", doc_bool(true));
@@ -169,32 +169,6 @@ void rollback_command_note_keeps(struct rollback *rollback, const struct doc *pl
     }
 }
 
-/* Servers before 0.8.0 plan a replacement even if it loses later changes. */
-static enum err check_unchanged(struct rollback *rollback, const struct doc *change, int64_t since)
-{
-    struct arena *arena = &rollback->arena;
-    struct arguments query = *rollback->arguments;
-    const struct bytes name = text_format(arena, "%.*s/%.*s",
-        TEXT_OF(plan_print_type(change, arena)), TEXT_OF(tree_text(change, "name")));
-    struct doc history = doc_null();
-    enum err err;
-
-    query.revision = 0;
-    query.newest = 1;
-    query.operands[0] = (const char *)name.base;
-    query.namespace =
-        (const char *)text_format(arena, "%.*s", TEXT_OF(tree_text(change, "namespace"))).base;
-    query.period = (const char *)text_format(arena, "%lld", (long long)since).base;
-    err = history_command_query_history(&query, arena, &history, &rollback->error);
-    if (err != ERR_OK || tree_count(tree_at(&history, "items")) == 0) {
-        return err;
-    }
-    return error_set(&rollback->error, ERR_CONFLICT,
-        "nothing was changed: replacing %.*s would also undo its later changes, up to revision "
-        "%lld; reckon rollback can do that",
-        TEXT_OF(name), (long long)tree_int(tree_at(&history, "items.0.who"), "revision"));
-}
-
 /* Why a plan may ignore a change of `history` without a keep line; NULL if it cannot. */
 static const char *find_ignored(const struct doc *history)
 {
@@ -239,20 +213,10 @@ static enum err check_undone(struct rollback *rollback)
     return ERR_OK;
 }
 
-enum err rollback_command_check_revert(
-    struct rollback *rollback, const struct doc *request, const struct doc *plan)
+enum err rollback_command_check_revert(struct rollback *rollback, const struct doc *plan)
 {
     const bool is_empty = tree_count(tree_at(plan, "changes")) == 0;
 
-    FOR_EACH (change, tree_at(plan, "changes")) {
-        const enum err err = text_is(tree_text(change, "action"), "replace")
-                                 ? check_unchanged(rollback, change, tree_int(request, "until"))
-                                 : ERR_OK;
-
-        if (err != ERR_OK) {
-            return err;
-        }
-    }
     rollback_command_note_keeps(rollback, plan);
     if (!rollback->is_partial) {
         return is_empty ? check_undone(rollback) : ERR_OK;

@@ -8,6 +8,7 @@
 #include "controllers/pod_facts.h"
 #include "history/incidents/result/incidents_result.h"
 #include "history/rollback/rollback.h"
+#include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
 enum { PODS_MAX = 20 };
@@ -137,8 +138,9 @@ static bool dry_run(struct undo *undo)
     undo->refusal = bytes_of(NULL, 0);
     arena_reset(&search->scratch);
     if (then == NULL || after == NULL || source.now == NULL ||
-        rollback_plan(&plan, &source, scopes, &(struct rollback_options){.replaces = true}) !=
-            ERR_OK) {
+        rollback_plan(&plan, &source, scopes,
+            &(struct rollback_options){
+                .replaces = true, .recreates = !view_is_mirror(search->query->types)}) != ERR_OK) {
         undo->refusal = bytes_of_string("a rollback cannot be planned");
         return false;
     }

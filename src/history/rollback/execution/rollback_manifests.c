@@ -142,7 +142,8 @@ static const char *find_obstacle(const struct rollback_step *step)
         return "the plan refuses it";
     }
     if (step->verb == ROLLBACK_REPLACE) {
-        return "it must be recreated: delete it in the source, then repeat the rollback";
+        return "it must be recreated: delete it in the source, undelete it with the same --to, "
+               "then repeat the rollback";
     }
     if (step->verb == ROLLBACK_UNDELETE && step->now != NULL) {
         return "its deletion is still in progress";

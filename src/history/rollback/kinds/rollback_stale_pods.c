@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
@@ -24,7 +25,8 @@ struct search {
     struct object_key pod;
     struct object_map planned;   /* The current versions of the objects that have a step. */
     struct object_map restarted; /* The workloads of pods that read a restored object. */
-    bool restarts;
+    const struct rollback_options *options;
+    bool has_started;   /* The pod is no longer Pending. */
     bool is_reader;     /* The pod reads a value that the plan changes or deletes. */
     bool needs_restart; /* The object of such a value stays, so a new pod can start. */
 };
@@ -49,7 +51,7 @@ static struct span span_of(const struct rollback *rollback, enum builtin kind)
     return span;
 }
 
-/* The step that changes or deletes this object; NULL: there is none. */
+/* The step for this object; NULL: there is none. */
 static struct rollback_step *find_step(
     const struct rollback *rollback, struct span span, struct bytes namespace, struct bytes name)
 {
@@ -59,7 +61,7 @@ static struct rollback_step *find_step(
         int order = bytes_compare(namespace, step->key.namespace);
         order = order != 0 ? order : bytes_compare(name, step->key.name);
         if (order == 0) {
-            return step->verb != ROLLBACK_UNDELETE && step->verb != ROLLBACK_REFUSE ? step : NULL;
+            return step->verb != ROLLBACK_REFUSE ? step : NULL;
         }
         span.begin = order > 0 ? middle + 1 : span.begin;
         span.end = order < 0 ? middle : span.end;
@@ -67,14 +69,43 @@ static struct rollback_step *find_step(
     return NULL;
 }
 
+/* The version whose values a running pod may hold. Null if it does not matter, or is unknown. */
+static struct doc loaded_version(const struct search *search, const struct rollback_step *step)
+{
+    const struct rollback_source *source = search->source;
+    struct tree *tree = &search->rollback->tree;
+    const struct object *last = step->replaced;
+    struct doc doc = doc_null();
+
+    if (step->verb == ROLLBACK_REPLACE && search->options->recreates) {
+        return doc; /* The recreation lists the pods. */
+    }
+    if (step->verb != ROLLBACK_UNDELETE) {
+        return step->old;
+    }
+    if (step->now != NULL || !search->has_started || tree->err != ERR_OK) {
+        return doc;
+    }
+    last = last != NULL ? last : rollback_history_last(source->history, step->then);
+    if (last != NULL && !redacted_is(last)) {
+        const enum err err = source->open(source->data, step->kind, last, tree->arena, &doc);
+
+        /* Its encryption key may be gone, which must not prevent the rollback. */
+        tree->err = err == ERR_UNAVAILABLE ? ERR_OK : err;
+    }
+    return doc;
+}
+
 /* Whether the step changes the value of `key`, or any value if that is empty. */
-static bool changes_value(const struct rollback_step *step, struct bytes key)
+static bool changes_value(
+    const struct search *search, const struct rollback_step *step, struct bytes key)
 {
     static const field_id maps[] = {FIELD(ConfigMap.data), FIELD(ConfigMap.binaryData)};
+    const struct doc loaded = loaded_version(search, step);
     bool differs = false;
 
-    for (size_t i = 0; i < sizeof maps / sizeof maps[0]; i++) {
-        const struct doc *old = field_get(&step->old, maps[i]);
+    for (size_t i = 0; loaded.type != DOC_NULL && i < sizeof maps / sizeof maps[0]; i++) {
+        const struct doc *old = field_get(&loaded, maps[i]);
         const struct doc *wanted = field_get(&step->wanted, maps[i]);
 
         differs |= key.size == 0 ? !doc_is_equal(old, wanted)
@@ -90,11 +121,11 @@ static void record_key_reader(
         name.size == 0 ? NULL : find_step(search->rollback, span, search->pod.namespace, name);
     const struct doc *last;
 
-    if (step == NULL || !changes_value(step, key)) {
+    if (step == NULL || !changes_value(search, step, key)) {
         return;
     }
     search->is_reader = true;
-    search->needs_restart |= step->verb == ROLLBACK_RESTORE;
+    search->needs_restart |= step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE;
     if (step->readers.type != DOC_ARRAY) {
         step->readers = doc_array();
     }
@@ -313,6 +344,7 @@ static enum err scan_pod(struct search *search, const struct object *object)
     if (predates_target(search->source, object, &pod)) {
         return ERR_OK;
     }
+    search->has_started = !TEXT_IS(&pod, Pod.status.phase, "Pending");
     spec = GET(&pod, Pod.spec);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         const struct doc *containers = field_get(spec, lists[i]);
@@ -321,7 +353,8 @@ static enum err scan_pod(struct search *search, const struct object *object)
             scan_subpath_mounts(search, spec, container);
         }
     }
-    return search->needs_restart && search->restarts ? restart_owner(search, object) : ERR_OK;
+    return search->needs_restart && search->options->restarts ? restart_owner(search, object)
+                                                              : ERR_OK;
 }
 
 /* The namespace of all these steps; empty if there are several. */
@@ -337,15 +370,15 @@ static struct bytes common_namespace(const struct rollback *rollback, struct spa
     return is_common ? first : bytes_of(NULL, 0);
 }
 
-enum err rollback_find_stale_pods(
-    struct rollback *rollback, const struct rollback_source *source, bool restarts)
+enum err rollback_find_stale_pods(struct rollback *rollback, const struct rollback_source *source,
+    const struct rollback_options *options)
 {
     AUTO(search_deinit)
     struct search search = {.rollback = rollback,
         .source = source,
         .maps = span_of(rollback, KIND_CONFIG_MAP),
         .secrets = span_of(rollback, KIND_SECRET),
-        .restarts = restarts};
+        .options = options};
     struct view_list pods;
     const struct object *pod;
     enum err err = ERR_OK;
@@ -355,7 +388,7 @@ enum err rollback_find_stale_pods(
     }
     lookup_list(
         &pods, source->now, KIND_POD, common_namespace(rollback, search.maps, search.secrets));
-    if (restarts) {
+    if (options->restarts) {
         list_planned(&search);
     }
     while (err == ERR_OK && (pod = view_list_next(&pods)) != NULL) {

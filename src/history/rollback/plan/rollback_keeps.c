@@ -275,7 +275,8 @@ struct bytes rollback_keeps_lost_by_replacement(struct rollback_planner *planner
     struct diff diff = {0};
     struct doc recreated;
 
-    if (subject->after == NULL || planner->options->is_exact || planner->source->is_fork) {
+    if (subject->after == NULL || planner->options->recreates || planner->options->is_exact ||
+        planner->source->is_fork) {
         return bytes_of(NULL, 0);
     }
     /* `subject->was` includes what others changed during a session. */
@@ -298,7 +299,7 @@ struct bytes rollback_keeps_lost_by_replacement(struct rollback_planner *planner
                                  bytes_of_string("recreating it would undo later changes"));
 }
 
-enum err rollback_report_mutation(struct rollback *rollback, const struct rollback_step *step,
+enum err rollback_report_mutation(struct rollback *rollback, struct rollback_step *step,
     const struct doc *desired, const struct doc *written)
 {
     struct tree *tree = &rollback->tree;
@@ -314,6 +315,7 @@ enum err rollback_report_mutation(struct rollback *rollback, const struct rollba
     if (diff.count == 0) {
         return tree->err;
     }
+    step->is_mutated = true;
     kept.why = describe_fields(tree, &diff, bytes_of_string("admission changes it"));
     return rollback_add_consequence(rollback, &kept);
 }

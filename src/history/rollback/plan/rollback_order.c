@@ -68,6 +68,30 @@ void rollback_add_note(struct tree *tree, struct rollback_step *step, struct byt
                     : text_format(tree->arena, "%.*s; %.*s", TEXT_OF(step->why), TEXT_OF(text));
 }
 
+const char *rollback_verb_name(enum rollback_verb verb)
+{
+    static const char *const names[] = {
+        [ROLLBACK_RESTORE] = "restore",
+        [ROLLBACK_UNDELETE] = "undelete",
+        [ROLLBACK_DELETE] = "delete",
+        [ROLLBACK_REPLACE] = "replace",
+        [ROLLBACK_RESTART] = "restart",
+        [ROLLBACK_REFUSE] = "refuse",
+    };
+
+    return names[verb];
+}
+
+bool rollback_has_verb(const struct rollback *rollback, enum rollback_verb verb)
+{
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        if (rollback->steps[i].verb == verb) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool rollback_is_workload(const struct schema_kind *kind)
 {
     switch (kind->builtin) {

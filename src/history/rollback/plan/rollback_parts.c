@@ -21,6 +21,7 @@ enum phase {
     PHASE_FINALIZERS,  /* Deletions that need an operator, which a later part deletes. */
     PHASE_DELETIONS,
     PHASE_REPLACEMENTS, /* A new plan would recreate these objects before they are gone. */
+    PHASE_RECREATIONS,  /* Workloads that use a replaced object. The next plan recreates it. */
     PHASES
 };
 
@@ -151,7 +152,8 @@ static bool join(struct member *one, struct member *other)
 
 static bool causes_restarts(const struct rollback_step *step)
 {
-    return step->verb == ROLLBACK_RESTORE && tree_count(&step->readers) > 0;
+    return (step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE) &&
+           tree_count(&step->readers) > 0;
 }
 
 static enum err add_member(struct grouping *grouping, uint32_t index)
@@ -307,6 +309,19 @@ static enum builtin referenced_kind(struct bytes field)
     return text_is(field, "serviceAccountName") ? KIND_SERVICE_ACCOUNT : KIND_NONE;
 }
 
+/* Keep the group of a workload from going before `input`, which may be NULL. */
+static void wait_for(const struct grouping *grouping, struct member *root, struct member *input)
+{
+    if (input == NULL) {
+        return;
+    }
+    if (!grouping->options->recreates || root_of(input)->phase != PHASE_REPLACEMENTS) {
+        (void)join(root, input);
+    } else if (root->phase != PHASE_REPLACEMENTS) {
+        root->phase = PHASE_RECREATIONS;
+    }
+}
+
 /* Join step `index` with the late inputs that `value` names. `kind` is what the enclosing field
  * refers to. DOC_DEPTH_MAX bounds the recursion. */
 static enum err join_inputs(
@@ -322,7 +337,7 @@ static enum err join_inputs(
         if (name.size == 0) {
             return ERR_NO_MEMORY;
         }
-        (void)join(&grouping->members[index], map_get(&grouping->inputs, name));
+        wait_for(grouping, root_of(&grouping->members[index]), map_get(&grouping->inputs, name));
     }
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(value); i++) {
         if (value->type == DOC_ARRAY) {
@@ -388,7 +403,8 @@ static uint32_t fill_parts(struct grouping *grouping)
 
     for (enum phase phase = 0; phase < PHASES; phase++) {
         must_wait |= (phase == PHASE_AFTER_RULES && grouping->awaits_admission) ||
-                     (phase == PHASE_DELETIONS && grouping->needs_operator);
+                     (phase == PHASE_DELETIONS && grouping->needs_operator) ||
+                     phase == PHASE_RECREATIONS;
         for (uint32_t i = 0; i < grouping->plan->count; i++) {
             struct member *root = &grouping->members[i];
 

@@ -16,10 +16,10 @@
 #include "history/rollback/rollback.h"
 
 struct rollback_parts_options {
-    const size_t *sizes; /* Bytes that each step writes. */
-    size_t size_max;     /* Of a part; exceeded only by steps that cannot be separated. */
-    bool restarts;       /* As in rollback_options. */
-    bool is_cluster;     /* The scope is the whole cluster, without `after`. */
+    const size_t *sizes;      /* Bytes that each step writes. */
+    size_t size_max;          /* Of a part; exceeded only by steps that cannot be separated. */
+    bool restarts, recreates; /* As in rollback_options. */
+    bool is_cluster;          /* The scope is the whole cluster, without `after`. */
     /* A list of the namespaces whose webhook servers do not answer. Their workloads do not wait for
      * their configuration, whose admission may need those servers. */
     struct doc webhook_namespaces;

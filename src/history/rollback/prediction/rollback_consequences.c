@@ -37,6 +37,7 @@ const char *rollback_effect_name(enum rollback_effect effect)
         [ROLLBACK_WARNS] = "warning",
         [ROLLBACK_LACKS_NODES] = "unschedulablePods",
         [ROLLBACK_REFUSES_PODS] = "refusedPods",
+        [ROLLBACK_DIFFERS] = "differs",
     };
 
     return names[effect];

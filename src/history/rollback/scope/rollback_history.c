@@ -27,6 +27,10 @@ void rollback_history_deinit(struct rollback_history *history)
     object_map_deinit(&history->by_users);
     object_map_deinit(&history->by_accounts);
     object_map_deinit(&history->last);
+    object_map_deinit(&history->removals.pending);
+    object_map_deinit(&history->removals.answered);
+    object_map_deinit(&history->removed);
+    object_map_deinit(&history->predicted);
 }
 
 /* -- Lookups ----------------------------------------------------------------------------------- */
@@ -53,14 +57,56 @@ struct rollback_authors rollback_history_authors(
         .has_account = object_map_get(&history->by_accounts, key) != NULL};
 }
 
+/* A later object of the same name has other volumes and keys, and may have been another tenant's.
+ * Only addresses and PersistentVolumes go by name. */
+static bool is_version_of(const struct object *then, const struct object *object)
+{
+    const struct object_key key = lookup_key(then);
+
+    return memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) == 0 ||
+           (key.group.size == 0 &&
+               (text_is(key.resource, "services") || text_is(key.resource, "persistentvolumes")));
+}
+
 const struct object *rollback_history_last(
     struct rollback_history *history, const struct object *then)
 {
+    const struct object *predicted;
+
     if (history == NULL) {
         return NULL;
     }
+    predicted = object_map_get(&history->predicted, object_key_encoded(then));
+    if (predicted != NULL && is_version_of(then, predicted)) {
+        return predicted;
+    }
     look_up(&history->versions, then);
     return object_map_get(&history->last, object_key_encoded(then));
+}
+
+const struct object *rollback_history_removed(struct rollback_history *history, struct bytes key)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE];
+    AUTO(object_release) struct object *placeholder = NULL;
+
+    if (history == NULL) {
+        return NULL;
+    }
+    if (object_map_get(&history->predicted, key) != NULL) {
+        return object_map_get(&history->predicted, key);
+    }
+    placeholder = object_create(&(struct object_parts){.key = key,
+        .uid = uid,
+        .created_revision = 1,
+        .revision = 1,
+        .body = bytes_of_string("\x80")});
+    look_up(&history->removals, placeholder);
+    return object_map_get(&history->removed, key);
+}
+
+void rollback_history_assume_removed(struct rollback_history *history, const struct object *object)
+{
+    put(&history->predicted, object);
 }
 
 const struct change *rollback_history_next_other(
@@ -83,7 +129,7 @@ const struct change *rollback_history_next_other(
 bool rollback_history_is_pending(const struct rollback_history *history)
 {
     return history->authors.pending.count > 0 || history->versions.pending.count > 0 ||
-           history->interleaved.pending.count > 0;
+           history->interleaved.pending.count > 0 || history->removals.pending.count > 0;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
@@ -101,17 +147,6 @@ void rollback_history_add_author(
 static bool is_live(const struct object *object)
 {
     return object != NULL && !object_peek_has(object, "metadata", "deletionTimestamp");
-}
-
-/* A later object of the same name has other volumes and keys, and may have been another tenant's.
- * Only addresses and PersistentVolumes go by name. */
-static bool is_version_of(const struct object *then, const struct object *object)
-{
-    const struct object_key key = lookup_key(then);
-
-    return memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) == 0 ||
-           (key.group.size == 0 &&
-               (text_is(key.resource, "services") || text_is(key.resource, "persistentvolumes")));
 }
 
 void rollback_history_add_change(
@@ -209,6 +244,21 @@ static enum err on_change(void *history, const struct past_change *change)
     return ERR_OK;
 }
 
+static enum err on_removal(void *data, const struct past_change *change)
+{
+    struct rollback_history *history = data;
+
+    if (!is_live(change->before) || is_live(change->after)) {
+        return ERR_OK;
+    }
+    if (change->origin != NULL && change->origin->back == history->target) {
+        put(&history->removed, change->before);
+    } else {
+        object_unref(object_map_delete(&history->removed, change->key));
+    }
+    return ERR_OK;
+}
+
 static enum err on_session_change(void *data, const struct past_change *change)
 {
     struct rollback_history *history = data;
@@ -256,6 +306,12 @@ static enum err read_pending(
         return err;
     }
     err = replay(log, &history->versions.pending, walk);
+    if (err != ERR_OK) {
+        return err;
+    }
+    history->target = after;
+    walk.on_change = on_removal;
+    err = replay(log, &history->removals.pending, walk);
     walk.to = history->until;
     walk.on_change = on_session_change;
     return err == ERR_OK ? replay(log, &history->interleaved.pending, walk) : err;
@@ -297,4 +353,5 @@ void rollback_history_finish(struct rollback_history *history)
     finish(&history->authors);
     finish(&history->versions);
     finish(&history->interleaved);
+    finish(&history->removals);
 }

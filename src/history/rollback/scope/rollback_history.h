@@ -27,10 +27,13 @@ struct rollback_history {
     /* The caller sets these to revert only one kubectl command, which ends at revision `until`. */
     struct bytes session;
     uint64_t until;
-    struct rollback_lookups authors, versions, interleaved;
+    struct rollback_lookups authors, versions, interleaved, removals;
     struct change_list by_others; /* What other users changed during the session, in log order. */
     struct object_map by_users, by_accounts; /* Objects that they wrote, apart from the status. */
     struct object_map last;
+    struct object_map removed;   /* Versions that a rollback to the target state has deleted. */
+    struct object_map predicted; /* The same for an entry that was only simulated. */
+    uint64_t target;             /* The revision of the target state, during a read. */
 };
 
 /* Who has written an object since the target state. */
@@ -48,6 +51,13 @@ struct rollback_authors rollback_history_authors(
 /* The last version of `then`, from just before its deletion began; NULL if unknown. */
 const struct object *rollback_history_last(
     struct rollback_history *history, const struct object *then);
+
+/* The last version of the object with this encoded key, if its latest deletion was part of a
+ * rollback to the same target state. Otherwise NULL. */
+const struct object *rollback_history_removed(struct rollback_history *history, struct bytes key);
+
+/* From now on, answer as if such a rollback had deleted `object`. */
+void rollback_history_assume_removed(struct rollback_history *history, const struct object *object);
 
 /* The next change that another user made to `object` during the session; NULL if there is none.
  * `cursor` starts at 0. */

@@ -23,23 +23,6 @@ struct object_key rollback_scope_key(const struct rollback_scope *scope)
         .name = scope->name};
 }
 
-enum err rollback_plan_object(
-    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
-{
-    const struct rollback_source *source = planner->source;
-    struct rollback_subject subject = {.kind = kind,
-        .key = *key,
-        .then = view_get(source->then, key),
-        .after = source->after == NULL ? NULL : view_get(source->after, key),
-        .now = view_get(source->now, key),
-        .is_named = true};
-
-    if (subject.then == NULL && subject.now == NULL) {
-        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
-    }
-    return rollback_plan_subject(planner, &subject);
-}
-
 /* Plan all objects of a kind; an empty `namespace` means all namespaces. */
 static enum err plan_kind(
     struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
@@ -228,6 +211,20 @@ static bool includes_contents(
                (source->after != NULL && (after == NULL || rollback_is_terminating(after))));
 }
 
+/* Whether an earlier entry of this rollback may have deleted the object, which no view has. */
+static bool may_be_removed(const struct rollback_planner *planner, const struct object_key *key)
+{
+    struct rollback_history *history = planner->source->history;
+    struct object_key_bytes encoded;
+
+    if (planner->options->is_split) {
+        return true;
+    }
+    return history != NULL && object_key_encode(key, &encoded) == ERR_OK &&
+           (rollback_history_removed(history, object_key_bytes_of(&encoded)) != NULL ||
+               rollback_history_is_pending(history));
+}
+
 /* Plan a named object and its contents or dependents. */
 static enum err plan_named(
     struct rollback_planner *planner, const struct rollback_scope *scope, struct doc searched[2])
@@ -240,7 +237,7 @@ static enum err plan_named(
     const struct schema_kind *kind = rollback_custom_kind(planner, scope->kind);
     enum err err = kind == NULL ? ERR_NOT_FOUND : rollback_plan_object(planner, kind, &key);
 
-    if (err == ERR_NOT_FOUND && planner->options->is_split && planner->scope->also != NULL) {
+    if (err == ERR_NOT_FOUND && planner->scope->also != NULL && may_be_removed(planner, &key)) {
         return ERR_OK;
     }
     if (err != ERR_OK || planner->options->is_exact) {
@@ -335,6 +332,9 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     if (err == ERR_OK) {
         err = rollback_claim_plan_newer(&planner);
     }
+    if (err == ERR_OK) {
+        err = rollback_claim_plan_templates(&planner);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -347,7 +347,7 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     }
     rollback_service_note_contested(rollback);
     rollback_stuck_pods_note(rollback, &source);
-    return rollback_find_stale_pods(rollback, &source, options->restarts);
+    return rollback_find_stale_pods(rollback, &source, options);
 }
 
 static enum err describe(struct rollback *rollback, const struct rollback_source *source,
@@ -385,5 +385,6 @@ enum err rollback_plan_describe(struct rollback *rollback, const struct rollback
         err = describe(rollback, source, scope);
     }
     rollback_order(rollback);
-    return err == ERR_OK ? rollback_find_stale_pods(rollback, source, false) : err;
+    return err == ERR_OK ? rollback_find_stale_pods(rollback, source, &(struct rollback_options){0})
+                         : err;
 }

@@ -55,8 +55,6 @@ TEST_WITH(history_and_rollback_work_with_the_data_of_a_running_server, setup, te
     assert_int_equal(
         reckon_rig_run(&rig, "object", "delete", "/configmaps/default/a", "--data", data, NULL),
         EXIT_CODE_OK);
-    assert_int_equal(admin_api_await_deletion(data, "default", "configmaps/a", &error), ERR_OK);
-    assert_int_equal(admin_api_await_deletion(data, "default", "jobs.batch/a", &error), ERR_OK);
     assert_int_equal(reckon_rig_run(&rig, "undelete", "cm/a", "--data", data, NULL), EXIT_CODE_OK);
     assert_int_equal(call(1, "/api/v1/namespaces/default/configmaps/a", "", &error), ERR_OK);
     assert_int_equal(

@@ -61,22 +61,6 @@ TEST_WITH(kubectl_failures_are_reported, setup, teardown)
         kubectl_call_raw(&call, "/x", bytes_of(NULL, 0), &arena, &answer, &error), ERR_MALFORMED);
 }
 
-TEST_WITH(deletion_is_awaited_only_for_existing_objects, setup, teardown)
-{
-    struct kubectl_call call = {0};
-    struct error error = {0};
-
-    kubectl_paper_answer(&paper, "", 0);
-    assert_int_equal(kubectl_call_await_deletion(&call, "shop", "jobs/a", &error), ERR_OK);
-    assert_string_equal(kubectl_paper_words(&paper),
-        "get --ignore-not-found --output=name jobs/a --namespace shop\n");
-    kubectl_paper_answer(&paper, "job/a\n", 0);
-    assert_int_equal(kubectl_call_await_deletion(&call, NULL, "jobs/a", &error), ERR_OK);
-    assert_string_equal(kubectl_paper_words(&paper), "wait --for=delete --timeout=120s jobs/a\n");
-    kubectl_paper_answer(&paper, "", 1); /* A kubectl failure must not count as a deletion. */
-    assert_int_equal(kubectl_call_await_deletion(&call, NULL, "jobs/a", &error), ERR_REFUSED);
-}
-
 TEST_WITH(the_namespace_is_that_of_the_context, setup, teardown)
 {
     struct kubectl_call call = {0};

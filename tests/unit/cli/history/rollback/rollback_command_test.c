@@ -42,7 +42,7 @@ TEST_WITH(arguments_become_the_request, setup, teardown)
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"to\":\"-15m\",\"plan\":\"p\",\"dryRun\":true,\"keepNew\":true,\"replace\":true,"
         "\"restart\":true,\"objects\":[{\"resource\":\"configmaps\",\"namespace\":\"shop\","
-        "\"name\":\"settings\"}],\"ifTooLarge\":\"preview\"}");
+        "\"name\":\"settings\"}],\"ifTooLarge\":\"preview\",\"sequence\":true}");
     assert_non_null(strstr(rig.out,
         "restore   configmap/settings  data.colour: red → blue\n"
         "          old values stay in use until restart: pod/a, pod/b\n"
@@ -72,7 +72,7 @@ TEST_WITH(data_loss_is_shown_and_confirmed, setup, teardown)
     assert_non_null(strstr(kubectl_paper_request(&paper), "\"deleteData\":true"));
 }
 
-TEST_WITH(a_confirmation_does_not_cover_the_recreation, setup, teardown)
+TEST_WITH(an_older_server_deletes_nothing_for_a_replacement, setup, teardown)
 {
     kubectl_paper_answer(&paper,
         "{\"to\":7,\"plan\":\"9-ab\",\"changes\":[{\"action\":\"replace\",\"kind\":\"namespace\","
@@ -80,12 +80,9 @@ TEST_WITH(a_confirmation_does_not_cover_the_recreation, setup, teardown)
         0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace",
                          "--delete-data", "--yes", NULL),
-        0);
-    assert_non_null(strstr(kubectl_paper_request(&paper), "onlyGone"));
-    assert_null(strstr(kubectl_paper_request(&paper), "deleteData"));
-    assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace", "--dry-run", NULL), 0);
-    assert_non_null(strstr(rig.out, "are not predicted"));
+        EXIT_CODE_FAILED);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"dryRun\":true"));
+    assert_non_null(strstr(rig.err, "a client of its own version"));
 }
 
 TEST_WITH(remaining_differences_are_reported, setup, teardown)
@@ -103,8 +100,8 @@ TEST_WITH(everything_is_named_with_its_namespace, setup, teardown)
 {
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", NULL), 0);
-    assert_string_equal(
-        kubectl_paper_request(&paper), "{\"to\":\"4703\",\"ifTooLarge\":\"preview\"}");
+    assert_string_equal(kubectl_paper_request(&paper),
+        "{\"to\":\"4703\",\"ifTooLarge\":\"preview\",\"sequence\":true}");
     assert_non_null(strstr(rig.out, "restore   configmap/settings -n shop  data.colour"));
     assert_non_null(strstr(rig.out, "Done, in one entry: revision 4714.\n"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", "--json", NULL), 0);
@@ -204,7 +201,7 @@ TEST_WITH(a_terminal_is_asked_before_a_deletion, setup, teardown)
     assert_non_null(strstr(screen, "[y/N] Done, in one entry"));
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"to\":15,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
-        "\"ifTooLarge\":\"preview\",\"plan\":\"70-ab\"}");
+        "\"ifTooLarge\":\"preview\",\"sequence\":true,\"plan\":\"70-ab\"}");
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, screen), 0);
     assert_null(strstr(screen, "Continue?"));
     kubectl_paper_answer(&paper, answer, 0);
@@ -225,25 +222,21 @@ TEST_WITH(a_script_is_stopped_only_for_a_likely_slip, setup, teardown)
     assert_non_null(strstr(kubectl_paper_request(&paper), "\"dryRun\":true"));
 }
 
-/* As a preview, it has two changes. As the response to a part, one of them always remains. */
 static const char in_parts[] =
-    "{\"to\":700,\"until\":800,\"plan\":\"900-ab\",\"entries\":2,\"remaining\":1,\"revision\":901,"
-    "\"changes\":[{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"a\"},"
-    "{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"b\"}]}";
+    "{\"to\":700,\"until\":800,\"plan\":\"900-ab\",\"entries\":2,\"next\":{\"progress\":\"\"},"
+    "\"changes\":[{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"a\",\"entry\":1},"
+    "{\"action\":\"restore\",\"kind\":\"secret\",\"name\":\"b\",\"entry\":2}]}";
 
-TEST_WITH(parts_keep_their_revisions_and_stop_without_progress, setup, teardown)
+TEST_WITH(a_dry_run_shows_all_entries_and_fixes_their_revisions, setup, teardown)
 {
     kubectl_paper_answer(&paper, in_parts, 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "-9m", "--until", "-5m",
-                         "--delete-data", NULL),
-        EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err,
-        "will not be atomic. It is too large for one log entry, and takes up to 2.\n"
-        "If it is interrupted, resume it with: reckon rollback --all --to 700 --until 800\n"
-        "Entry 1 is committed as revision 901; changes left: 1.\n"));
-    assert_non_null(strstr(rig.err, "changed as fast as they are restored"));
-    assert_string_equal(kubectl_paper_request(&paper),
-        "{\"to\":700,\"until\":800,\"deleteData\":false,\"ifTooLarge\":\"split\"}");
+                         "--dry-run", NULL),
+        0);
+    assert_non_null(strstr(rig.err, "It is too large for one log entry, and takes 2.\n"));
+    assert_non_null(
+        strstr(rig.out, "Entry 1:\nrestore   secret/a\nEntry 2:\nrestore   secret/b\n"));
+    assert_non_null(strstr(rig.out, "reckon rollback --all --to 700 --until 800 --plan 900-ab\n"));
 }
 
 TEST_WITH(a_terminal_is_asked_before_the_first_part, setup, teardown)
@@ -252,5 +245,5 @@ TEST_WITH(a_terminal_is_asked_before_the_first_part, setup, teardown)
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, NULL), EXIT_CODE_FAILED);
     assert_non_null(strstr(screen, "will not be atomic"));
     assert_non_null(strstr(screen, "nothing was changed"));
-    assert_null(strstr(kubectl_paper_request(&paper), "split"));
+    assert_null(strstr(kubectl_paper_request(&paper), "progress"));
 }

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Drives a rollback that takes several log entries. Each response has the next request.
+ */
+#include "cli/history/rollback/rollback_command_impl.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/access/admin_api.h"
+#include "cli/history/rollback/plan_print.h"
+#include "cli/output/word_wrap.h"
+#include "schema/field/field.h"
+
+enum {
+    REQUEST_MAX = 8 << 20,
+    ARENA_MAX = 256 << 20,
+    POLL_MS_MIN = 50,
+    POLL_MS_MAX = 1000,
+    WAIT_S = 120
+};
+
+enum err rollback_command_post(struct rollback *rollback, const struct doc *request,
+    struct arena *arena, struct doc *out_response)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
+    enum err err = rollback->tree.err;
+
+    if (err == ERR_OK) {
+        err = doc_json_encode(request, DOC_JSON_COMPACT, &text);
+    }
+    return err == ERR_OK ? kubectl_call_raw(&rollback->call, "/record/rollback",
+                               buffer_bytes(&text), arena, out_response, &rollback->error)
+                         : error_set(&rollback->error, err, "%s", err_text(err));
+}
+
+/* Repeat the request while the server says that the entry must wait. */
+static enum err commit_entry(struct rollback *rollback, const struct doc *request,
+    struct arena *arena, struct doc *out_response)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    unsigned pause_ms = POLL_MS_MIN;
+    uint64_t end_ms;
+
+    if (env_posix_create(&env) != ERR_OK) {
+        return error_set(&rollback->error, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    }
+    end_ms = env_now_ms(env) + WAIT_S * UINT64_C(1000);
+    for (;;) {
+        const enum err err = rollback_command_post(rollback, request, arena, out_response);
+        struct bytes reason;
+
+        if (err != ERR_OK || tree_at(out_response, "waiting") == NULL) {
+            return err;
+        }
+        reason = tree_text(out_response, "waiting");
+        if (pause_ms == POLL_MS_MIN) {
+            word_wrap_format(stderr, "Waiting up to %d s for %.*s", WAIT_S, TEXT_OF(reason));
+        }
+        if (env_now_ms(env) >= end_ms || admin_api_pause(env, pause_ms) != ERR_OK) {
+            word_wrap_format(stderr, "Still blocked: %.*s", TEXT_OF(reason));
+            return error_set(&rollback->error, ERR_TIMEOUT, "the next entry was not committed");
+        }
+        pause_ms = 2 * pause_ms < POLL_MS_MAX ? 2 * pause_ms : POLL_MS_MAX;
+        arena_reset(arena);
+    }
+}
+
+/* Print what the plan did not say. Returns the number of objects that differ from it. */
+static unsigned print_surprises(struct rollback *rollback, const struct doc *response)
+{
+    unsigned differences = 0;
+
+    FOR_EACH (line, tree_at(response, "consequences")) {
+        const bool differs = text_is(tree_text(line, "effect"), "differs");
+        const struct bytes namespace = tree_text(line, "namespace");
+
+        if (differs || text_is(tree_text(line, "effect"), "keep")) {
+            word_wrap_format(stderr, "%s: %.*s/%.*s%s%.*s%s: %.*s",
+                differs ? "Not as planned" : "Warning",
+                TEXT_OF(plan_print_type(line, &rollback->arena)), TEXT_OF(tree_text(line, "name")),
+                namespace.size > 0 ? " -n " : "", TEXT_OF(namespace),
+                differs ? "" : " is also kept", TEXT_OF(tree_text(line, "why")));
+        }
+        differences += differs;
+    }
+    return differences;
+}
+
+enum err rollback_command_commit_entries(struct rollback *rollback, struct doc *plan)
+{
+    /* A request is part of the response before it, so two arenas take turns. */
+    AUTO(arena_deinit) struct arena even = {.size_max = ARENA_MAX};
+    AUTO(arena_deinit) struct arena odd = {.size_max = ARENA_MAX};
+    const bool is_revert = tree_int(plan, "until") != 0;
+    struct doc response = *plan;
+    long long count = 0, revision = 0;
+    unsigned differences = 0;
+
+    for (struct arena *arena = &even; tree_at(&response, "next") != NULL;
+         arena = arena == &even ? &odd : &even) {
+        const struct doc request = *tree_at(&response, "next");
+        enum err err;
+
+        arena_reset(arena);
+        err = commit_entry(rollback, &request, arena, &response);
+        if (err != ERR_OK) {
+            fprintf(
+                stderr, "The %s is incomplete; any entries listed above stay.\n", rollback->name);
+            return err;
+        }
+        if (tree_int(&response, "revision") != 0) {
+            revision = tree_int(&response, "revision");
+            fprintf(stderr, "Entry %lld is committed as revision %lld; changes left: %lld.\n",
+                ++count, revision, (long long)tree_int(&response, "remaining"));
+        }
+        differences += print_surprises(rollback, &response);
+        if (is_revert) {
+            rollback_command_note_keeps(rollback, &response);
+        }
+    }
+    (void)doc_object_remove(plan, bytes_of_string("next"));
+    tree_set(&rollback->tree, plan, "revision", doc_int(revision));
+    tree_set(&rollback->tree, plan, "entries", doc_int(count));
+    return differences == 0
+               ? ERR_OK
+               : error_set(&rollback->error, ERR_CONFLICT,
+                     "all entries are committed, but %u of their objects changed meanwhile: stop "
+                     "what writes them, and resume the %s",
+                     differences, rollback->name);
+}

@@ -1,0 +1,452 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/execution/rollback_progress.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/sha256.h"
+#include "base/text.h"
+#include "history/diff/diff.h"
+#include "history/rollback/rollback_impl.h"
+
+enum {
+    ID_SIZE = 8,
+    SIGNATURE_SIZE = 3,
+    PLAN_ID_SIZE = 4,
+    /* With more items, `keep` lines are not listed, so the user sees them a second time. */
+    KEEPS_ROOM = ROLLBACK_PROGRESS_ITEMS_MAX / 4,
+    ITEMS_OF_OBJECT_MAX = 128 /* Bounds the work for a forged text. */
+};
+
+enum flag {
+    STEP = 1,
+    PENDING = 2,
+    WRITTEN = 4, /* Done, and not merely deleted for a replacement. */
+    MUTATED = 8, /* What is written differs from what was asked for, so the step would recur. */
+    KEPT = 16    /* The user has seen a `keep` line for the object. */
+};
+
+/* The text of a progress is its items in hexadecimal. */
+struct item {
+    uint8_t id[ID_SIZE];
+    uint8_t signature[SIGNATURE_SIZE];
+    uint8_t flags;
+};
+
+/* The items of one object. */
+struct range {
+    struct item *items;
+    size_t count;
+};
+
+/* -- Items ------------------------------------------------------------------------------------- */
+
+static struct range all_items(const struct rollback_progress *progress)
+{
+    return (struct range){
+        (struct item *)(void *)progress->items.base, progress->items.size / sizeof(struct item)};
+}
+
+static void add_to_hash(uint8_t hash[SHA256_SIZE], struct bytes text)
+{
+    const struct bytes parts[] = {bytes_of(hash, SHA256_SIZE), text};
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
+}
+
+static struct item item_of(const struct object_key *key, const char *effect, struct bytes volume)
+{
+    const struct bytes slash = bytes_of_string("/");
+    const struct bytes parts[] = {key->group, slash, key->resource, slash, key->namespace, slash,
+        key->name, slash, bytes_of_string(effect), volume};
+    uint8_t hash[SHA256_SIZE];
+    struct item item = {0};
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
+    memcpy(item.id, hash, sizeof item.id);
+    return item;
+}
+
+static struct item item_of_object(const struct object_key *key)
+{
+    return item_of(key, "", bytes_of(NULL, 0));
+}
+
+static struct item item_of_loss(const struct rollback_consequence *loss)
+{
+    return item_of(
+        &loss->key, loss->effect == ROLLBACK_DELETES_DATA ? "delete" : "reuse", loss->volume);
+}
+
+static struct item item_of_step(const struct rollback_step *step)
+{
+    struct item item = item_of_object(&step->key);
+
+    for (unsigned i = 0; i < SIGNATURE_SIZE; i++) {
+        item.signature[i] = (uint8_t)(step->signature >> (8 * i));
+    }
+    item.flags = STEP | (step->verb != ROLLBACK_REPLACE ? WRITTEN : 0) |
+                 (step->is_mutated || step->needs_token ? MUTATED : 0);
+    return item;
+}
+
+static struct range find(const struct rollback_progress *progress, struct item wanted)
+{
+    const struct range all = all_items(progress);
+    size_t begin = 0, end = all.count;
+
+    while (begin < end) {
+        const size_t middle = begin + (end - begin) / 2;
+
+        if (memcmp(all.items[middle].id, wanted.id, ID_SIZE) < 0) {
+            begin = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    while (end < all.count && end - begin < ITEMS_OF_OBJECT_MAX &&
+           memcmp(all.items[end].id, wanted.id, ID_SIZE) == 0) {
+        end++;
+    }
+    return end > begin ? (struct range){all.items + begin, end - begin} : (struct range){0};
+}
+
+static struct item *find_step(
+    const struct rollback_progress *progress, const struct rollback_step *step)
+{
+    const struct item wanted = item_of_step(step);
+    const struct range range = find(progress, wanted);
+
+    for (size_t i = 0; i < range.count; i++) {
+        if ((range.items[i].flags & STEP) != 0 &&
+            memcmp(range.items[i].signature, wanted.signature, SIGNATURE_SIZE) == 0) {
+            return &range.items[i];
+        }
+    }
+    return NULL;
+}
+
+/* Add `flags` to the object's items. Returns the union of the flags that they had. */
+static unsigned update_flags(
+    struct rollback_progress *progress, const struct object_key *key, unsigned flags)
+{
+    const struct range range = find(progress, item_of_object(key));
+    unsigned before = 0;
+
+    for (size_t i = 0; i < range.count; i++) {
+        before |= range.items[i].flags;
+        range.items[i].flags |= (uint8_t)flags;
+    }
+    return before;
+}
+
+static enum err append(struct rollback_progress *progress, struct item item)
+{
+    progress->items.size_max = ROLLBACK_PROGRESS_ITEMS_MAX * sizeof item;
+    return buffer_append(&progress->items, &item, sizeof item);
+}
+
+static int compare(const void *a, const void *b)
+{
+    return memcmp(a, b, ID_SIZE + SIGNATURE_SIZE);
+}
+
+static void sort(struct rollback_progress *progress)
+{
+    const struct range all = all_items(progress);
+
+    if (all.count > 0) {
+        qsort(all.items, all.count, sizeof(struct item), compare);
+    }
+}
+
+void rollback_progress_deinit(struct rollback_progress *progress)
+{
+    buffer_deinit(&progress->items);
+}
+
+/* -- Planning an entry ------------------------------------------------------------------------- */
+
+static uint32_t signature_of(struct tree *tree, const struct rollback_step *step)
+{
+    const struct arena_mark mark = arena_mark(tree->arena);
+    uint8_t hash[SHA256_SIZE] = {(uint8_t)step->verb, step->trash != NULL || step->volume != NULL};
+    struct diff diff = {0};
+
+    if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
+        add_to_hash(hash, bytes_of(object_uid(step->now), OBJECT_UID_SIZE));
+    } else if (step->verb == ROLLBACK_RESTORE) {
+        const struct doc old = rollback_restorable_fields(tree, step->kind, &step->old);
+        const struct doc wanted = rollback_restorable_fields(tree, step->kind, &step->wanted);
+
+        diff_find(tree, step->kind, &old, &wanted, DIFF_LEAVES, &diff);
+    }
+    for (uint32_t i = 0; i < diff.count; i++) {
+        add_to_hash(hash, diff.fields[i].path);
+    }
+    arena_release(tree->arena, mark);
+    return hash[0] | (uint32_t)hash[1] << 8 | (uint32_t)hash[2] << 16;
+}
+
+enum verdict { TAKE, SKIP, REPORT_DIFFERENCE, REPORT_KEPT };
+
+static enum verdict judge(struct rollback_progress *progress, const struct rollback_step *step)
+{
+    const unsigned flags = update_flags(progress, &step->key, 0);
+    const bool is_written = (flags & WRITTEN) != 0;
+
+    if (step->verb == ROLLBACK_REFUSE && step->needs_operator) {
+        return TAKE; /* The rest must wait for this object's finalizer. */
+    }
+    if (is_written && (flags & MUTATED) != 0 && step->now != NULL &&
+        step->verb != ROLLBACK_RESTART) {
+        return SKIP;
+    }
+    if (progress->is_fixed) {
+        return (flags & PENDING) != 0 ? TAKE
+               : (flags & STEP) != 0  ? REPORT_DIFFERENCE
+                                      : REPORT_KEPT;
+    }
+    if (find_step(progress, step) != NULL ||
+        (is_written && (step->verb == ROLLBACK_REFUSE || step->verb == ROLLBACK_REPLACE))) {
+        (void)update_flags(progress, &step->key, MUTATED);
+        return SKIP;
+    }
+    return TAKE;
+}
+
+static enum err report(
+    struct rollback *plan, const struct rollback_step *step, enum rollback_effect effect)
+{
+    const char *why = step->verb == ROLLBACK_RESTART ? "its pods have loaded old values meanwhile"
+                      : step->now == NULL            ? "it was deleted meanwhile"
+                      : step->then == NULL           ? "it was created meanwhile"
+                                                     : "it was changed meanwhile";
+
+    return rollback_add_consequence(plan,
+        &(struct rollback_consequence){
+            .effect = effect, .kind = step->kind, .key = step->key, .why = bytes_of_string(why)});
+}
+
+/* The entry that wrote an object has said what it leaves of it. */
+static void drop_keeps_of_written(struct rollback_progress *progress, struct rollback *plan)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        const struct rollback_consequence line = plan->consequences[i];
+
+        if (line.effect != ROLLBACK_KEEPS ||
+            (update_flags(progress, &line.key, KEPT) & WRITTEN) == 0) {
+            plan->consequences[count++] = line;
+        }
+    }
+    plan->consequences_count = count;
+}
+
+enum err rollback_progress_filter(struct rollback_progress *progress, struct rollback *plan)
+{
+    uint32_t count = 0;
+    enum err err = ERR_OK;
+
+    plan->refused = 0;
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        struct rollback_step step = plan->steps[i];
+        enum verdict verdict;
+
+        step.signature = signature_of(&plan->tree, &step);
+        verdict = judge(progress, &step);
+        if (verdict == TAKE) {
+            plan->steps[count++] = step;
+            plan->refused += step.verb == ROLLBACK_REFUSE;
+        } else if (verdict != SKIP) {
+            err = report(plan, &step, verdict == REPORT_KEPT ? ROLLBACK_KEEPS : ROLLBACK_DIFFERS);
+        }
+    }
+    plan->count = count;
+    if (!progress->is_fixed) {
+        drop_keeps_of_written(progress, plan);
+    }
+    return err != ERR_OK ? err : plan->tree.err;
+}
+
+static enum err add_keeps(struct rollback_progress *progress, const struct rollback *entry)
+{
+    AUTO(rollback_progress_deinit) struct rollback_progress added = {0};
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
+        const struct rollback_consequence *line = &entry->consequences[i];
+
+        if (line->effect == ROLLBACK_KEEPS && update_flags(progress, &line->key, KEPT) == 0 &&
+            all_items(progress).count + all_items(&added).count < KEEPS_ROOM) {
+            struct item item = item_of_object(&line->key);
+
+            item.flags = KEPT;
+            err = append(&added, item);
+        }
+    }
+    for (size_t i = 0; err == ERR_OK && i < all_items(&added).count; i++) {
+        err = append(progress, all_items(&added).items[i]);
+    }
+    sort(progress);
+    return err;
+}
+
+enum err rollback_progress_predict(struct rollback_progress *progress, const struct rollback *entry)
+{
+    enum err err = ERR_OK;
+
+    CHECK(!progress->is_fixed);
+    for (uint32_t i = 0; err == ERR_OK && i < entry->count; i++) {
+        err = append(progress, item_of_step(&entry->steps[i]));
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
+        if (rollback_loses_data(entry->consequences[i].effect)) {
+            err = append(progress, item_of_loss(&entry->consequences[i]));
+        }
+    }
+    sort(progress);
+    return err == ERR_OK ? add_keeps(progress, entry) : err;
+}
+
+void rollback_progress_fix(struct rollback_progress *progress)
+{
+    const struct range all = all_items(progress);
+
+    for (size_t i = 0; i < all.count; i++) {
+        if ((all.items[i].flags & STEP) != 0) {
+            all.items[i].flags = (uint8_t)((all.items[i].flags & ~WRITTEN) | PENDING);
+        }
+    }
+    progress->is_fixed = true;
+}
+
+/* -- Committing an entry ----------------------------------------------------------------------- */
+
+const struct rollback_step *rollback_progress_find_unplanned(
+    const struct rollback_progress *progress, const struct rollback *entry)
+{
+    for (uint32_t i = 0; i < entry->count; i++) {
+        const struct item *item = find_step(progress, &entry->steps[i]);
+
+        if (item == NULL || (item->flags & PENDING) == 0) {
+            return &entry->steps[i];
+        }
+    }
+    return NULL;
+}
+
+bool rollback_progress_covers_losses(
+    const struct rollback_progress *progress, const struct rollback *entry)
+{
+    for (uint32_t i = 0; i < entry->consequences_count; i++) {
+        if (rollback_loses_data(entry->consequences[i].effect) &&
+            find(progress, item_of_loss(&entry->consequences[i])).count == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the user must see the line. A `keep` line in place of a step becomes a difference. */
+static bool review_line(
+    struct rollback_progress *progress, struct rollback_consequence *line, bool is_last)
+{
+    if (line->effect == ROLLBACK_KEEPS) {
+        const unsigned flags = update_flags(progress, &line->key, 0);
+
+        if ((flags & (PENDING | WRITTEN)) != PENDING) {
+            (void)update_flags(progress, &line->key, KEPT);
+            return (flags & KEPT) == 0 && (is_last || (flags & STEP) != 0);
+        }
+        line->effect = ROLLBACK_DIFFERS;
+    }
+    return is_last || line->effect != ROLLBACK_DIFFERS;
+}
+
+void rollback_progress_commit(
+    struct rollback_progress *progress, struct rollback *entry, bool is_last)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < entry->count; i++) {
+        struct item *item = find_step(progress, &entry->steps[i]);
+
+        CHECK(item != NULL);
+        item->flags = (uint8_t)((item->flags & ~PENDING) | item_of_step(&entry->steps[i]).flags);
+    }
+    for (uint32_t i = 0; i < entry->consequences_count; i++) {
+        if (review_line(progress, &entry->consequences[i], is_last)) {
+            entry->consequences[count++] = entry->consequences[i];
+        }
+    }
+    entry->consequences_count = count;
+}
+
+uint32_t rollback_progress_remaining(const struct rollback_progress *progress)
+{
+    const struct range all = all_items(progress);
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < all.count; i++) {
+        count += (all.items[i].flags & PENDING) != 0;
+    }
+    return count;
+}
+
+/* -- Texts ------------------------------------------------------------------------------------- */
+
+struct bytes rollback_progress_plan_id(
+    const struct rollback_progress *progress, struct bytes first_id, struct arena *arena)
+{
+    const struct range all = all_items(progress);
+    char digits[2 * PLAN_ID_SIZE + 1] = "";
+    uint8_t hash[SHA256_SIZE] = {0};
+    struct bytes revision = {0};
+
+    (void)text_next(&first_id, '-', &revision);
+    add_to_hash(hash, first_id);
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.items[i].flags != KEPT) { /* As for one entry, `keep` lines do not count. */
+            add_to_hash(hash, bytes_of(&all.items[i], ID_SIZE + SIGNATURE_SIZE));
+        }
+    }
+    text_write_hex(bytes_of(hash, PLAN_ID_SIZE), digits);
+    return text_format(arena, "%.*s-%s", TEXT_OF(revision), digits);
+}
+
+struct bytes rollback_progress_encode(const struct rollback_progress *progress, struct arena *arena)
+{
+    char *text = arena_alloc(arena, 2 * progress->items.size + 1);
+
+    if (text == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    text_write_hex(buffer_bytes(&progress->items), text);
+    return bytes_of(text, 2 * progress->items.size);
+}
+
+enum err rollback_progress_decode(struct bytes text, struct rollback_progress *progress)
+{
+    const size_t item_size = 2 * sizeof(struct item);
+    enum err err = text.size == 0 || text.size % item_size != 0 ? ERR_MALFORMED : ERR_OK;
+
+    for (size_t at = 0; err == ERR_OK && at < text.size; at += item_size) {
+        struct item item = {0};
+
+        for (size_t i = 0; i < sizeof item; i++) {
+            unsigned value;
+
+            if (!text_read_hex(bytes_of(text.base + at + 2 * i, 2), &value)) {
+                return ERR_MALFORMED;
+            }
+            ((uint8_t *)&item)[i] = (uint8_t)value;
+        }
+        err = append(progress, item);
+    }
+    sort(progress);
+    progress->is_fixed = true;
+    return err;
+}

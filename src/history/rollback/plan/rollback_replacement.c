@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Objects whose immutable fields differ from the target. One entry deletes such an object, and a
+ * later one recreates it. The log shows that a rollback to the same revision made the deletion, so
+ * the second plan needs nothing from the first, and an interrupted replacement can be resumed.
+ */
+#include "history/rollback/rollback_impl.h"
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
+#include "history/rollback/plan/doc_path.h"
+#include "history/rollback/plan/rollback_merge.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+
+bool rollback_replacement_choose(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *target, struct rollback_step *step)
+{
+    const struct bytes lost = rollback_keeps_lost_by_replacement(planner, subject, target);
+    const bool was_finished = rollback_is_finished(subject->kind, &subject->was);
+    struct tree *tree = planner->tree;
+
+    if (planner->options->replaces && lost.size == 0) {
+        step->verb = ROLLBACK_REPLACE;
+        if (subject->kind->builtin == KIND_JOB && !was_finished) {
+            rollback_add_note(
+                tree, step, bytes_of_string("the old Job runs again unless it has finished"));
+        }
+        return true;
+    }
+    step->verb = ROLLBACK_REFUSE;
+    if (planner->options->is_exact || planner->source->is_fork) {
+        return true;
+    }
+    /* Such as a Helm hook. Its former run is over, so there is nothing to go back to. */
+    if (!subject->is_named && was_finished) {
+        step->why = bytes_of_string("had finished, and was created again since");
+        return false;
+    }
+    rollback_add_note(tree, step,
+        lost.size == 0
+            ? bytes_of_string("to delete and recreate it, add --replace")
+            : text_format(tree->arena,
+                  "%.*s: to undo those too, roll it back with only --to %llu --replace",
+                  TEXT_OF(lost), (unsigned long long)view_stat(planner->source->then)->revision));
+    return true;
+}
+
+const struct object *rollback_replacement_find(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    if (!planner->options->replaces || !planner->options->recreates || subject->then == NULL ||
+        (subject->now != NULL && !rollback_is_terminating(subject->now))) {
+        return NULL;
+    }
+    return rollback_history_removed(planner->source->history, object_key_encoded(subject->then));
+}
+
+/* The recreation must not race with the garbage collector, or its result would depend on timing.
+ * A terminating pod does not matter, and may stay for as long as its node is down. */
+static bool has_dependents(const struct view *view, const struct object *owner)
+{
+    const struct object *object;
+    struct index_walk walk;
+
+    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(owner));
+    while ((object = index_walk_next(&walk)) != NULL) {
+        if (!rollback_is_terminating(object) || !text_is(lookup_key(object).resource, "pods")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct doc fields_of(const struct rollback_planner *planner, const struct schema_kind *kind,
+    const struct object *object)
+{
+    const struct doc doc = rollback_open(planner, kind, object);
+
+    return rollback_restorable_fields(planner->tree, kind, &doc);
+}
+
+static void add_later_changes(struct rollback_planner *planner, struct rollback_subject *subject)
+{
+    static const char *const merged_paths[] = {
+        "metadata labels", "metadata annotations", "metadata ownerReferences"};
+    static const char *const own_paths[] = {
+        "apiVersion", "kind", "metadata", "status", ROLLBACK_RESTARTED};
+    struct tree *tree = planner->tree;
+    const struct doc then = rollback_restorable_fields(tree, subject->kind, &subject->was);
+    const struct doc after = fields_of(planner, subject->kind, subject->after);
+    const struct doc last = fields_of(planner, subject->kind, subject->replaced);
+    const struct doc merged = rollback_merge_by_lines(tree, subject->kind,
+        (struct rollback_versions){&then, &after, &last}, &planner->is_partial);
+    struct doc result = tree_shallow(tree, &merged);
+
+    for (size_t i = 0; i < sizeof own_paths / sizeof own_paths[0]; i++) {
+        doc_path_set(tree, &result, own_paths[i], doc_path_get(&subject->was, own_paths[i]));
+    }
+    for (size_t i = 0; i < sizeof merged_paths / sizeof merged_paths[0]; i++) {
+        doc_path_set(tree, &result, merged_paths[i], doc_path_get(&merged, merged_paths[i]));
+    }
+    rollback_copy_controller_annotations(tree, &subject->was, &result);
+    subject->was = result;
+}
+
+const char *rollback_replacement_prepare(
+    struct rollback_planner *planner, struct rollback_subject *subject)
+{
+    if (subject->now != NULL) {
+        return "it can be recreated only when it is gone, and a finalizer or pod still holds it";
+    }
+    if (has_dependents(planner->source->now, subject->replaced)) {
+        return "it can be recreated only when the objects that it owned are gone";
+    }
+    if (subject->after != NULL) {
+        add_later_changes(planner, subject);
+    }
+    return NULL;
+}
+
+/* The Deployment may return with a later template. It scales up the ReplicaSet that has it. */
+void rollback_replacement_shrink(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set)
+{
+    const struct doc zero = doc_int(0);
+    struct rollback_subject deployment = {0};
+    struct object_owner owner;
+
+    if (!object_peek_controller(subject->then, &owner) || !text_is(owner.kind, "Deployment")) {
+        return;
+    }
+    deployment.key = lookup_key_in(KIND_DEPLOYMENT, subject->key.namespace, owner.name);
+    deployment.then = view_get(planner->source->then, &deployment.key);
+    if (rollback_replacement_find(planner, &deployment) != NULL) {
+        doc_path_set(planner->tree, set, "spec replicas", &zero);
+    }
+}
