@@ -17,10 +17,11 @@ MANIFESTS = {(one.kind, one.name): one.manifest for one in catalog.common()}
 HOLD = {"finalizers": ["example.com/hold"]}
 
 
-def follows(*advice, needs_mirror=False):
+def follows(*advice, needs_mirror=False, is_long=False):
     """Register a case. Each text must be in a message of the sources, and the case must see it."""
     def register(function):
         function.advice, function.needs_mirror = advice, needs_mirror
+        function.is_long = is_long or needs_mirror
         CASES.append(function)
         return function
     return register
@@ -109,14 +110,14 @@ class User:
         server.hooks["hook"] = respond
         return {"url": "https://127.0.0.1:%d/hook" % server.server_port, "caBundle": bundle}
 
-    def guard(self, resource, client_config):
-        """Register a validating webhook for this namespace."""
-        return self.create("ValidatingWebhookConfiguration", self.namespace.name, webhooks=[{
+    def guard(self, resource, client_config, kind="Validating"):
+        """Register a webhook for this namespace."""
+        return self.create(kind + "WebhookConfiguration", self.namespace.name, webhooks=[{
             "name": "guard.example.com", "clientConfig": client_config, "sideEffects": "None",
             "admissionReviewVersions": ["v1"], "namespaceSelector": {
                 "matchLabels": {"kubernetes.io/metadata.name": self.namespace.name}},
             "rules": [{"operations": ["CREATE", "UPDATE"], "apiGroups": ["*"], "apiVersions": ["*"],
-                       "resources": [resource]}]}])
+                       "resources": [resource]}], "timeoutSeconds": 30}])
 
     def kubeconfig(self, account):
         """The path of a kubeconfig for the ServiceAccount."""

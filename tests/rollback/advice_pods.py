@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Advice about pods that keep a reverted template."""
 
+import json
+
 from tests.rollback.advice import follows
 
 
@@ -89,4 +91,28 @@ def paused_deployment(user):
     user.cluster.patch(key, spec={"paused": True})
     user.reckon("rollback", key, "--to", good, "--until", bad)
     user.run("%s %s" % (user.printed("with (kubectl rollout resume)"), key))
+    await_image(user, "good")
+
+
+@follows("kubectl get rollbackdeadline", "until you run: ", "kubectl delete pod ")
+def automatic_rollback_that_may_not_delete_pods(user):
+    key = user.create("StatefulSet", "db", spec={
+        "selector": {"matchLabels": {"app": "db"}}, "template": template("good")})
+    make_ready(user, await_image(user, "good"))
+    name = user.namespace.name
+    user.create("ClusterRole", name, rules=[
+        {"apiGroups": ["*"], "resources": ["statefulsets", "namespaces"], "verbs": ["*"]}])
+    user.create("ClusterRoleBinding", name, subjects=[user.account._asdict()],
+                roleRef={"kind": "ClusterRole", "name": name})
+    # With a cluster-scoped object, the Event does not repeat the message.
+    (user.cluster.folder / "release.json").write_text(json.dumps({
+        "apiVersion": "apps/v1", "kind": key.kind, "spec": {"template": template("bad")},
+        "metadata": {"name": key.name, "namespace": name}}) + json.dumps({
+            "apiVersion": "v1", "kind": "Namespace",
+            "metadata": {"name": "default", "labels": {"release": "2"}}}))
+    user.run("reckon apply -f release.json --force-conflicts --rollback-on-failure --timeout 5s "
+             "--kubeconfig %s" % user.kubeconfig(user.account), fails=True)
+    user.run("kubectl get events -n " + name)
+    user.run(user.printed("for details, run: (.*)"))
+    user.run(user.printed(r"until you run: (kubectl delete pod \S+ -n \S+)"))
     await_image(user, "good")

@@ -3,7 +3,7 @@
 """Provokes the advice of rollback and undelete, follows it, and checks that it reaches the goal.
 
     advice_test.py RECKON [CASE ...]
-    advice_test.py RECKON --long        # also the cases that need Kubernetes and a mirror
+    advice_test.py RECKON --long        # also the slow cases, and those that need Kubernetes
     advice_test.py --sources            # only check that all advice in the sources has a case
 """
 
@@ -31,19 +31,7 @@ NOT_ADVICE = ["that you may not get", "--apply-to needs a mirror",
               # Parts of the command that a dry run prints.
               "%.*s --until %lld"]
 # Advice that no case follows, and why.
-NOT_FOLLOWED = {
-    "give a revision instead": "needs a clock that steps back",
-    "too many rollbacks and applies are waiting": "needs 30 rollbacks that overlap in time",
-    "roll back one namespace or some objects at a time": "needs 65,536 objects",
-    "and more: see a dry run": "needs 1,000 claims",
-    "change fewer objects at a time": "needs a fork's plan that is larger than a log entry",
-    "suspend its sync, or revert the commit": "needs the controllers of Argo CD or Flux",
-    "not all changes are shown": "needs a diff that exhausts the memory of the client",
-    "apply a part at a time": "printed only by reckon apply",
-    "kubectl get rollbackdeadline": "printed only by reckon apply",
-    "kubectl delete pod ": "printed only by reckon apply",
-    "until you run: ": "printed only by reckon apply",
-}
+NOT_FOLLOWED = {"not all changes are shown": "needs a client that runs out of memory"}
 
 
 def messages():
@@ -92,7 +80,7 @@ def run_cases(reckon, cases, needs_mirror):
 def failures(reckon, *names):
     if names in ((), ("--long",)):
         yield from check_sources()
-        names = [case.__name__ for case in CASES if names or not case.needs_mirror]
+        names = [case.__name__ for case in CASES if names or not case.is_long]
     expect(set(names) <= {case.__name__ for case in CASES}, "the names of cases")
     for needs_mirror in (False, True):
         cases = [one for one in CASES if one.needs_mirror == needs_mirror and one.__name__ in names]
@@ -102,7 +90,7 @@ def failures(reckon, *names):
 
 def main():
     if sys.argv[1] != "--sources":
-        harness.enter("helm", "kubernetes")
+        harness.enter("helm", "kubernetes", *(["argocd"] if sys.argv[2:] else []))
     for path in sorted(HERE.glob("advice_*.py")):
         importlib.import_module("tests.rollback." + path.stem)
     code = 0
