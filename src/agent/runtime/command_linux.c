@@ -183,7 +183,7 @@ static struct bytes last_line(struct bytes text)
 
     while (text_next(&rest, '\n', &line)) {
         line = text_trim(line);
-        if (line.size > 0) {
+        if (line.size > 0 && !text_begins(line, "dmesg(1) ")) { /* mount(8) ends with this hint. */
             last = line;
         }
     }

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -73,7 +74,7 @@ static enum err format(const struct local_device *device, const char *type, stru
     const char *ext[] = {program, "-q", "-m0", device->path, NULL};
     const char *other[] = {program, device->path, NULL};
 
-    if (!device->may_format) {
+    if (device->is_read_only) {
         return error_set(error, ERR_CONFLICT,
             "%.200s has no file system, and a read-only volume is not formatted", device->path);
     }
@@ -82,12 +83,43 @@ static enum err format(const struct local_device *device, const char *type, stru
     return run(strncmp(type, "ext", 3) == 0 ? ext : other, -1, error);
 }
 
+static bool is_in_use(const struct local_device *device)
+{
+    AUTO(folder_close) int file = open(device->path, O_RDONLY | O_EXCL | O_CLOEXEC);
+
+    return file < 0 && errno == EBUSY;
+}
+
+/* All mounts of a device share one mode. A reader joins a writer's, and gets a read-only bind mount
+ * from the caller. A writer changes the mode, while the readers' mounts stay read-only. */
+static enum err mount_as(const struct local_device *device, const char *type, struct error *error)
+{
+    const char *args[] = {"mount", device->is_read_only ? "-nr" : "-nw", "-t", type, "-o",
+        device->options, device->path, device->target, NULL, NULL};
+    const char *remount[] = {"mount", "-n", "-o", "remount,rw", device->target, NULL};
+    enum err err;
+
+    if (!is_in_use(device)) {
+        args[1] = "-n"; /* A write-protected device is then mounted read-only. */
+        return run(args, device->stop, error);
+    }
+    err = run(args, device->stop, error);
+    args[sizeof args / sizeof *args - 2] = device->is_read_only ? "-w" : "-r";
+    if (err != ERR_IO || run(args, device->stop, NULL) != ERR_OK) {
+        return err;
+    }
+    *error = (struct error){0};
+    err = device->is_read_only ? ERR_OK : run(remount, device->stop, error);
+    if (err != ERR_OK) {
+        (void)umount2(device->target, MNT_DETACH);
+    }
+    return err;
+}
+
 enum err local_device_mount(const struct local_device *device, struct error *error)
 {
     bool has_type = device->type != NULL && device->type[0] != '\0', is_blank = false;
     const char *type = has_type ? device->type : "auto";
-    const char *args[] = {
-        "mount", "-n", "-t", type, "-o", device->options, device->path, device->target, NULL};
     enum err err;
 
     if (strlen(type) > TYPE_MAX ||
@@ -101,11 +133,12 @@ enum err local_device_mount(const struct local_device *device, struct error *err
     if (err != ERR_OK) {
         return err;
     }
-    err = run(args, device->stop, error);
+    err = mount_as(device, type, error);
     if (err != ERR_OK && !is_blank) {
         error_prefix(error,
-            "cannot mount %.100s as type %s; it is in use or holds data, so it was not formatted",
-            device->path, type);
+            "cannot mount %.100s as type %s with options %.60s (it is not blank, so it was not "
+            "formatted)",
+            device->path, type, device->options);
     }
     return err;
 }

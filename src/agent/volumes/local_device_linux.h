@@ -20,8 +20,8 @@ struct local_device {
     const char *target;  /* The mount point, which exists. */
     const char *type;    /* NULL or "": the existing file system, or else ext4. */
     const char *options; /* For mount(8). */
-    bool may_format;
-    int stop; /* A descriptor that cancels the work when it becomes readable, or -1. */
+    bool is_read_only;   /* As `options` say. The device is then never formatted. */
+    int stop;            /* A descriptor that cancels the work when it becomes readable, or -1. */
 };
 
 /* Format the device if it is blank, and mount it. */

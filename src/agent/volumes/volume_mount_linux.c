@@ -34,7 +34,7 @@ static enum err fail(struct error *error, const char *path)
 /* -- Directories ------------------------------------------------------------------------------- */
 
 /* A remount sets all flags anew (mount(2)), so those of the source are repeated. */
-static int remount_read_only(const char *path)
+static int add_flags(const char *path, unsigned long flags)
 {
     struct statvfs about;
 
@@ -42,7 +42,8 @@ static int remount_read_only(const char *path)
         return -1;
     }
     return mount(NULL, path, NULL,
-        MS_REMOUNT | MS_BIND | MS_RDONLY | ((about.f_flag & ST_NOSUID) != 0 ? MS_NOSUID : 0) |
+        MS_REMOUNT | MS_BIND | flags | ((about.f_flag & ST_RDONLY) != 0 ? MS_RDONLY : 0) |
+            ((about.f_flag & ST_NOSUID) != 0 ? MS_NOSUID : 0) |
             ((about.f_flag & ST_NODEV) != 0 ? MS_NODEV : 0) |
             ((about.f_flag & ST_NOEXEC) != 0 ? MS_NOEXEC : 0),
         NULL);
@@ -55,7 +56,7 @@ static enum err bind(const struct volume_mount *mount_, const char *source, stru
     if (mount(source, mount_->path, NULL, MS_BIND | MS_REC, NULL) != 0) {
         return fail(error, source);
     }
-    if (!mount_->is_read_only || remount_read_only(mount_->path) == 0) {
+    if (mount_->options.flags == 0 || add_flags(mount_->path, mount_->options.flags) == 0) {
         return ERR_OK;
     }
     err = fail(error, mount_->path);
@@ -130,7 +131,7 @@ static enum err apply_fs_group(
 {
     struct stat about;
 
-    if (mount->group == VOLUME_NO_GROUP || mount->is_read_only) {
+    if (mount->group == VOLUME_NO_GROUP || mount->options.is_read_only) {
         return ERR_OK;
     }
     if (stat(path, &about) != 0) {
@@ -181,37 +182,25 @@ static enum err mount_provisioned(
     return bind(mount, made, error);
 }
 
-/* Join `first` and the volume's mountOptions with commas; NULL if out of memory. */
-static const char *options_of(
-    const struct volume_mount *mount, const char *first, struct arena *arena)
-{
-    struct bytes text = bytes_of_string(first);
-
-    FOR_EACH (option, GET_LIST(mount->source, PersistentVolumeSpec.mountOptions)) {
-        text = text_format(arena, "%.*s,%.*s", TEXT_OF(text), TEXT_OF(doc_bytes(option)));
-    }
-    return (const char *)text.base;
-}
-
 static int stop_of(const struct volume_mount *mount)
 {
     return mount->way.stop != NULL ? mount->way.stop->file : -1;
 }
 
 /* A restarted agent takes a mounted volume as complete, so the fsGroup is applied at a staging
- * path. Only the final mount is read-only: another pod may write to the file system. */
+ * path. */
 static enum err mount_device(
     const struct volume_mount *mount, const char *path, struct arena *arena, struct error *error)
 {
     const struct local_device device = {.path = path,
         .target = (const char *)text_format(arena, "%s.staging", mount->path).base,
         .type = volume_text(mount->source, "local.fsType", arena),
-        .options = options_of(mount, "defaults", arena),
-        .may_format = !mount->is_read_only,
+        .options = mount->options.text,
+        .is_read_only = mount->options.is_read_only,
         .stop = stop_of(mount)};
     enum err err;
 
-    if (device.target == NULL || device.options == NULL) {
+    if (device.target == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     err = volume_disk_folder(device.target, 0750, VOLUME_NO_GROUP, error);
@@ -320,20 +309,14 @@ static bool knows_nfs(void)
 static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nfs,
     struct arena *arena, struct error *error)
 {
-    const char *server = volume_text(nfs, "server", arena), *path = volume_text(nfs, "path", arena);
-    bool is_read_only = GET_BOOL(nfs, NFSVolumeSource.readOnly);
-    const char *share = (const char *)text_format(
-        arena, "%s:%s", server == NULL ? "" : server, path == NULL ? "" : path)
-                            .base;
-    /* No retries, because the pod worker reports a failed mount and then repeats it. */
-    const char *options =
-        options_of(mount, mount->is_read_only || is_read_only ? "ro,retry=0" : "rw,retry=0", arena);
+    const char *share = mount_options_nfs_share(nfs, arena);
     /* mount(8) is bypassed, because its child would keep running after a timeout. */
-    const char *const args[] = {"mount.nfs", share, mount->path, "-n", "-o", options, NULL};
+    const char *const args[] = {
+        "mount.nfs", share, mount->path, "-n", "-o", mount->options.text, NULL};
     char helper[VOLUMES_PATH_MAX];
     enum err err;
 
-    if (share == NULL || options == NULL) {
+    if (share == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (share[0] == '-') {
@@ -513,7 +496,8 @@ bool volume_is_device(const struct doc *source)
     return TEXT_IS(source, PersistentVolumeSpec.volumeMode, "Block");
 }
 
-enum err volume_mount(const struct volume_mount *mount, struct arena *arena, struct error *error)
+static enum err mount_any(
+    const struct volume_mount *mount, struct arena *arena, struct error *error)
 {
     bool is_device = volume_is_device(mount->source);
     const char *path = NULL;
@@ -542,4 +526,13 @@ enum err volume_mount(const struct volume_mount *mount, struct arena *arena, str
     }
     return error_set(error, ERR_UNSUPPORTED, "the volume type is not supported by this node%s",
         is_device ? " as a block device" : "");
+}
+
+enum err volume_mount(const struct volume_mount *mount, struct arena *arena, struct error *error)
+{
+    struct volume_mount own = *mount;
+
+    own.options = mount_options_of(mount->source, mount->is_read_only, arena);
+    return own.options.text == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory")
+                                    : mount_any(&own, arena, error);
 }

@@ -14,6 +14,7 @@
 
 #include "agent/volumes/csi_linux.h"
 #include "agent/volumes/csi_plan.h"
+#include "agent/volumes/mount_options_linux.h"
 #include "base/arena.h"
 #include "base/doc.h"
 #include "base/err.h"
@@ -34,7 +35,8 @@ struct volume_mount {
     int64_t group;      /* The fsGroup for node-local volume types, or VOLUME_NO_GROUP. */
     bool is_shared;     /* Another pod has mounted this `local` volume: fsGroup is not applied. */
     bool is_group_kept; /* fsGroupChangePolicy is OnRootMismatch. */
-    bool *out_is_group_skipped; /* Required with `is_shared`: set if the group differs. */
+    bool *out_is_group_skipped;   /* Required with `is_shared`: set if the group differs. */
+    struct mount_options options; /* Computed by volume_mount(). */
 };
 
 /* Whether the specification of a PersistentVolume says that it is a block device. */

@@ -36,8 +36,7 @@ static int set_up(void **cmocka_state)
     assert_non_null(mkdtemp(dir));
     (void)snprintf(path, sizeof path, "%s/device", dir);
     (void)snprintf(target, sizeof target, "%s/a", dir);
-    device = (struct local_device){
-        .path = path, .target = target, .options = "noexec", .may_format = true, .stop = -1};
+    device = (struct local_device){.path = path, .target = target, .options = "noexec", .stop = -1};
     return 0;
 }
 
@@ -59,9 +58,9 @@ static void attach(void)
 TEST_WITH(a_blank_device_is_formatted_once, set_up, tear_down)
 {
     attach();
-    device.may_format = false;
+    device.is_read_only = true;
     assert_int_equal(local_device_mount(&device, &error), ERR_CONFLICT);
-    device.may_format = true;
+    device.is_read_only = false;
     assert_int_equal(local_device_mount(&device, &error), ERR_OK);
     assert_true(shell("findmnt a | grep 'ext4.*noexec'; echo kept >a/file; umount a"));
     device.type = "xfs";
@@ -146,4 +145,21 @@ TEST_WITH(a_file_system_grows_with_its_device, set_up, tear_down)
     assert_true(shell("truncate -s 900M image; losetup -c $(readlink device)"));
     assert_int_equal(expand("2Gi", "3Gi"), ERR_OK);
     assert_true(shell("[ $(df -m --output=size a | tail -1) -gt 800 ]"));
+}
+
+TEST_WITH(a_reader_leaves_the_device_unchanged_and_admits_a_writer, set_up, tear_down)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct doc source;
+    struct volume_mount volume = {.source = &source, .path = target, .is_read_only = true};
+
+    attach();
+    source = volume_of_size("16Mi", &arena);
+    assert_true(shell("mkfs.ext4 -q device; cp image before"));
+    assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
+    assert_true(shell("sync device; cmp image before"));
+    target[strlen(target) - 1] = 'b';
+    volume.is_read_only = false;
+    assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
+    assert_true(shell("touch b/file; [ -e a/file ]; ! touch a/file"));
 }

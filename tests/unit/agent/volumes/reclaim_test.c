@@ -66,13 +66,13 @@ static void create_released_volume(struct api_rig *rig)
     api_answer_deinit(&answer);
 }
 
-static bool is_reported(struct api_rig *rig)
+static bool has_reason(struct api_rig *rig, const char *reason)
 {
     AUTO(api_answer_deinit) struct api_answer answer = {0};
 
     api_rig_request(rig, "GET", VOLUMES "/v", "", bytes_of(NULL, 0), &answer);
     assert_int_equal(answer.code, 200);
-    return text_is(api_answer_text(&answer, "status.reason"), "FolderRemoved");
+    return text_is(api_answer_text(&answer, "status.reason"), reason);
 }
 
 /* Directories are listed on the simulated disk, but removed from the real one. */
@@ -82,7 +82,7 @@ static void make_on_both_disks(struct env *env, const char *path)
     assert_int_equal(mkdir(path, 0700), 0);
 }
 
-TEST(a_failed_report_is_retried_after_the_directory_is_gone)
+TEST(a_postponed_erasure_and_a_failed_report_are_retried)
 {
     static struct api_rig rig;
     char dir[] = "/tmp/reckon-reclaim-XXXXXX", parent[64], path[80];
@@ -106,18 +106,26 @@ TEST(a_failed_report_is_retried_after_the_directory_is_gone)
     make_on_both_disks(options.env, path);
     assert_int_equal(reclaim_create(options.env, client, dir, &reclaim), ERR_OK);
 
+    /* The erasure is postponed while the directory is a link to data. */
+    assert_int_equal(rmdir(path), 0);
+    assert_int_equal(symlink(dir, path), 0);
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_true(has_reason(&rig, "VolumeFailedDelete"));
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(mkdir(path, 0700), 0);
+
     rig.propose_refusal = ERR_FORBIDDEN;
     api_rig_run_for(&rig, ROUND_MS * 3 / 2);
     assert_int_equal(access(path, F_OK), -1);
     assert_int_equal(env_path_remove(options.env, path), ERR_OK);
-    assert_false(is_reported(&rig));
+    assert_false(has_reason(&rig, "FolderRemoved"));
 
     /* A round that cannot even fetch the volume must not forget the report. */
     rig.read_refusal = ERR_FORBIDDEN;
     api_rig_run_for(&rig, ROUND_MS);
     rig.read_refusal = rig.propose_refusal = ERR_OK;
     api_rig_run_for(&rig, 2 * ROUND_MS);
-    assert_true(is_reported(&rig));
+    assert_true(has_reason(&rig, "FolderRemoved"));
 
     reclaim_destroy(&reclaim);
     api_client_destroy(&client);
