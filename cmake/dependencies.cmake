@@ -127,7 +127,7 @@ target_link_libraries(deps_agent INTERFACE ${LDNS_LIBRARY} PkgConfig::SSL
     PkgConfig::ZLIB)
 add_library(deps_images INTERFACE)
 target_include_directories(deps_images SYSTEM INTERFACE ${CURL_INCLUDE_DIRS})
-target_link_libraries(deps_images INTERFACE archive_parts)
+target_link_libraries(deps_images INTERFACE archive_parts PkgConfig::ISAL)
 add_library(deps_http INTERFACE)
 target_link_libraries(deps_http INTERFACE PkgConfig::NGHTTP2 PkgConfig::ZLIB PkgConfig::ISAL
     ${WSLAY_LIBRARY})

@@ -7,7 +7,6 @@
 #include "agent/agent_impl.h"
 #include "agent/pod_output.h"
 #include "agent/probes/handler.h"
-#include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/tree.h"
@@ -422,15 +421,6 @@ static void on_pressure_changed(void *data)
     node_hurry(((struct agent *)data)->node);
 }
 
-static bool on_disk_measured(void *data, bool has_pressure)
-{
-    struct agent *agent = data;
-
-    /* Erasing volumes on a disk of their own would not relieve the pressure. */
-    return trash_purge_step(&agent->trash,
-        has_pressure && !volume_disk_is_separate(agent->options.data_dir, "persistent"));
-}
-
 static enum err create_eviction_manager(struct agent *agent)
 {
     const struct eviction_manager_options options = {.env = agent->options.env,
@@ -442,12 +432,13 @@ static enum err create_eviction_manager(struct agent *agent)
         .load_data = agent->options.load_data,
         .on_pod_wanted = next_worker,
         .on_pressure_changed = on_pressure_changed,
-        .on_disk_measured = on_disk_measured,
+        .trash = &agent->trash,
         .data = agent};
 
     agent->trash = (struct trash_purge){.env = options.env,
         .client = agent->options.client,
         .reclaim = agent->reclaim,
+        .data_dir = agent->options.data_dir,
         .node = options.node};
     return options.on_load_read == NULL
                ? ERR_OK

@@ -236,6 +236,9 @@ void pod_worker_step(struct pod_worker *worker, struct pod_input *input)
     for (uint32_t i = 0; i < output->count; i++) {
         carry_out(worker, &output->orders[i]);
     }
+    if (worker->life.stage > POD_RUNNING) {
+        pod_worker_cancel_pulls(worker);
+    }
     if (output->wake_ms != 0) {
         env_timer_start(worker->alarm, output->wake_ms > now_ms ? output->wake_ms - now_ms : 0, 0);
     }
@@ -509,6 +512,7 @@ void pod_worker_destroy(struct pod_worker **pointer)
     if (worker == NULL) {
         return;
     }
+    pod_worker_cancel_pulls(worker);
     while ((link = list_pop_front(&worker->calls)) != NULL) {
         struct pod_call *call = LIST_ITEM(link, struct pod_call, link);
         call->worker = NULL;

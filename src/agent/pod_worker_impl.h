@@ -39,6 +39,7 @@ struct pod_call {
     struct container_env_ref *refs; /* CREATE: what the environment refers to. */
     const struct doc **found;       /* The same: what there is. */
     uint32_t refs_count, refs_done;
+    struct beacon stop;     /* PULL: cancels it. */
     struct keyring keyring; /* PULL: what the pod's secrets have. */
     struct bytes unread;    /* The same: names of those that are missing or have nothing. */
     struct error error;     /* Of one of them. */
@@ -158,6 +159,7 @@ void pod_worker_begin_sandbox(struct pod_worker *worker);
 void pod_worker_clean(struct pod_worker *worker);
 /* `volume`: as in the order. */
 void pod_worker_pull(struct pod_worker *worker, uint32_t container, uint32_t volume);
+void pod_worker_cancel_pulls(struct pod_worker *worker);
 void pod_worker_create_container(struct pod_worker *worker, uint32_t container);
 void pod_worker_start_container(struct pod_worker *worker, uint32_t container);
 void pod_worker_kill_container(struct pod_worker *worker, uint32_t container, int signal);

@@ -2,6 +2,7 @@
 #include "agent/pod_worker_impl.h"
 
 #include "agent/container_config.h"
+#include "agent/eviction/eviction_rank.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 
@@ -52,7 +53,10 @@ static void pull(struct pod_call *call)
         .pull = pulls[image.pull],
         .credentials = call->keyring.credentials,
         .credentials_count = call->keyring.count,
-        .on_pull_begun = on_pull_begun};
+        .on_pull_begun = on_pull_begun,
+        .stop = &call->stop,
+        /* Critical pods are admitted under disk pressure, so they may use the reserve. */
+        .budget = eviction_rank_is_critical(&call->copy->spec) ? NULL : &runtime->budget};
 
     if (request.reference == NULL) {
         call->is_done = true;
@@ -175,4 +179,11 @@ void pod_worker_pull(struct pod_worker *worker, uint32_t container, uint32_t vol
     call->volume = volume;
     call->keyring.arena = &call->arena;
     fetch_secret(call);
+}
+
+void pod_worker_cancel_pulls(struct pod_worker *worker)
+{
+    for (struct list *link = worker->calls.next; link != &worker->calls; link = link->next) {
+        beacon_show(&LIST_ITEM(link, struct pod_call, link)->stop, 1);
+    }
 }

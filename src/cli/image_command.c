@@ -147,6 +147,8 @@ enum exit_code run_image_pull(const struct arguments *arguments)
     }
     if (err == ERR_OK) {
         printf("%s %s\n", outcome.repo_digest, outcome.image_id);
+    } else if (err == ERR_NO_SPACE && work.store != NULL) {
+        (void)!used_images_spare(arguments->data, work.store, env_wall_ms(work.env), 0, NULL);
     }
     return work_end(&work, "image pull", err);
 }
@@ -240,8 +242,8 @@ enum exit_code run_image_list(const struct arguments *arguments)
     return work_end(&work, "image ls", err == ERR_OK ? text_table_print(&table) : err);
 }
 
-/* What no image needs any more goes at once, unless containers are made of it. While images are
- * brought in the node's agent does it, some minutes later. */
+/* What no image needs any more goes at once, unless containers are made of it. While one is
+ * created the node's agent does it, some minutes later. */
 static enum err free_space(struct image_work *work, const char *dir)
 {
     enum err err = used_images_spare(dir, work->store, env_wall_ms(work->env), 0, &work->error);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Image, block and nested volumes, with real containers and kubectl.
 
-Files in an image volume can be read, but not written or executed. A missing image or path is
+Files in an image volume can be read and executed, but not written. A missing image or path is
 reported with Kubernetes' message. A block volume appears as a device in the container. The node
 reports volume usage.
 """
@@ -52,7 +52,7 @@ def an_image_is_a_volume(here):
     here.k("wait", "--for=condition=Ready", "pod/reader", WAIT, expect="met")
     here.k("exec", "reader", "--", "ls", "/files/bin/busybox", "/part/busybox", expect="/part/busy")
     here.k("exec", "reader", "--", "touch", "/files/new", code=1, expect="Read-only file system")
-    here.k("exec", "reader", "--", "/files/bin/busybox", code=None, expect="[Pp]ermission denied")
+    here.k("exec", "reader", "--", "/files/bin/busybox", "echo", "runs", expect="runs")
     here.await_output("describe", "pod", "reader", expect='Successfully pulled image "%s:2"' %
                       machine.image()[0])
     mounted = here.get("pod", "reader")["status"]["containerStatuses"][0]["volumeMounts"][0]

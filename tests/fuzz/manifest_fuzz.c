@@ -22,7 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
         for (size_t i = 0; i < manifest.layers_count; i++) {
             CHECK(reference_is_digest(bytes_of_string(manifest.layers[i].digest)));
         }
-        (void)manifest_select(&manifest, "linux", "amd64", "");
+        for (size_t i = 0; i < manifest.entries_count; i++) {
+            CHECK(manifest_rank(&manifest.entries[i], "amd64", "v2") <= MANIFEST_RANKS);
+        }
     }
     if (image_config_decode(text, &arena, &config, &error) == ERR_OK) {
         CHECK(config.diff_ids[config.layers_count] == NULL);

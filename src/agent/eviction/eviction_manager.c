@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/eviction/eviction_manager.h"
+#include "agent/eviction/eviction_manager_impl.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,35 +10,16 @@
 
 enum {
     CHECK_MS = 2000,
-    PRUNE_MS = 300000,      /* Interval of image garbage collection. */
-    PRUNE_SOON_MS = 30000,  /* Image GC interval while disk space is low. */
     MEASURE_MAX_MS = 20000, /* Pods not measured within this time are not ranked. */
     LEAVE_MAX_MS = 30000,   /* Longest wait for an evicted pod to stop. */
     PODS_MAX = 4096,
     MESSAGE_MAX = 512
 };
 
-struct eviction_manager {
-    struct eviction_manager_options options;
-    struct env_timer *timer;
-    struct host_load load;
-    bool is_pruning;
-    uint64_t free_target;    /* Free disk bytes that pruning should reach. */
-    uint64_t prune_again_ms; /* This and the following times use the loop clock. */
-    uint64_t measured_ms;    /* When measuring the pods began, or 0. */
-    uint64_t evictions[PRESSURE_KINDS];
-    uint64_t leaving_ms;     /* When the wait for evicted pods to stop began, or 0. */
-    enum pressure_kind kind; /* The resource being measured. */
-    bool is_of_inodes;
-    bool has_pruned; /* Images were pruned since disk pressure began. */
-    bool is_emptying_trash;
-};
-
 /* -- Events ------------------------------------------------------------------------------------ */
 
-__attribute__((format(printf, 4, 5))) static void record_event(
-    const struct eviction_manager *eviction_manager, bool is_warning, const char *reason,
-    const char *format, ...)
+void eviction_manager_record(const struct eviction_manager *eviction_manager, bool is_warning,
+    const char *reason, const char *format, ...)
 {
     struct event_about about = {.kind = "Node",
         .name = bytes_of_string(eviction_manager->options.node),
@@ -66,61 +47,10 @@ static void report_changes(
         bool is_short = eviction_manager->options.pressure->is_short[i];
 
         if (is_short != before->is_short[i]) {
-            record_event(eviction_manager, false, reasons[i][is_short], "Node %s status is now: %s",
-                eviction_manager->options.node, reasons[i][is_short]);
+            eviction_manager_record(eviction_manager, false, reasons[i][is_short],
+                "Node %s status is now: %s", eviction_manager->options.node, reasons[i][is_short]);
         }
     }
-}
-
-/* -- Images ------------------------------------------------------------------------------------ */
-
-static void on_pruned(void *data, const struct error *error)
-{
-    struct eviction_manager *eviction_manager = data;
-    struct host_load load;
-
-    eviction_manager->is_pruning = false;
-    if (error != NULL && error->code == ERR_BUSY) { /* A pull or import is running. */
-        eviction_manager->prune_again_ms = env_now_ms(eviction_manager->options.env) + CHECK_MS;
-        return;
-    }
-    eviction_manager->has_pruned = true;
-    eviction_manager->options.on_load_read(eviction_manager->options.load_data, &load);
-    if (error != NULL && error->code != ERR_OK) {
-        record_event(eviction_manager, true, "ImageGCFailed", "%s", error->text);
-    } else if (eviction_manager->free_target != 0 && pressure_disk_target(&load) != 0) {
-        record_event(eviction_manager, true, "FreeDiskSpaceFailed",
-            "Failed to garbage collect required amount of images: %lld bytes of the disk are free, "
-            "and the remaining images are in use or were used recently",
-            (long long)(load.image_disk.size > 0 ? load.image_disk.free : load.disk.free));
-    }
-}
-
-static void prune_images(struct eviction_manager *eviction_manager)
-{
-    uint64_t now_ms = env_now_ms(eviction_manager->options.env);
-    struct runtime *runtime = eviction_manager->options.runtime;
-
-    if (eviction_manager->is_pruning || now_ms < eviction_manager->prune_again_ms) {
-        return;
-    }
-    eviction_manager->is_pruning = true;
-    eviction_manager->free_target = pressure_disk_target(&eviction_manager->load);
-    eviction_manager->prune_again_ms =
-        now_ms + (eviction_manager->free_target != 0 ? PRUNE_SOON_MS : PRUNE_MS);
-    runtime->ops->images_prune(runtime, eviction_manager->free_target, on_pruned, eviction_manager);
-}
-
-/* Unused images go first, because they can be pulled again. */
-static void empty_trash(struct eviction_manager *eviction_manager)
-{
-    const struct eviction_manager_options *options = &eviction_manager->options;
-
-    eviction_manager->is_emptying_trash =
-        options->on_disk_measured != NULL &&
-        options->on_disk_measured(
-            options->data, eviction_manager->has_pruned &&
-                               options->pressure->needs[PRESSURE_DISK] != PRESSURE_NEEDS_NOTHING);
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
@@ -162,21 +92,6 @@ static void measure_pods(struct eviction_manager *eviction_manager, enum pressur
     eviction_manager->measured_ms = env_now_ms(eviction_manager->options.env);
 }
 
-static void remove_dead_containers(const struct eviction_manager *eviction_manager)
-{
-    const struct eviction_manager_options *options = &eviction_manager->options;
-    struct pod_worker *worker;
-    unsigned count = 0;
-
-    for (uint32_t cursor = 0; (worker = options->on_pod_wanted(options->data, &cursor)) != NULL;) {
-        count += pod_worker_free_disk(worker);
-    }
-    if (count > 0) {
-        record_event(eviction_manager, true, "DeadContainersRemoved",
-            "Removed the exited containers of %u pods, with their logs, to free disk space", count);
-    }
-}
-
 /* Evict the top-ranked pod, once all pods are measured or measuring has timed out. */
 static void choose(struct eviction_manager *eviction_manager)
 {
@@ -215,6 +130,7 @@ static void choose(struct eviction_manager *eviction_manager)
         pod_worker_evict(
             workers[chosen], message, pod_grace_max_ms(eviction_manager, eviction_manager->kind));
         eviction_manager->evictions[eviction_manager->kind]++;
+        eviction_manager->has_evicted = true;
         eviction_manager->leaving_ms = 0;
     }
     free(pods);
@@ -258,8 +174,7 @@ static enum pressure_kind find_need(const struct eviction_manager *eviction_mana
     for (unsigned need = PRESSURE_NEEDS_HARD_EVICTION; need != PRESSURE_NEEDS_NOTHING; need--) {
         for (unsigned i = 0; i < PRESSURE_KINDS; i++) {
             if (eviction_manager->options.pressure->needs[i] == need &&
-                (i != PRESSURE_DISK ||
-                    (eviction_manager->has_pruned && !eviction_manager->is_emptying_trash))) {
+                (i != PRESSURE_DISK || eviction_manager->disk.is_exhausted)) {
                 return i;
             }
         }
@@ -274,15 +189,22 @@ static void relieve(struct eviction_manager *eviction_manager)
 
     if (kind == PRESSURE_KINDS) {
         eviction_manager->measured_ms = 0;
-        eviction_manager->leaving_ms = 0;
+        eviction_manager->has_evicted = false;
+        if (eviction_manager->options.pressure->needs[PRESSURE_DISK] == PRESSURE_NEEDS_NOTHING) {
+            eviction_manager->leaving_ms = 0;
+        }
     } else if (is_waiting(eviction_manager, kind)) {
         eviction_manager->measured_ms = 0;
+    } else if (kind == PRESSURE_DISK && eviction_manager->has_evicted) {
+        eviction_manager->has_evicted = false; /* More may have become reclaimable since. */
+        eviction_manager->disk.is_exhausted = false;
+        eviction_manager->disk.is_short = false;
     } else if (eviction_manager->measured_ms == 0 || eviction_manager->kind != kind) {
         struct host_load load = load_for(eviction_manager, kind);
 
         eviction_manager->is_of_inodes = pressure_is_of_inodes(kind, &load);
-        record_event(eviction_manager, true, "EvictionThresholdMet", "Attempting to reclaim %s",
-            eviction_manager->is_of_inodes ? "inodes" : names[kind]);
+        eviction_manager_record(eviction_manager, true, "EvictionThresholdMet",
+            "Attempting to reclaim %s", eviction_manager->is_of_inodes ? "inodes" : names[kind]);
         measure_pods(eviction_manager, kind);
     } else {
         choose(eviction_manager);
@@ -295,27 +217,21 @@ static void on_check_due(void *data)
 {
     struct eviction_manager *eviction_manager = data;
     struct pressure before = *eviction_manager->options.pressure;
-    bool was_disk_low = pressure_disk_target(&eviction_manager->load) != 0;
+    struct host_load load;
 
     eviction_manager->options.on_load_read(
         eviction_manager->options.load_data, &eviction_manager->load);
-    if (pressure_update(eviction_manager->options.pressure, &eviction_manager->load,
-            env_now_ms(eviction_manager->options.env))) {
+    load = eviction_manager->load;
+    eviction_manager_reclaim_disk(eviction_manager);
+    if (!eviction_manager->disk.is_exhausted && !before.is_short[PRESSURE_DISK]) {
+        /* Reclaimable data causes no disk pressure. */
+        load.disk = load.inodes = load.image_disk = load.image_inodes = (struct host_room){0};
+    }
+    if (pressure_update(
+            eviction_manager->options.pressure, &load, env_now_ms(eviction_manager->options.env))) {
         report_changes(eviction_manager, &before);
         eviction_manager->options.on_pressure_changed(eviction_manager->options.data);
     }
-    if (!was_disk_low && pressure_disk_target(&eviction_manager->load) != 0) {
-        eviction_manager->prune_again_ms = 0;
-    }
-    if (eviction_manager->options.pressure->needs[PRESSURE_DISK] != PRESSURE_NEEDS_NOTHING) {
-        if (before.needs[PRESSURE_DISK] == PRESSURE_NEEDS_NOTHING) {
-            eviction_manager->has_pruned = false;
-            eviction_manager->prune_again_ms = 0;
-        }
-        remove_dead_containers(eviction_manager);
-    }
-    prune_images(eviction_manager);
-    empty_trash(eviction_manager);
     relieve(eviction_manager);
 }
 
@@ -336,7 +252,7 @@ enum err eviction_manager_create(
     }
     /* Delay pruning until the previous agent's containers are found, because their images are in
      * use. */
-    eviction_manager->prune_again_ms = env_now_ms(options->env) + PRUNE_SOON_MS;
+    eviction_manager->disk.next_round_ms = env_now_ms(options->env) + DISK_ROUND_SOON_MS;
     env_timer_start(eviction_manager->timer, 0, CHECK_MS);
     *out_eviction_manager = eviction_manager;
     return ERR_OK;

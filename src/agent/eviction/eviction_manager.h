@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The node-pressure eviction manager: keeps a node from running out of memory, disk space and PIDs.
- * It checks every two seconds, removes dead containers, unused images and trashed volumes first,
+ * It checks every two seconds, removes unused images, trashed volumes and dead containers first,
  * and then evicts pods one at a time until the pressure is gone.
  *
- *   normal ──▶ pressure ──▶ remove images (disk) ──▶ rank pods ──▶ evict one ──▶ gone ─┐
+ *   normal ──▶ reclaim (disk only) ──▶ pressure  ──▶ rank pods ──▶ evict one ──▶ gone ─┐
  *     ▲                                                 ▲                              │
  *     └───────── transition period ◀────────────────────┴──────────────────────────────┘
  *
@@ -18,6 +18,7 @@
 #include "agent/event_recorder.h"
 #include "agent/eviction/pressure.h"
 #include "agent/pod_worker.h"
+#include "agent/volumes/trash_purge.h"
 #include "base/metric_text.h"
 
 struct eviction_manager;
@@ -34,8 +35,7 @@ struct eviction_manager_options {
     /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void (*on_pressure_changed)(void *data);
-    /* Empties the volume trash; returns whether evictions should wait for that. May be NULL. */
-    bool (*on_disk_measured)(void *data, bool has_pressure);
+    struct trash_purge *trash; /* May be NULL. */
     void *data;
 };
 

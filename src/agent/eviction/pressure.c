@@ -11,6 +11,9 @@ enum {
     IMAGES_END_PERCENT = 20,   /* Image GC stops at this much free disk space. */
 };
 
+/* Distances from the highest eviction threshold. */
+enum { PULL_MARGIN_PERCENT = 1, TRASH_MARGIN_PERCENT = 5 };
+
 static int64_t part_of(const struct host_room *room, int percent)
 {
     return room->size / 100 * percent;
@@ -123,19 +126,30 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
     return has_changed;
 }
 
+static int64_t higher(int64_t one, int64_t other)
+{
+    return one > other ? one : other;
+}
+
+static int64_t highest_for_bytes(const struct host_load *load)
+{
+    return higher(pressure_threshold(PRESSURE_DISK, load),
+        threshold_of(&load->soft.thresholds.disk, &load->disk, 0));
+}
+
+static int64_t highest_for_inodes(const struct host_load *load)
+{
+    return higher(pressure_threshold_files(load),
+        threshold_of(&load->soft.thresholds.inodes, &load->inodes, 0));
+}
+
 static uint64_t target_of(const struct host_load *load)
 {
-    const struct host_thresholds *soft = &load->soft.thresholds;
-    int64_t hard_disk = pressure_threshold(PRESSURE_DISK, load);
-    int64_t soft_disk = threshold_of(&soft->disk, &load->disk, 0);
     /* Raise the image GC thresholds with the eviction threshold, so that images are removed before
      * pods. */
-    int64_t raised =
-        (soft_disk > hard_disk ? soft_disk : hard_disk) - part_of(&load->disk, DISK_MIN_PERCENT);
+    int64_t raised = higher(highest_for_bytes(load) - part_of(&load->disk, DISK_MIN_PERCENT), 0);
 
-    raised = raised > 0 ? raised : 0;
-    if (is_below(&load->inodes, pressure_threshold_files(load)) ||
-        is_below(&load->inodes, threshold_of(&soft->inodes, &load->inodes, 0))) {
+    if (is_below(&load->inodes, highest_for_inodes(load))) {
         return UINT64_MAX;
     }
     return is_below(&load->disk, part_of(&load->disk, IMAGES_BEGIN_PERCENT) + raised)
@@ -148,4 +162,32 @@ uint64_t pressure_disk_target(const struct host_load *load)
     struct host_load images = load_of_images(load);
 
     return target_of(&images);
+}
+
+uint64_t pressure_trash_target(const struct host_load *load)
+{
+    int64_t threshold = highest_for_bytes(load);
+
+    if (is_below(&load->inodes, highest_for_inodes(load))) {
+        return UINT64_MAX;
+    }
+    return is_below(&load->disk, threshold + part_of(&load->disk, TRASH_MARGIN_PERCENT))
+               ? (uint64_t)(threshold + part_of(&load->disk, 2 * TRASH_MARGIN_PERCENT))
+               : 0;
+}
+
+bool pressure_is_disk_short(const struct host_load *load)
+{
+    return is_below(&load->disk, highest_for_bytes(load)) ||
+           is_below(&load->inodes, highest_for_inodes(load)) || is_image_disk_short(load);
+}
+
+void pressure_pull_reserve(const struct host_load *load, uint64_t *out_bytes, uint64_t *out_inodes)
+{
+    struct host_load images = load_of_images(load);
+
+    *out_bytes =
+        (uint64_t)(highest_for_bytes(&images) + part_of(&images.disk, PULL_MARGIN_PERCENT));
+    *out_inodes =
+        (uint64_t)(highest_for_inodes(&images) + part_of(&images.inodes, PULL_MARGIN_PERCENT));
 }

@@ -48,4 +48,13 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
  */
 uint64_t pressure_disk_target(const struct host_load *load);
 
+/* The same for emptying the volume trash. */
+uint64_t pressure_trash_target(const struct host_load *load);
+
+/* Whether any hard or soft threshold of a disk is met. */
+bool pressure_is_disk_short(const struct host_load *load);
+
+/* How much of the images' file system a pull must leave free. */
+void pressure_pull_reserve(const struct host_load *load, uint64_t *out_bytes, uint64_t *out_inodes);
+
 #endif

@@ -81,39 +81,56 @@ static char *find_parameter(struct challenge *challenge, struct bytes name)
     return text_is_alike(name, "scope") ? challenge->scope : NULL;
 }
 
-enum err challenge_parse(struct bytes value, struct challenge *out_challenge)
+/* Stops before the scheme of the next challenge. */
+static enum err take_parameters(struct bytes *rest, struct challenge *challenge)
 {
-    struct challenge challenge = {0};
-    struct bytes rest = text_trim(value);
-    struct bytes scheme = take_token(&rest);
-
-    if (text_is_alike(scheme, "Bearer")) {
-        challenge.scheme = CHALLENGE_BEARER;
-    } else if (!text_is_alike(scheme, "Basic")) {
-        return ERR_UNSUPPORTED;
-    }
-    for (skip_blanks(&rest); rest.size > 0; skip_blanks(&rest)) {
-        struct bytes name = take_token(&rest);
+    for (;;) {
+        struct bytes after, name;
         enum err err;
 
-        skip_blanks(&rest);
-        if (name.size == 0 || rest.size == 0 || rest.base[0] != '=') {
-            break; /* The next challenge. */
+        for (skip_blanks(rest); text_begins(*rest, ","); skip_blanks(rest)) {
+            skip(rest, 1);
         }
-        skip(&rest, 1);
-        skip_blanks(&rest);
-        err = take_value(&rest, find_parameter(&challenge, name));
+        after = *rest;
+        name = take_token(&after);
+        skip_blanks(&after);
+        if (name.size == 0 || !text_begins(after, "=")) {
+            return ERR_OK;
+        }
+        *rest = after;
+        skip(rest, 1);
+        skip_blanks(rest);
+        err = take_value(rest, find_parameter(challenge, name));
         if (err != ERR_OK) {
             return err;
         }
-        skip_blanks(&rest);
-        if (rest.size > 0 && rest.base[0] == ',') {
-            skip(&rest, 1);
+    }
+}
+
+enum err challenge_parse(struct bytes value, struct challenge *out_challenge)
+{
+    struct bytes rest = text_trim(value);
+    struct bytes scheme;
+    enum err result = ERR_UNSUPPORTED;
+
+    while ((scheme = take_token(&rest)).size > 0) {
+        bool is_bearer = text_is_alike(scheme, "Bearer");
+        struct challenge challenge = {.scheme = is_bearer ? CHALLENGE_BEARER : CHALLENGE_BASIC};
+        enum err err = take_parameters(&rest, &challenge);
+
+        if (err == ERR_OK && is_bearer && challenge.realm[0] == '\0') {
+            err = ERR_MALFORMED;
+        }
+        if (err != ERR_OK) {
+            return result == ERR_OK ? ERR_OK : err;
+        }
+        if (is_bearer || text_is_alike(scheme, "Basic")) {
+            *out_challenge = challenge;
+            result = ERR_OK;
+        }
+        if (is_bearer) {
+            break;
         }
     }
-    if (challenge.scheme == CHALLENGE_BEARER && challenge.realm[0] == '\0') {
-        return ERR_MALFORMED;
-    }
-    *out_challenge = challenge;
-    return ERR_OK;
+    return result;
 }

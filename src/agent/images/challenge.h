@@ -24,7 +24,7 @@ struct challenge {
     char scope[CHALLENGE_TEXT_MAX + 1];
 };
 
-/* Read the value of one header, the first challenge in it. ERR_UNSUPPORTED: another scheme;
+/* Read the value of one header; Bearer is preferred to Basic. ERR_UNSUPPORTED: another scheme;
  * ERR_MALFORMED; ERR_TOO_BIG. */
 MUST_USE enum err challenge_parse(struct bytes value, struct challenge *out_challenge);
 

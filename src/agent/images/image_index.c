@@ -374,7 +374,9 @@ enum err image_index_add(struct image_index *index, struct arena *arena,
         err = add(arena, name, &found->names);
     }
     if (err == ERR_OK && digest != NULL && !has(found->digests, digest)) {
-        (void)image_index_untag(index, digest);
+        if (!has(found->names, digest)) { /* A digest can be the name of an import. */
+            (void)image_index_untag(index, digest);
+        }
         err = add(arena, digest, &found->digests);
     }
     return err;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/images/image_store_linux.h"
+#include "agent/images/image_store_linux_impl.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,11 +11,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/images/unpack_linux.h"
+#include "agent/images/content/digest_linux.h"
 #include "base/auto.h"
 #include "base/sha256.h"
 
-enum { INDEX_ARENA_MAX = 64 << 20, LAYER_MODE = 0755 };
+enum { INDEX_ARENA_MAX = 64 << 20 };
 
 struct image_store {
     char dir[FOLDER_PATH_MAX];
@@ -55,6 +55,11 @@ static enum err open_lock(
     return ERR_OK;
 }
 
+const char *image_store_dir(const struct image_store *store)
+{
+    return store->dir;
+}
+
 enum err image_store_enter(struct image_store *store, int *out_fd, struct error *error)
 {
     return open_lock(store, "lock", LOCK_SH, out_fd, error);
@@ -67,42 +72,17 @@ enum err image_store_enter_alone(struct image_store *store, int *out_fd, struct 
 
 /* -- The folders ------------------------------------------------------------------------------- */
 
-struct sweep {
-    const char *dir;
-    struct error error;
-};
-
-static void sweep_name(void *data, const char *name)
-{
-    struct sweep *sweep = data;
-    char path[FOLDER_PATH_MAX];
-
-    if (folder_path(path, &sweep->error, "%s/%s", sweep->dir, name) == ERR_OK) {
-        (void)!folder_remove(path, &sweep->error); /* The error is looked at in the end. */
-    }
-}
-
 /* Remove all that a crash has left, unless somebody is inside. */
 static enum err sweep_work(struct image_store *store, struct error *error)
 {
     AUTO(folder_close) int lock = -1;
-    char path[FOLDER_PATH_MAX];
-    struct sweep sweep = {.dir = path};
+    AUTO(buffer_deinit) struct buffer held = {.size_max = INDEX_ARENA_MAX};
     enum err err = image_store_enter_alone(store, &lock, error);
 
     if (err == ERR_BUSY) {
         return ERR_OK;
     }
-    if (err == ERR_OK) {
-        err = folder_path(path, error, "%s/work", store->dir);
-    }
-    if (err == ERR_OK) {
-        err = folder_list(path, sweep_name, &sweep, error);
-    }
-    if (err == ERR_OK && sweep.error.code != ERR_OK) {
-        *error = sweep.error;
-    }
-    return err == ERR_OK ? sweep.error.code : err;
+    return err == ERR_OK ? image_lease_sweep(store, &held, error) : err;
 }
 
 enum err image_store_create(const char *dir, struct image_store **out_store, struct error *error)
@@ -335,7 +315,7 @@ enum err image_store_untag(struct image_store *store, const char *name, struct e
     return write_index(store, &index, &arena, error);
 }
 
-/* -- Blobs and layers -------------------------------------------------------------------------- */
+/* -- Blobs ------------------------------------------------------------------------------------- */
 
 static enum err blob_path(struct image_store *store, const char *digest,
     char out_path[FOLDER_PATH_MAX], struct error *error)
@@ -344,18 +324,6 @@ static enum err blob_path(struct image_store *store, const char *digest,
         return error_set(error, ERR_INVALID, "%.80s is not a valid digest", digest);
     }
     return folder_path(out_path, error, "%s/blobs/%s", store->dir, hex_of(digest));
-}
-
-static bool has_digest(struct bytes blob, const char *digest)
-{
-    uint8_t hash[SHA256_SIZE];
-    char text[2 * SHA256_SIZE + 1];
-
-    sha256_of(blob, hash);
-    for (size_t i = 0; i < SHA256_SIZE; i++) {
-        (void)snprintf(text + 2 * i, 3, "%02x", hash[i]);
-    }
-    return strcmp(text, hex_of(digest)) == 0;
 }
 
 enum err image_store_put_blob(
@@ -367,8 +335,8 @@ enum err image_store_put_blob(
     if (err != ERR_OK) {
         return err;
     }
-    if (!has_digest(blob, digest)) {
-        return error_set(error, ERR_CORRUPT, "%s: the blob does not match its digest", digest);
+    if (digest_verify_bytes(blob, digest, error) != ERR_OK) {
+        return ERR_CORRUPT;
     }
     return folder_has(path) ? ERR_OK : folder_write(path, blob, 0600, true, error);
 }
@@ -379,6 +347,15 @@ bool image_store_has_blob(struct image_store *store, const char *digest)
     struct error error;
 
     return blob_path(store, digest, path, &error) == ERR_OK && folder_has(path);
+}
+
+enum err image_store_read_blob(
+    struct image_store *store, const char *digest, struct buffer *out, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = blob_path(store, digest, path, error);
+
+    return err == ERR_OK ? folder_read(path, out, error) : err;
 }
 
 enum err image_store_config(struct image_store *store, const char *id, struct arena *arena,
@@ -395,103 +372,10 @@ enum err image_store_config(struct image_store *store, const char *id, struct ar
     if (err == ERR_NOT_FOUND) {
         return error_set(error, err, "image %s is not present", id);
     }
-    if (err == ERR_OK && !has_digest(buffer_bytes(&text), id)) {
+    if (err == ERR_OK && digest_verify_bytes(buffer_bytes(&text), id, NULL) != ERR_OK) {
         err = error_set(error, ERR_CORRUPT, "%s: corrupt", path);
     }
     return err == ERR_OK ? image_config_decode(buffer_bytes(&text), arena, out_config, error) : err;
-}
-
-enum err image_store_layer_path(struct image_store *store, const char *diff_id,
-    char out_path[FOLDER_PATH_MAX], struct error *error)
-{
-    if (!reference_is_digest(bytes_of_string(diff_id))) {
-        return error_set(error, ERR_INVALID, "%.80s is not a valid digest", diff_id);
-    }
-    return folder_path(out_path, error, "%s/layers/%s", store->dir, hex_of(diff_id));
-}
-
-bool image_store_has_layer(struct image_store *store, const char *diff_id)
-{
-    char path[FOLDER_PATH_MAX];
-    struct error error;
-
-    return image_store_layer_path(store, diff_id, path, &error) == ERR_OK && folder_has(path);
-}
-
-/* Bring a whole layer from `work` to its name, on stable storage. */
-static enum err settle_layer(const char *work, const char *path, struct error *error)
-{
-    AUTO(folder_close) int fd = open(work, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (fd < 0 || syncfs(fd) != 0) {
-        return folder_fail(error, "sync", work);
-    }
-    if (rename(work, path) != 0 && errno != EEXIST && errno != ENOTEMPTY) {
-        return folder_fail(error, "rename", work);
-    }
-    return ERR_OK;
-}
-
-enum err image_store_make_work(
-    struct image_store *store, char out_path[FOLDER_PATH_MAX], struct error *error)
-{
-    enum err err = folder_path(out_path, error, "%s/work/XXXXXX", store->dir);
-
-    if (err == ERR_OK && (mkdtemp(out_path) == NULL || chmod(out_path, LAYER_MODE) != 0)) {
-        err = folder_fail(error, "create", out_path);
-    }
-    return err;
-}
-
-/* Unpack into `work` above the first `place` layers. */
-static enum err unpack_above(struct image_store *store, int fd, const char *work,
-    const char *const *diff_ids, size_t place, struct error *error)
-{
-    int layers[MANIFEST_LAYERS_MAX];
-    struct unpack_below below = {.layers = layers};
-    char path[FOLDER_PATH_MAX];
-    enum err err = ERR_OK;
-
-    while (below.count < place && err == ERR_OK) {
-        err = image_store_layer_path(store, diff_ids[below.count], path, error);
-        if (err == ERR_OK) {
-            layers[below.count] = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-            err = layers[below.count] < 0 ? folder_fail(error, "open", path) : ERR_OK;
-            below.count += err == ERR_OK;
-        }
-    }
-    if (err == ERR_OK) {
-        err = unpack_layer(fd, work, &below, diff_ids[place], error);
-    }
-    while (below.count > 0) {
-        folder_close(&layers[--below.count]);
-    }
-    return err;
-}
-
-enum err image_store_add_layer(struct image_store *store, int fd, const char *const *diff_ids,
-    size_t place, struct error *error)
-{
-    char path[FOLDER_PATH_MAX];
-    char work[FOLDER_PATH_MAX];
-    struct error ignored;
-    enum err err = image_store_layer_path(store, diff_ids[place], path, error);
-
-    if (err != ERR_OK || folder_has(path)) {
-        return err;
-    }
-    err = image_store_make_work(store, work, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = unpack_above(store, fd, work, diff_ids, place, error);
-    if (err == ERR_OK) {
-        err = settle_layer(work, path, error);
-    }
-    if (folder_has(work)) {
-        (void)!folder_remove(work, &ignored); /* What stays is removed at the next start. */
-    }
-    return err;
 }
 
 /* -- Parts ------------------------------------------------------------------------------------- */
@@ -529,12 +413,12 @@ enum err image_store_open_part(
         if (fd < 0) {
             return folder_fail(error, "open", path);
         }
-        if (flock(fd, LOCK_EX) != 0 && errno != EINTR) {
-            err = folder_fail(error, "lock", path);
+        if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+            err = errno == EWOULDBLOCK ? ERR_BUSY : folder_fail(error, "lock", path);
             folder_close(&fd);
             return err;
         }
-        if (flock(fd, LOCK_EX | LOCK_NB) == 0 && is_still_there(fd, path)) {
+        if (is_still_there(fd, path)) {
             *out_fd = fd;
             return ERR_OK;
         }
@@ -557,20 +441,32 @@ void image_store_drop_part(struct image_store *store, const char *digest)
 struct prune {
     struct image_store *store;
     const struct image_index *index;
-    const char *folder; /* "layers" or "blobs". */
+    struct bytes held; /* The digests that leases hold. */
+    const char *folder;
     struct error error;
 };
 
-static bool is_needed(const struct image_index *index, const char *hex)
+static bool is_needed(const struct prune *prune, const char *hex)
 {
-    for (size_t i = 0; i < index->count; i++) {
-        const struct image_record *record = &index->records[i];
+    bool is_chain = strcmp(prune->folder, "chains") == 0;
+
+    /* A blob has a suffix while it is written. */
+    if (prune->held.size > 0 &&
+        memmem(prune->held.base, prune->held.size, hex, strcspn(hex, ".")) != NULL) {
+        return true;
+    }
+    for (size_t i = 0; i < prune->index->count && strcmp(prune->folder, "parts") != 0; i++) {
+        const struct image_record *record = &prune->index->records[i];
+        char chain[REFERENCE_DIGEST_SIZE + 1] = "";
 
         if (strcmp(hex_of(record->id), hex) == 0) {
             return true;
         }
         for (size_t k = 0; record->layers[k] != NULL; k++) {
-            if (strcmp(hex_of(record->layers[k]), hex) == 0) {
+            if (is_chain) {
+                digest_extend_chain(chain, record->layers[k]);
+            }
+            if (strcmp(hex_of(is_chain ? chain : record->layers[k]), hex) == 0) {
                 return true;
             }
         }
@@ -585,30 +481,32 @@ static void drop_unneeded(void *data, const char *name)
     char from[FOLDER_PATH_MAX];
     char to[FOLDER_PATH_MAX];
 
-    if (is_needed(prune->index, name) ||
+    if (is_needed(prune, name) ||
         folder_path(from, &prune->error, "%s/%s/%s", prune->store->dir, prune->folder, name) !=
             ERR_OK ||
         folder_path(to, &prune->error, "%s/work/%s", prune->store->dir, name) != ERR_OK) {
         return;
     }
     if (rename(from, to) != 0) {
-        (void)folder_fail(&prune->error, "rename", from);
+        if (errno != ENOENT) {
+            (void)folder_fail(&prune->error, "rename", from);
+        }
     } else {
         (void)!folder_remove(to, &prune->error); /* The error is looked at in the end. */
     }
 }
 
-static enum err drop_all_unneeded(
-    struct image_store *store, const struct image_index *index, struct error *error)
+static enum err drop_all_unneeded(struct image_store *store, const struct image_index *index,
+    struct bytes held, struct error *error)
 {
-    static const char *const folders[] = {"layers", "blobs"};
+    static const char *const folders[] = {"parts", "blobs", "chains", "layers"};
 
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-        struct prune prune = {.store = store, .index = index, .folder = folders[i]};
+        struct prune prune = {.store = store, .index = index, .held = held, .folder = folders[i]};
         char path[FOLDER_PATH_MAX];
         enum err err = folder_path(path, error, "%s/%s", store->dir, folders[i]);
 
-        if (err == ERR_OK) {
+        if (err == ERR_OK && folder_has(path)) {
             err = folder_list(path, drop_unneeded, &prune, error);
         }
         if (err == ERR_OK && prune.error.code != ERR_OK) {
@@ -675,6 +573,8 @@ static bool has_free(struct image_store *store, uint64_t bytes_free)
 enum err image_store_prune(struct image_store *store, const char *const *used, uint64_t now_ms,
     uint64_t bytes_free, struct error *error)
 {
+    AUTO(buffer_deinit) struct buffer held = {.size_max = INDEX_ARENA_MAX};
+    bool has_removed = false;
     AUTO(arena_deinit) struct arena arena = {0};
     AUTO(folder_close) int lock = -1;
     struct image_index index;
@@ -684,26 +584,28 @@ enum err image_store_prune(struct image_store *store, const char *const *used, u
     if (err == ERR_OK) {
         err = image_store_index(store, &arena, &index, error);
     }
+    if (err == ERR_OK) {
+        err = image_lease_sweep(store, &held, error);
+    }
     if (err == ERR_OK && touch(&index, used, now_ms)) {
-        err = write_index(store, &index, &arena, error);
+        (void)write_index(store, &index, &arena, NULL); /* A full disk must not stop pruning. */
     }
     if (err == ERR_OK) {
         err = add_nameless(store, used, &arena, &index, error);
     }
     if (err == ERR_OK) {
-        err = drop_all_unneeded(store, &index, error);
+        err = drop_all_unneeded(store, &index, buffer_bytes(&held), error);
     }
     while (err == ERR_OK && !has_free(store, bytes_free)) {
         const char *id = find_oldest(&index, used, now_ms);
 
         if (id == NULL) {
-            return ERR_OK;
+            break;
         }
+        /* The index is written last, when there is space. An incomplete image counts as missing. */
         image_index_remove(&index, id);
-        err = write_index(store, &index, &arena, error);
-        if (err == ERR_OK) {
-            err = drop_all_unneeded(store, &index, error);
-        }
+        err = drop_all_unneeded(store, &index, buffer_bytes(&held), error);
+        has_removed = true;
     }
-    return err;
+    return err == ERR_OK && has_removed ? write_index(store, &index, &arena, error) : err;
 }

@@ -10,23 +10,24 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agent/images/manifest.h"
+#include "agent/images/content/digest_linux.h"
+#include "agent/images/content/image_reader.h"
 #include "agent/images/plain_text.h"
-#include "agent/images/pull_linux.h"
 #include "agent/images/unpack_linux.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
-#include "base/sha256.h"
 #include "base/text.h"
 
-enum { ARENA_MAX = 64 << 20, NAMES_MAX = 64, LEVELS_MAX = 3 };
+enum { ARENA_MAX = 64 << 20, NAMES_MAX = 64, BLOB_PATH_MAX = 96 };
 
+static const char BLOBS[] = "blobs/sha256/";
 static const char CONTAINERD_NAME[] = "io.containerd.image.name";
 static const char OCI_NAME[] = "org.opencontainers.image.ref.name";
 
 /* One archive, unpacked. */
 struct import {
-    struct image_store *store;
+    struct image_lease lease;
+    struct image_reader reader;
     int root; /* Where it was unpacked. */
     struct arena arena;
     const char *name; /* NULL: those in the archive. */
@@ -34,16 +35,6 @@ struct import {
     import_fn on_imported;
     void *data;
     struct error *error;
-};
-
-/* One image in it. */
-struct import_image {
-    char id[REFERENCE_DIGEST_SIZE + 1];
-    const char *manifest_digest; /* NULL: not known. */
-    const char *const *names;    /* NULL-ended; as they stand in the archive. */
-    const char *const *layers;   /* Paths in the archive, the lowest first. */
-    uint64_t size;
-    struct image_config config;
 };
 
 /* -- Files of the archive ---------------------------------------------------------------------- */
@@ -68,24 +59,6 @@ static enum err open_inside(struct import *import, const char *path, int *out_fd
     return ERR_OK;
 }
 
-/* A blob of an OCI layout is named by its digest. */
-static enum err check_digest(struct import *import, const char *path, struct bytes content)
-{
-    static const char blobs[] = "blobs/sha256/";
-    char digits[2 * SHA256_SIZE + 1] = {0};
-    uint8_t hash[SHA256_SIZE];
-
-    if (strncmp(path, blobs, strlen(blobs)) != 0) {
-        return ERR_OK;
-    }
-    sha256_of(content, hash);
-    text_write_hex(bytes_of(hash, sizeof hash), digits);
-    return strcmp(path + strlen(blobs), digits) == 0
-               ? ERR_OK
-               : error_set(import->error, ERR_CORRUPT,
-                     "%.200s in the archive does not match its digest", path);
-}
-
 static enum err read_inside(struct import *import, const char *path, struct buffer *out)
 {
     AUTO(folder_close) int fd = -1;
@@ -96,8 +69,7 @@ static enum err read_inside(struct import *import, const char *path, struct buff
         return err;
     }
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    err = folder_read(link, out, import->error);
-    return err == ERR_OK ? check_digest(import, path, buffer_bytes(out)) : err;
+    return folder_read(link, out, import->error);
 }
 
 static bool has_inside(struct import *import, const char *path)
@@ -107,12 +79,18 @@ static bool has_inside(struct import *import, const char *path)
     return fstatat(import->root, path, &status, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-static const char *blob_path(struct import *import, const char *digest)
+static void write_blob_path(const char *digest, char out_path[BLOB_PATH_MAX])
 {
-    char path[sizeof "blobs/sha256/" + REFERENCE_DIGEST_SIZE];
+    (void)snprintf(out_path, BLOB_PATH_MAX, "%s%s", BLOBS, strchr(digest, ':') + 1);
+}
 
-    (void)snprintf(path, sizeof path, "blobs/sha256/%s", strchr(digest, ':') + 1);
-    return plain_text_copy(bytes_of_string(path), &import->arena);
+static enum err read_blob(void *data, const char *digest, bool is_manifest, struct buffer *out)
+{
+    char path[BLOB_PATH_MAX];
+
+    (void)is_manifest;
+    write_blob_path(digest, path);
+    return read_inside(data, path, out);
 }
 
 static enum err full(struct import *import)
@@ -122,65 +100,38 @@ static enum err full(struct import *import)
 
 /* -- An image into the store ------------------------------------------------------------------- */
 
-static enum err take_config(struct import *import, const char *path, struct import_image *image)
+/* `path` is NULL in an OCI layout, where the digest names the file. */
+static enum err take_layer(struct import *import, size_t place, const char *path)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
-    uint8_t hash[SHA256_SIZE];
+    AUTO(digest_deinit) struct digest digest = {0};
+    AUTO(folder_close) int fd = -1;
+    const struct descriptor *blob = &import->reader.manifest.layers[place];
+    char blob_path[BLOB_PATH_MAX];
     enum err err;
 
-    buffer_init(&text, IMAGE_CONFIG_SIZE_MAX);
-    err = read_inside(import, path, &text);
-    if (err != ERR_OK) {
-        return err;
+    if (path == NULL) {
+        write_blob_path(blob->digest, blob_path);
     }
-    sha256_of(buffer_bytes(&text), hash);
-    memcpy(image->id, "sha256:", 7);
-    for (size_t i = 0; i < sizeof hash; i++) {
-        (void)snprintf(image->id + 7 + 2 * i, 3, "%02x", hash[i]);
-    }
-    image->size = text.size;
-    err = image_config_decode(buffer_bytes(&text), &import->arena, &image->config, import->error);
-    return err == ERR_OK
-               ? image_store_put_blob(import->store, image->id, buffer_bytes(&text), import->error)
-               : err;
-}
-
-static enum err take_layers(struct import *import, struct import_image *image)
-{
-    size_t count = 0;
-
-    while (image->layers[count] != NULL) {
-        count++;
-    }
-    if (count != image->config.layers_count) {
-        return error_set(import->error, ERR_CORRUPT,
-            "the archive has %zu layers, but the image configuration has %zu", count,
-            image->config.layers_count);
-    }
-    for (size_t i = 0; i < count; i++) {
-        AUTO(folder_close) int fd = -1;
-        struct stat status;
-        enum err err = open_inside(import, image->layers[i], &fd);
-
-        if (err == ERR_OK && fstat(fd, &status) == 0) {
-            image->size += (uint64_t)status.st_size;
-            err =
-                image_store_add_layer(import->store, fd, image->config.diff_ids, i, import->error);
-        }
-        if (err != ERR_OK) {
-            return err;
+    err = open_inside(import, path != NULL ? path : blob_path, &fd);
+    /* Unpacking verifies the diff ID, which is the digest of an uncompressed blob. */
+    if (err == ERR_OK && path == NULL &&
+        strcmp(blob->digest, import->reader.config.diff_ids[place]) != 0) {
+        err = digest_update_from_file(&digest, fd, import->error);
+        if (err == ERR_OK) {
+            err = digest_verify(&digest, blob->digest, import->error);
         }
     }
-    return ERR_OK;
+    return err == ERR_OK ? image_store_add_layer(&import->lease, fd, import->reader.config.diff_ids,
+                               place, NULL, import->error)
+                         : err;
 }
 
-static enum err enter(struct import *import, const struct import_image *image, const char *name)
+/* Pods can then refer to the image by `name`, and by the digest of its manifest or index. */
+static enum err enter(struct import *import, const char *name)
 {
-    struct image_record record = {.id = image->id,
-        .layers = image->config.diff_ids,
-        .size = image->size,
-        .used_ms = import->wall_ms,
-        .is_imported = true};
+    const struct image_reader *reader = &import->reader;
+    const char *const digests[] = {reader->manifest_digest, reader->root_digest};
+    struct image_record record = image_reader_record(reader, import->wall_ms);
     char text[REFERENCE_TEXT_MAX + 1];
     char digest_text[REFERENCE_TEXT_MAX + 1];
     struct reference reference;
@@ -189,65 +140,109 @@ static enum err enter(struct import *import, const struct import_image *image, c
     if (err != ERR_OK) {
         return err;
     }
-    if (reference.digest[0] != '\0') {
-        return error_set(import->error, ERR_INVALID,
-            "%s: the name of an imported image cannot include a digest", name);
+    if (reference.digest[0] != '\0' && strcmp(reference.digest, digests[0]) != 0 &&
+        strcmp(reference.digest, digests[1]) != 0) {
+        return error_set(
+            import->error, ERR_INVALID, "%s: the archive has no manifest with this digest", name);
+    }
+    if (reference.tag[0] != '\0') {
+        reference.digest[0] = '\0';
     }
     reference_write(&reference, text);
     reference.tag[0] = '\0';
-    if (image->manifest_digest != NULL) {
-        (void)snprintf(reference.digest, sizeof reference.digest, "%s", image->manifest_digest);
+    record.is_imported = true;
+    for (size_t i = strcmp(digests[0], digests[1]) == 0; i < 2 && err == ERR_OK; i++) {
+        memcpy(reference.digest, digests[i], sizeof reference.digest);
         reference_write(&reference, digest_text);
+        err = image_store_add(import->lease.store, &record, text,
+            digests[i][0] != '\0' ? digest_text : NULL, import->error);
     }
-    err = image_store_add(import->store, &record, text,
-        image->manifest_digest != NULL ? digest_text : NULL, import->error);
     if (err == ERR_OK) {
-        import->on_imported(import->data, text, image->id);
+        import->on_imported(import->data, text, record.id);
     }
     return err;
 }
 
+/* Store the image that the reader has found. `paths` are those of its layers, or NULL. */
 static enum err take_image(
-    struct import *import, const char *config_path, struct import_image *image)
+    struct import *import, const char *const *own_names, const char *const *paths)
 {
     const char *const one[] = {import->name, NULL};
-    const char *const *names = import->name != NULL ? one : image->names;
-    enum err err = take_config(import, config_path, image);
+    const char *const *names = import->name != NULL ? one : own_names;
+    enum err err;
 
-    if (err == ERR_OK && (names == NULL || names[0] == NULL)) {
-        err = error_set(
+    if (names == NULL || names[0] == NULL) {
+        return error_set(
             import->error, ERR_INVALID, "the archive does not name its image: specify a name");
     }
-    if (err == ERR_OK) {
-        err = take_layers(import, image);
+    err = image_reader_store_config(&import->reader, &import->lease);
+    for (size_t i = 0; err == ERR_OK && i < import->reader.manifest.layers_count; i++) {
+        err = take_layer(import, i, paths == NULL ? NULL : paths[i]);
     }
     for (size_t i = 0; err == ERR_OK && names[i] != NULL; i++) {
-        err = enter(import, image, names[i]);
+        err = enter(import, names[i]);
     }
     return err;
 }
 
 /* -- Docker archives --------------------------------------------------------------------------- */
 
+/* The file name of a configuration usually begins with its digest. */
+static enum err read_docker_config(struct import *import, const char *path)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = IMAGE_CONFIG_SIZE_MAX};
+    const char *slash = strrchr(path, '/');
+    char *digest = import->reader.manifest.config.digest;
+    enum err err = read_inside(import, path, &text);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    (void)snprintf(
+        digest, REFERENCE_DIGEST_SIZE + 1, "sha256:%.64s", slash == NULL ? path : slash + 1);
+    if (!reference_is_digest(bytes_of_string(digest))) {
+        digest_of(buffer_bytes(&text), digest);
+    }
+    return image_reader_set_config(&import->reader, buffer_bytes(&text));
+}
+
 static enum err take_docker_image(struct import *import, const struct doc *doc)
 {
-    struct import_image image = {0};
+    struct descriptor *layers =
+        arena_alloc_array(&import->arena, MANIFEST_LAYERS_MAX, sizeof *layers);
+    const char *const *names = NULL, *const *paths = NULL;
     const char *config = NULL;
-    enum err err = plain_text_get(doc, "Config", &import->arena, &config, import->error);
+    size_t count = 0;
+    enum err err = layers == NULL
+                       ? full(import)
+                       : plain_text_get(doc, "Config", &import->arena, &config, import->error);
 
     if (err == ERR_OK) {
-        err = plain_text_list(
-            doc, "RepoTags", NAMES_MAX, &import->arena, &image.names, import->error);
+        err = plain_text_list(doc, "RepoTags", NAMES_MAX, &import->arena, &names, import->error);
     }
     if (err == ERR_OK) {
         err = plain_text_list(
-            doc, "Layers", MANIFEST_LAYERS_MAX, &import->arena, &image.layers, import->error);
+            doc, "Layers", MANIFEST_LAYERS_MAX, &import->arena, &paths, import->error);
     }
-    if (err == ERR_OK && (config == NULL || image.layers == NULL)) {
-        err = error_set(
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (config == NULL || paths == NULL) {
+        return error_set(
             import->error, ERR_MALFORMED, "manifest.json: an image lacks Config or Layers");
     }
-    return err == ERR_OK ? take_image(import, config, &image) : err;
+    for (; paths[count] != NULL; count++) {
+        AUTO(folder_close) int fd = -1;
+
+        err = open_inside(import, paths[count], &fd);
+        if (err != ERR_OK) {
+            return err;
+        }
+        layers[count] = (struct descriptor){.size = (uint64_t)lseek(fd, 0, SEEK_END)};
+    }
+    import->reader.manifest = (struct manifest){.layers = layers, .layers_count = count};
+    err = read_docker_config(import, config);
+    return err == ERR_OK ? take_image(import, names, paths) : err;
 }
 
 static enum err read_document(struct import *import, const char *path, struct doc *out)
@@ -289,99 +284,97 @@ static enum err take_docker(struct import *import)
 
 /* -- OCI layouts ------------------------------------------------------------------------------- */
 
-/* Read the manifest with this digest; through lists to the image for this machine. */
-static enum err find_manifest(struct import *import, const char **digest, struct manifest *out)
+static struct bytes annotation_of(const struct manifest_entry *entry, const char *key)
 {
-    for (int level = 0; level < LEVELS_MAX; level++) {
-        AUTO(buffer_deinit) struct buffer text = {0};
-        const struct manifest_entry *entry;
-        const char *path = blob_path(import, *digest);
-        enum err err;
+    const struct doc *value = doc_get(entry->annotations, bytes_of_string(key));
 
-        buffer_init(&text, MANIFEST_SIZE_MAX);
-        err = path == NULL ? full(import) : read_inside(import, path, &text);
-        if (err == ERR_OK) {
-            err = manifest_decode(buffer_bytes(&text), &import->arena, out, import->error);
-        }
-        if (err != ERR_OK || !out->is_list) {
-            return err;
-        }
-        entry = manifest_select(out, "linux", pull_architecture(), pull_variant());
-        if (entry == NULL) {
-            return error_set(import->error, ERR_UNSUPPORTED, "there is no image for linux/%s",
-                pull_architecture());
-        }
-        *digest = entry->manifest.digest;
-    }
-    return error_set(import->error, ERR_UNSUPPORTED, "manifest lists are nested too deeply");
+    return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of_string("");
 }
 
-static enum err take_oci_image(struct import *import, const struct doc *entry)
+static struct bytes name_of(const struct manifest_entry *entry)
 {
-    const struct doc *annotations = doc_lookup(entry, "annotations");
-    const struct doc *named = doc_get(annotations, bytes_of_string(CONTAINERD_NAME));
-    const char *names[] = {NULL, NULL};
-    struct import_image image = {.names = names};
-    struct manifest manifest = {0};
-    const char **layers;
-    const char *config;
-    enum err err =
-        plain_text_get(entry, "digest", &import->arena, &image.manifest_digest, import->error);
+    struct bytes name = annotation_of(entry, CONTAINERD_NAME);
 
-    if (named == NULL) {
-        named = doc_get(annotations, bytes_of_string(OCI_NAME));
-    }
-    if (named != NULL && named->type == DOC_STRING) {
-        names[0] = plain_text_copy(doc_bytes(named), &import->arena);
-    }
-    if (err == ERR_OK && (image.manifest_digest == NULL ||
-                             !reference_is_digest(bytes_of_string(image.manifest_digest)))) {
-        err = error_set(import->error, ERR_MALFORMED, "index.json: an entry has no digest");
-    }
-    if (err == ERR_OK) {
-        err = find_manifest(import, &image.manifest_digest, &manifest);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    layers = arena_alloc_array(&import->arena, manifest.layers_count + 1, sizeof *layers);
-    config = blob_path(import, manifest.config.digest);
-    if (layers == NULL || config == NULL) {
-        return full(import);
-    }
-    for (size_t i = 0; i < manifest.layers_count; i++) {
-        layers[i] = blob_path(import, manifest.layers[i].digest);
-        if (layers[i] == NULL) {
-            return full(import);
-        }
-    }
-    layers[manifest.layers_count] = NULL;
-    image.layers = layers;
-    return take_image(import, config, &image);
+    return name.size > 0 ? name : annotation_of(entry, OCI_NAME);
 }
 
-static enum err take_oci(struct import *import)
+/* The entries with the name of entry `first` are the platforms of one image. */
+static enum err take_oci_image(struct import *import, const struct manifest *index, size_t first)
 {
-    const struct doc *list;
-    struct doc doc;
-    enum err err = read_document(import, "index.json", &doc);
+    struct manifest_entry entries[IMPORT_IMAGES_MAX];
+    struct manifest platforms = {.entries = entries};
+    const struct bytes name = name_of(&index->entries[first]);
+    const char *names[] = {plain_text_copy(name, &import->arena), NULL};
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
+    for (size_t i = 0; i < index->entries_count; i++) {
+        if (bytes_are_equal(name_of(&index->entries[i]), name)) {
+            if (i < first) {
+                return ERR_OK;
+            }
+            entries[platforms.entries_count++] = index->entries[i];
+        }
     }
-    list = doc_lookup(&doc, "manifests");
-    if (list == NULL || list->type != DOC_ARRAY || list->count == 0 ||
-        list->count > IMPORT_IMAGES_MAX) {
-        return error_set(import->error, ERR_MALFORMED, "index.json: not a list of images");
+    if (names[0] != NULL && strpbrk(names[0], "/:") == NULL) {
+        names[0] = NULL; /* A tag alone does not say which repository is meant. */
     }
-    if (import->name != NULL && list->count > 1) {
-        return error_set(import->error, ERR_INVALID,
-            "the archive has %u images, which cannot share one name", list->count);
+    err = platforms.entries_count == 1
+              ? image_reader_resolve(&import->reader, entries[0].manifest.digest)
+              : image_reader_select(&import->reader, &platforms);
+    return err == ERR_OK ? take_image(import, names, NULL) : err;
+}
+
+static bool is_same_image(const struct manifest_entry *one, const struct manifest_entry *other)
+{
+    return strcmp(one->manifest.digest, other->manifest.digest) == 0 ||
+           (bytes_are_equal(name_of(one), name_of(other)) &&
+               (name_of(one).size > 0 || strcmp(one->architecture, other->architecture) != 0));
+}
+
+static enum err take_oci(struct import *import, const struct manifest *index)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 1; i < index->entries_count && import->name != NULL; i++) {
+        if (!is_same_image(&index->entries[0], &index->entries[i])) {
+            return error_set(import->error, ERR_INVALID,
+                "the archive has %zu images, which cannot share one name", index->entries_count);
+        }
     }
-    for (uint32_t i = 0; i < list->count && err == ERR_OK; i++) {
-        err = take_oci_image(import, &list->elements[i]);
+    for (size_t i = 0; i < (import->name != NULL ? 1 : index->entries_count) && err == ERR_OK;
+         i++) {
+        err = take_oci_image(import, index, i);
     }
     return err;
+}
+
+/* Docker and containerd write both forms. Only the layout has digests, but it may lack names. */
+static enum err take_layout(struct import *import)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = MANIFEST_SIZE_MAX};
+    struct manifest index = {0};
+    bool has_docker_form = has_inside(import, "manifest.json");
+    size_t named = 0;
+    enum err err = read_inside(import, "index.json", &text);
+
+    if (err == ERR_OK) {
+        err = manifest_decode(buffer_bytes(&text), &import->arena, &index, import->error);
+    }
+    if (err == ERR_OK && (index.entries_count == 0 || index.entries_count > IMPORT_IMAGES_MAX)) {
+        err = error_set(import->error, ERR_MALFORMED, "not a list of images");
+    }
+    for (size_t i = 0; i < index.entries_count; i++) {
+        named += annotation_of(&index.entries[i], CONTAINERD_NAME).size > 0;
+    }
+    if (has_docker_form && (err != ERR_OK || named < index.entries_count)) {
+        *import->error = (struct error){0};
+        return take_docker(import);
+    }
+    if (err != ERR_OK) {
+        error_prefix(import->error, "index.json");
+        return err;
+    }
+    return take_oci(import, &index);
 }
 
 /* -- The whole --------------------------------------------------------------------------------- */
@@ -394,7 +387,7 @@ static enum err take_archive(struct import *import, const char *path, const char
     if (fd < 0) {
         return folder_fail(import->error, "open", path);
     }
-    err = unpack_layer(fd, work, NULL, NULL, import->error);
+    err = unpack_layer(fd, work, NULL, NULL, NULL, import->error);
     if (err == ERR_CORRUPT) {
         *import->error = (struct error){0};
         return error_set(import->error, err, "not a tar archive, or an empty or damaged one");
@@ -406,11 +399,11 @@ static enum err take_archive(struct import *import, const char *path, const char
     if (import->root < 0) {
         return folder_fail(import->error, "open", work);
     }
+    if (has_inside(import, "index.json")) {
+        return take_layout(import);
+    }
     if (has_inside(import, "manifest.json")) {
         return take_docker(import);
-    }
-    if (has_inside(import, "index.json")) {
-        return take_oci(import);
     }
     return error_set(import->error, ERR_UNSUPPORTED,
         "neither a docker archive nor an OCI layout: it has no manifest.json and no index.json");
@@ -419,31 +412,32 @@ static enum err take_archive(struct import *import, const char *path, const char
 enum err import_archive(struct image_store *store, const char *path, const char *name,
     uint64_t wall_ms, import_fn on_imported, void *data, struct error *error)
 {
-    struct import import = {.store = store,
-        .root = -1,
+    struct import import = {.root = -1,
         .name = name,
         .wall_ms = wall_ms,
         .on_imported = on_imported,
         .data = data,
         .error = error};
-    AUTO(folder_close) int inside = -1;
     char work[FOLDER_PATH_MAX];
-    struct error ignored;
-    enum err err = image_store_enter(store, &inside, error);
+    enum err err = image_lease_init(&import.lease, store, error);
 
-    if (err == ERR_OK) {
-        err = image_store_make_work(store, work, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
     arena_init(&import.arena, ARENA_MAX);
-    err = take_archive(&import, path, work);
+    import.reader = (struct image_reader){
+        .read = read_blob, .data = &import, .arena = &import.arena, .error = error};
+    if (err == ERR_OK) {
+        err = folder_path(work, error, "%s/archive", import.lease.dir);
+    }
+    if (err == ERR_OK) {
+        err = folder_make(work, error);
+    }
+    if (err == ERR_OK) {
+        err = take_archive(&import, path, work);
+    }
     if (err != ERR_OK) {
         error_prefix(error, "%s", path);
     }
     arena_deinit(&import.arena);
     folder_close(&import.root);
-    (void)!folder_remove(work, &ignored); /* What stays is removed at the next start. */
+    image_lease_deinit(&import.lease);
     return err;
 }

@@ -103,6 +103,7 @@ static enum err read_entry(
     if (err == ERR_OK) {
         err = read_text(doc, "platform.architecture", arena, &out->architecture, error);
     }
+    out->annotations = doc_lookup(doc, "annotations");
     return err == ERR_OK ? read_text(doc, "platform.variant", arena, &out->variant, error) : err;
 }
 
@@ -124,15 +125,20 @@ static enum err read_entries(
             error, arena_refusal(arena, sizeof *entries), "manifest list: out of memory");
     }
     for (uint32_t i = 0; i < list->count; i++) {
-        enum err err = read_entry(&list->elements[i], arena, &entries[i], error);
+        const struct doc *digest = doc_lookup(&list->elements[i], "digest");
+        enum err err;
 
+        if (digest != NULL && digest->type == DOC_STRING &&
+            !text_begins(doc_bytes(digest), "sha256:")) {
+            continue; /* Another algorithm, which does not affect the other entries. */
+        }
+        err = read_entry(&list->elements[i], arena, &entries[out->entries_count++], error);
         if (err != ERR_OK) {
             return err;
         }
     }
     out->is_list = true;
     out->entries = entries;
-    out->entries_count = list->count;
     return ERR_OK;
 }
 
@@ -178,27 +184,40 @@ enum err manifest_decode(
     return err;
 }
 
-const struct manifest_entry *manifest_select(
-    const struct manifest *list, const char *os, const char *architecture, const char *variant)
+static const char *canonical_architecture(const char *name)
 {
-    const struct manifest_entry *found = NULL;
-    const struct manifest_entry *unnamed = NULL;
+    static const char *const aliases[][2] = {
+        {"x86_64", "amd64"}, {"x86-64", "amd64"}, {"aarch64", "arm64"}, {"i386", "386"}};
 
-    for (size_t i = 0; i < list->entries_count; i++) {
-        const struct manifest_entry *entry = &list->entries[i];
-
-        if (unnamed == NULL && entry->os[0] == '\0' && entry->architecture[0] == '\0') {
-            unnamed = entry;
-        }
-        if (strcmp(entry->os, os) != 0 || strcmp(entry->architecture, architecture) != 0) {
-            continue;
-        }
-        if (strcmp(entry->variant, variant) == 0) {
-            return entry;
-        }
-        if (found == NULL || strverscmp(entry->variant, found->variant) < 0) {
-            found = entry;
+    for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
+        if (strcmp(name, aliases[i][0]) == 0) {
+            return aliases[i][1];
         }
     }
-    return found != NULL ? found : unnamed;
+    return name;
+}
+
+/* "v3" is 3, and "v8.2" is 8. */
+static unsigned level_of(const char *variant)
+{
+    variant += variant[0] == 'v';
+    return variant[0] >= '1' && variant[0] <= '9' ? (unsigned)(variant[0] - '0') : 0;
+}
+
+unsigned manifest_rank(
+    const struct manifest_entry *entry, const char *architecture, const char *variant)
+{
+    const char *own = canonical_architecture(entry->architecture);
+
+    if (entry->os[0] != '\0' && strcmp(entry->os, "linux") != 0) {
+        return MANIFEST_RANKS;
+    }
+    if (strcmp(own, architecture) == 0 && level_of(entry->variant) <= level_of(variant)) {
+        return level_of(entry->variant) + (strchr(entry->variant, '.') != NULL);
+    }
+    if (own[0] == '\0') {
+        return MANIFEST_RANKS - 2;
+    }
+    return strcmp(own, "386") == 0 && strcmp(architecture, "amd64") == 0 ? MANIFEST_RANKS - 1
+                                                                         : MANIFEST_RANKS;
 }

@@ -35,9 +35,10 @@ struct descriptor {
 
 struct manifest_entry {
     struct descriptor manifest;
-    const char *os;           /* "linux"; "" where the list does not say. */
-    const char *architecture; /* "amd64" */
-    const char *variant;      /* "v8" */
+    const char *os;                /* "linux"; "" where the list does not say. */
+    const char *architecture;      /* "amd64" */
+    const char *variant;           /* "v8" */
+    const struct doc *annotations; /* May be NULL. */
 };
 
 struct manifest {
@@ -54,10 +55,12 @@ struct manifest {
 MUST_USE enum err manifest_decode(
     struct bytes text, struct arena *arena, struct manifest *out_manifest, struct error *error);
 
-/* The entry of a list for this platform: the first whose variant is the wanted one, else the one
- * with the lowest variant, which runs on most CPUs, else the first that names no platform. NULL
- * where there is none. */
-const struct manifest_entry *manifest_select(
-    const struct manifest *list, const char *os, const char *architecture, const char *variant);
+#define MANIFEST_RANKS 13
+
+/* How well an entry suits Linux on a CPU that supports up to `variant`; lower is better. The lowest
+ * variant comes first, then an entry without a platform, then 386 on amd64. Returns MANIFEST_RANKS
+ * if the entry cannot run. */
+unsigned manifest_rank(
+    const struct manifest_entry *entry, const char *architecture, const char *variant);
 
 #endif

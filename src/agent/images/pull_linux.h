@@ -6,6 +6,8 @@
  * Thread   any; it blocks. The same image pulled twice at a time is transferred once.
  * Promise  the image is in the index only when all of it is in the store, each part verified by its
  *          digest. What came in stays when a transfer breaks off; the next one goes on from there.
+ *          A pull that does not fit in its disk budget fails with ERR_NO_SPACE, and prunes its
+ * data.
  */
 #ifndef AGENT_IMAGES_PULL_LINUX_H
 #define AGENT_IMAGES_PULL_LINUX_H
@@ -32,6 +34,5 @@ MUST_USE enum err pull_image(struct image_store *store,
 
 /* What images call this machine's processor: "amd64", "arm64". */
 const char *pull_architecture(void);
-const char *pull_variant(void);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/libcurl.h"
 #include "base/text.h"
+#include "base/trace.h"
 
 enum {
     URL_MAX = 4096,
@@ -19,7 +20,8 @@ enum {
     ANSWER_ARENA_MAX = 4 << 20,
     MESSAGE_SHOWN_MAX = 200,
     CONNECT_SECONDS = 10,
-    REDIRECTS_MAX = 5,
+    REDIRECTS_MAX = 10,
+    RECEIVE_SIZE = 256 << 10,
     ATTEMPTS_MAX = 3,
 };
 
@@ -28,6 +30,7 @@ struct registry {
     struct reference reference;
     const struct registry_options *options;
     CURL *curl;
+    bool has_warned;
     bool is_plain;                      /* HTTP without TLS. */
     struct buffer header;               /* "Authorization: ...", with a NUL; empty at first. */
     char scheme_host[300];              /* "https://registry-1.docker.io" */
@@ -44,6 +47,7 @@ struct exchange {
     uint64_t offset;
     struct challenge challenge;
     char digest[REFERENCE_DIGEST_SIZE + 1]; /* What the answer says of itself; "": nothing. */
+    char warning[MESSAGE_SHOWN_MAX];
     bool is_head;
     bool has_challenge;
     bool has_begun;
@@ -105,6 +109,20 @@ enum err registry_create(const struct reference *reference, const struct registr
     return ERR_OK;
 }
 
+enum err registry_clone(const struct registry *registry, const struct registry_options *options,
+    struct registry **out_registry, struct error *error)
+{
+    enum err err = registry_create(&registry->reference, options, out_registry, error);
+
+    if (err == ERR_OK) {
+        (*out_registry)->has_warned = registry->has_warned;
+        /* Without the token, the clone fetches its own. */
+        (void)!buffer_append(
+            &(*out_registry)->header, registry->header.base, registry->header.size);
+    }
+    return err;
+}
+
 void registry_destroy(struct registry **registry)
 {
     struct registry *old = *registry;
@@ -120,6 +138,8 @@ void registry_destroy(struct registry **registry)
 }
 
 /* -- Callbacks of libcurl ---------------------------------------------------------------------- */
+
+static bool repeats_secrets(const struct registry *registry, struct bytes text);
 
 static size_t on_header(char *base, size_t size, size_t count, void *data)
 {
@@ -145,6 +165,10 @@ static size_t on_header(char *base, size_t size, size_t count, void *data)
             exchange->challenge = challenge;
             exchange->has_challenge = true;
         }
+    } else if (text_is_alike(name, "warning") && text_begins(text_trim(line), "299 ") &&
+               !repeats_secrets(exchange->registry, line)) {
+        (void)snprintf(
+            exchange->warning, sizeof exchange->warning, "%.*s", TEXT_OF(text_trim(line)));
     } else if (text_is_alike(name, "docker-content-digest") &&
                reference_is_digest(text_trim(line))) {
         memcpy(exchange->digest, text_trim(line).base, REFERENCE_DIGEST_SIZE);
@@ -240,6 +264,11 @@ static void prepare(struct registry *registry, const char *url, struct exchange 
     (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)set(curl, CURLOPT_XFERINFODATA, registry);
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
+    if (exchange->sink == NULL) { /* Some stores label a gzip layer with this coding. */
+        (void)set(curl, CURLOPT_ACCEPT_ENCODING, "");
+    } else {
+        (void)set(curl, CURLOPT_BUFFERSIZE, (long)RECEIVE_SIZE);
+    }
     libcurl_set_proxy(&registry->lib, curl, bytes_of_string(url));
     if (registry->options->endpoint != NULL) {
         use_tls(registry, &registry->options->endpoint->tls);
@@ -400,6 +429,20 @@ static enum err add_query(
     return err;
 }
 
+/* Each scope is a parameter of its own (Distribution, "Token Authentication Specification"). */
+static enum err add_scopes(struct registry *registry, struct buffer *url, const char *scopes)
+{
+    struct bytes rest = bytes_of_string(scopes), scope;
+    char text[CHALLENGE_TEXT_MAX + 1];
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && text_next(&rest, ' ', &scope)) {
+        (void)snprintf(text, sizeof text, "%.*s", TEXT_OF(scope));
+        err = add_query(registry, url, "scope", text);
+    }
+    return err;
+}
+
 static enum err read_token(struct registry *registry, struct bytes answer, struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {0};
@@ -455,8 +498,7 @@ static enum err fetch_token(
         err = add_query(registry, &url, "service", challenge->service);
     }
     if (err == ERR_OK) {
-        err = add_query(
-            registry, &url, "scope", challenge->scope[0] != '\0' ? challenge->scope : scope);
+        err = add_scopes(registry, &url, challenge->scope[0] != '\0' ? challenge->scope : scope);
     }
     if (err == ERR_OK) {
         err = buffer_append(&url, "", 1);
@@ -559,32 +601,34 @@ static enum err request(struct registry *registry, const char *url, const char *
             code = code_of(registry);
         }
     }
+    if (exchange->warning[0] != '\0' && !registry->has_warned) {
+        registry->has_warned = true;
+        trace(TRACE_WARNING, "images", "registry %s warns about %s: %s", registry->reference.domain,
+            registry->reference.path, exchange->warning);
+    }
     if (err == ERR_OK && code != 200 && !(code == 206 && exchange->offset > 0)) {
         err = refuse(exchange, error);
     }
     return err;
 }
 
-static bool is_passing(enum err err)
-{
-    return err == ERR_CONNECTION || err == ERR_TIMEOUT || err == ERR_UNAVAILABLE;
-}
-
-/* Ask for a manifest, or with HEAD for what is said of it. */
-static enum err ask_for_manifest(struct registry *registry, const char *tag_or_digest,
-    struct exchange *exchange, struct error *error)
+/* Fetch a small document. `kind` is "manifests" or "blobs". */
+static enum err fetch_document(struct registry *registry, const char *kind,
+    const char *tag_or_digest, struct exchange *exchange, struct error *error)
 {
     size_t size = exchange->answer->size;
     char url[URL_MAX];
     enum err err = ERR_OK;
 
-    (void)snprintf(url, sizeof url, "%s/%s/manifests/%s%s", registry->root,
-        registry->reference.path, tag_or_digest, registry->query);
+    (void)snprintf(url, sizeof url, "%s/%s/%s/%s%s", registry->root, registry->reference.path, kind,
+        tag_or_digest, registry->query);
     buffer_init(&exchange->refusal, ANSWER_MAX);
     for (int i = 0; i < ATTEMPTS_MAX; i++) {
         exchange->answer->size = size;
-        err = request(registry, url, "Accept: " MANIFEST_ACCEPT, exchange, error);
-        if (!is_passing(err) || registry_retry_after_s(registry) > 0) {
+        err = request(registry, url,
+            strcmp(kind, "blobs") == 0 ? "Accept: */*" : "Accept: " MANIFEST_ACCEPT, exchange,
+            error);
+        if (err != ERR_CONNECTION) {
             break;
         }
     }
@@ -597,7 +641,15 @@ enum err registry_get_manifest(
 {
     struct exchange exchange = {.registry = registry, .answer = out};
 
-    return ask_for_manifest(registry, tag_or_digest, &exchange, error);
+    return fetch_document(registry, "manifests", tag_or_digest, &exchange, error);
+}
+
+enum err registry_get_config(
+    struct registry *registry, const char *digest, struct buffer *out, struct error *error)
+{
+    struct exchange exchange = {.registry = registry, .answer = out};
+
+    return fetch_document(registry, "blobs", digest, &exchange, error);
 }
 
 enum err registry_find_digest(struct registry *registry, const char *tag,
@@ -605,7 +657,7 @@ enum err registry_find_digest(struct registry *registry, const char *tag,
 {
     struct buffer nothing = {0};
     struct exchange exchange = {.registry = registry, .answer = &nothing, .is_head = true};
-    enum err err = ask_for_manifest(registry, tag, &exchange, error);
+    enum err err = fetch_document(registry, "manifests", tag, &exchange, error);
 
     if (err == ERR_OK && exchange.digest[0] == '\0') {
         err = error_set(
@@ -615,6 +667,13 @@ enum err registry_find_digest(struct registry *registry, const char *tag,
         memcpy(out_digest, exchange.digest, sizeof exchange.digest);
     }
     return err;
+}
+
+bool registry_is_overloaded(struct registry *registry)
+{
+    long code = code_of(registry);
+
+    return code == 408 || code == 429 || code >= 500;
 }
 
 uint64_t registry_retry_after_s(const struct registry *registry)

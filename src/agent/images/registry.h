@@ -29,8 +29,10 @@ struct registry_options {
     const char *const *plain_http; /* Registries beside loopback; NULL-ended; NULL: none. */
     const struct registry_endpoint *endpoint; /* Of the reference; NULL: no mirror, usual TLS. */
     struct image_sources *sources;            /* For pull_image(); NULL: none. */
-    /* Whether to give up, asked several times a second; NULL: never. */
+    /* Whether to give up, asked several times a second from any thread; NULL: never. */
     bool (*is_canceled)(void *data);
+    /* For pull_image(): prune the store until `bytes_free` are free. May be NULL. */
+    void (*prune)(void *data, uint64_t bytes_free);
     void *data;
 };
 
@@ -46,6 +48,10 @@ struct registry_sink {
 MUST_USE enum err registry_create(const struct reference *reference,
     const struct registry_options *options, struct registry **out_registry, struct error *error);
 
+/* A client of the same repository for another thread. It starts with the same token. */
+MUST_USE enum err registry_clone(const struct registry *registry,
+    const struct registry_options *options, struct registry **out_registry, struct error *error);
+
 /* Leaves NULL; accepts NULL inside. */
 void registry_destroy(struct registry **registry);
 
@@ -55,10 +61,17 @@ void registry_destroy(struct registry **registry);
 MUST_USE enum err registry_get_manifest(
     struct registry *registry, const char *tag_or_digest, struct buffer *out, struct error *error);
 
+/* The same for an image's configuration. */
+MUST_USE enum err registry_get_config(
+    struct registry *registry, const char *digest, struct buffer *out, struct error *error);
+
 /* Ask for the digest of the manifest with this tag alone, which limits of public registries do not
  * count. ERR_UNSUPPORTED: the registry does not tell it; other errors as above. */
 MUST_USE enum err registry_find_digest(struct registry *registry, const char *tag,
     char out_digest[REFERENCE_DIGEST_SIZE + 1], struct error *error);
+
+/* Whether the last response had a status that is worth a retry: 408, 429 or 5xx. */
+bool registry_is_overloaded(struct registry *registry);
 
 /* How long the last answer asks to wait before the next request (Retry-After); 0: it does not. */
 uint64_t registry_retry_after_s(const struct registry *registry);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/images/unpack_linux.h"
+#include "agent/images/unpack_linux_impl.h"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <locale.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +28,8 @@ static const char WHITEOUT_META[] = ".wh..wh.";
 static const char OPAQUE[] = ".wh..wh..opq";
 
 enum {
-    TAR_BLOCK = 512,
-    READ_BLOCK = 128 << 10,
+    WRITEBACK_SIZE = 4 << 20,
+    ATTRIBUTES_SIZE_MAX = 64 << 10,
     ARENA_MAX = 256 << 20,
     FD_PATH_MAX = 32,
     STEPS_MAX = FOLDER_PATH_MAX
@@ -44,13 +43,9 @@ struct dated {
 };
 
 struct unpack {
-    struct archive *packed; /* Bytes of the file to bytes of the tar archive. */
-    struct archive *tar;
-    EVP_MD_CTX *hash; /* Of the tar archive. */
-    uint64_t size;    /* Bytes of the tar archive so far. */
-    bool has_ended;   /* And there are no more. */
+    struct unpack_input input;
     uint64_t written; /* Bytes of files. */
-    const struct unpack_below *below;
+    struct unpack_below *below;
     int root;
     int parent;                        /* The folder of the last entry ... */
     char parent_path[FOLDER_PATH_MAX]; /* ... and its path; "" is the root. */
@@ -60,109 +55,6 @@ struct unpack {
     struct list dated;
     struct error *error;
 };
-
-/* -- The stream -------------------------------------------------------------------------------- */
-
-/* Archives that end without the padding of their last file and without an end are common: Go's
- * reader takes them. libarchive gets what they lack. */
-static ssize_t give_end(struct unpack *unpack, const void **out_base)
-{
-    static const char end[3 * TAR_BLOCK];
-
-    if (unpack->has_ended) {
-        return 0;
-    }
-    unpack->has_ended = true;
-    *out_base = end;
-    return 2 * TAR_BLOCK + (TAR_BLOCK - (ssize_t)(unpack->size % TAR_BLOCK)) % TAR_BLOCK;
-}
-
-static ssize_t on_tar_wanted(struct archive *tar, void *data, const void **out_base)
-{
-    struct unpack *unpack = data;
-    la_int64_t offset;
-    size_t size = 0;
-    int code = archive_read_data_block(unpack->packed, out_base, &size, &offset);
-
-    if (code == ARCHIVE_EOF) {
-        return give_end(unpack, out_base);
-    }
-    if (code != ARCHIVE_OK && code != ARCHIVE_WARN) {
-        archive_set_error(tar, EIO, "%s", archive_error_string(unpack->packed));
-        return -1;
-    }
-    unpack->size += size;
-    if (unpack->size > UNPACK_SIZE_MAX) {
-        archive_set_error(tar, EFBIG, "the archive is too large");
-        return -1;
-    }
-    if (EVP_DigestUpdate(unpack->hash, *out_base, size) != 1) {
-        archive_set_error(tar, EIO, "hashing failed");
-        return -1;
-    }
-    return (ssize_t)size;
-}
-
-static enum err fail_archive(struct unpack *unpack, struct archive *archive)
-{
-    const char *why = archive_error_string(archive);
-
-    return error_set(unpack->error, ERR_CORRUPT, "layer: %s", why == NULL ? "damaged" : why);
-}
-
-static enum err open_streams(struct unpack *unpack, int fd)
-{
-    struct archive_entry *entry;
-
-    unpack->packed = archive_read_new();
-    unpack->tar = archive_read_new();
-    unpack->hash = EVP_MD_CTX_new();
-    if (unpack->packed == NULL || unpack->tar == NULL || unpack->hash == NULL ||
-        EVP_DigestInit_ex(unpack->hash, EVP_sha256(), NULL) != 1) {
-        return error_set(unpack->error, ERR_NO_MEMORY, "layer: out of memory");
-    }
-    if (archive_read_support_filter_gzip(unpack->packed) != ARCHIVE_OK ||
-        archive_read_support_filter_zstd(unpack->packed) != ARCHIVE_OK ||
-        archive_read_support_format_raw(unpack->packed) != ARCHIVE_OK ||
-        archive_read_support_format_empty(unpack->packed) != ARCHIVE_OK ||
-        archive_read_open_fd(unpack->packed, fd, READ_BLOCK) != ARCHIVE_OK ||
-        archive_read_next_header(unpack->packed, &entry) != ARCHIVE_OK) {
-        return fail_archive(unpack, unpack->packed);
-    }
-    if (archive_read_support_format_tar(unpack->tar) != ARCHIVE_OK ||
-        archive_read_open(unpack->tar, unpack, NULL, on_tar_wanted, NULL) != ARCHIVE_OK) {
-        return fail_archive(unpack, unpack->tar);
-    }
-    return ERR_OK;
-}
-
-/* Take what stands behind the end of the archive, which is hashed as well, and compare. */
-static enum err check_digest(struct unpack *unpack, const char *diff_id)
-{
-    char text[REFERENCE_DIGEST_SIZE + 1] = "sha256:";
-    unsigned char hash[EVP_MAX_MD_SIZE];
-    unsigned size = 0;
-    const void *base;
-    ssize_t more;
-
-    do {
-        more = on_tar_wanted(unpack->tar, unpack, &base);
-    } while (more > 0);
-    if (more < 0) {
-        return fail_archive(unpack, unpack->tar);
-    }
-    if (EVP_DigestFinal_ex(unpack->hash, hash, &size) != 1) {
-        return error_set(unpack->error, ERR_NO_MEMORY, "layer: out of memory");
-    }
-    for (unsigned i = 0; i < size; i++) {
-        (void)snprintf(text + 7 + 2 * i, 3, "%02x", hash[i]);
-    }
-    if (diff_id != NULL && strcmp(text, diff_id) != 0) {
-        return error_set(
-            unpack->error, ERR_CORRUPT, "layer: its content is %s, not %s", text, diff_id);
-    }
-    return ERR_OK;
-}
 
 /* -- Paths ------------------------------------------------------------------------------------- */
 
@@ -178,7 +70,7 @@ static enum err fail_entry(struct unpack *unpack, const char *what)
     return unpack->error == NULL ? ERR_IO : unpack->error->code;
 }
 
-/* The same path without "." and empty parts. "" is the folder itself. */
+/* The same path without ".", ".." and empty parts. "" is the folder itself. */
 static enum err make_plain(struct unpack *unpack, const char *path, char out_path[FOLDER_PATH_MAX])
 {
     struct bytes rest = bytes_of_string(path);
@@ -193,7 +85,12 @@ static enum err make_plain(struct unpack *unpack, const char *path, char out_pat
             continue;
         }
         if (text_is(part, "..")) {
-            return refuse(unpack, path, "\"..\" in a path");
+            if (size == 0) {
+                return refuse(unpack, path, "the path leaves the image");
+            }
+            while (size > 0 && out_path[--size] != '/') {
+            }
+            continue;
         }
         if (size > 0) {
             out_path[size++] = '/';
@@ -236,14 +133,44 @@ static bool mark_opaque(int folder)
     return setxattr(path, "trusted.overlay.opaque", "y", 1, 0) == 0;
 }
 
-/* What the layers below show at `path`; a link's target goes to `out_target`. */
+/* Others could change how overlayfs reads the layer, or are of the host's security module. */
+static bool is_kept(const char *attribute)
+{
+    return strncmp(attribute, "user.", 5) == 0 || strcmp(attribute, "security.capability") == 0 ||
+           strncmp(attribute, "system.posix_acl_", 17) == 0;
+}
+
+static bool copy_attributes(int source, int fd)
+{
+    char names[ATTRIBUTES_SIZE_MAX], value[ATTRIBUTES_SIZE_MAX], path[FD_PATH_MAX];
+    ssize_t size;
+
+    path_of_fd(source, path);
+    size = listxattr(path, names, sizeof names);
+    for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
+        ssize_t count = getxattr(path, names + at, value, sizeof value);
+
+        if (is_kept(names + at) &&
+            (count < 0 || fsetxattr(fd, names + at, value, (size_t)count, 0) != 0)) {
+            return false;
+        }
+    }
+    return size >= 0 || errno == EOPNOTSUPP;
+}
+
+/* What the layers below show at `path`; a link's target goes to `out_target`. The caller closes
+ * `out_fd`. */
 static bool find_below(const struct unpack *unpack, const char *path, struct stat *out_status,
-    char out_target[FOLDER_PATH_MAX])
+    int *out_fd, char out_target[FOLDER_PATH_MAX])
 {
     struct open_how how = {.flags = O_PATH | O_NOFOLLOW | O_CLOEXEC,
         .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | RESOLVE_NO_XDEV};
 
-    for (size_t i = unpack->below == NULL ? 0 : unpack->below->count; i > 0; i--) {
+    if (unpack->below == NULL) {
+        return false;
+    }
+    unpack->below->is_used = true;
+    for (size_t i = unpack->below->count; i > 0; i--) {
         int fd = (int)syscall(SYS_openat2, unpack->below->layers[i - 1], path, &how, sizeof how);
         ssize_t size = 0;
         bool is_found;
@@ -257,7 +184,7 @@ static bool find_below(const struct unpack *unpack, const char *path, struct sta
             is_found = size > 0;
         }
         out_target[size > 0 ? size : 0] = '\0';
-        folder_close(&fd);
+        *out_fd = fd;
         return is_found;
     }
     return false;
@@ -322,8 +249,9 @@ static bool make_missing(const struct unpack *unpack, int folder, const char *pa
     const char *name, char out_target[FOLDER_PATH_MAX])
 {
     bool was_hidden = lift_whiteout(folder, name);
+    AUTO(folder_close) int source = -1;
     struct stat below;
-    bool is_below = !was_hidden && find_below(unpack, path, &below, out_target);
+    bool is_below = !was_hidden && find_below(unpack, path, &below, &source, out_target);
     AUTO(folder_close) int fd = -1;
 
     if (is_below && S_ISLNK(below.st_mode)) {
@@ -338,8 +266,11 @@ static bool make_missing(const struct unpack *unpack, int folder, const char *pa
     if (fd < 0 || (was_hidden && !mark_opaque(fd))) {
         return false;
     }
-    return !is_below || !S_ISDIR(below.st_mode) ||
-           (fchown(fd, below.st_uid, below.st_gid) == 0 && fchmod(fd, below.st_mode & 07777) == 0);
+    if (!is_below || !S_ISDIR(below.st_mode)) {
+        return fchmod(fd, 0755) == 0; /* Whatever the umask, and the parent's setgid bit. */
+    }
+    return fchown(fd, below.st_uid, below.st_gid) == 0 && fchmod(fd, below.st_mode & 07777) == 0 &&
+           copy_attributes(source, fd);
 }
 
 /* Open the folder `name` of `folder`, whose path is `path`. Only a link needs the way from the
@@ -464,34 +395,36 @@ static enum err make_whiteout(struct unpack *unpack)
 
 static enum err write_file(struct unpack *unpack, int fd, uint64_t size)
 {
-    for (;;) {
+    for (uint64_t end = 0;;) {
         const void *base;
         size_t count;
         la_int64_t offset;
-        int code = archive_read_data_block(unpack->tar, &base, &count, &offset);
+        int code = archive_read_data_block(unpack->input.tar, &base, &count, &offset);
 
         if (code == ARCHIVE_EOF) {
-            return ftruncate(fd, (off_t)size) == 0 ? ERR_OK : fail_entry(unpack, "write");
+            return end == size || ftruncate(fd, (off_t)size) == 0 ? ERR_OK
+                                                                  : fail_entry(unpack, "write");
         }
         if (code != ARCHIVE_OK) {
-            return fail_archive(unpack, unpack->tar);
+            return unpack_input_fail(&unpack->input, unpack->error);
         }
         unpack->written += count;
         if (offset < 0 || (uint64_t)offset > size || count > size - (uint64_t)offset ||
             unpack->written > UNPACK_SIZE_MAX) {
             return refuse(unpack, unpack->path, "is larger than its declared size");
         }
-        if (lseek(fd, offset, SEEK_SET) < 0 ||
+        if (count == 0) {
+            continue;
+        }
+        if (((uint64_t)offset != end && lseek(fd, offset, SEEK_SET) < 0) ||
             folder_write_all(fd, bytes_of(base, count)) != ERR_OK) {
             return fail_entry(unpack, "write");
         }
+        end = (uint64_t)offset + count;
+        if (end % WRITEBACK_SIZE < count) { /* This shortens the wait for the final sync. */
+            (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        }
     }
-}
-
-/* Others could change how overlayfs reads the layer, or are of the host's security module. */
-static bool is_kept(const char *attribute)
-{
-    return strncmp(attribute, "user.", 5) == 0 || strcmp(attribute, "security.capability") == 0;
 }
 
 static enum err set_attributes(struct unpack *unpack, struct archive_entry *entry, int fd)
@@ -594,6 +527,22 @@ static enum err make_folder(struct unpack *unpack, struct archive_entry *entry)
     return ERR_OK;
 }
 
+/* As in containerd, the last header of a file decides its owner and mode. */
+static enum err update_linked_file(struct unpack *unpack, struct archive_entry *entry)
+{
+    AUTO(folder_close) int fd = -1;
+    struct stat status;
+
+    if (fstatat(unpack->parent, unpack->name, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(status.st_mode) ||
+        (status.st_uid == archive_entry_uid(entry) && status.st_gid == archive_entry_gid(entry) &&
+            (status.st_mode & 07777) == archive_entry_perm(entry))) {
+        return ERR_OK;
+    }
+    fd = openat(unpack->parent, unpack->name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return fd < 0 ? fail_entry(unpack, "open") : set_metadata(unpack, entry, fd);
+}
+
 static enum err make_hard_link(struct unpack *unpack, const char *target)
 {
     char path[FOLDER_PATH_MAX];
@@ -628,8 +577,6 @@ static enum err make_special(struct unpack *unpack, struct archive_entry *entry)
         if (target == NULL || symlinkat(target, unpack->parent, unpack->name) != 0) {
             return fail_entry(unpack, "link");
         }
-    } else if (type == AE_IFCHR && device == 0) {
-        return refuse(unpack, unpack->path, "is a native overlayfs whiteout");
     } else if (mknodat(unpack->parent, unpack->name, type | 0600, device) != 0) {
         return fail_entry(unpack, "create");
     }
@@ -672,7 +619,8 @@ static enum err make_entry(struct unpack *unpack, struct archive_entry *entry)
         return err;
     }
     if (hard_link != NULL) {
-        return make_hard_link(unpack, hard_link);
+        err = make_hard_link(unpack, hard_link);
+        return err == ERR_OK ? update_linked_file(unpack, entry) : err;
     }
     switch (type) {
     case AE_IFREG:
@@ -689,25 +637,17 @@ static enum err make_entry(struct unpack *unpack, struct archive_entry *entry)
 
 static enum err make_entries(struct unpack *unpack)
 {
-    for (uint64_t count = 0;; count++) {
-        struct archive_entry *entry;
-        int code = archive_read_next_header(unpack->tar, &entry);
+    for (;;) {
+        struct archive_entry *entry = NULL;
+        enum err err = unpack_input_next(&unpack->input, &entry, unpack->error);
         const char *path;
-        enum err err;
 
-        if (code == ARCHIVE_EOF) {
-            return ERR_OK;
-        }
-        if (code != ARCHIVE_OK && code != ARCHIVE_WARN) {
-            return fail_archive(unpack, unpack->tar);
+        if (err != ERR_OK || entry == NULL) {
+            return err;
         }
         path = archive_entry_pathname(entry);
         if (path == NULL) {
             return error_set(unpack->error, ERR_INVALID, "layer: an entry has no name");
-        }
-        if (count == UNPACK_ENTRIES_MAX) {
-            return error_set(unpack->error, ERR_TOO_BIG, "layer: more than %llu entries",
-                (unsigned long long)UNPACK_ENTRIES_MAX);
         }
         err = enter_folder_of(unpack, path);
         if (err == ERR_OK) {
@@ -736,24 +676,18 @@ static void set_folder_times(struct unpack *unpack)
 
 static void unpack_deinit(struct unpack *unpack)
 {
-    if (unpack->tar != NULL) {
-        (void)archive_read_free(unpack->tar);
-    }
-    if (unpack->packed != NULL) {
-        (void)archive_read_free(unpack->packed);
-    }
-    EVP_MD_CTX_free(unpack->hash);
+    unpack_input_deinit(&unpack->input);
     folder_close(&unpack->root);
     folder_close(&unpack->parent);
     arena_deinit(&unpack->arena);
 }
 
-enum err unpack_layer(int fd, const char *dir, const struct unpack_below *below,
-    const char *diff_id, struct error *error)
+enum err unpack_layer(int fd, const char *dir, struct unpack_below *below, const char *diff_id,
+    const struct unpack_progress *progress, struct error *error)
 {
     AUTO(unpack_deinit)
     struct unpack unpack = {.below = below, .root = -1, .parent = -1, .error = error};
-    locale_t utf8;
+    locale_t ascii;
     locale_t before;
     enum err err;
 
@@ -763,23 +697,24 @@ enum err unpack_layer(int fd, const char *dir, const struct unpack_below *below,
     if (unpack.root < 0) {
         return folder_fail(error, "open", dir);
     }
-    /* Names are UTF-8 in archives of the pax form: libarchive must not translate them. */
-    utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-    if (utf8 == (locale_t)0) {
-        return error_set(error, ERR_UNSUPPORTED, "layer: this system has no locale C.UTF-8");
+    /* In a UTF-8 locale, libarchive normalizes names. In this one it cannot convert them, warns,
+     * and keeps their bytes. */
+    ascii = newlocale(LC_CTYPE_MASK, "C", (locale_t)0);
+    if (ascii == (locale_t)0) {
+        return error_set(error, ERR_NO_MEMORY, "layer: out of memory");
     }
-    before = uselocale(utf8);
-    err = open_streams(&unpack, fd);
+    before = uselocale(ascii);
+    err = unpack_input_init(&unpack.input, fd, progress, error);
     if (err == ERR_OK) {
         err = make_entries(&unpack);
     }
     if (err == ERR_OK) {
-        err = check_digest(&unpack, diff_id);
+        err = unpack_input_verify(&unpack.input, diff_id, error);
     }
     if (err == ERR_OK) {
         set_folder_times(&unpack);
     }
     (void)uselocale(before);
-    freelocale(utf8);
+    freelocale(ascii);
     return err;
 }

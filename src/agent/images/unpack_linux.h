@@ -25,14 +25,26 @@
 struct unpack_below {
     const int *layers; /* O_PATH */
     size_t count;
+    bool is_used; /* Set if the result depends on the lower layers. */
+};
+
+/* Called before about `bytes` more of the disk are used. An error stops the unpacking. */
+struct unpack_progress {
+    enum err (*on_writing)(void *data, uint64_t bytes, struct error *error);
+    void *data;
 };
 
 /* Unpack the tar archive that is read from `fd` on, compressed by gzip, zstd or not at all, into
  * the empty folder `dir`. `below` may be NULL: nothing is known of other layers. `diff_id` is the
  * digest ("sha256:...") that the archive must have when it is not compressed; NULL: any.
  * ERR_CORRUPT: the archive is damaged, or another one. ERR_INVALID: an entry has no place in a
- * layer. ERR_TOO_BIG, ERR_NO_SPACE, ... After a failure the folder holds a part. */
-MUST_USE enum err unpack_layer(int fd, const char *dir, const struct unpack_below *below,
-    const char *diff_id, struct error *error);
+ * layer. ERR_TOO_BIG, ERR_NO_SPACE, ... After a failure the folder holds a part.
+ * `progress` may be NULL. */
+MUST_USE enum err unpack_layer(int fd, const char *dir, struct unpack_below *below,
+    const char *diff_id, const struct unpack_progress *progress, struct error *error);
+
+/* Report the progress of unpacking without writing anything. Returns whether the end was reached.
+ */
+bool unpack_dry_run(int fd, const struct unpack_progress *progress);
 
 #endif

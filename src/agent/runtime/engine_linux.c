@@ -416,12 +416,22 @@ static bool is_canceled(void *data)
     return poll(&ready, 1, 0) == 1;
 }
 
+static void prune_for_pull(void *data, uint64_t bytes_free)
+{
+    struct error error;
+
+    if (engine_prune(data, bytes_free, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "images", "cannot remove unused images: %s", error.text);
+    }
+}
+
 enum err engine_image(struct engine *engine, const struct runtime_image_request *request,
     struct pull_outcome *out_outcome, struct error *error)
 {
     const struct registry_options options = {.plain_http = engine->plain_http,
         .sources = engine->sources,
         .is_canceled = is_canceled,
+        .prune = prune_for_pull,
         .data = engine};
 
     return pull_image(
@@ -430,9 +440,17 @@ enum err engine_image(struct engine *engine, const struct runtime_image_request 
 
 enum err engine_prune(struct engine *engine, uint64_t bytes_free, struct error *error)
 {
+    enum { ATTEMPTS_MAX = 250, PAUSE_MS = 20 };
+    struct pollfd cancel = {.fd = engine->cancel, .events = POLLIN};
     char data[FOLDER_PATH_MAX];
+    unsigned attempts = 0;
+    enum err err;
 
     (void)snprintf(data, sizeof data, "%s", engine->dir);
     *strrchr(data, '/') = '\0'; /* DATA/runtime */
-    return used_images_spare(data, engine->store, env_wall_ms(engine->env), bytes_free, error);
+    do {                        /* The store is busy while a container is created. */
+        *error = (struct error){0};
+        err = used_images_spare(data, engine->store, env_wall_ms(engine->env), bytes_free, error);
+    } while (err == ERR_BUSY && ++attempts < ATTEMPTS_MAX && poll(&cancel, 1, PAUSE_MS) <= 0);
+    return err;
 }

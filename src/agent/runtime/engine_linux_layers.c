@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/images/content/digest_linux.h"
 #include "agent/runtime/namespaces_linux.h"
 #include "agent/runtime/user_namespace_linux.h"
 #include "base/auto.h"
@@ -37,18 +38,18 @@ static bool is_hidden(const struct image_config *image, size_t index)
 }
 
 /* For a container in a user namespace: replace `path` with that of an ID-mapped mount of it. */
-static enum err map_layer(
-    const char *id, const char *diff_id, char path[FOLDER_PATH_MAX], struct error *error)
+static enum err map_layer(const char *id, char path[FOLDER_PATH_MAX], struct error *error)
 {
-    const char *colon = strchr(diff_id, ':');
     char source[FOLDER_PATH_MAX];
+    char name[REFERENCE_DIGEST_SIZE + 1];
 
     if (user_namespace_container_root(id) == 0) {
         return ERR_OK;
     }
     memcpy(source, path, strlen(path) + 1);
+    digest_of(bytes_of_string(path), name); /* A layer can have several copies. */
     return user_namespace_mount(
-        id, source, colon == NULL ? diff_id : colon + 1, USER_NAMESPACE_MAPPED, path, error);
+        id, source, strchr(name, ':') + 1, USER_NAMESPACE_MAPPED, path, error);
 }
 
 /* Write "lowerdir=TOP:...:BOTTOM". With `by_fd`, for paths that exceed a page of options, the
@@ -71,11 +72,11 @@ static enum err write_layers(struct engine *engine, const char *id,
         if (is_hidden(image, i - 1)) {
             continue;
         }
-        err = image_store_layer_path(engine->store, image->diff_ids[i - 1], path, error);
+        err = image_store_layer_path(engine->store, image->diff_ids, i - 1, path, error);
         if (err != ERR_OK) {
             return err;
         }
-        err = map_layer(id, image->diff_ids[i - 1], path, error);
+        err = map_layer(id, path, error);
         if (err != ERR_OK) {
             return err;
         }
@@ -205,8 +206,7 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
     const struct image_config *image, struct error *error)
 {
     static const char *const names[] = {"rootfs", "upper", "work"};
-    unsigned long flags =
-        image_id == NULL ? 0 : MS_RDONLY | MS_NOEXEC | MS_NOSUID | MS_NODEV | MS_NOATIME;
+    unsigned long flags = image_id == NULL ? 0 : MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOATIME;
     char path[FOLDER_PATH_MAX];
     char dir[FOLDER_PATH_MAX];
     enum err err = find_directory(engine, id, image_id, dir, error);

@@ -375,8 +375,7 @@ static void add_own_mount(
         : mount->is_read_only ? "ro"
                               : "rw",
         NULL};
-    static const char *const of_image[] = {
-        "rbind", "rprivate", "ro", "noexec", "nosuid", "nodev", NULL};
+    static const char *const of_image[] = {"rbind", "rprivate", "ro", "nosuid", "nodev", NULL};
     size_t count = 3;
 
     if (mount->is_nosuid) {

@@ -18,6 +18,7 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
+#include "agent/eviction/disk_budget.h"
 #include "agent/runtime/process_user.h"
 #include "agent/runtime/runtime_limits.h"
 #include "base/bytes.h"
@@ -50,6 +51,9 @@ struct runtime_image_request {
     /* RUNTIME_PULL_MISSING: it is missing, and its pull begins; `data` is that of the outcome,
      * which follows. NULL: nobody wants to know. */
     void (*on_pull_begun)(void *data);
+    /* Both may be NULL, and must live until the outcome. A `stop` other than 0 cancels the pull. */
+    const struct beacon *stop;
+    struct disk_budget *budget;
 };
 
 /* `image_id` is "sha256:..." of the configuration, `repo_digest` "name@sha256:...". On failure
@@ -287,6 +291,7 @@ struct runtime {
     runtime_exited_fn on_exited;
     void (*on_health_changed)(void *data, const char *fault); /* "": healthy. May be NULL. */
     void *data;
+    struct disk_budget budget;
 };
 
 #endif

@@ -203,14 +203,37 @@ static void answer_image(struct call *call, const struct error *error)
         call->pulled.was_pulled, call->pulled.size);
 }
 
+/* A pull takes the first worker that is free, so that it does not wait for a slow one. */
+static void start_pulls(struct oci *oci)
+{
+    for (size_t i = 0; i < RUNTIME_OCI_PULL_WORKERS; i++) {
+        if (!oci->is_pulling[i] && !list_is_empty(&oci->waiting_pulls)) {
+            struct call *call = LIST_ITEM(list_pop_front(&oci->waiting_pulls), struct call, link);
+
+            list_init(&call->link);
+            call->worker = i;
+            oci->is_pulling[i] = true;
+            env_worker_submit(oci->pulls[i], &call->job);
+        }
+    }
+}
+
+static void answer_pull(struct call *call, const struct error *error)
+{
+    call->oci->is_pulling[call->worker] = false;
+    start_pulls(call->oci);
+    answer_image(call, error);
+}
+
 static void begin_pull(struct oci *oci, const struct runtime_image_request *request,
     runtime_image_fn on_image, void *data)
 {
-    struct call *call = runtime_oci_call(oci, run_image, answer_image, data);
+    struct call *call = runtime_oci_call(oci, run_image, answer_pull, data);
 
     call->on_image = on_image;
     runtime_oci_refuse(call, runtime_copy_image_request(&call->arena, request, &call->image));
-    env_worker_submit(oci->pulls[oci->next_pull++ % RUNTIME_OCI_PULL_WORKERS], &call->job);
+    list_push_back(&oci->waiting_pulls, &call->link);
+    start_pulls(oci);
 }
 
 static void run_look(struct call *call)
@@ -272,7 +295,7 @@ static void oci_images_prune(
 
     call->on_done = on_done;
     call->bytes = bytes;
-    env_worker_submit(oci->pulls[oci->next_pull++ % RUNTIME_OCI_PULL_WORKERS], &call->job);
+    env_worker_submit(oci->stats_collector, &call->job); /* Never after a slow pull. */
 }
 
 /* -- Sandboxes --------------------------------------------------------------------------------- */
@@ -586,6 +609,9 @@ static void oci_destroy(struct runtime *runtime)
     struct oci *oci = oci_of(runtime);
 
     oci->is_closing = true;
+    while (!list_is_empty(&oci->waiting_pulls)) {
+        call_destroy(LIST_ITEM(list_pop_front(&oci->waiting_pulls), struct call, link));
+    }
     env_timer_destroy(&oci->health_timer);
     if (oci->engine != NULL) {
         engine_cancel(oci->engine);
@@ -718,6 +744,7 @@ enum err runtime_oci_create(struct env *env, const struct engine_options *option
     oci->watch_job.run = runtime_oci_run_watch;
     oci->watch_job.on_done = runtime_oci_on_watched;
     list_init(&oci->execs);
+    list_init(&oci->waiting_pulls);
     list_init(&oci->pod_calls);
     list_init(&oci->exec_starts);
     env_random(env, seed, sizeof seed);

@@ -44,12 +44,14 @@ struct oci {
     struct env_worker *pods[RUNTIME_OCI_POD_WORKERS];
     struct env_worker *images; /* Looks for those that are there, while others are pulled. */
     struct env_worker *pulls[RUNTIME_OCI_PULL_WORKERS];
+    bool is_pulling[RUNTIME_OCI_PULL_WORKERS];
+    struct list waiting_pulls;
     struct env_worker *execs_workers[RUNTIME_OCI_EXEC_WORKERS];
     struct env_worker *start_workers[RUNTIME_OCI_START_WORKERS]; /* Created on first use. */
     struct list exec_starts; /* Calls that wait or run on `start_workers`. */
     struct env_worker *watcher;
     struct env_worker *stats_collector; /* Nobody waits behind measurements. */
-    unsigned next_pull, next_exec;
+    unsigned next_exec;
     struct map containers; /* By id: struct box. */
     struct map sandboxes;  /* By uid: struct box. */
     struct list execs;     /* struct exec_box */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Empties the node's volume trash under disk pressure, oldest volumes first.
+ * Empties the node's volume trash when disk space is low, oldest volumes first.
  *
  * It only deletes TrashedVolumes. The servers then release the volumes, and reclaim.h erases them,
  * so the log decides a race with an undelete. Each pass deletes twice as many as the one before.
  *
- * Owner    the caller's storage: set the first four fields and zero the rest. Call
+ * Owner    the caller's storage: set the first five fields and zero the rest. Call
  *          trash_purge_deinit() before the client is destroyed.
  * Thread   loop thread.
  */
@@ -19,6 +19,7 @@ struct trash_purge {
     struct api_client *client;
     struct reclaim *reclaim;
     const char *node;
+    const char *data_dir;
 
     struct api_request *request;
     struct arena arena;
@@ -27,11 +28,17 @@ struct trash_purge {
     bool must_reclaim;      /* Volumes were deleted since the last round of reclaim.h began. */
     uint64_t wait_until_ms; /* Evictions wait until then; 0: there is no pressure. */
     uint64_t list_again_ms; /* Not 0: the last list failed or was empty. */
+    bool is_reachable;      /* The last list succeeded. */
+    struct trash_measurement *measurement;
 };
 
 /* Call this after each measurement of the disk. Returns whether pod evictions should wait, which is
  * for a minute at most. */
 bool trash_purge_step(struct trash_purge *purge, bool has_pressure);
+
+/* Measure how many bytes emptying the trash would free. Call this until it returns true. Only the
+ * directories of TrashedVolumes count, and none if no server can be reached. */
+bool trash_purge_measure(struct trash_purge *purge, uint64_t *out_bytes);
 
 void trash_purge_deinit(struct trash_purge *purge);
 

@@ -68,7 +68,8 @@ TEST(unused_images_go_before_the_disk_is_full)
     changes = 0;
     assert_int_equal(eviction_manager_create(&options, &eviction_manager), ERR_OK);
     posix_world_run_until(&rig.world, runtime_paper_calls(paper, RUNTIME_PAPER_PRUNE), 1);
-    assert_int_equal(changes, 1);
+    assert_int_equal(changes, 0); /* The pressure begins only if pruning does not help. */
+    posix_world_run_until(&rig.world, &changes, 1);
     assert_true(pressure.is_short[PRESSURE_DISK]);
     assert_non_null(strstr(runtime_paper_notes(paper), "images_prune 21474836480\n"));
     options.runtime->ops->destroy(options.runtime);

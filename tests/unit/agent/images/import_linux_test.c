@@ -85,7 +85,7 @@ static void check_image(struct scene *scene)
         image_store_config(scene->store, scene->id, &arena, &config, &scene->error), ERR_OK);
     assert_int_equal(config.layers_count, 1);
     assert_int_equal(
-        image_store_layer_path(scene->store, config.diff_ids[0], path, &scene->error), ERR_OK);
+        image_store_layer_path(scene->store, config.diff_ids, 0, path, &scene->error), ERR_OK);
     snprintf(file, sizeof file, "%s/www/index.html", path);
     assert_true(folder_has(file));
 }

@@ -62,15 +62,10 @@ static void a_list_is_searched_by_platform(void **cmocka_state)
                          &manifest),
         ERR_OK);
     assert_true(manifest.is_list);
-    entry = manifest_select(&manifest, "linux", "amd64", ""); /* The one that may be for all. */
-    assert_non_null(entry);
-    assert_string_equal(entry->manifest.digest, "sha256:" HEX "1");
-    entry = manifest_select(&manifest, "linux", "arm64", "v8");
-    assert_non_null(entry);
-    assert_string_equal(entry->manifest.digest, "sha256:" HEX "3");
-    entry = manifest_select(&manifest, "linux", "arm64", "");
-    assert_non_null(entry);
-    assert_string_equal(entry->manifest.digest, "sha256:" HEX "2");
+    entry = manifest.entries;
+    assert_true(manifest_rank(&entry[0], "amd64", "v1") < MANIFEST_RANKS);
+    assert_int_equal(manifest_rank(&entry[2], "amd64", "v4"), MANIFEST_RANKS);
+    assert_true(manifest_rank(&entry[2], "arm64", "v8") < manifest_rank(&entry[0], "arm64", "v8"));
     assert_int_equal(decode(&arena,
                          "{\"schemaVersion\":2,\"manifests\":["
                          "{\"digest\":\"sha256:" HEX "1\",\"size\":1,\"platform\":"
@@ -79,7 +74,10 @@ static void a_list_is_searched_by_platform(void **cmocka_state)
                          "{\"os\":\"linux\",\"architecture\":\"amd64\",\"variant\":\"v1\"}}]}",
                          &manifest),
         ERR_OK);
-    assert_string_equal(manifest_select(&manifest, "linux", "amd64", "")->variant, "v1");
+    entry = manifest.entries;
+    assert_true(manifest_rank(&entry[1], "amd64", "v3") < manifest_rank(&entry[0], "amd64", "v3"));
+    assert_true(manifest_rank(&entry[0], "amd64", "v3") < MANIFEST_RANKS);
+    assert_int_equal(manifest_rank(&entry[0], "amd64", "v2"), MANIFEST_RANKS);
 }
 
 static void what_is_no_manifest_is_refused(void **cmocka_state)

@@ -90,7 +90,7 @@ static void an_image_is_pulled_once(void **cmocka_state)
         ERR_OK);
     assert_string_equal(config.command[0], "/bin/httpd");
     assert_int_equal(
-        image_store_layer_path(scene->store, config.diff_ids[0], path, &scene->error), ERR_OK);
+        image_store_layer_path(scene->store, config.diff_ids, 0, path, &scene->error), ERR_OK);
     snprintf(file, sizeof file, "%s/www/index.html", path);
     assert_true(folder_has(file));
 
@@ -160,7 +160,6 @@ static void what_came_in_before_is_taken_up(void **cmocka_state)
         "rm -rf store/layers/*",
         scene->rig.dir);
     image_rig_run((const char *const[]){"sh", "-c", script, NULL});
-    assert_int_equal(pull(scene, scene->reference, RUNTIME_PULL_MISSING), ERR_CORRUPT);
     assert_int_equal(pull(scene, scene->reference, RUNTIME_PULL_MISSING), ERR_OK);
     snprintf(script, sizeof script, "rmdir %s/store/parts", scene->rig.dir);
     image_rig_run((const char *const[]){"sh", "-c", script, NULL});
@@ -274,11 +273,11 @@ static void an_image_in_use_outlives_its_names(void **cmocka_state)
     assert_int_equal(pull(scene, scene->reference, RUNTIME_PULL_NEVER), ERR_NOT_FOUND);
     assert_int_equal(
         image_store_prune(scene->store, used, LATER_MS, UINT64_MAX, &scene->error), ERR_OK);
-    assert_true(image_store_has_layer(scene->store, config.diff_ids[0]));
+    assert_true(image_store_has_layer(scene->store, config.diff_ids, 0));
     used[0] = NULL;
     assert_int_equal(
         image_store_prune(scene->store, used, LATER_MS, UINT64_MAX, &scene->error), ERR_OK);
-    assert_false(image_store_has_layer(scene->store, config.diff_ids[0]));
+    assert_false(image_store_has_layer(scene->store, config.diff_ids, 0));
 }
 
 static enum err pull_as(

@@ -87,7 +87,7 @@ static enum err unpack(struct scene *scene, const char *diff_id)
 {
     assert_int_equal(archive_write_close(scene->archive), ARCHIVE_OK);
     assert_int_equal(lseek(scene->fd, 0, SEEK_SET), 0);
-    return unpack_layer(scene->fd, scene->dir, NULL, diff_id, &scene->error);
+    return unpack_layer(scene->fd, scene->dir, NULL, diff_id, NULL, &scene->error);
 }
 
 static void end(struct scene *scene)
@@ -115,7 +115,7 @@ static void a_layer_is_unpacked_as_it_says(void **cmocka_state)
     (void)cmocka_state;
 
     for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
-        struct archive_entry *entry = entry_of("bin/tool", AE_IFREG, 04755);
+        struct archive_entry *entry = entry_of("bin/tool", AE_IFREG, 04755), *link;
         struct scene scene;
 
         begin(&scene, filters[i]);
@@ -124,9 +124,12 @@ static void a_layer_is_unpacked_as_it_says(void **cmocka_state)
         archive_entry_set_gid(entry, 34);
         archive_entry_xattr_add_entry(entry, "user.note", "x", 1);
         archive_entry_xattr_add_entry(entry, "trusted.overlay.opaque", "y", 1);
+        link = archive_entry_clone(entry);
         put(&scene, entry, "content");
         put_symlink(&scene, "bin/link", "/etc/passwd");
-        put_hard_link(&scene, "usr/same", "./bin/tool");
+        archive_entry_set_pathname(link, "usr/same");
+        archive_entry_set_hardlink(link, "./bin/tool");
+        put(&scene, link, "");
         put_file(&scene, "/deep/er/\xc3\xa4.txt", "");
         put(&scene, entry_of("pipe", AE_IFIFO, 0600), "");
         assert_int_equal(unpack(&scene, NULL), ERR_OK);
@@ -231,7 +234,7 @@ static void folders_without_an_entry_are_as_in_the_layers_below(void **cmocka_st
     put_file(&above, "lib/side/more", "new");
     assert_int_equal(archive_write_close(above.archive), ARCHIVE_OK);
     assert_int_equal(lseek(above.fd, 0, SEEK_SET), 0);
-    assert_int_equal(unpack_layer(above.fd, above.dir, &layers, NULL, &above.error), ERR_OK);
+    assert_int_equal(unpack_layer(above.fd, above.dir, &layers, NULL, NULL, &above.error), ERR_OK);
     assert_int_equal(look(&above, "tmp").st_mode, S_IFDIR | 01777);
     assert_int_equal(look(&above, "tmp").st_uid, 12);
     assert_true(S_ISLNK(look(&above, "lib").st_mode)); /* Else it would hide all that is there. */
@@ -246,7 +249,8 @@ static void folders_without_an_entry_are_as_in_the_layers_below(void **cmocka_st
     put_file(&above, "round/file", "x");
     assert_int_equal(archive_write_close(above.archive), ARCHIVE_OK);
     assert_int_equal(lseek(above.fd, 0, SEEK_SET), 0);
-    assert_int_not_equal(unpack_layer(above.fd, above.dir, &layers, NULL, &above.error), ERR_OK);
+    assert_int_not_equal(
+        unpack_layer(above.fd, above.dir, &layers, NULL, NULL, &above.error), ERR_OK);
     end(&above);
     close(fd);
     end(&below);
@@ -277,7 +281,7 @@ static void no_name_leads_out_of_the_layer(void **cmocka_state)
     end(&scene);
     begin(&scene, ARCHIVE_FILTER_NONE);
     put_symlink(&scene, "up", "../../../../tmp");
-    put_hard_link(&scene, "mine", "up/../etc/passwd");
+    put_hard_link(&scene, "mine", "up/../../etc/passwd");
     assert_int_equal(unpack(&scene, NULL), ERR_INVALID);
     end(&scene);
     begin(&scene, ARCHIVE_FILTER_NONE);
@@ -349,7 +353,7 @@ static void another_content_is_refused(void **cmocka_state)
     assert_int_equal(archive_write_close(scene.archive), ARCHIVE_OK);
     assert_int_equal(ftruncate(scene.fd, 512 + 10), 0);
     assert_int_equal(lseek(scene.fd, 0, SEEK_SET), 0);
-    (void)!unpack_layer(scene.fd, scene.dir, NULL, NULL, &scene.error);
+    (void)!unpack_layer(scene.fd, scene.dir, NULL, NULL, NULL, &scene.error);
     end(&scene);
     begin(&scene, ARCHIVE_FILTER_NONE);
     assert_int_equal(write(scene.fd, "this is no archive at all, it is a text", 39), 39);

@@ -71,11 +71,10 @@ static enum err make(struct runtime_rig *rig, const char *name, const char *scri
     return runtime_rig_create(rig, &container);
 }
 
-TEST_WITH(an_image_is_read_and_neither_written_nor_run, open_pod, close_pod)
+TEST_WITH(an_image_is_read_and_run_but_not_written, open_pod, close_pod)
 {
-    static const char script[] =
-        "cat /model/notes /weights/deep/two /note; touch /model/new 2>&1; /model/bin/busybox 2>&1; "
-        "ls /weights; echo done";
+    static const char script[] = "cat /model/notes /weights/deep/two /note; touch /model/new 2>&1; "
+                                 "/model/bin/busybox echo runs; ls /weights; echo done";
     const struct runtime_mount mounts[] = {
         {.source = "", .target = "/model", .image_id = model, .is_read_only = true},
         {.source = "weights", .target = "/weights", .image_id = model, .is_read_only = true},
@@ -90,7 +89,7 @@ TEST_WITH(an_image_is_read_and_neither_written_nor_run, open_pod, close_pod)
     assert_non_null(strstr((const char *)text.base, " F n\n"));
     assert_non_null(strstr((const char *)text.base, " F 2\n"));
     assert_non_null(strstr((const char *)text.base, "Read-only file system"));
-    assert_non_null(strstr((const char *)text.base, "busybox: Permission denied"));
+    assert_non_null(strstr((const char *)text.base, " F runs\n"));
     assert_non_null(strstr((const char *)text.base, " F deep\n"));
 }
 

@@ -29,7 +29,8 @@ static int setup(void **cmocka_state)
         api_rig_run_for(&rollback_rig.api, 5 * CHECK_MS);
     }
     address = front_address(rollback_rig.api.front);
-    purge = (struct trash_purge){.env = rollback_rig.api.world.env, .node = "n"};
+    purge =
+        (struct trash_purge){.env = rollback_rig.api.world.env, .node = "n", .data_dir = "/data"};
     assert_int_equal(
         api_client_create(
             &(struct api_client_options){
