@@ -116,6 +116,8 @@ class QuietMachine(machines.Machine):
 class Node:
     """Subclasses have `kind`, and the methods `prepare`, `command` and `import_images`."""
 
+    disk_size = "2G"
+
     def __init__(self, lab, number):
         self.lab, self.number, self.name = lab, number, "node%d" % number
         self.disk = lab.folder / (self.name + ".disk")
@@ -123,7 +125,7 @@ class Node:
 
     def boot(self):
         if not self.disk.exists():
-            subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.disk, "2G"], check=True,
+            subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.disk, self.disk_size], check=True,
                            stdout=subprocess.DEVNULL)
         self.machine = QuietMachine(self.lab.folder, self.number)
         self.machine.set_up()
@@ -181,8 +183,11 @@ class Node:
 class Kubelet(Node):
     kind = "kubelet"
 
+    def containerd_config(self):
+        return CONTAINERD_CONFIG
+
     def prepare(self):
-        self.machine.write("/etc/containerd/config.toml", CONTAINERD_CONFIG)
+        self.machine.write("/etc/containerd/config.toml", self.containerd_config())
         self.machine.write("/etc/cni/template", machines.CNI_TEMPLATE)
         self.machine.write("/etc/kubelet.json", KUBELET_CONFIG)
         # containerd cannot stop a sandbox whose CNI result a power cut has emptied.
