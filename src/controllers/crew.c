@@ -313,8 +313,23 @@ static bool is_any_crowded(const struct crew *crew)
 static void begin_walk(struct crew *crew)
 {
     crew->is_walking = true;
-    crew->has_missed = false;
+    crew->has_missed = crew->needs_timers = false;
     crew->walked_to.size = 0;
+}
+
+/* A follower's turn. Returns whether work is left. */
+static bool follow(struct crew *crew)
+{
+    AUTO(view_release) struct view *view = crew->ops->view(crew->data);
+
+    if (crew->needs_timers) {
+        begin_walk(crew);
+    }
+    if (crew->is_walking) {
+        crew_walk(crew, view);
+    }
+    crew_timers_expire(crew, view);
+    return crew->is_walking;
 }
 
 uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
@@ -323,7 +338,7 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
     uint64_t next;
 
     if (!crew->is_leading) {
-        return CREW_NEVER;
+        return crew->keeps_timers && follow(crew) ? now_ms : CREW_NEVER;
     }
     crew->heard = crew->ops->view(crew->data);
     view = view_forget_heard(view_ref(crew->heard)); /* Decisions follow from the log. */
@@ -331,6 +346,7 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
     crew->fork_random.term = crew->ops->term == NULL ? 0 : crew->ops->term(crew->data);
     settle_landed(crew, view, now_ms);
     wake_delayed(crew, now_ms);
+    crew_timers_expire(crew, view);
     if (crew->is_walking) {
         crew_walk(crew, view);
     }
@@ -368,6 +384,7 @@ static enum err make_station(struct crew *crew, const struct reactor *reactor)
     *station = (struct station){.crew = crew, .reactor = reactor};
     list_init(&station->ready);
     map_init(&station->tasks, seed, CREW_TASKS_MAX);
+    map_init(&station->timers, seed, CREW_TASKS_MAX);
     crew->stations_count++;
     return recorder_create(
         reactor->component != NULL ? reactor->component : reactor->name, seed, &station->recorder);
@@ -438,6 +455,7 @@ void crew_end(struct crew *crew)
 {
     struct list *link;
 
+    crew->needs_timers |= crew->is_walking;
     crew->is_leading = crew->is_walking = crew->has_missed = false;
     for (link = crew->flying.next; link != &crew->flying; link = link->next) {
         LIST_ITEM(link, struct crew_proposal, link)->station = NULL;
@@ -461,8 +479,10 @@ void crew_destroy(struct crew **pointer)
     }
     crew_end(crew);
     CHECK(list_is_empty(&crew->flying));
+    crew_timers_clear(crew);
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         map_deinit(&crew->stations[i].tasks);
+        map_deinit(&crew->stations[i].timers);
         heap_deinit(&crew->stations[i].alarms);
         recorder_destroy(&crew->stations[i].recorder);
     }

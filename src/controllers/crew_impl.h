@@ -38,6 +38,9 @@ struct station {
     struct list ready;  /* Of struct task. */
     struct heap alarms; /* Of struct task, by the wall clock. */
     uint32_t weight;    /* Decisions of its last look. */
+    struct map timers;  /* By key; see crew_timers.c. */
+    bool has_timers;
+    uint64_t skipped_ms; /* Like task.heard_ms, for the last input that it skipped. */
     struct recorder *recorder;
     struct crew_proposal *recording; /* Events under way; NULL: none. */
     uint64_t record_at_ms;           /* Events wait until then after a failure; 0: no failure. */
@@ -151,9 +154,12 @@ struct crew {
     uint32_t next_station; /* Whose turn it is. */
     bool is_leading;
     bool is_dry_run;
-    bool is_walking;                   /* Everything is being touched. */
-    bool has_missed;                   /* A touch was lost: walk again. */
-    uint64_t walk_ms;                  /* Not before, while there is little room. */
+    bool keeps_timers;
+    bool needs_timers;   /* A follower has yet to start those of the existing objects. */
+    uint64_t expired_ms; /* Of ops->now(): when unused timers were last removed. */
+    bool is_walking;     /* Everything is being touched. */
+    bool has_missed;     /* A touch was lost: walk again. */
+    uint64_t walk_ms;    /* Not before, while there is little room. */
     struct object_key_bytes walked_to; /* The walk goes on behind this key. */
     uint64_t turned_ms;                /* The wall clock in the last turn. */
     struct list landing;               /* Of struct task. */
@@ -198,6 +204,22 @@ void crew_set_ready(struct task *task);
 
 /* Touch everything, some at a time: what is there shows as created. */
 void crew_walk(struct crew *crew, const struct view *view);
+
+/* As crew_applied() and crew_heard(), but only start timers. */
+void crew_follow_applied(struct crew *crew, const struct change_list *changes);
+void crew_follow_heard(struct crew *crew, const struct object *object, uint64_t at_ms);
+
+/* Start a timer, and return its start. A resync leaves a running timer as it is. */
+uint64_t crew_timers_start(
+    struct station *station, struct bytes key, uint64_t at_ms, bool is_resync);
+
+/* Give a new leader's task the timer of its key, if there is one. */
+void crew_timers_resume(struct task *task);
+
+void crew_timers_clear(struct crew *crew);
+
+/* Periodically remove the timers of objects that were deleted long ago. */
+void crew_timers_expire(struct crew *crew, const struct view *view);
 
 /* The state of the run that begins: the task's frozen one, or a new one. */
 struct frozen_run *crew_begin_run(struct crew_job *job);

@@ -60,9 +60,11 @@ static void begin_anew(struct crew_job *job)
     struct task *task = job->task;
     struct crew *crew = task->station->crew;
     struct reactor_input *input = &job->reconcile.input;
+    uint64_t start_ms =
+        task->heard_ms > task->station->skipped_ms ? task->heard_ms : task->station->skipped_ms;
 
-    if (task->heard_ms != 0) {
-        input->silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
+    if (start_ms != 0) {
+        input->silent_ms = crew->ops->now(crew->data) + 1 - start_ms;
     }
     begin_look(job, task->is_over_quota ? ORIGIN_QUOTA : task->trigger, input->key);
     job->reconcile.is_over_quota = task->is_over_quota;

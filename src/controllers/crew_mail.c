@@ -12,6 +12,7 @@ struct update {
     uint64_t index;
     uint64_t at_ms;
     uint32_t count;
+    bool is_stale; /* It precedes a change of leadership, and only starts timers. */
     struct change changes[];
 };
 
@@ -49,33 +50,26 @@ static void destroy_update(struct update *update)
     free(update);
 }
 
-/* Drop the queued changes and heartbeats, but keep the results of proposals. */
-static void drop_updates(struct crew_mail *mail)
+static void mark_stale(struct crew_mail *mail)
 {
-    struct list *link = mail->letters.next;
-
-    while (link != &mail->letters) {
+    for (struct list *link = mail->letters.next; link != &mail->letters; link = link->next) {
         struct crew_letter *letter = LIST_ITEM(link, struct crew_letter, link);
 
-        link = link->next;
         if (letter->kind != CREW_LETTER_ANSWER) {
-            list_remove(&letter->link);
-            destroy_update(LIST_ITEM(letter, struct update, letter));
+            LIST_ITEM(letter, struct update, letter)->is_stale = true;
         }
     }
-    mail->changes_count = mail->heard_count = 0;
-    mail->is_lossy = false;
 }
 
 void crew_mail_begin(struct crew_mail *mail)
 {
-    drop_updates(mail);
+    mark_stale(mail);
     mail->is_begun = true;
 }
 
 void crew_mail_end(struct crew_mail *mail)
 {
-    drop_updates(mail);
+    mark_stale(mail);
     mail->is_begun = false;
     mail->is_ended = true;
 }
@@ -161,10 +155,15 @@ static void deliver_update(struct crew_letter *letter, struct crew *crew)
     struct update *update = LIST_ITEM(letter, struct update, letter);
 
     if (letter->kind == CREW_LETTER_HEARTBEAT) {
-        crew_heard(crew, update->changes[0].after, update->at_ms);
+        (update->is_stale ? crew_follow_heard : crew_heard)(
+            crew, update->changes[0].after, update->at_ms);
     } else {
         const struct change_list changes = {.items = update->changes, .count = update->count};
-        crew_applied(crew, &changes, update->index);
+        if (update->is_stale) {
+            crew_follow_applied(crew, &changes);
+        } else {
+            crew_applied(crew, &changes, update->index);
+        }
     }
     destroy_update(update);
 }

@@ -33,8 +33,8 @@ bool crew_mail_is_empty(const struct crew_mail *mail);
 /* Move all messages of `from` into `mail`, which must be empty. */
 void crew_mail_take(struct crew_mail *mail, struct crew_mail *from);
 
-/* Queue a call of the crew.h function with the same suffix. The caller keeps the list of changes. A
- * begin or end drops the changes and heartbeats queued before it. */
+/* Queue a call of the crew.h function with the same suffix. The caller keeps the list of changes.
+ * The changes and heartbeats queued before a begin or end only start timers (crew_timers.h). */
 void crew_mail_begin(struct crew_mail *mail);
 void crew_mail_end(struct crew_mail *mail);
 void crew_mail_applied(struct crew_mail *mail, const struct change_list *changes, uint64_t index);

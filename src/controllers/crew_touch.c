@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/crash/activity.h"
+#include "base/text.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -18,8 +19,10 @@ enum { WALK_PER_TURN = 1024 };
 
 struct reactor_touch {
     struct station *station;
-    uint64_t index; /* Of the entry that is the cause; 0: none. */
-    uint64_t at_ms; /* Of ops->now(): a sign of life counts from then. */
+    uint64_t index;    /* Of the entry that is the cause; 0: none. */
+    uint64_t at_ms;    /* Of ops->now(): a sign of life counts from then. */
+    bool is_resync;    /* The object has not changed. */
+    bool is_following; /* Only timers are started. */
 };
 
 /* The newest causes are kept. */
@@ -52,6 +55,9 @@ static struct task *make_task(struct station *station, struct bytes key)
         free(task);
         return NULL;
     }
+    if (station->crew->is_walking) {
+        crew_timers_resume(task);
+    }
     crew_set_ready(task);
     return task;
 }
@@ -71,16 +77,17 @@ static struct task *find_or_make(struct station *station, struct bytes key)
 
 void reactor_hear(struct reactor_touch *touch, struct bytes key)
 {
-    struct task *task = find_or_make(touch->station, key);
+    uint64_t start_ms = crew_timers_start(touch->station, key, touch->at_ms, touch->is_resync);
+    struct task *task = touch->is_following ? NULL : find_or_make(touch->station, key);
 
     if (task != NULL) {
-        task->heard_ms = touch->at_ms + 1;
+        task->heard_ms = start_ms + 1;
     }
 }
 
 void reactor_touch(struct reactor_touch *touch, struct bytes key)
 {
-    struct task *task = find_or_make(touch->station, key);
+    struct task *task = touch->is_following ? NULL : find_or_make(touch->station, key);
 
     if (task == NULL) {
         return;
@@ -114,8 +121,28 @@ void reactor_touch_first(struct reactor_touch *touch, struct bytes key)
 
 /* -- Changes ----------------------------------------------------------------------------------- */
 
-static void show_change(struct crew *crew, const struct view *view, uint64_t at_ms,
-    const struct change *change, const struct schema_kind *kind, uint64_t index)
+/* An input that is skipped after crashes may have restarted a timer. For a heartbeat, the key tells
+ * which one, so that other nodes are still monitored. Otherwise all of the controller's restart. */
+static void skip_input(
+    struct reactor_touch *touch, const struct schema_kind *kind, struct bytes encoded)
+{
+    struct object_key_bytes node;
+    struct object_key key;
+
+    if (touch->station->reactor->on_heard == NULL) {
+        touch->station->skipped_ms = touch->at_ms + 1;
+    } else if (object_key_decode(encoded, &key) == ERR_OK &&
+               (kind->builtin == KIND_NODE ||
+                   (kind->builtin == KIND_LEASE && text_is(key.namespace, "kube-node-lease")))) {
+        key = (struct object_key){.resource = bytes_of_string("nodes"), .name = key.name};
+        if (object_key_encode(&key, &node) == ERR_OK) {
+            reactor_hear(touch, object_key_bytes_of(&node));
+        }
+    }
+}
+
+static void show_change(struct crew *crew, const struct view *view, const struct change *change,
+    const struct schema_kind *kind, struct reactor_touch touch)
 {
     AUTO(activity_end) struct activity activity;
     bool has_skips = activity_skips_count() > 0;
@@ -123,18 +150,26 @@ static void show_change(struct crew *crew, const struct view *view, uint64_t at_
     activity_begin(&activity, ACTIVITY_CHANGE, "controllers", change_key(change));
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[i];
-        struct reactor_touch touch = {.station = station, .index = index, .at_ms = at_ms};
 
+        if (touch.is_following && !station->has_timers) {
+            continue;
+        }
+        touch.station = station;
         activity.name = station->reactor->name;
-        if (!has_skips || !activity_is_skipped(&activity)) {
+        if (has_skips && activity_is_skipped(&activity)) {
+            skip_input(&touch, kind, change_key(change));
+        } else {
             station->reactor->on_change(change, kind, view, &touch);
         }
     }
 }
 
-static void show_changes(struct crew *crew, const struct view *view, uint64_t at_ms,
-    const struct change_list *changes, uint64_t index)
+static void show_changes(
+    struct crew *crew, const struct change_list *changes, struct reactor_touch touch)
 {
+    AUTO(view_release) struct view *view = crew->ops->view(crew->data);
+
+    touch.at_ms = crew->ops->now(crew->data);
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct schema_kind *kind;
         struct object_key key;
@@ -142,57 +177,84 @@ static void show_changes(struct crew *crew, const struct view *view, uint64_t at
             continue;
         }
         kind = registry_kind_of(view, &key);
-        if (kind != NULL && kind->builtin == KIND_REPLICA_SET && changes->items[i].after != NULL) {
+        if (!touch.is_following && kind != NULL && kind->builtin == KIND_REPLICA_SET &&
+            changes->items[i].after != NULL) {
             object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
         }
         if (kind != NULL) {
-            show_change(crew, view, at_ms, &changes->items[i], kind, index);
+            show_change(crew, view, &changes->items[i], kind, touch);
         }
+    }
+}
+
+void crew_follow_applied(struct crew *crew, const struct change_list *changes)
+{
+    if (crew->keeps_timers) {
+        show_changes(crew, changes, (struct reactor_touch){.is_following = true});
     }
 }
 
 void crew_applied(struct crew *crew, const struct change_list *changes, uint64_t index)
 {
-    AUTO(view_release) struct view *view = NULL;
-
-    if (!crew->is_leading || changes->count == 0) {
-        return;
+    if (!crew->is_leading) {
+        crew_follow_applied(crew, changes);
+    } else if (changes->count > 0) {
+        show_changes(crew, changes, (struct reactor_touch){.index = index});
     }
-    view = crew->ops->view(crew->data);
-    show_changes(crew, view, crew->ops->now(crew->data), changes, index);
 }
 
 void crew_miss(struct crew *crew)
 {
+    crew_timers_clear(crew);
     crew->has_missed = crew->is_leading;
 }
 
-void crew_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
+static void show_heartbeat(
+    struct crew *crew, const struct object *object, struct reactor_touch touch)
 {
     const struct schema_kind *kind;
     struct object_key key;
 
-    if (!crew->is_leading || object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+    if (object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
         return;
     }
     kind = object_doc_kind(&key);
     for (uint32_t i = 0; kind != NULL && i < crew->stations_count; i++) {
-        struct reactor_touch touch = {.station = &crew->stations[i], .at_ms = at_ms};
+        touch.station = &crew->stations[i];
         if (touch.station->reactor->on_heard != NULL) {
             AUTO(activity_end) struct activity activity;
 
             activity_begin(&activity, ACTIVITY_CHANGE, touch.station->reactor->name,
                 object_key_encoded(object));
-            if (!activity_is_skipped(&activity)) {
+            if (activity_is_skipped(&activity)) {
+                skip_input(&touch, kind, object_key_encoded(object));
+            } else {
                 touch.station->reactor->on_heard(object, kind, &touch);
             }
         }
     }
 }
 
+void crew_follow_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
+{
+    if (crew->keeps_timers) {
+        show_heartbeat(crew, object, (struct reactor_touch){.at_ms = at_ms, .is_following = true});
+    }
+}
+
+void crew_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
+{
+    if (crew->is_leading) {
+        show_heartbeat(crew, object, (struct reactor_touch){.at_ms = at_ms});
+    } else {
+        crew_follow_heard(crew, object, at_ms);
+    }
+}
+
 void crew_walk(struct crew *crew, const struct view *view)
 {
-    uint64_t at_ms = crew->ops->now(crew->data);
+    const struct reactor_touch touch = {
+        .at_ms = crew->ops->now(crew->data), .is_resync = true, .is_following = !crew->is_leading};
     struct object_map_cursor cursor;
     const struct schema_kind *kind = NULL;
     struct object_key last = {0};
@@ -221,7 +283,7 @@ void crew_walk(struct crew *crew, const struct view *view)
         last = key;
         if (kind != NULL) {
             change = (struct change){.revision = object_revision(object), .after = object};
-            show_change(crew, view, at_ms, &change, kind, 0);
+            show_change(crew, view, &change, kind, touch);
         }
     }
 }

@@ -4,7 +4,7 @@
  * for which they tolerate them (Kubernetes, "Taints and Tolerations").
  *
  * A key is that of a node. Since when a taint is there its timeAdded says, which node_health sets
- * where nobody else has. A toleration never starts before this leader has seen the taint: during an
+ * where nobody else has. A toleration never starts before this server has seen the taint: during an
  * outage of the control plane, the node could not report that it is back.
  */
 #include <string.h>

@@ -4,8 +4,8 @@
  * node's conditions become taints, which keep pods away and, in time, drive them off.
  *
  * A node is heard of when the Lease of its name in kube-node-lease is renewed, or its own status.
- * It counts when the leader learns of it, not what time the agent wrote. Who begins to lead has
- * heard of all nodes just then.
+ * It counts when the leader learns of it, not what time the agent wrote. Followers keep the same
+ * timers (crew_timers.h).
  */
 #include "base/text.h"
 #include "controllers/lookup.h"

@@ -42,7 +42,7 @@ static bool may_be_out_of_service(const struct object *node)
     return taints.size > 0 && memmem(taints.base, taints.size, key, sizeof key - 1) != NULL;
 }
 
-/* The time runs from the first who misses the node; a new leader begins anew. */
+/* The time runs from the first who misses the node. */
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -66,6 +66,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         node = key.name.size == 0 ? NULL : view_get(view, &key);
         if (node != NULL && may_be_out_of_service(node)) {
             lookup_touch(touch, &key);
+        } else if (node == NULL && key.name.size > 0 && change->before == NULL &&
+                   object_key_encode(&key, &encoded) == ERR_OK) {
+            reactor_hear(touch, object_key_bytes_of(&encoded));
         }
     } else if (kind->builtin == KIND_POD && change->after != NULL &&
                (change->before == NULL ||

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "controllers/crew_mail.h"
+#include "controllers/crew_timers.h"
 #include "controllers/recorder.h"
 #include "controllers/roster.h"
 #include "controllers/scheduler/scheduler.h"
@@ -26,6 +27,8 @@ _Static_assert(CREW_CAUSES_MAX <= ENTRY_CAUSES_MAX && RECORDER_CAUSES_MAX <= ENT
 enum {
     RETRY_MS = 100,
     HELD_UP_MS = 1000,
+    OUTAGE_MS = 10000, /* After this time without a leader, all timers restart. */
+    FOLLOW_MS = 100,   /* A follower collects changes for this long. */
     COUNT_MS = 1000,
     USER_MAX = 128,
     ROOT_MAX = 1 << 20,
@@ -61,7 +64,9 @@ struct reactor_host {
     struct env_timer *retry_timer;
     struct env_turn *loop_turn;
     uint64_t looked_ms;   /* When the clock was looked at last. */
-    uint64_t listened_ms; /* What passed in all, without the times when we were held up. */
+    uint64_t listened_ms; /* Running time, without stalls and times without a leader. */
+    uint64_t leaderless_ms;
+    bool has_leader;
     struct state_machine_listener listener;
     struct replica_read reading;
     struct crew_mail mail; /* For the next turn. */
@@ -72,6 +77,7 @@ struct reactor_host {
     bool is_stopped;
     bool is_turning; /* turn_timer expires at once. */
     bool is_thinking;
+    bool is_collecting; /* turn_timer expires within FOLLOW_MS. */
 };
 
 /* -- What the crew asks for, on the worker ----------------------------------------------------- */
@@ -322,7 +328,9 @@ static void run_turn(struct env_job *job)
     }
     thinking->skips = skips;
     thinking->next_ms = crew_turn(host->crew, thinking->now_ms);
-    count_pending_pods(thinking);
+    if (thinking->term != 0) {
+        count_pending_pods(thinking);
+    }
     view_release(&thinking->view);
 }
 
@@ -331,9 +339,15 @@ static void run_turn(struct env_job *job)
 /* Once for all that happens in a turn of the loop. */
 static void turn_soon(struct reactor_host *host)
 {
-    if (!host->is_turning && !host->is_thinking && !host->is_stopped) {
+    if (host->is_turning || host->is_thinking || host->is_stopped) {
+        return;
+    }
+    if (host->term != 0) {
         host->is_turning = true;
         env_timer_start(host->turn_timer, 0, 0);
+    } else if (!host->is_collecting) {
+        host->is_collecting = true;
+        env_timer_start(host->turn_timer, FOLLOW_MS, 0);
     }
 }
 
@@ -482,14 +496,21 @@ static void on_turn_done(struct env_job *job)
 }
 
 /* While this server is held up it hears nobody, whoever is well: only a little of that counts. The
- * replica's timer has the loop turn much more often. */
+ * replica's timer has the loop turn much more often. Nor can a node report without a leader, and
+ * after an outage it needs time to reconnect. */
 static void note_time(void *data)
 {
     struct reactor_host *host = data;
     uint64_t now_ms = env_now_ms(host->options.env);
     uint64_t passed_ms = now_ms - host->looked_ms;
 
-    host->listened_ms += passed_ms < HELD_UP_MS ? passed_ms : HELD_UP_MS;
+    if (host->has_leader) {
+        host->listened_ms += passed_ms < HELD_UP_MS ? passed_ms : HELD_UP_MS;
+        host->leaderless_ms = 0;
+    } else {
+        host->leaderless_ms += passed_ms;
+        host->mail.is_lossy |= host->leaderless_ms >= OUTAGE_MS;
+    }
     host->looked_ms = now_ms;
 }
 
@@ -510,7 +531,7 @@ static void on_turn(void *data)
     struct reactor_host *host = data;
     struct thinking *thinking = &host->thinking;
 
-    host->is_turning = false;
+    host->is_turning = host->is_collecting = false;
     if (host->is_thinking) {
         end_turn(host);
         return;
@@ -531,10 +552,15 @@ static void on_changed(void *data, const struct change_list *changes)
 {
     struct reactor_host *host = data;
 
-    if (host->term == 0 || changes == NULL) {
+    if (host->is_stopped) {
         return;
     }
-    for (uint32_t i = 0; i < changes->count; i++) {
+    if (changes == NULL) {
+        host->mail.is_lossy = true; /* A snapshot has replaced the state. */
+        turn_soon(host);
+        return;
+    }
+    for (uint32_t i = 0; host->term != 0 && i < changes->count; i++) {
         scheduler_metrics_change(&host->figures, &changes->items[i], env_now_ns(host->options.env));
     }
     crew_mail_applied(
@@ -546,7 +572,7 @@ static void on_heard(void *data, struct object *object)
 {
     struct reactor_host *host = data;
 
-    if (host->term != 0) {
+    if (!host->is_stopped) {
         note_time(host);
         crew_mail_heard(&host->mail, object, host->listened_ms);
         turn_soon(host);
@@ -605,7 +631,10 @@ void reactor_host_follow(struct reactor_host *host)
 
     replica_status(host->options.replica, &status);
     term = status.role == REPLICA_LEADER && !host->is_stopped ? status.term : 0;
+    note_time(host);
+    host->has_leader = status.leader_id != 0;
     if (term == host->term) {
+        turn_soon(host);
         return;
     }
     crew_mail_end(&host->mail);
@@ -650,6 +679,7 @@ enum err reactor_host_create(
 {
     struct reactor_host *host = calloc(1, sizeof *host);
     uint8_t seed[SIPHASH_KEY_SIZE];
+    struct replica_status status;
     const struct reactor *reactors[CREW_REACTORS_MAX];
     uint32_t count = select_controllers(options, reactors);
     enum err err;
@@ -689,6 +719,9 @@ enum err reactor_host_create(
         reactor_host_destroy(&host);
         return err;
     }
+    crew_timers_keep(host->crew, true);
+    replica_status(options->replica, &status);
+    host->has_leader = status.leader_id != 0;
     host->listener = (struct state_machine_listener){
         .on_changed = on_changed, .on_heard = on_heard, .data = host};
     state_machine_listen(options->machine, &host->listener);
@@ -717,6 +750,7 @@ void reactor_host_stop(struct reactor_host *host)
 static void settle(struct reactor_host *host)
 {
     host->is_thinking = false;
+    crew_timers_keep(host->crew, false);
     crew_mail_end(&host->thinking.mail);
     crew_mail_deliver(&host->thinking.mail, host->crew);
     CHECK(propose_decided(host)); /* It leads no more: all of it is answered. */

@@ -307,7 +307,33 @@ static enum err end_walk(struct seal_keeper *keeper, struct writing *writing)
 
     keeper->walk_ms =
         env_now_ms(keeper->env) + (keeper->has_changed ? (uint64_t)TICK_MS : SEAL_KEEPER_REST_MS);
+    if (!is_late && keeper->walk_ms > keeper->since_ms + SEAL_KEEPER_REST_MS) {
+        keeper->walk_ms = keeper->since_ms + SEAL_KEEPER_REST_MS;
+    }
     return is_late && !keeper->has_found ? drop_keys(keeper, writing) : ERR_OK;
+}
+
+/* Returns whether the newest key has changed. */
+static bool note_newest(struct seal_keeper *keeper, const struct seal_key *newest, uint64_t now_ms)
+{
+    if (keeper->since_ms != 0 && memcmp(keeper->newest, seal_key_id(newest), SEAL_ID_SIZE) == 0) {
+        return false;
+    }
+    memcpy(keeper->newest, seal_key_id(newest), SEAL_ID_SIZE);
+    keeper->since_ms = now_ms;
+    return true;
+}
+
+/* A follower measures the newest key's age too, and scans as soon as it leads. */
+static void follow(struct seal_keeper *keeper, const struct view *view)
+{
+    const struct seal_key *newest = NULL;
+
+    keeper->is_walking = false;
+    keeper->walk_ms = 0;
+    if (seal_keys_current(&keeper->keys, view, &newest) == ERR_OK && newest != NULL) {
+        (void)note_newest(keeper, newest, env_now_ms(keeper->env));
+    }
 }
 
 static enum err reconcile(struct seal_keeper *keeper, const struct view *view, struct arena *arena)
@@ -328,12 +354,8 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
     if (err != ERR_OK || newest == NULL) {
         return err == ERR_OK ? propose(keeper, &writing) : err;
     }
-    if (keeper->since_ms == 0 || memcmp(keeper->newest, seal_key_id(newest), SEAL_ID_SIZE) != 0) {
-        memcpy(keeper->newest, seal_key_id(newest), SEAL_ID_SIZE);
-        keeper->since_ms = now_ms;
-        begin_walk(keeper, now_ms);
-    } else if ((!keeper->is_walking && now_ms >= keeper->walk_ms) ||
-               config_revision != keeper->config_revision) {
+    if (note_newest(keeper, newest, now_ms) || (!keeper->is_walking && now_ms >= keeper->walk_ms) ||
+        config_revision != keeper->config_revision) {
         begin_walk(keeper, now_ms);
     }
     keeper->config_revision = config_revision;
@@ -368,8 +390,7 @@ static void on_timer_expired(void *data)
     replica_status(keeper->replica, &status);
     view = state_view(state_machine_state(keeper->machine));
     if (status.role != REPLICA_LEADER || view_level(view) < LEVEL_SEALED) {
-        keeper->since_ms = 0;
-        keeper->is_walking = false;
+        follow(keeper, view);
         return;
     }
     err = reconcile(keeper, view, &arena);

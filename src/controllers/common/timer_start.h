@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Timers that Kubernetes' controllers keep in memory. A change handler starts the timer of a key
- * with reactor_hear(). It is lost with the leadership, or when a reconcile asks for no further one.
+ * with reactor_hear(). It is lost when a reconcile asks for no further one.
  *
  * Thread   any: a pure function.
  */

@@ -15,7 +15,7 @@
 
 enum {
     MS_PER_S = 1000,
-    UPDATE_S = 3600 /* A new leader loses at most this much of the elapsed time. */
+    UPDATE_S = 600 /* A restart or an outage loses at most this much of the elapsed time. */
 };
 
 static void set_remaining(struct tree *tree, struct doc *trashed, int64_t seconds, uint64_t now_ms)
@@ -203,7 +203,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_trash_reactor = {.name = "volume-trash-controller",
-    .version = 1,
+    .version = 2,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};
