@@ -724,9 +724,9 @@ static const char *check_flags(const struct arguments *arguments, bool is_contin
                    arguments->period != NULL || arguments->timeline != NULL ||
                    arguments->backup_s3_endpoint != NULL || arguments->backup_s3_region != NULL ||
                    arguments->backup_s3_endpoint_ca != NULL ||
-                   arguments->backup_s3_credentials != NULL
+                   arguments->backup_s3_credentials != NULL || arguments->include_deleted
                ? "restoring a continuous backup needs --backup-key; a snapshot file takes none of "
-                 "--to, --since, --timeline and --backup-s3-*"
+                 "--to, --since, --timeline, --include-deleted and --backup-s3-*"
                : NULL;
 }
 

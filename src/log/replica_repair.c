@@ -133,7 +133,7 @@ static void note_base_damage(struct replica *replica, const char *name)
     if (!repair->is_base_damaged && !repair->was_base_damaged) {
         report(replica, REPLICA_DAMAGE_FOUND,
             "%s/archive: %s is damaged; past states up to the next snapshot need a copy from "
-            "another server",
+            "another server or the backup",
             store_dir(replica->store), name);
     }
     repair->is_base_damaged = true;

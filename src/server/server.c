@@ -9,6 +9,7 @@
 #include "base/env_address.h"
 #include "base/trace.h"
 #include "log/repair/quarantine.h"
+#include "log/repair/scrubber.h"
 #include "server/api_address.h"
 #include "server/data_dir.h"
 #include "server/recovery/removal_marker.h"
@@ -60,6 +61,7 @@ static void leave(struct server *server)
     quota_alert_close(server->quota);
     server_events_close(server->events);
     backup_fetcher_close(server->backup_fetcher);
+    backup_rebuilder_close(server->backup_rebuilder);
     backup_shipper_close(server->backup);
     if (server->api != NULL) {
         api_host_stop(server->api, on_api_stopped, server);
@@ -348,6 +350,9 @@ static void on_repair(void *data, enum replica_repair_event event, const char *t
     } else if (event != REPLICA_FOLLOWER_REGRESSED) {
         history_hosts_note_repair(&server->record);
     }
+    if (event == REPLICA_DAMAGE_FOUND && strstr(text, SCRUBBER_BASE) != NULL) {
+        backup_rebuilder_request(server->backup_rebuilder);
+    }
 }
 
 static bool request_history(void *data, uint64_t first, uint64_t last)
@@ -535,6 +540,10 @@ static enum err make_backup(struct server *server, struct error *error)
         .settings = *server->options.backup};
     enum err err = backup_shipper_create(&options, &server->backup, error);
 
+    if (err == ERR_OK && backup_rebuilder_create(&options, &server->record, server->events,
+                             &server->backup_rebuilder) != ERR_OK) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
     return err == ERR_OK ? backup_fetcher_create(&options, &server->backup_fetcher, error) : err;
 }
 
@@ -715,6 +724,7 @@ void server_destroy(struct server **pointer)
     config_keeper_close(server->config);
     backup_shipper_close(server->backup);
     backup_fetcher_close(server->backup_fetcher);
+    backup_rebuilder_close(server->backup_rebuilder);
     replica_destroy(&server->replica);
     config_keeper_destroy(&server->config);
     api_registrar_destroy(&server->registrar);
@@ -731,6 +741,7 @@ void server_destroy(struct server **pointer)
     history_hosts_deinit(&server->record);
     backup_shipper_destroy(&server->backup);
     backup_fetcher_destroy(&server->backup_fetcher);
+    backup_rebuilder_destroy(&server->backup_rebuilder);
     purger_destroy(&server->purger);
     desk_destroy(&server->desk);
     doorkeeper_destroy(&server->doorkeeper);

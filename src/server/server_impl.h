@@ -39,6 +39,7 @@
 #include "server/quota_alert.h"
 #include "server/reactor_host.h"
 #include "server/repair/backup_fetcher.h"
+#include "server/repair/backup_rebuilder.h"
 #include "server/server.h"
 
 enum phase { OPENING, JOINING, RESTORING, SERVING, LEAVING, STOPPED };
@@ -66,6 +67,7 @@ struct server {
     struct history_hosts record;
     struct backup_shipper *backup;
     struct backup_fetcher *backup_fetcher;
+    struct backup_rebuilder *backup_rebuilder;
     struct server_events *events;
     struct crash_guard crashes;
     struct time_guard clock;

@@ -81,6 +81,13 @@ if(RECKON_CHECK)
             ${PROJECT_SOURCE_DIR}/build/release/reckon)
         set_tests_properties(e2e/${name} PROPERTIES LABELS e2e ${cluster_load} SKIP_RETURN_CODE 77)
     endforeach()
+    if(RECKON_LONG)
+        add_test(NAME e2e/churn COMMAND ${Python3_EXECUTABLE}
+            ${CMAKE_CURRENT_SOURCE_DIR}/limits/churn_test.py
+            ${PROJECT_SOURCE_DIR}/build/release/reckon --seconds 3600)
+        set_tests_properties(e2e/churn PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77)
+        set_tests_properties(e2e/churn PROPERTIES TIMEOUT 4500)
+    endif()
     foreach(name agent controller history outbound server)
         add_test(NAME e2e/${name}_limits COMMAND ${Python3_EXECUTABLE}
             ${CMAKE_CURRENT_SOURCE_DIR}/limits/${name}_limits_test.py
@@ -89,6 +96,8 @@ if(RECKON_CHECK)
             SKIP_RETURN_CODE 77)
     endforeach()
 endif()
+e2e_test(redaction_backup redaction/backup)
+e2e_test(damage_backup damage/backup)
 e2e_test(redaction_recipients redaction/recipients)
 e2e_test(redaction_every_server redaction/every_server)
 e2e_test(restores_and_authors audit/restores_and_authors)

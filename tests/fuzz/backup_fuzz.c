@@ -6,6 +6,8 @@
 #include "base/text.h"
 #include "server/backup/backup_catalog.h"
 #include "server/backup/backup_hashes.h"
+#include "server/backup/backup_redactions.h"
+#include "server/backup/s3_location.h"
 #include "server/backup/s3_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -65,8 +67,16 @@ static void read_destination(void)
         backup_catalog_expire(&catalog, timeline, input.size, UINT64_MAX, ignore, NULL) == ERR_OK);
 }
 
+static enum err check_version(void *data, const struct s3_version *version)
+{
+    CHECK(strlen(version->id) <= S3_VERSION_MAX);
+    return ignore(data, version->key);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    AUTO(backup_redactions_deinit) struct backup_redactions redactions = {0};
+    struct s3_location location = {.host = "s3.test"};
     AUTO(seal_key_destroy) struct seal_key *key = NULL;
     AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_name name = {0};
@@ -84,6 +94,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)!backup_snapshot_decode(input, &snapshot);
     (void)!backup_hashes_decode(input, on_tile_read, NULL);
     (void)!s3_response_parse(input, ignore, NULL, &response);
+    (void)!s3_response_parse_versions(input, check_version, NULL, &response);
+    (void)s3_location_follow(&location, &response);
+    CHECK(strcspn(location.host, ":") == strlen("s3.test"));
+    backup_redactions_init(&redactions);
+    (void)!backup_redactions_decode(&redactions, input, (struct backup_place){.limit = UINT64_MAX});
     if (s3_credentials_parse(input, NULL, &credentials, NULL) == ERR_OK) {
         CHECK(credentials.access_key.size > 0 && credentials.secret_key.size <= S3_TEXT_MAX);
     }

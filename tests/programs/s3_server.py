@@ -8,13 +8,12 @@ Call conda.install("minio") before entering a network namespace. Then:
 """
 
 import base64
-import datetime
 import hashlib
-import hmac
 import http.client
 import http.server
 import os
 import pathlib
+import re
 import socket
 import ssl
 import subprocess
@@ -22,6 +21,10 @@ import threading
 import time
 import urllib.parse
 import xml.etree.ElementTree as ElementTree
+
+import botocore.auth
+import botocore.awsrequest
+import botocore.credentials
 
 from tests.programs import conda
 
@@ -35,6 +38,27 @@ RESET = (0, b"")
 NO_CHECKSUM = (400, b"<Error><Code>InvalidRequest</Code><Message>No checksum</Message></Error>")
 
 
+def signer(region=REGION):
+    return botocore.auth.S3SigV4Auth(botocore.credentials.Credentials(ACCESS_KEY, SECRET_KEY),
+                                     "s3", region)
+
+
+def is_signed(method, path, headers):
+    """Whether botocore computes the same signature. Like a service, decode the query first."""
+    region, names, signature = re.search(
+        r"/([^/]+)/s3/aws4_request, ?SignedHeaders=(\S+), ?Signature=(\w+)",
+        headers["Authorization"]).groups()
+    path, _, query = path.partition("?")
+    request = botocore.awsrequest.AWSRequest(
+        method, "http://" + headers["Host"] + path,
+        {name: headers[name] for name in names.split(";")},
+        params=dict(urllib.parse.parse_qsl(query, keep_blank_values=True)))
+    request.context["timestamp"] = headers["X-Amz-Date"]
+    auth = signer(region)
+    return signature == auth.signature(
+        auth.string_to_sign(request, auth.canonical_request(request)), request)
+
+
 class Relay(http.server.BaseHTTPRequestHandler):
     """Forwards a request with its Host header, so that the signature stays valid."""
 
@@ -45,6 +69,10 @@ class Relay(http.server.BaseHTTPRequestHandler):
         owner = self.server.owner
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         owner.requests.append((self.command, self.path))
+        if self.command == "PUT":
+            owner.upload_headers = self.headers
+        if not is_signed(self.command, self.path, self.headers):
+            owner.unsigned.append(self.path)
         # Amazon S3 demands the checksum in a bucket with Object Lock. MinIO never does.
         checksum = base64.b64encode(hashlib.md5(body).digest()).decode()
         refusal = self.command == "PUT" and self.headers["Content-MD5"] != checksum and NO_CHECKSUM
@@ -80,6 +108,8 @@ class S3Server:
         self.folder = pathlib.Path(folder)
         self.fault = lambda method, path: None
         self.requests = []
+        self.unsigned = []  # The requests whose signature botocore rejects.
+        self.upload_headers = {}
         self.process = None
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.port = listener.getsockname()[1]
@@ -139,25 +169,17 @@ class S3Server:
         finally:
             connection.close()
 
-    def ask(self, method, key, body=b"", **query):
+    def ask(self, method, key, body=b"", headers=(), **query):
         """A signed request for an object, or for the bucket, that bypasses the proxy."""
-        now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
-        path = "/%s%s" % (BUCKET, key and "/" + key)
         text = urllib.parse.urlencode(sorted((name.replace("_", "-"), value)
                                              for name, value in query.items()))
-        headers = {"host": "127.0.0.1:%d" % self.port,
-                   "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": now}
-        canonical = "\n".join([method, path, text, *("%s:%s" % one for one in headers.items()), "",
-                               ";".join(headers), headers["x-amz-content-sha256"]])
-        scope = [now[:8], REGION, "s3", "aws4_request"]
-        signature = ("AWS4" + SECRET_KEY).encode()
-        for part in [*scope, "\n".join(["AWS4-HMAC-SHA256", now, "/".join(scope),
-                                        hashlib.sha256(canonical.encode()).hexdigest()])]:
-            signature = hmac.digest(signature, part.encode(), "sha256")
-        headers["authorization"] = (
-            "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
-            % ("/".join([ACCESS_KEY, *scope]), ";".join(headers), signature.hex()))
-        return self.send(method, path + (text and "?" + text), body, headers)
+        path = "/%s%s%s" % (BUCKET, key and "/" + key, text and "?" + text)
+        request = botocore.awsrequest.AWSRequest(
+            method, "http://127.0.0.1:%d%s" % (self.port, path),
+            {"Content-MD5": base64.b64encode(hashlib.md5(body).digest()).decode(), **dict(headers)},
+            body)
+        signer().add_auth(request)
+        return self.send(method, path, body, dict(request.headers))
 
     def keys(self, prefix):
         """The first 1,000 keys that start with `prefix`."""

@@ -29,13 +29,20 @@ enum err backup_flags_store(const struct arguments *arguments, const char *url,
                         : arguments->backup_s3_region != NULL      ? "region"
                         : arguments->backup_s3_endpoint_ca != NULL ? "endpoint-ca"
                         : arguments->backup_s3_credentials != NULL ? "credentials"
+                        : arguments->backup_s3_sse != NULL         ? "sse"
                                                                    : NULL;
 
     if (given != NULL && (url == NULL || !backup_store_is_s3(url))) {
         return error_set(
             error, ERR_INVALID, "--backup-s3-%s needs a backup at s3://BUCKET/PREFIX", given);
     }
+    if (arguments->include_deleted && (url == NULL || !backup_store_is_s3(url))) {
+        return error_set(
+            error, ERR_INVALID, "--include-deleted needs a backup at s3://BUCKET/PREFIX");
+    }
     *out_options = (struct backup_store_options){.url = url,
+        .encryption = arguments->backup_s3_sse,
+        .includes_deleted = arguments->include_deleted,
         .endpoint =
             first_of(arguments->backup_s3_endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"),
         .region = first_of(arguments->backup_s3_region, "AWS_REGION", "AWS_DEFAULT_REGION"),

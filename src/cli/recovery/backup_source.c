@@ -2,12 +2,14 @@
 #include "cli/recovery/backup_source.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/auto.h"
 #include "cli/progress.h"
 #include "cli/recovery/backup_flags.h"
 #include "log/log_cursor.h"
 #include "security/pki.h"
+#include "server/backup/backup_files.h"
 
 enum { RETRIES = 8 };
 
@@ -48,6 +50,24 @@ static bool has_timeline(const struct backup_catalog *catalog, uint64_t timeline
            backup_catalog_last(catalog, timeline, BACKUP_SNAPSHOT) != NULL;
 }
 
+/* If a bucket was emptied, its backup may still be behind delete markers. */
+static void try_deleted(struct backup_source *source)
+{
+    struct backup_catalog catalog = {0};
+
+    source->store->options.includes_deleted = true;
+    if (backup_catalog_load(&catalog, source->store, NULL) == ERR_OK && catalog.owners_count > 0) {
+        fprintf(stderr,
+            "Warning: objects of %s were deleted; reading the versions behind their "
+            "delete markers.\n",
+            source->url);
+        backup_catalog_deinit(&source->catalog);
+        source->catalog = catalog;
+    } else {
+        backup_catalog_deinit(&catalog);
+    }
+}
+
 enum err backup_source_open(struct backup_source *source, struct env *env,
     const struct arguments *arguments, struct error *error)
 {
@@ -79,10 +99,14 @@ enum err backup_source_open(struct backup_source *source, struct env *env,
     if (err != ERR_OK) {
         return err;
     }
+    if ((source->catalog.owners_count == 0 || source->catalog.count == 0) &&
+        backup_store_is_s3(source->url)) {
+        try_deleted(source);
+    }
     if (source->catalog.owners_count == 0 && source->catalog.count > 0) {
         return error_set(error, ERR_CORRUPT,
             "%s/reckon-backup-1_CLUSTER_KEY is missing, so nothing can be restored: only its name "
-            "matters, and the cluster's next leader writes it again",
+            "matters, and the cluster's leader writes it again",
             source->url);
     }
     if (source->catalog.count == 0) {
@@ -128,23 +152,17 @@ static enum err fail(const struct backup_source *source, const struct backup_nam
 static enum err download(struct backup_source *source, const struct backup_name *name,
     struct buffer *out, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer object = {.size_max = BACKUP_OBJECT_MAX};
     struct error failure = {0};
-    char text[BACKUP_NAME_SIZE];
-    enum err err;
+    const struct backup_files files = {
+        .store = source->store, .key = source->key, .error = &failure};
+    enum err err = backup_files_read(&files, name, out);
 
-    backup_name_write(name, text);
-    buffer_clear(out);
-    err = source->store->ops->get(source->store, text, &object, &failure);
     if (err == ERR_TOO_BIG) {
         return fail(source, name, "is damaged: it is too large", error);
     }
-    if (err != ERR_OK) {
-        return err == ERR_NOT_FOUND ? err : error_set(error, err, "%s", failure.text);
-    }
-    err = backup_object_decode(source->key, name, buffer_bytes(&object), out);
-    return err == ERR_CORRUPT ? fail(source, name, "is damaged: it fails authentication", error)
-                              : err;
+    return err == ERR_NOT_FOUND || failure.code == ERR_OK
+               ? err
+               : error_set(error, err, "%s", failure.text);
 }
 
 enum err backup_source_read(struct backup_source *source, const struct backup_name *name,

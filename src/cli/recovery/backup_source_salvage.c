@@ -131,6 +131,10 @@ void backup_source_advise(
     struct error failure = {0};
     struct backup_range range;
 
+    if (backup_store_is_s3(source->url) && !source->store->options.includes_deleted) {
+        fprintf(
+            stderr, "If the bucket has versioning, --include-deleted may find missing files.\n");
+    }
     if (!source->is_salvaged && drop_damaged(source, damage.text, &failure) != ERR_OK) {
         (void)error_set(
             error, damage.code, "%s\nCannot check the other files: %s", damage.text, failure.text);

@@ -264,6 +264,13 @@ static enum err verify_timeline(
         printf("timeline %s: %s\n", timeline, gap.text);
         *has_gaps = true;
     }
+    for (size_t i = 0; err == ERR_OK && i < source->catalog.count; i++) {
+        const struct backup_name *name = &source->catalog.names[i];
+
+        if (name->kind == BACKUP_REDACTION && name->timeline == source->timeline) {
+            err = backup_source_read(source, name, &content, error);
+        }
+    }
     while (err == ERR_OK && backup_history_next(&source->history, &range)) {
         if (range.end.index < skipped || range.end.index == start.index) {
             continue;

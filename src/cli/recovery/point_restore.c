@@ -10,7 +10,9 @@
 #include "cli/recovery/backup_source.h"
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
+#include "cli/recovery/restore_redactions.h"
 #include "cli/recovery/stopped_server.h"
+#include "history/replay/entries/command_body.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/replay.h"
 #include "history/replay/snapshots/snapshot_writer.h"
@@ -41,8 +43,9 @@ struct restoring {
     struct run *run; /* Entries that are not in the archive yet. */
     struct archive_mark mark;
     struct members members;
-    struct buffer erased; /* Indices of the entries that later entries purge. */
-    uint64_t last_purged; /* The last entry that was purged before it was backed up. */
+    struct buffer erased;   /* Indices of the entries that later entries purge. */
+    struct buffer bodiless; /* Indices of the writes after `start` whose body the backup lacks. */
+    struct backup_redactions redactions;
     uint64_t first_ms, last_ms;
     uint64_t redacted_ms; /* The time of the last restored redaction; 0: none. */
     uint64_t redacted_index;
@@ -55,6 +58,8 @@ static void restoring_deinit(struct restoring *restoring)
 {
     run_unref(&restoring->run);
     buffer_deinit(&restoring->erased);
+    buffer_deinit(&restoring->bodiless);
+    backup_redactions_deinit(&restoring->redactions);
     backup_source_close(&restoring->source);
 }
 
@@ -135,19 +140,6 @@ static enum err plan(
 
 /* -- Snapshots --------------------------------------------------------------------------------- */
 
-static enum err append_part(void *data, struct bytes part)
-{
-    enum err err = ERR_OK;
-
-    for (size_t at = 0; err == ERR_OK && at < part.size; at += ARCHIVE_IMAGE_CHUNK) {
-        size_t left = part.size - at;
-
-        err = ops->image_append(data,
-            bytes_of(part.base + at, left < ARCHIVE_IMAGE_CHUNK ? left : ARCHIVE_IMAGE_CHUNK));
-    }
-    return err;
-}
-
 /* Install a backup's snapshot as the Raft snapshot. With `is_base`, the log starts right after
  * it. */
 static enum err store_snapshot(
@@ -166,8 +158,8 @@ static enum err store_snapshot(
     if (err != ERR_OK) {
         return err;
     }
-    err = backup_source_parts(
-        &restoring->source, name, image->size, append_part, restoring->archive, error);
+    err = backup_source_parts(&restoring->source, name, image->size, restore_redactions_append_part,
+        restoring->archive, error);
     if (err != ERR_OK) {
         return err;
     }
@@ -361,16 +353,54 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     } else if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
         err = record_purge(restoring, entry, header.kind == COMMAND_REDACTION);
     }
-    if (header.kind == COMMAND_REDACTION || is_tombstone(entry)) {
+    if ((header.kind == COMMAND_REDACTION || is_tombstone(entry)) &&
+        !bytes_are_equal(header.actor.user, bytes_of_string(MARKER_SERVER))) {
         restoring->redacted_ms = header.time_ms;
         restoring->redacted_index = entry->index;
     }
-    if (entry->is_purged && entry->operations > 0) {
-        restoring->last_purged = entry->index;
+    if (err == ERR_OK) {
+        err = backup_redactions_add_entry(&restoring->redactions, entry,
+            (struct backup_place){.limit = UINT64_MAX, .is_restored = true});
+    }
+    if (err == ERR_OK && entry->is_purged && entry->operations > 0 &&
+        entry->index > restoring->start.index) {
+        err = buffer_append(&restoring->bodiless, &entry->index, sizeof entry->index);
     }
     restoring->first_ms = restoring->first_ms != 0 ? restoring->first_ms : header.time_ms;
     restoring->last_ms = header.time_ms != 0 ? header.time_ms : restoring->last_ms;
     return err == ERR_OK ? append_entry(restoring, entry->index, &entry->entry) : err;
+}
+
+/* Read the redactions after the target too, and check that every erased write can be replayed. */
+static enum err load_redactions(struct restoring *restoring, struct error *error)
+{
+    const struct backup_source *source = &restoring->source;
+    const struct backup_files files = {source->store, source->key, &source->catalog, error};
+    const uint64_t *indices = (const void *)restoring->bodiless.base;
+    struct backup_redactions *redactions = &restoring->redactions;
+    enum err err =
+        backup_redactions_load(redactions, &files, source->timeline, restoring->mark.index);
+
+    if (redactions->unread.code != ERR_OK) {
+        fprintf(stderr, "Warning: %s. If it recorded a redaction, repeat that.\n",
+            redactions->unread.text);
+    }
+    for (size_t i = 0; err == ERR_OK && i < restoring->bodiless.size / sizeof *indices; i++) {
+        const struct backup_redaction *item = backup_redactions_find(redactions, indices[i]);
+
+        if (item == NULL || !command_body_is_replacement(item->body)) {
+            return error_set(error, ERR_GONE,
+                "entry %" PRIu64 " was erased without a replacement; restore to a point before it, "
+                "or at or after the next snapshot",
+                indices[i]);
+        }
+    }
+    return err;
+}
+
+static bool has_redactions(const struct restoring *restoring)
+{
+    return restoring->redactions.entries.count > 0 || restoring->redactions.masks.count > 0;
 }
 
 static enum err store_entries(struct restoring *restoring, struct error *error)
@@ -388,13 +418,8 @@ static enum err store_entries(struct restoring *restoring, struct error *error)
                 (target->revision == 0 && !restoring->is_reached && restoring->range.has_gap)))) {
         return refuse_target(restoring, error);
     }
-    if (restoring->last_purged > restoring->start.index) {
-        return error_set(error, ERR_GONE,
-            "entry %" PRIu64 " was erased before it was backed up; restore to a point before it, "
-            "or at or after the next snapshot",
-            restoring->last_purged);
-    }
-    return flush(restoring);
+    err = load_redactions(restoring, error);
+    return err == ERR_OK ? flush(restoring) : err;
 }
 
 /* Apply redactions to the restored entries up to the starting snapshot. The server itself purges
@@ -422,7 +447,8 @@ static enum err load_view(struct restoring *restoring, struct view **out_view)
 {
     const struct past_log log = {.ops = ops, .archive = restoring->archive};
 
-    return stopped_server_replay(log, restoring->start.index != 0, out_view);
+    return stopped_server_replay(
+        log, restoring->start.index != 0 || has_redactions(restoring), out_view);
 }
 
 static enum err append_command(
@@ -535,8 +561,19 @@ static enum err fill_archive(struct restoring *restoring, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    err = erase(restoring);
-    return err == ERR_OK ? begin_timeline(restoring) : err;
+    err = has_redactions(restoring)
+              ? restore_redactions_store_state(&restoring->redactions, restoring->archive)
+              : ERR_OK;
+    if (err == ERR_OK) {
+        err = erase(restoring);
+    }
+    if (err == ERR_OK) {
+        err = begin_timeline(restoring);
+    }
+    return err == ERR_OK && has_redactions(restoring)
+               ? restore_redactions_apply(&restoring->redactions, restoring->source.env,
+                     restoring->archive, &restoring->mark)
+               : err;
 }
 
 static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
@@ -587,8 +624,8 @@ static void warn_of_redactions(const struct restoring *restoring)
     timestamp_write(restoring->redacted_ms, time);
     fprintf(stderr,
         "Warning: the history before the last redaction, at %s, may show redacted values again. "
-        "A restore cannot erase them from its oldest state, or from entries that the servers had "
-        "already dropped. Repeat reckon redact for each value",
+        "That redaction did not search the backup, which can have older copies than the servers. "
+        "Repeat reckon redact for each value",
         time);
     for (size_t i = 0; i < history->snapshots_count; i++) {
         const struct backup_name *name = &history->snapshots[i];
@@ -604,7 +641,10 @@ static void warn_of_redactions(const struct restoring *restoring)
 
 static void warn_of_limits(const struct restoring *restoring)
 {
-    if (restoring->redacted_index != 0) {
+    const struct backup_name *searched = backup_catalog_last(
+        &restoring->source.catalog, restoring->source.timeline, BACKUP_REDACTION);
+
+    if (restoring->redacted_index > (searched != NULL ? searched->index : 0)) {
         warn_of_redactions(restoring);
     }
     if (!restoring->has_hashes) {
@@ -624,6 +664,8 @@ static enum err restore(struct restoring *restoring, const struct arguments *arg
     if (err != ERR_OK) {
         return err;
     }
+    backup_redactions_init(&restoring->redactions);
+    buffer_init(&restoring->bodiless, PURGED_MAX);
     err = plan(restoring, arguments, error);
     if (err != ERR_OK) {
         return err;

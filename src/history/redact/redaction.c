@@ -122,7 +122,9 @@ enum err redaction_plan(struct redaction *redaction, struct error *error)
     enum err err = value.size > 0 ? value_set_add(&redaction->values, value)
                                   : redaction_select(redaction, error);
 
-    if (err != ERR_OK) {
+    if (err == ERR_NOT_FOUND && redaction->values.values.count > 0) {
+        *error = (struct error){0}; /* Only the backup has such versions. */
+    } else if (err != ERR_OK) {
         return explain(err, error);
     }
     if (!redaction_may_show(redaction, bytes_of_string(REDACTED_VALUE))) {
@@ -140,6 +142,39 @@ enum err redaction_plan_again(struct redaction *redaction, struct error *error)
         err = leave_out_live(redaction);
     }
     return explain(err == ERR_OK ? order_entries(redaction) : err, error);
+}
+
+static enum err select_former(struct redaction *redaction)
+{
+    enum err err = redaction_select(redaction, &(struct error){0});
+
+    buffer_clear(&redaction->sources);
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err run_on_backup(
+    struct redaction *redaction, const struct past_log *log, enum err (*step)(struct redaction *))
+{
+    const struct redaction_options options = redaction->options;
+    enum err err;
+
+    redaction->options.log = log;
+    redaction->options.round_size = 0;
+    redaction->is_backup = true;
+    err = step(redaction);
+    redaction->is_backup = false;
+    redaction->options = options;
+    return err;
+}
+
+enum err redaction_select_backup(struct redaction *redaction, const struct past_log *log)
+{
+    return run_on_backup(redaction, log, select_former);
+}
+
+enum err redaction_plan_backup(struct redaction *redaction, const struct past_log *log)
+{
+    return run_on_backup(redaction, log, scan_anew);
 }
 
 bool redaction_may_show(struct redaction *redaction, struct bytes text)

@@ -95,6 +95,7 @@ struct redaction {
     uint64_t first_ms;
     bool has_current; /* One of the `fields` has a current value, which is kept. */
     bool is_mirror;
+    bool is_backup;                   /* Private: the log is a range of a backup. */
     struct value_set values;          /* Private. */
     struct value_search_cache *cache; /* Private: NULL until `values` is complete. */
     struct value_set kept; /* Private: the keys of the objects that `keeps_live` leaves out. */
@@ -119,6 +120,13 @@ MUST_USE enum err redaction_plan(struct redaction *redaction, struct error *erro
  * show by then that the previous plan's entries are purged. Errors as redaction_plan().
  */
 MUST_USE enum err redaction_plan_again(struct redaction *redaction, struct error *error);
+
+/* Before redaction_plan(): also select the former values that the object has in a backup's log. */
+MUST_USE enum err redaction_select_backup(struct redaction *redaction, const struct past_log *log);
+
+/* Replace the plan by one for the same values in a backup's log, in a single round. Its last state
+ * is a past one, so it gets masks too. Errors as replay_apply(), and ERR_TOO_BIG. */
+MUST_USE enum err redaction_plan_backup(struct redaction *redaction, const struct past_log *log);
 
 /* Whether `text` is safe to print, because it contains none of the redacted values. */
 bool redaction_may_show(struct redaction *redaction, struct bytes text);

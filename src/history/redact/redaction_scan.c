@@ -260,7 +260,8 @@ static enum err on_oldest(struct redaction_pass *pass, const struct object *obje
     const struct redaction_options *options = &pass->redaction->options;
 
     if (err == ERR_OK && masking.masked.size > 0 && options->fields.size > 0 &&
-        options->has_replacements && bytes_are_equal(object_key_encoded(object), options->key)) {
+        !pass->redaction->is_backup && options->has_replacements &&
+        bytes_are_equal(object_key_encoded(object), options->key)) {
         split_source_mask(scan, map_get(&scan->holders, options->key));
     }
     return err == ERR_OK && masking.masked.size > 0
@@ -672,6 +673,26 @@ static enum err report_live(struct scan *scan)
     return err;
 }
 
+/* End the masks of the objects that have a value in the last state. */
+static enum err mask_last_state(struct scan *scan)
+{
+    AUTO(view_release) struct view *view = replay_view(scan->pass.replay);
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *holder;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && map_next(&scan->holders, &cursor, &key, &holder)) {
+        struct tombstone_mask mask = ((struct holder *)holder)->mask;
+
+        mask.to = view_stat(view)->revision;
+        if (mask.strings.size > 0) {
+            err = buffer_append(&scan->pass.redaction->masks, &mask, sizeof mask);
+        }
+    }
+    return err;
+}
+
 enum err redaction_scan(struct redaction *redaction)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE];
@@ -693,7 +714,7 @@ enum err redaction_scan(struct redaction *redaction)
         err = redaction_pass_catch_up(&scan.pass);
     }
     if (err == ERR_OK) {
-        err = report_live(&scan);
+        err = redaction->is_backup ? mask_last_state(&scan) : report_live(&scan);
     }
     while (err == ERR_OK && map_next(&scan.entries, &cursor, &key, &entry)) {
         err = buffer_append(&redaction->entries, entry, sizeof(struct redaction_entry));

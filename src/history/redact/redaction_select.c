@@ -238,7 +238,7 @@ static enum err choose(struct selection *selection, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (has_fields && redaction->values.values.count == 0) {
+    if (has_fields && redaction->values.values.count == 0 && !redaction->is_backup) {
         /* The fields have no former values, so select the current ones. The plan will report them
          * as still live. */
         err = take_past(selection, false);

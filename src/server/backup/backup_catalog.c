@@ -31,7 +31,7 @@ void backup_catalog_deinit(struct backup_catalog *catalog)
     *catalog = (struct backup_catalog){0};
 }
 
-static void write_owner(const struct backup_owner *owner, char out[BACKUP_NAME_SIZE])
+void backup_owner_write(const struct backup_owner *owner, char out[BACKUP_NAME_SIZE])
 {
     char cluster[CLUSTER_DIGITS], key[KEY_DIGITS];
 
@@ -63,7 +63,7 @@ static enum err add_owner(struct backup_catalog *catalog, const char *name)
         (void)text_read_hex(bytes_of(name + start + CLUSTER_DIGITS + 1 + 2 * i, 2), &value);
         owner.key_id[i] = (uint8_t)value;
     }
-    write_owner(&owner, canonical);
+    backup_owner_write(&owner, canonical);
     if (strcmp(name, canonical) == 0 && catalog->owners_count < 2) {
         catalog->owners[catalog->owners_count++] = owner;
     }
@@ -127,7 +127,7 @@ enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_stor
     enum err err = backup_catalog_load(catalog, store, error);
 
     if (err == ERR_OK && catalog->owners_count == 0) {
-        write_owner(owner, name);
+        backup_owner_write(owner, name);
         err = store->ops->put(store, name, bytes_of_string(OWNER_TEXT), error);
         if (err != ERR_OK) {
             return err;
@@ -138,7 +138,7 @@ enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_stor
         const struct backup_owner *other = &catalog->owners[i];
 
         if (memcmp(other, owner, sizeof *owner) != 0) {
-            write_owner(other, name);
+            backup_owner_write(other, name);
             return error_set(error, ERR_CONFLICT,
                 "%s holds the backup of cluster %.*s, which is %s; choose another --backup-to",
                 store->options.url, CLUSTER_DIGITS, name + strlen(OWNER_FORMAT),
@@ -189,6 +189,21 @@ const struct backup_name *backup_catalog_last(
     struct span span = span_of(catalog, timeline, kind);
 
     return span.count > 0 ? &span.names[span.count - 1] : NULL;
+}
+
+bool backup_catalog_has_parts(
+    const struct backup_catalog *catalog, const struct backup_name *snapshot)
+{
+    const struct span parts = span_of(catalog, snapshot->timeline, BACKUP_PART);
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < parts.count; i++) {
+        const struct backup_name *part = &parts.names[i];
+
+        count += part->index == snapshot->index && part->time_ms == snapshot->time_ms &&
+                 part->number < snapshot->number;
+    }
+    return count >= snapshot->number;
 }
 
 static bool is_before(const struct backup_name *name, const struct when *when)
@@ -247,6 +262,7 @@ static void expire_timeline(
     struct span snapshots = span_of(catalog, timeline, BACKUP_SNAPSHOT);
     struct span parts = span_of(catalog, timeline, BACKUP_PART);
     struct span log = span_of(catalog, timeline, BACKUP_LOG);
+    struct span redactions = span_of(catalog, timeline, BACKUP_REDACTION);
     uint64_t newest_ms = snapshots.count > 0 ? snapshots.names[snapshots.count - 1].time_ms : 0;
     uint64_t covered = UINT64_MAX;
     size_t kept = 0;
@@ -271,6 +287,12 @@ static void expire_timeline(
         } else {
             covered = log.names[i - 1].number;
         }
+    }
+    /* The oldest remaining segment can begin before the snapshot. */
+    for (size_t i = 0; i < redactions.count && redactions.names[i].index < base &&
+                       redactions.names[i].index < covered;
+         i++) {
+        expire(expiry, &redactions.names[i]);
     }
 }
 

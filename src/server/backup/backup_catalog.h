@@ -45,6 +45,13 @@ MUST_USE enum err backup_catalog_claim(struct backup_catalog *catalog, struct ba
 const struct backup_name *backup_catalog_last(
     const struct backup_catalog *catalog, uint64_t timeline, enum backup_kind kind);
 
+/* Whether the catalog has all the parts with the snapshot's state. */
+bool backup_catalog_has_parts(
+    const struct backup_catalog *catalog, const struct backup_name *snapshot);
+
+/* The name of the object that marks a destination as `owner`'s. */
+void backup_owner_write(const struct backup_owner *owner, char out[BACKUP_NAME_SIZE]);
+
 /* The newest timeline that had begun at `when` (NULL: now); 0: none. */
 uint64_t backup_catalog_timeline(const struct backup_catalog *catalog, const struct when *when);
 

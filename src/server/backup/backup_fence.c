@@ -130,3 +130,15 @@ enum err backup_fence_acquire(struct backup_catalog *catalog, struct backup_stor
                ? yield(catalog, store, timeline, error)
                : close_others(catalog, store, timeline->timeline, error);
 }
+
+bool backup_fence_has_restored(const struct backup_catalog *catalog, uint64_t timeline)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct backup_name *name = &catalog->names[i];
+
+        if (name->kind == BACKUP_TIMELINE && name->timeline > timeline && name->link != 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -23,4 +23,8 @@ MUST_USE enum err backup_fence_check(
 MUST_USE enum err backup_fence_acquire(struct backup_catalog *catalog, struct backup_store *store,
     const struct seal_key *key, const struct backup_name *timeline, struct error *error);
 
+/* Whether a cluster that was restored from the backup has begun a timeline after this one. Other
+ * timelines are begun by a cluster that has lost the end of its log. */
+bool backup_fence_has_restored(const struct backup_catalog *catalog, uint64_t timeline);
+
 #endif

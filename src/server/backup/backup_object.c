@@ -16,7 +16,7 @@
 
 enum { KEY_SIZE = SEAL_ID_SIZE + SEAL_SECRET_SIZE, SNAPSHOT_FIELDS = 8, FIELDS_MAX = 64 };
 
-static const char *const kinds[BACKUP_KINDS] = {"timeline", "log", "snapshot", "part"};
+static const char *const kinds[BACKUP_KINDS] = {"timeline", "log", "snapshot", "part", "redaction"};
 
 const enum data_file backup_files[BACKUP_FILES] = {DATA_FILE_AUTHORITY_CERTIFICATE,
     DATA_FILE_AUTHORITY_KEY, DATA_FILE_FORMER_AUTHORITIES, DATA_FILE_SEAL_KEYS};

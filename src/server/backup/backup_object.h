@@ -15,6 +15,7 @@
 #include "server/data_dir.h"
 
 #define BACKUP_OBJECT_MAX (24u << 20)
+#define BACKUP_PIECE_SIZE (8u << 20) /* Uncompressed bytes in a segment or a snapshot part. */
 #define BACKUP_NAME_SIZE 160
 #define BACKUP_TIMELINE_SIZE 20
 
@@ -23,7 +24,14 @@
 
 /* -- Names ------------------------------------------------------------------------------------- */
 
-enum backup_kind { BACKUP_TIMELINE, BACKUP_LOG, BACKUP_SNAPSHOT, BACKUP_PART, BACKUP_KINDS };
+enum backup_kind {
+    BACKUP_TIMELINE,
+    BACKUP_LOG,
+    BACKUP_SNAPSHOT,
+    BACKUP_PART,
+    BACKUP_REDACTION,
+    BACKUP_KINDS
+};
 
 struct backup_name {
     enum backup_kind kind;
@@ -32,7 +40,7 @@ struct backup_name {
      * log after a restore, the last index that it shares with the parent timeline. */
     uint64_t index;
     /* Log: the first index. Snapshot: the number of parts. Part: its position. Timeline: the
-     * backup's highest revision at the restore, or 0. */
+     * backup's highest revision at the restore, or 0. Redaction: a sequence number. */
     uint64_t number;
     uint64_t revision; /* The revision at `index`; for a timeline, its first revision. */
     uint64_t time_ms;

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/trace.h"
 #include "history/audit/audit_event.h"
+#include "server/backup/backup_destination.h"
 #include "server/backup/backup_shipper_impl.h"
 
 #define LAG_NAME "current"
@@ -35,7 +36,7 @@ static void reset(struct backup_shipper *shipper, uint64_t term, const struct ba
 {
     shipper->term = term;
     shipper->timeline = *timeline;
-    shipper->is_resumed = false;
+    shipper->is_resumed = shipper->has_lost_objects = shipper->snapshots.wants_oldest = false;
     shipper->shipped = shipper->behind_ms = 0;
     shipper->snapshot_index = shipper->snapshot_wanted = shipper->snapshot_needed = 0;
     shipper->unusable_ms = 0;
@@ -95,7 +96,8 @@ static void on_timer_expired(void *data)
 
     replica_status(shipper->options.replica, &status);
     term = status.role == REPLICA_LEADER ? status.term : 0;
-    if (term != shipper->term || timeline.timeline != shipper->timeline.timeline) {
+    if (term != shipper->term || shipper->has_lost_objects ||
+        timeline.timeline != shipper->timeline.timeline) {
         if (shipper->log.task.is_busy || shipper->snapshots.task.is_busy) {
             return;
         }
@@ -178,6 +180,10 @@ enum err backup_shipper_create(const struct backup_shipper_options *options,
     trace(TRACE_INFO, "backup",
         "the backup is encrypted and cannot be restored without its key: keep the output of "
         "\"reckon backup key\" outside the cluster");
+    if (backup_destination_save(options->env, options->dir, &options->settings.store, &failure) !=
+        ERR_OK) {
+        trace(TRACE_WARNING, "backup", "reckon redact will need --backup-to: %s", failure.text);
+    }
     env_timer_start(shipper->timer, 0, TICK_MS);
     *out_shipper = shipper;
     return ERR_OK;
@@ -197,9 +203,9 @@ struct status_backup backup_shipper_status(const struct backup_shipper *shipper)
                                                        : &shipper->snapshots.task.failure;
     now_ms = env_wall_ms(shipper->options.env);
     since_ms = behind_since_ms(shipper);
-    status.state = failure->code != ERR_OK     ? STATUS_BACKUP_FAILING
-                   : shipper->unusable_ms != 0 ? STATUS_BACKUP_STARTING
-                                               : STATUS_BACKUP_OK;
+    status.state = failure->code != ERR_OK                                  ? STATUS_BACKUP_FAILING
+                   : shipper->unusable_ms != 0 || shipper->has_lost_objects ? STATUS_BACKUP_STARTING
+                                                                            : STATUS_BACKUP_OK;
     status.index = shipper->unusable_ms == 0 ? shipper->shipped : 0;
     status.age_ms = since_ms != 0 && now_ms > since_ms ? now_ms - since_ms : 0;
     snprintf(status.error, sizeof status.error, "%s", failure->text);

@@ -13,7 +13,7 @@
 #include "server/backup/backup_shipper.h"
 #include "server/record_writer.h"
 
-#define BACKUP_PIECE_SIZE (8u << 20) /* Uncompressed bytes in a segment or a snapshot part. */
+#define BACKUP_PROBE_MS 15000
 
 /* A worker with its own connection to the destination. */
 struct backup_task {
@@ -38,6 +38,13 @@ struct backup_log {
     struct backup_name latest; /* The timeline's newest snapshot. */
     uint64_t stored;           /* The last entry in an uploaded segment. */
     uint64_t newest_timeline;
+    uint64_t after_gap; /* Where the uploaded log ends, if a gap before that is being filled. */
+    bool is_fenced;     /* A later timeline of this same cluster has closed this one. */
+    bool lacks_base;    /* The destination has no snapshot to replay the retained log from. */
+    struct backup_name segment;        /* The newest uploaded segment. */
+    struct backup_name probed_segment; /* The same at the last probe. */
+    struct backup_name probed_snapshot;
+    uint64_t probe_ms;     /* When the next probe is due. */
     struct buffer entries; /* The entries of the large segment so far. */
     size_t sent;           /* Bytes of `entries` already uploaded. */
     uint64_t opened_ms;
@@ -58,6 +65,8 @@ struct backup_snapshots {
     size_t offset;           /* Where the next object to upload starts in `objects`. */
     uint64_t position;       /* The number of the next object to upload. */
     uint64_t copied_ms;
+    bool wants_oldest;   /* The log waits for a copy of the oldest retained state. */
+    bool is_oldest;      /* That is being copied. */
     uint64_t cleanup_ms; /* When retention runs next. */
     uint64_t expected;   /* The entry that must be restorable before retention deletes anything. */
     uint64_t cutoff_ms;  /* Retention keeps every point since then. */
@@ -73,12 +82,13 @@ struct backup_shipper {
     struct beacon stop;
     uint64_t term; /* The Raft term of this leader; 0 on a follower. */
     struct backup_name timeline;
-    bool is_resumed;         /* The position at the destination is known. */
-    uint64_t shipped;        /* The last uploaded entry. */
-    uint64_t behind_ms;      /* Wall time of the oldest write not yet uploaded, or 0. */
-    uint64_t snapshot_index; /* The index of the newest uploaded snapshot, or 0. */
-    uint64_t snapshot_ms;
-    uint64_t snapshot_wanted; /* A snapshot at or after this entry is due. */
+    bool has_lost_objects;       /* The destination must be listed again. */
+    bool is_resumed;             /* The position at the destination is known. */
+    uint64_t shipped;            /* The last uploaded entry. */
+    uint64_t behind_ms;          /* Wall time of the oldest write not yet uploaded, or 0. */
+    uint64_t snapshot_index;     /* The index of the newest uploaded snapshot, or 0. */
+    struct backup_name snapshot; /* That snapshot. */
+    uint64_t snapshot_wanted;    /* A snapshot at or after this entry is due. */
     /* The uploaded log is unusable without a snapshot at or after this entry. */
     uint64_t snapshot_needed;
     uint64_t unusable_ms; /* Wall time since which the backup is unusable, or 0. */
@@ -107,6 +117,10 @@ void backup_task_submit(
 /* End an attempt, log a change between success and failure, and back off after a failure. Returns
  * whether it succeeded and the shipper is still open. */
 bool backup_task_finish(struct backup_shipper *shipper, struct backup_task *task, enum err result);
+
+/* Check with a few requests that the destination still has the backup. The log task must be idle.
+ */
+void backup_probe_start(struct backup_shipper *shipper);
 
 /* Start any work that is due. The task must be idle. */
 void backup_log_step(struct backup_shipper *shipper, const struct replica_status *status);

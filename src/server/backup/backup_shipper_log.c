@@ -12,6 +12,8 @@
 #include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "history/replay/entries/marker.h"
+#include "server/backup/backup_files.h"
 
 enum { UPLOAD_MS = 3000 };
 
@@ -45,6 +47,7 @@ static enum err scan_entry(void *data, const struct archive_entry *entry)
     struct backup_shipper *shipper = data;
     struct backup_log *log = &shipper->log;
     struct entry_header header;
+    struct origin marker;
 
     log->name.number = log->name.number != 0 ? log->name.number : entry->index;
     log->name.index = entry->index;
@@ -60,8 +63,9 @@ static enum err scan_entry(void *data, const struct archive_entry *entry)
     if (entry->index > log->stored) {
         log->first_ms = log->first_ms != 0 ? log->first_ms : header.time_ms;
         log->erased = entry->is_purged && entry->operations > 0 ? entry->index : log->erased;
-        log->has_purge =
-            log->has_purge || header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION;
+        log->has_purge = log->has_purge || header.kind == COMMAND_PURGE ||
+                         header.kind == COMMAND_REDACTION ||
+                         (marker_of_entry(entry, &marker) && marker.tombstone.key.size > 0);
     }
     return ERR_OK;
 }
@@ -69,15 +73,11 @@ static enum err scan_entry(void *data, const struct archive_entry *entry)
 static enum err put(
     struct backup_shipper *shipper, const struct backup_name *name, struct bytes content)
 {
-    AUTO(buffer_deinit) struct buffer object = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_task *task = &shipper->log.task;
-    char text[BACKUP_NAME_SIZE];
-    enum err err = backup_object_encode(shipper->key, name, content, &object);
+    const struct backup_files files = {
+        .store = task->store, .key = shipper->key, .error = &task->error};
 
-    backup_name_write(name, text);
-    return err == ERR_OK
-               ? task->store->ops->put(task->store, text, buffer_bytes(&object), &task->error)
-               : err;
+    return backup_files_write(&files, name, content);
 }
 
 static enum err upload_entries(struct backup_shipper *shipper)
@@ -147,7 +147,14 @@ static void on_uploaded(struct env_job *job)
     if (log->has_purge && shipper->snapshot_index < shipper->shipped) {
         shipper->snapshot_wanted = applied;
     }
+    log->segment = log->name;
+    log->after_gap = 0;
+    /* Retention deletes the segments that a closing one contains. */
     if (log->is_closing) {
+        log->probed_segment = log->name;
+    }
+    /* After a purge, the collected entries must not be uploaded again. */
+    if (log->is_closing || log->has_purge) {
         buffer_clear(&log->entries);
     }
     log->sent = log->entries.size;
@@ -171,18 +178,31 @@ static void start_upload(struct backup_shipper *shipper)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-/* The server no longer has the next entry: continue from the present, with a new snapshot. */
+/* The server no longer has the next entry. Continue after an old gap, or from the oldest retained
+ * state if the destination is empty, or else from the present with a new snapshot. */
 static void skip_gap(struct backup_shipper *shipper)
 {
     uint64_t applied = applied_of(shipper);
 
+    shipper->log.task.is_busy = false;
+    if (shipper->log.after_gap != 0) {
+        shipper->shipped = shipper->log.stored = shipper->log.after_gap;
+        shipper->behind_ms = shipper->shipped < applied ? shipper->behind_ms : 0;
+        shipper->log.after_gap = 0;
+        seek(shipper, shipper->shipped + 1);
+        return;
+    }
+    if (shipper->log.lacks_base) {
+        shipper->log.lacks_base = false;
+        shipper->snapshots.wants_oldest = true;
+        return;
+    }
     trace(shipper->log.stored != 0 ? TRACE_ERROR : TRACE_INFO, "backup",
         "entries %" PRIu64 " to %" PRIu64 " will not be in the backup, because this server no "
         "longer has all of them; it continues with a snapshot",
         shipper->log.cursor.index, applied - 1);
     shipper->snapshot_wanted = shipper->snapshot_needed = applied;
     seek(shipper, applied);
-    shipper->log.task.is_busy = false;
 }
 
 static void on_entries_read(struct log_cursor *cursor, enum err result)
@@ -233,11 +253,15 @@ static void resume(struct backup_shipper *shipper)
     struct backup_log *log = &shipper->log;
     char timeline[BACKUP_TIMELINE_SIZE];
 
-    (void)backup_task_finish(shipper, &log->task, ERR_OK);
+    if (!backup_task_finish(shipper, &log->task, log->is_fenced ? ERR_CONFLICT : ERR_OK)) {
+        return;
+    }
+    log->probed_segment = log->segment;
+    log->probe_ms = env_now_ms(shipper->options.env) + BACKUP_PROBE_MS;
     shipper->is_resumed = true;
-    shipper->shipped = log->stored != 0 ? log->stored : shipper->timeline.index;
+    shipper->shipped = log->stored;
     shipper->snapshot_index = log->latest.index;
-    shipper->snapshot_ms = log->latest.time_ms;
+    shipper->snapshot = log->latest;
     log->has_timeline = false;
     shipper->behind_ms = shipper->shipped < applied_of(shipper) ? shipper->behind_ms : 0;
     seek(shipper, shipper->shipped + 1);
@@ -312,6 +336,44 @@ static void on_confirmed(struct replica_read *read, enum err result)
     }
 }
 
+/* Move `stored` back to the last gap, which the server may be able to fill. */
+static enum err find_gap(
+    struct backup_log *log, const struct backup_catalog *catalog, uint64_t timeline)
+{
+    AUTO(backup_history_deinit) struct backup_history history = {0};
+    struct backup_range range = {0};
+    uint64_t gap = UINT64_MAX;
+    enum err err = backup_history_init(&history, catalog, timeline);
+
+    log->lacks_base = history.snapshots_count == 0;
+    log->after_gap = 0;
+    while (err == ERR_OK && backup_history_next(&history, &range)) {
+        gap = range.has_gap ? range.end.index : gap;
+    }
+    if (log->lacks_base) {
+        log->stored = 0;
+    } else if (gap < log->stored) {
+        log->after_gap = range.has_gap ? 0 : log->stored;
+        log->stored = gap;
+    }
+    return err;
+}
+
+/* A snapshot without its parts would fail the restores that the log alone allows. */
+static enum err remove_incomplete(
+    struct backup_task *task, struct backup_catalog *catalog, const struct backup_name *snapshot)
+{
+    char text[BACKUP_NAME_SIZE];
+
+    backup_name_write(snapshot, text);
+    trace(TRACE_WARNING, "backup", "%s has lost parts; replacing it", text);
+    return task->store->ops->remove(task->store, text, NULL) == ERR_OK
+               ? backup_catalog_load(catalog, task->store, &task->error)
+               : ERR_OK;
+}
+
+/* A closed timeline may still branch if this log lacks its end: the cluster's disks were put back
+ * to the same copy for a second time. */
 static void list(struct env_job *job)
 {
     AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
@@ -323,17 +385,29 @@ static void list(struct env_job *job)
 
     log->task.result =
         backup_catalog_claim(&catalog, log->task.store, &shipper->owner, &log->task.error);
+    log->is_fenced = false;
     if (log->task.result == ERR_OK) {
         log->task.result = backup_fence_acquire(
             &catalog, log->task.store, shipper->key, &shipper->timeline, &log->task.error);
+        log->is_fenced =
+            log->task.result == ERR_CONFLICT && !backup_fence_has_restored(&catalog, timeline);
     }
     segment = backup_catalog_last(&catalog, timeline, BACKUP_LOG);
     snapshot = backup_catalog_last(&catalog, timeline, BACKUP_SNAPSHOT);
     newest = backup_catalog_timeline(&catalog, NULL);
     log->latest = snapshot != NULL ? *snapshot : none;
-    log->stored = segment != NULL ? segment->index : 0;
+    log->stored = segment != NULL ? segment->index : shipper->timeline.index;
+    log->segment = segment != NULL ? *segment : none;
     log->tip = segment != NULL && segment->index > log->latest.index ? *segment : log->latest;
     log->newest_timeline = newest > timeline ? newest : timeline;
+    if (log->task.result == ERR_OK && snapshot != NULL &&
+        !backup_catalog_has_parts(&catalog, snapshot)) {
+        log->latest = none;
+        log->task.result = remove_incomplete(&log->task, &catalog, snapshot);
+    }
+    if (log->task.result == ERR_OK || log->is_fenced) {
+        log->task.result = find_gap(log, &catalog, timeline);
+    }
 }
 
 static void on_listed(struct env_job *job)
@@ -357,6 +431,10 @@ void backup_log_step(struct backup_shipper *shipper, const struct replica_status
 
     if (!shipper->is_resumed) {
         backup_task_submit(&log->task, list, on_listed);
+    } else if (shipper->snapshots.wants_oldest) {
+        return;
+    } else if (env_now_ms(shipper->options.env) >= log->probe_ms) {
+        backup_probe_start(shipper);
     } else if (log->entries.size >= BACKUP_PIECE_SIZE) {
         start_upload(shipper);
     } else if (status->applied_index > shipper->shipped) {

@@ -15,6 +15,7 @@
 #include "log/retention/running_time.h"
 #include "security/pki.h"
 #include "server/backup/backup_hashes.h"
+#include "server/backup/backup_image.h"
 
 enum {
     /* The retry delay for retention after a persistent error, such as a missing permission. */
@@ -50,11 +51,19 @@ static enum err add_object(
     return ERR_OK;
 }
 
+static enum err on_part_encoded(void *data, struct bytes content)
+{
+    struct backup_shipper *shipper = data;
+    const uint64_t position = shipper->snapshots.name.number++;
+    const struct backup_name part = backup_name_part(&shipper->snapshots.name, position);
+
+    return backup_shipper_is_closed(shipper) ? ERR_SHUTDOWN : add_object(shipper, &part, content);
+}
+
 static enum err add_parts(struct backup_shipper *shipper, const struct archive_ops *ops,
     struct archive *archive, const struct archive_image *image)
 {
     AUTO(buffer_deinit) struct buffer piece = {.size_max = BACKUP_PIECE_SIZE + ARCHIVE_IMAGE_CHUNK};
-    struct backup_name *name = &shipper->snapshots.name;
     enum err err = ERR_OK;
 
     for (uint64_t offset = 0; err == ERR_OK && offset < image->size;) {
@@ -72,9 +81,7 @@ static enum err add_parts(struct backup_shipper *shipper, const struct archive_o
         }
         offset += piece.size - before;
         if (piece.size >= BACKUP_PIECE_SIZE || offset >= image->size) {
-            struct backup_name part = backup_name_part(name, name->number++);
-
-            err = add_object(shipper, &part, buffer_bytes(&piece));
+            err = on_part_encoded(shipper, buffer_bytes(&piece));
             buffer_clear(&piece);
         }
     }
@@ -153,11 +160,17 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
     AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     struct backup_shipper *shipper = LIST_ITEM(job, struct backup_shipper, snapshots.copy);
     struct backup_snapshot snapshot = {0};
+    uint64_t time_ms = env_wall_ms(shipper->options.env);
+    AUTO(view_release) struct view *oldest = NULL;
     AUTO(activity_end) struct activity activity;
     enum err err = activity_begin_job(&activity, "backup-snapshot")
                        ? ops->image_get(archive, &snapshot.image, &configuration)
                        : ERR_UNAVAILABLE;
 
+    if (err == ERR_OK && shipper->snapshots.is_oldest) {
+        err = backup_image_read_oldest(
+            &(struct past_log){.ops = ops, .archive = archive}, &snapshot.image, &time_ms, &oldest);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -166,9 +179,11 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
         .timeline = shipper->timeline.timeline,
         .index = snapshot.image.index,
         .revision = snapshot.image.revision_next - 1,
-        .time_ms = env_wall_ms(shipper->options.env),
+        .time_ms = time_ms,
         .link = backup_link(&snapshot.image.chain)};
-    err = add_parts(shipper, ops, archive, &snapshot.image);
+    err = oldest != NULL
+              ? backup_image_encode(oldest, on_part_encoded, shipper, &snapshot.image.size)
+              : add_parts(shipper, ops, archive, &snapshot.image);
     if (err != ERR_OK) {
         return err;
     }
@@ -191,7 +206,15 @@ static void on_copied(struct store_job *job, enum err result)
     if (result != ERR_OK) {
         buffer_deinit(&snapshots->objects);
     }
-    if (result != ERR_OK && result != ERR_GONE) { /* ERR_GONE: a newer snapshot exists. */
+    if (snapshots->is_oldest) {
+        snapshots->wants_oldest = false;
+        snapshots->task.error = (struct error){0};
+        if (result == ERR_OK) { /* Otherwise the log continues from the present. */
+            shipper->shipped = shipper->log.stored = snapshots->name.index;
+            log_cursor_deinit(&shipper->log.cursor);
+            log_cursor_init(&shipper->log.cursor, shipper->options.store, shipper->shipped + 1);
+        }
+    } else if (result != ERR_OK && result != ERR_GONE) { /* ERR_GONE: a newer snapshot exists. */
         (void)backup_task_finish(shipper, &snapshots->task, result);
     }
 }
@@ -229,8 +252,10 @@ static void on_uploaded(struct env_job *job)
     if (backup_task_finish(shipper, &snapshots->task, snapshots->task.result)) {
         trace(TRACE_INFO, "backup", "uploaded a snapshot at entry %" PRIu64 " (%zu bytes)",
             snapshots->name.index, snapshots->objects.size);
-        shipper->snapshot_index = snapshots->name.index;
-        shipper->snapshot_ms = snapshots->name.time_ms;
+        if (snapshots->name.index >= shipper->snapshot_index) {
+            shipper->snapshot_index = snapshots->name.index;
+            shipper->snapshot = snapshots->name;
+        }
         buffer_deinit(&snapshots->objects);
     }
 }
@@ -274,8 +299,10 @@ static void clean_up(struct env_job *job)
     struct backup_range range;
     enum err err = load_history(shipper, &catalog, &history);
 
-    snapshots->is_intact = err == ERR_OK && backup_history_find(&history, NULL, &range) &&
-                           range.end.index >= snapshots->expected;
+    snapshots->is_intact =
+        err == ERR_OK && backup_history_find(&history, NULL, &range) &&
+        range.end.index >= snapshots->expected &&
+        backup_catalog_has_parts(&catalog, backup_history_snapshot(&history, NULL));
     if (snapshots->is_intact) {
         err = backup_catalog_expire(
             &catalog, timeline, snapshots->cutoff_ms, now_ms, on_name_expired, task);
@@ -295,11 +322,21 @@ static void on_cleaned_up(struct env_job *job)
     }
     snapshots->cleanup_ms = env_now_ms(shipper->options.env) + delay_ms;
     if (backup_task_finish(shipper, &snapshots->task, result) && !snapshots->is_intact) {
-        trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading a new snapshot",
+        trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading them again",
             snapshots->task.store->options.url);
-        shipper->snapshot_index = 0;
-        shipper->snapshot_wanted = shipper->shipped;
+        shipper->has_lost_objects = true;
     }
+}
+
+static void start_copy(struct backup_shipper *shipper)
+{
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    snapshots->task.is_busy = true;
+    snapshots->is_oldest = snapshots->wants_oldest;
+    snapshots->copy = (struct store_job){.run = copy, .on_done = on_copied};
+    buffer_init(&snapshots->objects, SIZE_MAX / 2);
+    store_study(shipper->options.store, &snapshots->copy);
 }
 
 void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_status *status)
@@ -310,8 +347,8 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
     uint64_t wall_ms = env_wall_ms(env);
     /* The last snapshot may be from a time when the clock was ahead. */
     bool is_due = shipper->snapshot_index == 0 ||
-                  wall_ms >= shipper->snapshot_ms + settings->snapshot_ms ||
-                  wall_ms + settings->snapshot_ms <= shipper->snapshot_ms;
+                  wall_ms >= shipper->snapshot.time_ms + settings->snapshot_ms ||
+                  wall_ms + settings->snapshot_ms <= shipper->snapshot.time_ms;
 
     /* Request the periodic snapshot. If a retention run is due too, let it go first, unless the
      * last attempt failed or there is no snapshot yet. */
@@ -325,19 +362,16 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
             env_now_ms(env) - snapshots->copied_ms >= LOG_WAIT_MS) {
             backup_task_submit(&snapshots->task, upload, on_uploaded);
         }
-    } else if (shipper->snapshot_wanted <= shipper->snapshot_index) {
+    } else if (!snapshots->wants_oldest && shipper->snapshot_wanted <= shipper->snapshot_index) {
         if (env_now_ms(env) >= snapshots->cleanup_ms) {
             snapshots->expected = shipper->shipped;
             snapshots->cutoff_ms = running_time_cutoff(
                 shipper->options.clock, env_now_ms(env), wall_ms, settings->retention_ms);
             backup_task_submit(&snapshots->task, clean_up, on_cleaned_up);
         }
-    } else if (status->image_index < shipper->snapshot_wanted) {
+    } else if (!snapshots->wants_oldest && status->image_index < shipper->snapshot_wanted) {
         replica_want_image(shipper->options.replica, shipper->snapshot_wanted);
     } else {
-        snapshots->task.is_busy = true;
-        snapshots->copy = (struct store_job){.run = copy, .on_done = on_copied};
-        buffer_init(&snapshots->objects, SIZE_MAX / 2);
-        store_study(shipper->options.store, &snapshots->copy);
+        start_copy(shipper);
     }
 }

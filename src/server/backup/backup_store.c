@@ -70,6 +70,15 @@ static enum err get(
     return data_dir_read_path(store->env, path, out, error);
 }
 
+static enum err probe(struct backup_store *store, const char *name, struct error *error)
+{
+    AUTO(env_file_close) struct env_file *file = NULL;
+    char path[PATH_MAX];
+
+    path_of(store, name, path);
+    return env_file_open(store->env, path, ENV_FILE_READ_ONLY, &file, error);
+}
+
 static enum err remove_file(struct backup_store *store, const char *name, struct error *error)
 {
     char path[PATH_MAX];
@@ -123,7 +132,8 @@ bool backup_store_is_s3(const char *url)
 enum err backup_store_open(struct env *env, const struct backup_store_options *options,
     const struct beacon *stop, struct backup_store **out_store, struct error *error)
 {
-    static const struct backup_store_ops ops = {put, get, remove_file, list, close_dir};
+    static const struct backup_store_ops ops = {
+        put, get, remove_file, list, close_dir, probe, NULL};
     const struct backup_store common = {.ops = &ops, .env = env, .options = *options, .stop = stop};
     struct backup_store *store;
 

@@ -19,18 +19,27 @@
 struct backup_store_options {
     const char *url;      /* A directory, or s3://BUCKET[/PREFIX]. */
     const char *endpoint; /* [http[s]://]HOST[:PORT][/PATH]; S3 needs it. */
-    const char *region;   /* NULL: us-east-1. */
+    const char *region;   /* The first guess; NULL: from the endpoint, or us-east-1. */
     const char *ca_file;  /* NULL: the system's CAs. */
     /* A file that is read for each request. If NULL, the keys below are used. */
     const char *credentials;
     const char *profile; /* The profile in that file; NULL means "default". */
     const char *access_key, *secret_key, *session_token;
+    const char *encryption; /* AES256, aws:kms or aws:kms=KEY; NULL: the bucket's default. */
+    /* List the newest version behind each S3 delete marker too. It can then be read. */
+    bool includes_deleted;
     unsigned retries; /* Retries of an S3 request after a transient failure. */
 };
 
 struct backup_store;
 
 typedef enum err (*backup_store_name_fn)(void *data, const char *name);
+
+struct backup_kept {
+    uint64_t count;
+    char until[32];       /* The latest end of an object lock, in RFC 3339; empty: none is known. */
+    struct error refusal; /* Set if a version is kept without a known end. */
+};
 
 struct backup_store_ops {
     enum err (*put)(
@@ -44,6 +53,12 @@ struct backup_store_ops {
     enum err (*list)(
         struct backup_store *store, backup_store_name_fn on_name, void *data, struct error *error);
     void (*close)(struct backup_store *store);
+    /* Check that the object exists, without downloading it. Fails with ERR_NOT_FOUND. */
+    enum err (*probe)(struct backup_store *store, const char *name, struct error *error);
+    /* Permanently delete the object's noncurrent versions, and add those that the destination
+     * keeps to `kept`. NULL: it has no versions. */
+    enum err (*erase_versions)(struct backup_store *store, const char *name,
+        struct backup_kept *kept, struct error *error);
 };
 
 struct backup_store {

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An S3 bucket, addressed by path. libcurl signs the requests (Signature Version 4). Version 7.88
- * neither sorts nor escapes the query and does not add x-amz-content-sha256, so that is done here.
+ * An S3 bucket, addressed by path.
  */
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/arena.h"
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/libcurl.h"
+#include "base/map.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "security/pki.h"
 #include "server/backup/backup_store.h"
+#include "server/backup/s3_location.h"
+#include "server/backup/s3_signature.h"
 #include "server/backup/s3_text.h"
 #include "server/data_dir.h"
 
@@ -21,7 +25,10 @@
 
 enum {
     SETTING_MAX = 512,
-    URL_MAX = 4 * S3_TEXT_MAX,
+    URL_MAX = 5 * S3_TEXT_MAX,
+    PATH_SIZE = 4 * SETTING_MAX,
+    REDIRECTS_MAX = 3,
+    VERSIONS_SIZE_MAX = 1 << 30,
     RESPONSE_MAX = 8 << 20,
     PAGES_MAX = 1 << 20,
     CONNECT_S = 5,
@@ -35,11 +42,16 @@ struct s3 {
     struct backup_store store;
     struct libcurl lib;
     bool is_loaded;
-    CURL *curl;                        /* Keeps the connection between requests. */
-    CURLM *timer;                      /* An empty multi handle, polled only to sleep. */
-    char bucket[3 * SETTING_MAX + 16]; /* The bucket's URL. */
-    char prefix[SETTING_MAX + 2];      /* Empty, or ends with a slash. */
-    char signature[SETTING_MAX + 16];  /* For CURLOPT_AWS_SIGV4. */
+    CURL *curl;   /* Keeps the connection between requests. */
+    CURLM *timer; /* An empty multi handle, polled only to sleep. */
+    const char *scheme;
+    struct s3_location location;
+    char bucket[2 * SETTING_MAX + 4];        /* The bucket's path. */
+    char prefix[SETTING_MAX + 2];            /* Empty, or ends with a slash. */
+    const char *encryption, *encryption_key; /* For the headers of an upload; may be NULL. */
+    struct map deleted;   /* The version ID of each deleted object in the last listing, by name. */
+    struct arena arena;   /* Owns the contents of `deleted`. */
+    char region_hint[64]; /* The last response's x-amz-bucket-region. */
     char transport_error[CURL_ERROR_SIZE];
 };
 
@@ -48,6 +60,8 @@ struct request {
     const char *name;  /* The object; NULL for the bucket itself. */
     const char *query; /* Sorted and escaped; NULL: none. */
     struct bytes body;
+    bool is_listing;
+    const char *range; /* The Range header, or NULL. */
     struct buffer *response;
 };
 
@@ -102,27 +116,31 @@ static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, cur
     return is_stopped(data);
 }
 
-static void set_options(
-    struct s3 *s3, const struct request *request, const struct s3_credentials *credentials)
+static size_t on_header_read(char *base, size_t size, size_t count, void *data)
+{
+    struct s3 *s3 = data;
+    struct bytes line = bytes_of(base, size * count), name, value;
+
+    if (text_next(&line, ':', &name) && text_is_alike(name, "x-amz-bucket-region") &&
+        text_next(&line, '\r', &value)) {
+        snprintf(s3->region_hint, sizeof s3->region_hint, "%.*s", TEXT_OF(text_trim(value)));
+    }
+    return size * count;
+}
+
+static void set_options(struct s3 *s3, const struct request *request, const char *path)
 {
     typeof(curl_easy_setopt) *set = s3->lib.curl_easy_setopt;
     CURL *curl = s3->curl;
-    char text[URL_MAX];
+    char text[URL_MAX + 2 * PATH_SIZE];
 
     s3->lib.curl_easy_reset(curl);
-    if (request->name != NULL) {
-        snprintf(text, sizeof text, "%s/%s%s", s3->bucket, s3->prefix, request->name);
-    } else {
-        snprintf(text, sizeof text, "%s?%s", s3->bucket, request->query);
-    }
+    snprintf(text, sizeof text, "%s://%s%s%s%s", s3->scheme, s3->location.host, path,
+        request->query != NULL ? "?" : "", request->query != NULL ? request->query : "");
     (void)set(curl, CURLOPT_URL, text);
     libcurl_set_proxy(&s3->lib, curl, bytes_of_string(text));
-    snprintf(text, sizeof text, "%.*s", TEXT_OF(credentials->access_key));
-    (void)set(curl, CURLOPT_USERNAME, text);
-    snprintf(text, sizeof text, "%.*s", TEXT_OF(credentials->secret_key));
-    (void)set(curl, CURLOPT_PASSWORD, text);
-    explicit_bzero(text, sizeof text);
-    (void)set(curl, CURLOPT_AWS_SIGV4, s3->signature);
+    (void)set(curl, CURLOPT_HEADERFUNCTION, on_header_read);
+    (void)set(curl, CURLOPT_HEADERDATA, s3);
     (void)set(curl, CURLOPT_CUSTOMREQUEST, request->method);
     (void)set(curl, CURLOPT_NOSIGNAL, 1L);
     (void)set(curl, CURLOPT_USERAGENT, "reckon/" RECKON_VERSION);
@@ -158,37 +176,72 @@ static bool add_header(
 }
 
 /* A bucket with Object Lock refuses uploads without this checksum. */
-static bool add_content_md5(const struct s3 *s3, struct curl_slist **headers, struct bytes body)
+static bool write_md5(struct bytes body, struct buffer *text)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = SETTING_MAX};
     uint8_t digest[EVP_MAX_MD_SIZE];
     size_t size = 0;
 
     /* The "-fips" property makes MD5 available even if OpenSSL defaults to its FIPS provider. */
     return EVP_Q_digest(NULL, "MD5", "-fips", body.base, body.size, digest, &size) == 1 &&
-           base64_encode(bytes_of(digest, size), &text) == ERR_OK &&
-           add_header(s3, headers, "content-md5", buffer_bytes(&text));
+           base64_encode(bytes_of(digest, size), text) == ERR_OK &&
+           buffer_append(text, "", 1) == ERR_OK;
+}
+
+static bool add_headers(const struct s3 *s3, const struct request *request, const char *path,
+    const struct s3_credentials *credentials, struct curl_slist **list)
+{
+    AUTO(buffer_deinit) struct buffer md5 = {.size_max = SETTING_MAX};
+    AUTO(buffer_deinit) struct buffer authorization = {.size_max = S3_TEXT_MAX};
+    const bool is_upload = strcmp(request->method, "PUT") == 0;
+    bool is_added = !is_upload || write_md5(request->body, &md5);
+    char hex[2 * SHA256_SIZE + 1] = "", token[S3_TEXT_MAX + 1];
+    char now[TIMESTAMP_SIZE + 1], time[TIMESTAMP_SIZE];
+    const struct s3_header headers[] = {{"content-md5", (const char *)md5.base},
+        {"content-type", is_upload ? "application/octet-stream" : NULL},
+        {"host", s3->location.host}, {"range", request->range}, {"x-amz-content-sha256", hex},
+        {"x-amz-date", time}, {"x-amz-security-token", token},
+        {"x-amz-server-side-encryption", is_upload ? s3->encryption : NULL},
+        {"x-amz-server-side-encryption-aws-kms-key-id", is_upload ? s3->encryption_key : NULL}};
+    const struct s3_signed_request signing = {.method = request->method,
+        .path = path,
+        .query = request->query != NULL ? request->query : "",
+        .headers = headers,
+        .headers_count = sizeof headers / sizeof *headers,
+        .body_hash = hex,
+        .time = time,
+        .region = s3->location.region};
+    uint8_t hash[SHA256_SIZE];
+
+    sha256_of(request->body.size > 0 ? request->body : bytes_of_string(""), hash);
+    text_write_hex(bytes_of(hash, sizeof hash), hex);
+    snprintf(token, sizeof token, "%.*s", TEXT_OF(credentials->session_token));
+    timestamp_write(env_wall_ms(s3->store.env), now);
+    snprintf(time, sizeof time, "%.4s%.2s%.5s%.2s%.3s", now, now + 5, now + 8, now + 14, now + 17);
+    for (size_t i = 0; is_added && i < signing.headers_count; i++) {
+        const struct bytes value = text_or_none(headers[i].value);
+
+        is_added = value.size == 0 || add_header(s3, list, headers[i].name, value);
+    }
+    return is_added && s3_signature_write(&signing, credentials, &authorization) == ERR_OK &&
+           add_header(s3, list, "authorization", buffer_bytes(&authorization));
 }
 
 static CURLcode perform(
     struct s3 *s3, const struct request *request, const struct s3_credentials *credentials)
 {
     struct curl_slist *headers = NULL;
-    uint8_t hash[SHA256_SIZE];
-    char hex[2 * SHA256_SIZE];
+    char path[PATH_SIZE];
     CURLcode code = CURLE_OUT_OF_MEMORY;
 
-    sha256_of(request->body.size > 0 ? request->body : bytes_of_string(""), hash);
-    text_write_hex(bytes_of(hash, sizeof hash), hex);
-    set_options(s3, request, credentials);
+    if (request->name != NULL) {
+        snprintf(path, sizeof path, "%s/%s%s", s3->bucket, s3->prefix, request->name);
+    } else {
+        snprintf(path, sizeof path, "%s", s3->bucket);
+    }
+    set_options(s3, request, path);
     buffer_clear(request->response);
-    s3->transport_error[0] = '\0';
-    if (add_header(s3, &headers, "x-amz-content-sha256", bytes_of(hex, sizeof hex)) &&
-        (request->body.size == 0 || add_header(s3, &headers, "content-type",
-                                        bytes_of_string("application/octet-stream"))) &&
-        (strcmp(request->method, "PUT") != 0 || add_content_md5(s3, &headers, request->body)) &&
-        (credentials->session_token.size == 0 ||
-            add_header(s3, &headers, "x-amz-security-token", credentials->session_token))) {
+    s3->transport_error[0] = s3->region_hint[0] = '\0';
+    if (add_headers(s3, request, path, credentials, &headers)) {
         (void)s3->lib.curl_easy_setopt(s3->curl, CURLOPT_HTTPHEADER, headers);
         code = s3->lib.curl_easy_perform(s3->curl);
     }
@@ -196,20 +249,45 @@ static CURLcode perform(
     return code;
 }
 
-/* Map an HTTP status to an error. ERR_UNAVAILABLE means that a retry may succeed. */
-static enum err check_status(long status, struct bytes body, struct error *error)
+/* Amazon S3 can send invalid XML with the status 200. */
+static enum err check_listing(struct bytes body, struct error *error)
 {
+    struct s3_response page;
+
+    return s3_response_parse(body, NULL, NULL, &page) == ERR_OK && page.is_listing &&
+                   (!page.is_truncated || page.token[0] != '\0')
+               ? ERR_OK
+               : error_set(error, ERR_UNAVAILABLE, "the response is not an S3 listing");
+}
+
+/* Map an HTTP status to an error. ERR_UNAVAILABLE means that a retry may succeed, and ERR_STALE
+ * that the bucket's location was corrected. */
+static enum err check_status(
+    struct s3 *s3, const struct request *request, long status, struct error *error)
+{
+    const struct bytes body = buffer_bytes(request->response);
     struct s3_response response;
     enum err err = ERR_IO;
 
     if (status >= 200 && status < 300) {
-        return ERR_OK;
+        return request->is_listing ? check_listing(body, error) : ERR_OK;
     }
     (void)!s3_response_parse(body, NULL, NULL, &response);
-    if (status >= 500 || status == 429 || status == 408 ||
-        strcmp(response.code, "RequestTimeout") == 0) {
+    if (s3->region_hint[0] != '\0') {
+        memcpy(response.region, s3->region_hint, sizeof response.region);
+    }
+    if ((status == 301 || status == 307 || status == 400) &&
+        s3_location_follow(&s3->location, &response)) {
+        err = ERR_STALE;
+    } else if (response.endpoint[0] != '\0') {
+        return error_set(error, err,
+            "HTTP %ld %s: the bucket is at %s; correct --backup-s3-endpoint", status, response.code,
+            response.endpoint);
+    } else if (status >= 500 || status == 429 || status == 408 ||
+               strcmp(response.code, "RequestTimeout") == 0) {
         err = ERR_UNAVAILABLE;
-    } else if (strcmp(response.code, "NoSuchKey") == 0) {
+    } else if (strcmp(response.code, "NoSuchKey") == 0 ||
+               strcmp(response.code, "NoSuchVersion") == 0) {
         err = ERR_NOT_FOUND;
     }
     return error_set(error, err, "HTTP %ld %s%s%s", status, response.code,
@@ -241,7 +319,17 @@ static enum err attempt(struct s3 *s3, const struct request *request, struct err
                                            : s3->lib.curl_easy_strerror(code));
     }
     (void)s3->lib.curl_easy_getinfo(s3->curl, CURLINFO_RESPONSE_CODE, &status);
-    return check_status(status, buffer_bytes(request->response), error);
+    return check_status(s3, request, status, error);
+}
+
+static enum err follow_redirects(struct s3 *s3, const struct request *request, struct error *error)
+{
+    enum err err = ERR_STALE;
+
+    for (unsigned i = 0; err == ERR_STALE && i <= REDIRECTS_MAX; i++) {
+        err = attempt(s3, request, error);
+    }
+    return err == ERR_STALE ? ERR_IO : err;
 }
 
 /* Exponential backoff with jitter. */
@@ -249,7 +337,7 @@ static enum err send_request(struct s3 *s3, const struct request *request, struc
 {
     uint32_t backoff_ms = BACKOFF_FIRST_MS, jitter;
     struct error failure = {0};
-    enum err err = attempt(s3, request, &failure);
+    enum err err = follow_redirects(s3, request, &failure);
 
     for (unsigned i = 0; err == ERR_UNAVAILABLE && i < s3->store.options.retries; i++) {
         if (is_stopped(s3)) {
@@ -259,7 +347,7 @@ static enum err send_request(struct s3 *s3, const struct request *request, struc
         (void)s3->lib.curl_multi_poll(
             s3->timer, NULL, 0, (int)(backoff_ms / 2 + jitter % (backoff_ms / 2)), NULL);
         backoff_ms = 2 * backoff_ms < BACKOFF_MAX_MS ? 2 * backoff_ms : BACKOFF_MAX_MS;
-        err = attempt(s3, request, &failure);
+        err = follow_redirects(s3, request, &failure);
     }
     return err == ERR_OK
                ? ERR_OK
@@ -270,11 +358,27 @@ static enum err send_request(struct s3 *s3, const struct request *request, struc
 
 /* -- Operations -------------------------------------------------------------------------------- */
 
+/* Append a parameter, unless its value is NULL or empty. */
+static void add_parameter(char query[URL_MAX], const char *name, const char *value)
+{
+    size_t size = strlen(query);
+
+    if (value == NULL || value[0] == '\0' || size + strlen(name) + 2 >= URL_MAX) {
+        return;
+    }
+    size += (size_t)snprintf(query + size, URL_MAX - size, "%s%s=", size > 0 ? "&" : "", name);
+    for (; *value != '\0' && size + 3 < URL_MAX; value++) {
+        size += (size_t)snprintf(query + size, URL_MAX - size,
+            strchr(ALPHANUMERIC "-._~", *value) != NULL ? "%c" : "%%%02X", (unsigned char)*value);
+    }
+}
+
 static enum err put(
     struct backup_store *store, const char *name, struct bytes content, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer response = {.size_max = RESPONSE_MAX};
 
+    (void)map_remove(&s3_of(store)->deleted, bytes_of_string(name));
     return send_request(s3_of(store),
         &(struct request){.method = "PUT", .name = name, .body = content, .response = &response},
         error);
@@ -283,8 +387,27 @@ static enum err put(
 static enum err get(
     struct backup_store *store, const char *name, struct buffer *out, struct error *error)
 {
-    return send_request(
-        s3_of(store), &(struct request){.method = "GET", .name = name, .response = out}, error);
+    struct s3 *s3 = s3_of(store);
+    char query[URL_MAX] = "";
+
+    add_parameter(query, "versionId", map_get(&s3->deleted, bytes_of_string(name)));
+    return send_request(s3,
+        &(struct request){.method = "GET",
+            .name = name,
+            .query = query[0] != '\0' ? query : NULL,
+            .response = out},
+        error);
+}
+
+/* Unlike HEAD, a GET explains its failure. */
+static enum err probe(struct backup_store *store, const char *name, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer response = {.size_max = RESPONSE_MAX};
+
+    return send_request(s3_of(store),
+        &(struct request){
+            .method = "GET", .name = name, .range = "bytes=0-0", .response = &response},
+        error);
 }
 
 static enum err remove_object(struct backup_store *store, const char *name, struct error *error)
@@ -298,68 +421,160 @@ static enum err remove_object(struct backup_store *store, const char *name, stru
                                                  : error_set(error, err, "%s", failure.text);
 }
 
+/* -- Listings ---------------------------------------------------------------------------------- */
+
 struct listing {
+    struct s3 *s3;
     const char *prefix;
+    bool has_versions;
     backup_store_name_fn on_name;
     void *data;
+    char previous[S3_TEXT_MAX + 1]; /* The versions of a key come together, newest first. */
 };
 
-static enum err on_key_listed(void *data, const char *key)
+static enum err list_pages(struct listing *listing, s3_version_fn on_version, struct error *error)
 {
-    const struct listing *listing = data;
-    size_t size = strlen(listing->prefix);
+    AUTO(buffer_deinit) struct buffer body = {.size_max = RESPONSE_MAX};
+    struct s3_response page = {.is_truncated = true};
 
-    return strncmp(key, listing->prefix, size) == 0 ? listing->on_name(listing->data, key + size)
-                                                    : ERR_OK;
+    for (unsigned i = 0; page.is_truncated; i++) {
+        char query[URL_MAX] = "";
+        enum err err;
+
+        add_parameter(query, "continuation-token", listing->has_versions ? NULL : page.token);
+        add_parameter(query, "delimiter", "/");
+        add_parameter(query, "key-marker", listing->has_versions ? page.token : NULL);
+        add_parameter(query, "list-type", listing->has_versions ? NULL : "2");
+        add_parameter(query, "prefix", listing->prefix);
+        if (listing->has_versions) {
+            add_parameter(query, "version-id-marker", page.version_marker);
+            snprintf(query + strlen(query), sizeof query - strlen(query), "&versions=");
+        }
+        err = send_request(listing->s3,
+            &(struct request){
+                .method = "GET", .query = query, .is_listing = true, .response = &body},
+            error);
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = i == PAGES_MAX
+                  ? ERR_TOO_MANY
+                  : s3_response_parse_versions(buffer_bytes(&body), on_version, listing, &page);
+        if (err != ERR_OK) {
+            return error_set(
+                error, err, "cannot list %s: %s", listing->s3->store.options.url, err_text(err));
+        }
+    }
+    return ERR_OK;
 }
 
-static bool write_query(const struct s3 *s3, const char *token, char out[URL_MAX])
+static enum err note_deleted(struct s3 *s3, const char *name, const char *id)
 {
-    char *escaped = s3->lib.curl_easy_escape(s3->curl, token, 0);
-    char *prefix = s3->lib.curl_easy_escape(s3->curl, s3->prefix, 0);
-    bool is_written = escaped != NULL && prefix != NULL;
+    const size_t name_size = strlen(name), size = name_size + strlen(id) + 1;
+    char *copy = arena_alloc(&s3->arena, size);
 
-    if (is_written) {
-        snprintf(out, URL_MAX, "%s%s%sdelimiter=%%2F&list-type=2%s%s",
-            token[0] != '\0' ? "continuation-token=" : "", escaped, token[0] != '\0' ? "&" : "",
-            prefix[0] != '\0' ? "&prefix=" : "", prefix);
+    if (copy == NULL) {
+        return ERR_TOO_BIG;
     }
-    s3->lib.curl_free(escaped);
-    s3->lib.curl_free(prefix);
-    return is_written;
+    snprintf(copy, size, "%s%s", name, id);
+    return map_set(&s3->deleted, bytes_of(copy, name_size), copy + name_size);
+}
+
+static enum err on_version_listed(void *data, const struct s3_version *version)
+{
+    struct listing *listing = data;
+    const size_t size = strlen(listing->prefix);
+    enum err err;
+
+    if (strncmp(version->key, listing->prefix, size) != 0 ||
+        strcmp(version->key, listing->previous) == 0) {
+        return ERR_OK;
+    }
+    snprintf(listing->previous, sizeof listing->previous, "%s", version->key);
+    err = version->is_latest ? ERR_OK : note_deleted(listing->s3, version->key + size, version->id);
+    return err == ERR_OK ? listing->on_name(listing->data, version->key + size) : err;
+}
+
+static void forget_deleted(struct s3 *s3)
+{
+    uint8_t seed[SIPHASH_KEY_SIZE];
+
+    env_random(s3->store.env, seed, sizeof seed);
+    map_deinit(&s3->deleted);
+    arena_deinit(&s3->arena);
+    map_init(&s3->deleted, seed, MAP_COUNT_MAX);
+    arena_init(&s3->arena, VERSIONS_SIZE_MAX);
 }
 
 static enum err list(
     struct backup_store *store, backup_store_name_fn on_name, void *data, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer body = {.size_max = RESPONSE_MAX};
     struct s3 *s3 = s3_of(store);
-    struct listing listing = {.prefix = s3->prefix, .on_name = on_name, .data = data};
-    struct s3_response page = {.is_truncated = true};
-    char query[URL_MAX];
+    struct listing listing = {.s3 = s3,
+        .prefix = s3->prefix,
+        .has_versions = store->options.includes_deleted,
+        .on_name = on_name,
+        .data = data};
 
-    for (unsigned i = 0; page.is_truncated; i++) {
-        enum err err;
+    forget_deleted(s3);
+    return list_pages(&listing, on_version_listed, error);
+}
 
-        if (!write_query(s3, page.token, query)) {
-            return error_set(error, ERR_NO_MEMORY, "out of memory");
-        }
-        err = send_request(
-            s3, &(struct request){.method = "GET", .query = query, .response = &body}, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = s3_response_parse(buffer_bytes(&body), on_key_listed, &listing, &page);
-        if (err == ERR_OK && (!page.is_listing || (page.is_truncated &&
-                                                      (page.token[0] == '\0' || i == PAGES_MAX)))) {
-            err = ERR_MALFORMED;
-        }
-        if (err != ERR_OK) {
-            return error_set(error, err, "cannot list %s: %s", store->options.url,
-                err == ERR_MALFORMED ? "the response is not an S3 listing" : err_text(err));
-        }
+/* -- Erasing versions -------------------------------------------------------------------------- */
+
+static enum err collect_noncurrent(void *data, const struct s3_version *version)
+{
+    const struct listing *listing = data;
+
+    return !version->is_latest && version->id[0] != '\0' &&
+                   strcmp(version->key, listing->prefix) == 0
+               ? buffer_append(listing->data, version->id, strlen(version->id) + 1)
+               : ERR_OK;
+}
+
+static void erase_version(struct s3 *s3, const char *name, const char *id, struct backup_kept *kept)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = RESPONSE_MAX};
+    char query[URL_MAX] = "", now[TIMESTAMP_SIZE + 1];
+    struct request request = {.method = "DELETE", .name = name, .query = query, .response = &body};
+    struct s3_response lock;
+    struct error refusal = {0};
+    enum err err;
+
+    add_parameter(query, "versionId", id);
+    err = send_request(s3, &request, &refusal);
+    if (err == ERR_OK || err == ERR_NOT_FOUND) {
+        return;
     }
-    return ERR_OK;
+    kept->count++;
+    request.method = "GET";
+    snprintf(query, sizeof query, "retention=");
+    add_parameter(query, "versionId", id);
+    timestamp_write(env_wall_ms(s3->store.env), now);
+    if (send_request(s3, &request, NULL) != ERR_OK ||
+        s3_response_parse(buffer_bytes(&body), NULL, NULL, &lock) != ERR_OK ||
+        strcmp(lock.retained_until, now) < 0) {
+        kept->refusal = refusal;
+    } else if (strcmp(lock.retained_until, kept->until) > 0) {
+        snprintf(kept->until, sizeof kept->until, "%s", lock.retained_until);
+    }
+}
+
+static enum err erase_versions(
+    struct backup_store *store, const char *name, struct backup_kept *kept, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer ids = {.size_max = RESPONSE_MAX};
+    char key[PATH_SIZE];
+    struct listing listing = {
+        .s3 = s3_of(store), .prefix = key, .has_versions = true, .data = &ids};
+    enum err err;
+
+    snprintf(key, sizeof key, "%s%s", listing.s3->prefix, name);
+    err = list_pages(&listing, collect_noncurrent, error);
+    for (size_t at = 0; err == ERR_OK && at < ids.size; at += strlen((char *)ids.base + at) + 1) {
+        erase_version(listing.s3, name, (char *)ids.base + at, kept);
+    }
+    return err;
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -373,6 +588,8 @@ static void close_s3(struct backup_store *store)
         (void)s3->lib.curl_multi_cleanup(s3->timer);
         s3->lib.curl_global_cleanup();
     }
+    map_deinit(&s3->deleted);
+    arena_deinit(&s3->arena);
     free(s3);
 }
 
@@ -404,10 +621,28 @@ static bool is_valid_path(struct bytes path)
     return is_valid;
 }
 
+static enum err read_encryption(struct s3 *s3, struct error *error)
+{
+    const char *mode = s3->store.options.encryption;
+
+    s3->encryption = mode;
+    if (mode == NULL || strcmp(mode, "AES256") == 0 || strcmp(mode, "aws:kms") == 0) {
+        return ERR_OK;
+    }
+    if (!text_begins(bytes_of_string(mode), "aws:kms=") ||
+        !consists_of(bytes_of_string(strchr(mode, '=') + 1), ALPHANUMERIC "._-:/")) {
+        return error_set(
+            error, ERR_INVALID, "--backup-s3-sse must be AES256, aws:kms or aws:kms=KEY");
+    }
+    s3->encryption = "aws:kms";
+    s3->encryption_key = strchr(mode, '=') + 1;
+    return ERR_OK;
+}
+
 static enum err read_settings(struct s3 *s3, struct error *error)
 {
     const struct backup_store_options *options = &s3->store.options;
-    const char *region = options->region != NULL ? options->region : "us-east-1";
+    const char *region = options->region;
     const char *endpoint = options->endpoint != NULL ? options->endpoint : "";
     bool is_plain = text_begins(bytes_of_string(endpoint), "http://");
     bool has_scheme = is_plain || text_begins(bytes_of_string(endpoint), "https://");
@@ -425,16 +660,17 @@ static enum err read_settings(struct s3 *s3, struct error *error)
         return error_set(error, ERR_INVALID,
             "S3 needs --backup-s3-endpoint [http[s]://]HOST[:PORT][/PATH], or AWS_ENDPOINT_URL");
     }
-    if (!consists_of(bytes_of_string(region), ALPHANUMERIC "_-")) {
+    if (region != NULL && !consists_of(bytes_of_string(region), ALPHANUMERIC "_-")) {
         return error_set(error, ERR_INVALID, "--backup-s3-region: invalid region \"%s\"", region);
     }
-    snprintf(s3->bucket, sizeof s3->bucket, "%s://%.*s/%.*s%s%.*s", is_plain ? "http" : "https",
-        TEXT_OF(host), TEXT_OF(base), base.size > 0 ? "/" : "", TEXT_OF(bucket));
+    snprintf(s3->bucket, sizeof s3->bucket, "/%.*s%s%.*s", TEXT_OF(base), base.size > 0 ? "/" : "",
+        TEXT_OF(bucket));
     if (path.size > 0) {
         snprintf(s3->prefix, sizeof s3->prefix, "%.*s/", TEXT_OF(path));
     }
-    snprintf(s3->signature, sizeof s3->signature, "aws:amz:%s:s3", region);
-    return ERR_OK;
+    s3->scheme = is_plain ? "http" : "https";
+    s3_location_init(&s3->location, host, region);
+    return read_encryption(s3, error);
 }
 
 static enum err prepare(struct s3 *s3, struct error *error)
@@ -468,7 +704,8 @@ static enum err prepare(struct s3 *s3, struct error *error)
 enum err backup_store_open_s3(
     const struct backup_store *common, struct backup_store **out_store, struct error *error)
 {
-    static const struct backup_store_ops ops = {put, get, remove_object, list, close_s3};
+    static const struct backup_store_ops ops = {
+        put, get, remove_object, list, close_s3, probe, erase_versions};
     struct s3 *s3 = calloc(1, sizeof *s3);
     enum err err;
 
@@ -477,6 +714,7 @@ enum err backup_store_open_s3(
     }
     s3->store = *common;
     s3->store.ops = &ops;
+    forget_deleted(s3);
     err = prepare(s3, error);
     if (err != ERR_OK) {
         close_s3(&s3->store);

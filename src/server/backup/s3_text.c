@@ -13,6 +13,8 @@ struct parsing {
     XML_Parser parser;
     struct s3_response *response;
     s3_key_fn on_key;
+    s3_version_fn on_version;
+    struct s3_version version;
     void *data;
     unsigned depth;
     char text[S3_TEXT_MAX + 1]; /* The text of the current element. */
@@ -34,7 +36,8 @@ static void on_element_started(void *data, const char *name, const char **attrib
 
     (void)attributes;
     if (parsing->depth++ == 0) {
-        parsing->response->is_listing = strcmp(name, "ListBucketResult") == 0;
+        parsing->response->is_listing =
+            strcmp(name, "ListBucketResult") == 0 || strcmp(name, "ListVersionsResult") == 0;
     }
     parsing->size = 0;
 }
@@ -61,6 +64,33 @@ static void copy_printable(char *out, size_t capacity, const char *text)
     out[size] = '\0';
 }
 
+static void copy_version_id(struct parsing *parsing, char out[S3_VERSION_MAX + 1])
+{
+    if (snprintf(out, S3_VERSION_MAX + 1, "%s", parsing->text) > S3_VERSION_MAX) {
+        stop(parsing, ERR_TOO_BIG);
+    }
+}
+
+static void read_version(struct parsing *parsing, unsigned depth, const char *name)
+{
+    struct s3_version *version = &parsing->version;
+
+    if (depth == 3 && strcmp(name, "Key") == 0) {
+        memcpy(version->key, parsing->text, strlen(parsing->text) + 1);
+    } else if (depth == 3 && strcmp(name, "VersionId") == 0) {
+        copy_version_id(parsing, version->id);
+    } else if (depth == 3 && strcmp(name, "IsLatest") == 0) {
+        version->is_latest = strcmp(parsing->text, "true") == 0;
+    } else if (depth == 2) {
+        if (parsing->on_version != NULL &&
+            (strcmp(name, "Version") == 0 || strcmp(name, "Contents") == 0)) {
+            stop(parsing, parsing->on_version(parsing->data, version));
+        }
+        version->key[0] = version->id[0] = '\0';
+        version->is_latest = true;
+    }
+}
+
 static void on_element_ended(void *data, const char *name)
 {
     struct parsing *parsing = data;
@@ -72,11 +102,23 @@ static void on_element_ended(void *data, const char *name)
     if (parsing->err != ERR_OK) {
         return;
     }
+    if (response->is_listing) {
+        read_version(parsing, depth, name);
+    }
     if (depth == 3 && response->is_listing && strcmp(name, "Key") == 0 && parsing->on_key != NULL) {
         stop(parsing, parsing->on_key(parsing->data, parsing->text));
     } else if (depth == 2 && strcmp(name, "IsTruncated") == 0) {
         response->is_truncated = strcmp(parsing->text, "true") == 0;
-    } else if (depth == 2 && strcmp(name, "NextContinuationToken") == 0) {
+    } else if (depth == 2 && strcmp(name, "NextVersionIdMarker") == 0) {
+        copy_version_id(parsing, response->version_marker);
+    } else if (depth == 2 && strcmp(name, "Region") == 0) {
+        copy_printable(response->region, sizeof response->region, parsing->text);
+    } else if (depth == 2 && strcmp(name, "Endpoint") == 0) {
+        copy_printable(response->endpoint, sizeof response->endpoint, parsing->text);
+    } else if (depth == 2 && strcmp(name, "RetainUntilDate") == 0) {
+        copy_printable(response->retained_until, sizeof response->retained_until, parsing->text);
+    } else if (depth == 2 &&
+               (strcmp(name, "NextContinuationToken") == 0 || strcmp(name, "NextKeyMarker") == 0)) {
         snprintf(response->token, sizeof response->token, "%s", parsing->text);
     } else if (depth == 2 && strcmp(name, "Code") == 0) {
         copy_printable(response->code, sizeof response->code, parsing->text);
@@ -93,10 +135,14 @@ static void on_doctype_started(
     stop(data, ERR_MALFORMED);
 }
 
-enum err s3_response_parse(
-    struct bytes xml, s3_key_fn on_key, void *data, struct s3_response *out_response)
+static enum err parse(struct bytes xml, s3_key_fn on_key, s3_version_fn on_version, void *data,
+    struct s3_response *out_response)
 {
-    struct parsing parsing = {.response = out_response, .on_key = on_key, .data = data};
+    struct parsing parsing = {.response = out_response,
+        .on_key = on_key,
+        .on_version = on_version,
+        .version.is_latest = true,
+        .data = data};
     enum XML_Status status;
 
     *out_response = (struct s3_response){0};
@@ -114,6 +160,18 @@ enum err s3_response_parse(
     status = XML_Parse(parsing.parser, (const char *)xml.base, (int)xml.size, XML_TRUE);
     XML_ParserFree(parsing.parser);
     return parsing.err == ERR_OK && status != XML_STATUS_OK ? ERR_MALFORMED : parsing.err;
+}
+
+enum err s3_response_parse(
+    struct bytes xml, s3_key_fn on_key, void *data, struct s3_response *out_response)
+{
+    return parse(xml, on_key, NULL, data, out_response);
+}
+
+enum err s3_response_parse_versions(
+    struct bytes xml, s3_version_fn on_version, void *data, struct s3_response *out_response)
+{
+    return parse(xml, NULL, on_version, data, out_response);
 }
 
 /* -- Credentials ------------------------------------------------------------------------------- */

@@ -12,13 +12,17 @@
 #include "base/error.h"
 
 #define S3_TEXT_MAX 4096
+#define S3_VERSION_MAX 1024
 
 struct s3_response {
-    bool is_listing;             /* A ListObjectsV2 result. */
+    bool is_listing;             /* A ListObjectsV2 or ListObjectVersions result. */
     bool is_truncated;           /* Another page follows. */
-    char token[S3_TEXT_MAX + 1]; /* The continuation token for the next page. */
-    char code[64];               /* An error code such as "NoSuchBucket"; may be truncated. */
-    char message[200];           /* May be truncated. */
+    char token[S3_TEXT_MAX + 1]; /* The next page's continuation token or key marker. */
+    char version_marker[S3_VERSION_MAX + 1];
+    char region[64], endpoint[256]; /* Where an error says that the bucket is. */
+    char retained_until[32];        /* From GetObjectRetention. */
+    char code[64];                  /* An error code such as "NoSuchBucket"; may be truncated. */
+    char message[200];              /* May be truncated. */
 };
 
 typedef enum err (*s3_key_fn)(void *data, const char *key);
@@ -27,6 +31,18 @@ typedef enum err (*s3_key_fn)(void *data, const char *key);
  * Fails with ERR_MALFORMED, ERR_TOO_BIG or ERR_NO_MEMORY. */
 MUST_USE enum err s3_response_parse(
     struct bytes xml, s3_key_fn on_key, void *data, struct s3_response *out_response);
+
+struct s3_version {
+    char key[S3_TEXT_MAX + 1];
+    char id[S3_VERSION_MAX + 1]; /* Empty in a listing without versions. */
+    bool is_latest;
+};
+
+typedef enum err (*s3_version_fn)(void *data, const struct s3_version *version);
+
+/* As s3_response_parse(), for both kinds of listing. Delete markers are left out. */
+MUST_USE enum err s3_response_parse_versions(
+    struct bytes xml, s3_version_fn on_version, void *data, struct s3_response *out_response);
 
 struct s3_credentials {
     struct bytes access_key, secret_key;

@@ -215,12 +215,12 @@ def continuous(group):
         group.create(1, f"filler-{number}")
     redact_value(group, "a-leaked-password")
     after = mark(group, "after")
-    lines = wait_for("the redaction is restored", lambda: warnings("--to", after))
-    expect(len(lines) == 1 and "Repeat reckon redact" in lines[0], lines)
-    advice = wait_for("a snapshot follows the redaction",
-                      lambda: re.search(r"--since (\d+)", str(warnings())))
+    wait_for("the redaction is restored without a warning", lambda: not warnings("--to", after))
+    since = wait_for("a snapshot follows the redaction", lambda: [
+        name.split("_")[4] for name in os.listdir(backup)
+        if name.startswith("snapshot_") and int(name.split("_")[4]) >= int(after)])[0]
     group.kill(1)
-    words = "--to", max(after, advice[1], key=int), "--since", advice[1]
+    words = "--to", since, "--since", since
     os.makedirs(group.data(2))
     done = group.run(2, "restore", backup, "--backup-key", key, "--advertise", group.address(2),
                      *words)

@@ -99,7 +99,7 @@ def the_backup_and_the_audit_webhook_are_named(group):
     wait_for_line(group, "third-value", "the audit webhook may have received")
     Sink.code = 200
     wait_for("the sink has the value", lambda: b"third-value" in Sink.received)
-    for line in ("the audit webhook has received", "the continuous backup has the value"):
+    for line in ("the audit webhook has received", "will be rewritten"):
         wait_for_line(group, "third-value", line)
 
 

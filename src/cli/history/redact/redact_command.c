@@ -18,6 +18,7 @@
 #include "cli/history/log/console_log.h"
 #include "cli/history/redact/erasure_survey.h"
 #include "cli/number_text.h"
+#include "cli/recovery/backup_flags.h"
 #include "history/query/query_question.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
@@ -34,6 +35,7 @@ struct redacting {
     struct arguments redirected; /* Used if another member has a longer history. */
     char address[ENV_ADDRESS_MAX];
     uint64_t oldest_state;
+    bool is_committed;
     struct console console;
     struct console_log log;
     struct view *types; /* Read only if the type is not built in. */
@@ -41,12 +43,14 @@ struct redacting {
     struct buffer value;
     struct seal_keys roots, keys;
     struct redaction redaction;
+    struct redact_backup backup;
     struct error error;
 };
 
 static void release(struct redacting **redacting)
 {
     if (*redacting != NULL) {
+        redact_backup_close(&(*redacting)->backup);
         redaction_deinit(&(*redacting)->redaction);
         seal_keys_deinit(&(*redacting)->keys);
         seal_keys_deinit(&(*redacting)->roots);
@@ -81,6 +85,14 @@ static enum err read_arguments(
     bool has_object = arguments->operands[0] != NULL;
     struct error *error = &redacting->error;
 
+    if (arguments->backup_to != NULL && arguments->data == NULL) {
+        return error_set(
+            error, ERR_INVALID, "--backup-to needs --data, which has the backup's key");
+    }
+    if (backup_flags_store(
+            arguments, arguments->backup_to, &(struct backup_store_options){0}, error) != ERR_OK) {
+        return ERR_INVALID;
+    }
     if (arguments->value_stdin) {
         return has_object || arguments->redacted_fields.text[0] != '\0' ||
                        arguments->redacted_to != NULL || arguments->namespace != NULL
@@ -296,6 +308,7 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
     }
     options.has_replacements = level >= LEVEL_0_5;
     redaction_init(&redacting->redaction, &options);
+    redact_backup_open(&redacting->backup, &redacting->redaction, &redacting->console);
     return await_earlier(redacting, redaction_plan(&redacting->redaction, &redacting->error));
 }
 
@@ -393,6 +406,7 @@ static enum err erase(struct redacting *redacting)
             &redacting->error, "the redaction is incomplete; repeat the command to resume");
         return err;
     }
+    redacting->is_committed = true;
     if (redaction->entries.size == 0) {
         printf("redaction committed; every server will erase the values from its snapshots\n");
     }
@@ -428,9 +442,9 @@ static enum err execute_plan(struct redacting *redacting, const struct arguments
     if (err != ERR_OK) {
         return err;
     }
-    redact_command_print_recipients(redaction, &redacting->console);
+    redact_command_print_recipients(
+        redaction, &redacting->console, redacting->backup.store != NULL);
     if (!arguments->yes) {
-        printf("Nothing was changed. Redaction cannot be undone: add --yes to proceed\n");
         return ERR_OK;
     }
     err = erase(redacting);
@@ -438,6 +452,33 @@ static enum err execute_plan(struct redacting *redacting, const struct arguments
         (void)fflush(stdout);
         fprintf(stderr, "Warning: the copies that are listed above remain. To erase them, change "
                         "the live objects and run reckon redact --value-stdin.\n");
+    }
+    return err;
+}
+
+/* The servers come first, because only they show the values to users. */
+static enum err redact(struct redacting *redacting, const struct arguments *arguments, uint64_t to)
+{
+    enum err err = plan(redacting, arguments, to), backup_err;
+
+    if (err != ERR_OK) {
+        if (redacting->backup.failure.code != ERR_OK) {
+            fprintf(
+                stderr, "Warning: cannot search the backup: %s\n", redacting->backup.failure.text);
+        }
+        return err;
+    }
+    err = execute_plan(redacting, arguments);
+    if (err != ERR_OK && err != ERR_NOT_FOUND && !redacting->is_committed) {
+        return err;
+    }
+    backup_err = redact_backup_erase(
+        &redacting->backup, &redacting->redaction, &redacting->console, &redacting->error);
+    if (backup_err != ERR_NOT_FOUND && (err == ERR_OK || err == ERR_NOT_FOUND)) {
+        err = backup_err;
+    }
+    if (err == ERR_OK && !arguments->yes) {
+        printf("Nothing was changed. Redaction cannot be undone: add --yes to proceed\n");
     }
     return err;
 }
@@ -463,7 +504,7 @@ enum exit_code run_redact(const struct arguments *arguments)
         return EXIT_CODE_USAGE;
     }
     if ((!is_custom && open_log(redacting, arguments, false) != ERR_OK) ||
-        plan(redacting, arguments, to) != ERR_OK || execute_plan(redacting, arguments) != ERR_OK) {
+        redact(redacting, arguments, to) != ERR_OK) {
         return fail(redacting, arguments);
     }
     return EXIT_CODE_OK;

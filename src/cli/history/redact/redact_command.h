@@ -9,6 +9,7 @@
 
 #include "cli/console.h"
 #include "history/redact/redaction.h"
+#include "server/backup/backup_catalog.h"
 
 /* Count the copies of the leaked value that were found in the given kind of location. */
 size_t redact_command_count(const struct redaction *redaction, enum redaction_copy_kind place);
@@ -20,7 +21,8 @@ void redact_command_print_erased(struct redaction *redaction, const struct view 
 void redact_command_print_remaining(struct redaction *redaction, const struct view *types);
 
 /* Print which backups, audit sinks, mirrors and forks may have the values. */
-void redact_command_print_recipients(struct redaction *redaction, struct console *console);
+void redact_command_print_recipients(
+    struct redaction *redaction, struct console *console, bool covers_backup);
 
 /*
  * Commit the plan's current round, in as many log entries as it needs. A dry run builds and checks
@@ -35,5 +37,28 @@ MUST_USE enum err redact_command_commit(const struct redaction *redaction, struc
  */
 bool redact_command_await(
     const struct redaction *redaction, struct console *console, bool is_only_pending);
+
+/* -- The continuous backup (redact_command_backup.c) ------------------------------------------- */
+
+struct redact_backup {
+    struct buffer settings;
+    struct backup_store *store; /* NULL: there is no backup, or it cannot be opened. */
+    struct seal_key *key;
+    struct backup_catalog catalog;
+    struct error failure; /* Why the backup is not completely redacted. */
+};
+
+/* Open the backup of --backup-to or of the server, and select the object's values in it. A failure
+ * is only recorded, so that it does not keep the values on the servers. */
+void redact_backup_open(
+    struct redact_backup *backup, struct redaction *redaction, struct console *console);
+
+/* Erase the values, or print what would be erased without --yes. This replaces the plan.
+ * ERR_NOT_FOUND, without setting `error`: there is nothing to erase. */
+MUST_USE enum err redact_backup_erase(struct redact_backup *backup, struct redaction *redaction,
+    struct console *console, struct error *error);
+
+/* Accepts a zeroed struct. */
+void redact_backup_close(struct redact_backup *backup);
 
 #endif

@@ -17,14 +17,15 @@
 
 enum { MEMBER_TIMEOUT_S = 2, TEXT_SIZE_MAX = 1 << 20 };
 
-static void print_backup(
-    const struct redaction *redaction, struct console *console, struct status_record *status)
+static void print_backup(const struct redaction *redaction, struct console *console,
+    struct status_record *status, bool covers_backup)
 {
     char time[TIMESTAMP_SIZE + 1] = "the value was set";
 
     backup_status_ask_leader(console, status);
-    if (status->backup.state != STATUS_BACKUP_NONE) {
-        printf("  the continuous backup %s, until its retention deletes it\n",
+    if (status->backup.state != STATUS_BACKUP_NONE && !covers_backup) {
+        printf("  the continuous backup %s, until --backup-retention has passed since "
+               "its last use; to erase it, run this command on a server with --data\n",
             status->backup.index > 0 && status->backup.index >= redaction->first_index
                 ? "has the value"
                 : "may have the value");
@@ -91,7 +92,8 @@ static void print_readers(struct redaction *redaction)
     printf("  any mirror or other client that read these objects; most reads are not logged\n");
 }
 
-void redact_command_print_recipients(struct redaction *redaction, struct console *console)
+void redact_command_print_recipients(
+    struct redaction *redaction, struct console *console, bool covers_backup)
 {
     const struct state_query cursor = {
         .kind = STATE_QUERY_GET, .key = object_key_of("reckon.dev", AUDIT_CURSORS, "", "webhook")};
@@ -106,7 +108,7 @@ void redact_command_print_recipients(struct redaction *redaction, struct console
         for (uint32_t i = 0; i < status.replica.members_count; i++) {
             print_member(console, &status.replica.members[i]);
         }
-        print_backup(redaction, console, &status);
+        print_backup(redaction, console, &status, covers_backup);
     }
     print_readers(redaction);
 }

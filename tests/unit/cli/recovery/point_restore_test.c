@@ -66,7 +66,7 @@ static uint64_t write_and_erase(bool is_shipped)
     return revision;
 }
 
-TEST_WITH(erased_data_returns_only_before_the_erasure, setup, teardown)
+TEST_WITH(erased_data_does_not_return_whatever_the_target, setup, teardown)
 {
     char revision[ARGUMENTS_NUMBER_SIZE];
 
@@ -78,7 +78,7 @@ TEST_WITH(erased_data_returns_only_before_the_erasure, setup, teardown)
     assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
     assert_false(has_in_log(2, "hunter2"));
     assert_int_equal(backup_rig_restore(&rig, 3, "--to", revision), 0);
-    assert_true(has_in_log(3, "hunter2"));
+    assert_false(has_in_log(3, "hunter2"));
 }
 
 TEST_WITH(an_entry_that_was_erased_first_is_not_replayed, setup, teardown)
@@ -95,7 +95,7 @@ TEST_WITH(an_entry_that_was_erased_first_is_not_replayed, setup, teardown)
     backup_rig_await(&rig, 1);
     assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGKILL), -1);
     assert_int_equal(backup_rig_restore(&rig, 2, "--to", revision), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.reckon.err, "was erased before it was backed up"));
+    assert_non_null(strstr(rig.reckon.err, "was erased without a replacement"));
     assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
     start_restored(2);
     assert_true(backup_rig_has(&rig, 2, "login"));

@@ -180,3 +180,47 @@ TEST_WITH(the_age_survives_a_new_leader, setup, teardown)
         assert_true(polling_pause(start));
     }
 }
+
+TEST_WITH(a_cluster_can_return_to_the_same_disk_copy_twice, setup, teardown)
+{
+    char command[512];
+
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    for (int i = 2; i <= 3; i++) {
+        snprintf(command, sizeof command, "cp -a %s %s", rig.reckon.servers[1].data,
+            rig.reckon.servers[i].data);
+        assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c) */
+        memcpy(rig.reckon.servers[i].address, rig.reckon.servers[1].address,
+            sizeof rig.reckon.servers[1].address);
+    }
+    for (int i = 1; i <= 3; i++) {
+        backup_rig_start(&rig, i, NULL, NULL);
+        (void)backup_rig_put(&rig, i, "a", "");
+        backup_rig_await(&rig, i);
+        assert_int_equal(reckon_rig_stop(&rig.reckon, i, SIGTERM), 0);
+        assert_int_equal(backup_rig_find(&rig, "timeline_", NULL), i);
+    }
+    backup_rig_start(&rig, 2, NULL, NULL); /* A replaced copy does not take the backup back. */
+    await_failure(2, "has taken it over");
+}
+
+TEST_WITH(an_idle_leader_replaces_a_lost_part_and_fills_a_gap, setup, teardown)
+{
+    char path[BACKUP_RIG_PATH_SIZE];
+    time_t start = time(NULL);
+
+    backup_rig_start(&rig, 1, NULL, NULL);
+    for (int i = 0; i < 2; i++) {
+        backup_rig_await(&rig, 1);
+        (void)backup_rig_put(&rig, 1, "a", "");
+    }
+    while (backup_rig_find(&rig, "log_", path) > 0 || backup_rig_find(&rig, "part_", path) > 0) {
+        assert_int_equal(unlink(path), 0);
+    }
+    while (backup_rig_restore(&rig, 2, NULL, NULL) != 0) {
+        assert_true(polling_pause(start));
+    }
+    assert_int_equal(RUN("backup", "verify", rig.url, "--backup-key", rig.key), 0);
+}

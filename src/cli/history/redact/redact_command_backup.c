@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Extends reckon redact to the continuous backup, whose history usually reaches further back than
+ * the servers' (docs/internals/decisions/0346-redacting-the-backup.md).
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "cli/access/admin_api.h"
+#include "cli/history/redact/redact_command.h"
+#include "cli/recovery/backup_flags.h"
+#include "cli/recovery/backup_status.h"
+#include "history/replay/entries/command_body.h"
+#include "security/pki.h"
+#include "server/backup/backup_archive.h"
+#include "server/backup/backup_destination.h"
+#include "server/backup/backup_erasure.h"
+
+enum { RETRIES = 4, POLL_MS = 200, STALL_MS = 60000 };
+
+struct pass {
+    struct redact_backup *backup;
+    struct redaction *redaction;
+    struct backup_files files;
+    struct backup_erasure *erasure; /* NULL: the values are being selected. */
+};
+
+static void note_result(struct redact_backup *backup, enum err err, struct error *error)
+{
+    if (err != ERR_OK && backup->failure.code == ERR_OK) {
+        (void)error_set(
+            &backup->failure, err, "%s", error->code != ERR_OK ? error->text : err_text(err));
+    }
+    *error = (struct error){0};
+}
+
+static enum err add_plan(struct backup_redactions *redactions, const struct redaction *redaction)
+{
+    const struct backup_place place = {.index = INT64_MAX, .limit = UINT64_MAX, .is_object = true};
+    const struct redaction_entry *entries = (const void *)redaction->entries.base;
+    const struct tombstone_mask *masks = (const void *)redaction->masks.base;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; err == ERR_OK && i < redaction->entries.size / sizeof *entries; i++) {
+        struct backup_redaction *item = backup_redactions_find(redactions, entries[i].index);
+        /* A replacement would bring back the rest of what `log purge` has erased. */
+        const bool was_purged = item != NULL && !command_body_is_replacement(item->body);
+
+        if (!was_purged) {
+            err = backup_redactions_add_remains(
+                redactions, entries[i].index, entries[i].remains, place);
+        }
+        item = backup_redactions_find(redactions, entries[i].index);
+        if (item != NULL && entries[i].has_body && (was_purged || entries[i].is_stripped)) {
+            item->has_value = true;
+            printf("Entry %" PRIu64 " of the backup loses all its data. The points from there to "
+                   "the next snapshot can then no longer be restored.\n",
+                item->index);
+        }
+    }
+    for (size_t i = 0; err == ERR_OK && i < redaction->masks.size / sizeof *masks; i++) {
+        err = backup_redactions_add_mask(redactions, &masks[i], place);
+    }
+    return err;
+}
+
+static enum err search_range(const struct pass *pass, const struct backup_history *history,
+    const struct backup_range *range, struct backup_redactions *redactions)
+{
+    AUTO(backup_archive_deinit)
+    struct backup_archive archive = {.files = &pass->files,
+        .history = history,
+        .redactions = redactions,
+        .range = *range,
+        .prefers_originals = pass->erasure == NULL};
+    struct past_log log;
+    enum err err = backup_archive_open(&archive, &log);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (pass->erasure == NULL) {
+        return redaction_select_backup(pass->redaction, &log);
+    }
+    err = redaction_plan_backup(pass->redaction, &log);
+    if (err == ERR_OK && redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
+        fprintf(stderr,
+            "Warning: %zu objects in the backup were searched only in part, because "
+            "they cannot be decrypted or are too large to decode.\n",
+            redact_command_count(pass->redaction, REDACTION_UNSEARCHED));
+    }
+    return err == ERR_OK ? add_plan(redactions, pass->redaction) : err;
+}
+
+static enum err visit_timeline(const struct pass *pass, uint64_t timeline)
+{
+    AUTO(backup_redactions_deinit) struct backup_redactions redactions = {0};
+    AUTO(backup_history_deinit) struct backup_history history = {0};
+    struct backup_range range = {0};
+    enum err err = backup_history_init(&history, pass->files.catalog, timeline);
+
+    backup_redactions_init(&redactions);
+    if (err == ERR_OK) {
+        err = backup_redactions_load(&redactions, &pass->files, timeline, 0);
+    }
+    while (err == ERR_OK && backup_history_next(&history, &range)) {
+        note_result(
+            pass->backup, search_range(pass, &history, &range, &redactions), pass->files.error);
+    }
+    if (err == ERR_OK && pass->erasure != NULL) {
+        err = backup_erasure_run(pass->erasure, &pass->files, &redactions, timeline);
+    }
+    note_result(pass->backup, redactions.unread.code, &redactions.unread);
+    return err;
+}
+
+/* Deleted objects can be restored too, if the credentials may list them. */
+static enum err list(struct redact_backup *backup, struct error *error)
+{
+    struct backup_store *store = backup->store;
+    const struct backup_catalog *catalog = &backup->catalog;
+    enum err err = backup_catalog_load(&backup->catalog, store, error);
+
+    if (err == ERR_IO && store->options.includes_deleted) {
+        store->options.includes_deleted = false;
+        *error = (struct error){0};
+        err = backup_catalog_load(&backup->catalog, store, error);
+    }
+    for (size_t i = 0; err == ERR_OK && i < catalog->owners_count; i++) {
+        if (memcmp(catalog->owners[i].key_id, seal_key_id(backup->key), SEAL_ID_SIZE) == 0) {
+            return ERR_OK;
+        }
+    }
+    return err != ERR_OK ? err
+                         : error_set(error, ERR_IO,
+                               "%s has no backup of this cluster; name it with --backup-to",
+                               store->options.url);
+}
+
+/* Each timeline is listed anew, because the erasure of its parent renames snapshots. */
+static void visit_timelines(
+    struct redact_backup *backup, struct redaction *redaction, struct backup_erasure *erasure)
+{
+    const struct backup_catalog *catalog = &backup->catalog;
+    struct error error = {0};
+    const struct pass pass = {
+        backup, redaction, {backup->store, backup->key, catalog, &error}, erasure};
+    uint64_t timeline = 0;
+
+    do {
+        enum err err = list(backup, &error);
+        size_t next = 0;
+
+        while (next < catalog->count && catalog->names[next].timeline <= timeline) {
+            next++;
+        }
+        note_result(backup, err, &error);
+        if (err != ERR_OK || next == catalog->count) {
+            return;
+        }
+        timeline = catalog->names[next].timeline;
+        note_result(backup, visit_timeline(&pass, timeline), &error);
+    } while (timeline < backup_catalog_timeline(catalog, NULL));
+}
+
+static enum err open_store(
+    struct redact_backup *backup, struct console *console, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer authority = {.size_max = DATA_FILE_SIZE_MAX};
+    const struct arguments *arguments = console->arguments;
+    struct backup_store_options options = {0};
+    enum err err = backup_flags_store(arguments, arguments->backup_to, &options, error);
+
+    buffer_init(&backup->settings, DATA_FILE_SIZE_MAX);
+    if (err == ERR_OK && arguments->backup_to == NULL) {
+        err = backup_destination_load(
+            console->env, arguments->data, &backup->settings, &options, error);
+    }
+    if (err == ERR_OK) {
+        err = data_dir_read(
+            console->env, arguments->data, DATA_FILE_AUTHORITY_KEY, &authority, error);
+    }
+    if (err == ERR_OK) {
+        err = backup_key_derive(buffer_bytes(&authority), &backup->key, error);
+    }
+    options.retries = RETRIES;
+    options.includes_deleted = true;
+    return err == ERR_OK ? backup_store_open(console->env, &options, NULL, &backup->store, error)
+                         : err;
+}
+
+void redact_backup_open(
+    struct redact_backup *backup, struct redaction *redaction, struct console *console)
+{
+    const struct arguments *arguments = console->arguments;
+    struct status_record status;
+    struct error error = {0};
+
+    if (arguments->data == NULL || !redaction->options.has_replacements ||
+        (arguments->backup_to == NULL && console_status(console, &status, &error) == ERR_OK &&
+            status.backup.state == STATUS_BACKUP_NONE)) {
+        return;
+    }
+    note_result(backup, open_store(backup, console, &error), &error);
+    if (backup->store != NULL && redaction->options.value.size == 0) {
+        visit_timelines(backup, redaction, NULL);
+    }
+}
+
+/* Until the leader has shipped the redaction, it may still upload entries with the values. */
+static enum err await_shipping(struct console *console, struct error *error)
+{
+    uint64_t index = 0, shipped = 0, progress_ms = env_now_ms(console->env);
+
+    for (;;) {
+        struct status_record status;
+        enum err err = console_status(console, &status, error);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        backup_status_ask_leader(console, &status);
+        index = index != 0 ? index : status.replica.applied_index;
+        if (status.backup.state == STATUS_BACKUP_NONE || status.backup.index >= index) {
+            return ERR_OK;
+        }
+        progress_ms = status.backup.index > shipped ? env_now_ms(console->env) : progress_ms;
+        shipped = status.backup.index;
+        if (status.backup.state == STATUS_BACKUP_FAILING ||
+            env_now_ms(console->env) - progress_ms > STALL_MS ||
+            admin_api_pause(console->env, POLL_MS) != ERR_OK) {
+            return error_set(
+                error, ERR_TIMEOUT, "the leader has not shipped the redaction; see reckon status");
+        }
+    }
+}
+
+static void report(const struct backup_erasure *erasure, const char *url)
+{
+    const struct backup_kept *kept = &erasure->kept;
+
+    if (erasure->objects > 0) {
+        printf(erasure->is_dry_run
+                   ? "%" PRIu64
+                     " files of the backup %s will be rewritten. A restore to a point at "
+                     "which an object had the value gives it a placeholder.\n"
+                   : "erased the values from %" PRIu64 " files of the backup %s\n",
+            erasure->objects, url);
+    }
+    (void)fflush(stdout);
+    if (kept->until[0] != '\0') {
+        fprintf(stderr,
+            "Warning: object lock keeps %" PRIu64
+            " former versions of the backup's files until %s. "
+            "No restore shows the values. Afterwards, repeat this command with --value-stdin, or "
+            "let the bucket's lifecycle rule delete them.\n",
+            kept->count, kept->until);
+    }
+    if (kept->refusal.code != ERR_OK) {
+        fprintf(stderr,
+            "Warning: if the bucket has versioning, former versions keep the values until its "
+            "lifecycle rule deletes them: %s\n",
+            kept->refusal.text);
+    }
+}
+
+enum err redact_backup_erase(struct redact_backup *backup, struct redaction *redaction,
+    struct console *console, struct error *error)
+{
+    struct backup_erasure erasure = {.is_dry_run = !console->arguments->yes};
+    struct error failure = {0};
+
+    if (backup->store != NULL) {
+        note_result(
+            backup, erasure.is_dry_run ? ERR_OK : await_shipping(console, &failure), &failure);
+        visit_timelines(backup, redaction, &erasure);
+        buffer_clear(&redaction->entries);
+        report(&erasure, backup->store->options.url);
+    }
+    if (backup->failure.code != ERR_OK) {
+        return error_set(error, ERR_IO,
+            "the continuous backup may keep the values until --backup-retention has passed since "
+            "their last use; fix this and repeat the command: %s",
+            backup->failure.text);
+    }
+    return erasure.objects > 0 ? ERR_OK : ERR_NOT_FOUND;
+}
+
+void redact_backup_close(struct redact_backup *backup)
+{
+    backup_catalog_deinit(&backup->catalog);
+    backup_store_close(&backup->store);
+    seal_key_destroy(&backup->key);
+    buffer_deinit(&backup->settings);
+}

@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/backup/backup_erasure.h"
+
+#include "base/auto.h"
+#include "history/replay/entries/command_body.h"
+#include "log/log_cursor.h"
+#include "security/pki.h"
+#include "server/backup/backup_archive.h"
+#include "server/backup/backup_image.h"
+
+struct erasing {
+    struct backup_erasure *erasure;
+    const struct backup_files *files;
+    const struct backup_redactions *redactions;
+    struct backup_name copy; /* The snapshot that is being written. */
+    struct buffer *segment;  /* The segment that is being written. */
+    bool is_changed;
+};
+
+/* Credentials that cannot list versions are no failure, because most buckets have none. */
+static void erase_versions(const struct erasing *erasing, const struct backup_name *name)
+{
+    struct backup_store *store = erasing->files->store;
+    struct backup_kept *kept = &erasing->erasure->kept;
+    char text[BACKUP_NAME_SIZE];
+
+    backup_name_write(name, text);
+    if (store->ops->erase_versions != NULL) {
+        (void)store->ops->erase_versions(store, text, kept, &kept->refusal);
+    }
+}
+
+static enum err remove_object(const struct erasing *erasing, const struct backup_name *name)
+{
+    struct backup_store *store = erasing->files->store;
+    char text[BACKUP_NAME_SIZE];
+    enum err err;
+
+    backup_name_write(name, text);
+    err = store->ops->remove(store, text, erasing->files->error);
+    if (err == ERR_OK) {
+        erase_versions(erasing, name);
+    }
+    return err;
+}
+
+/* -- The log ----------------------------------------------------------------------------------- */
+
+/* A restore needs the body of a purged write that has no replacement. It is erased only if it has
+ * a redacted value. */
+static enum err copy_entry(void *data, const struct archive_entry *entry)
+{
+    struct erasing *erasing = data;
+    const struct backup_redaction *item = backup_redactions_find(erasing->redactions, entry->index);
+    struct archive_entry copy = *entry;
+
+    if (item != NULL && entry->entry.type == ENTRY_COMMAND && !entry->is_purged &&
+        (item->has_value || entry->operations == 0 || command_body_is_replacement(item->body))) {
+        copy.is_purged = erasing->is_changed = true;
+        copy.entry.body.size = 0;
+    }
+    return log_cursor_encode(&copy, true, erasing->segment);
+}
+
+static enum err erase_segment(struct erasing erasing, const struct backup_name *name)
+{
+    AUTO(buffer_deinit) struct buffer before = {.size_max = BACKUP_OBJECT_MAX};
+    AUTO(buffer_deinit) struct buffer after = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_redaction *item;
+    uint32_t cursor = 0;
+    enum err err;
+
+    do {
+        item = backup_redactions_next(&erasing.redactions->entries, &cursor);
+    } while (item != NULL && (item->index < name->number || item->index > name->index));
+    if (item == NULL) {
+        return ERR_OK;
+    }
+    err = backup_files_read(erasing.files, name, &before);
+    if (err != ERR_OK) {
+        return err;
+    }
+    erasing.segment = &after;
+    err = log_cursor_decode_all(buffer_bytes(&before), copy_entry, &erasing);
+    erasing.erasure->objects += erasing.is_changed;
+    if (err != ERR_OK || erasing.erasure->is_dry_run) {
+        return err;
+    }
+    err =
+        erasing.is_changed ? backup_files_write(erasing.files, name, buffer_bytes(&after)) : ERR_OK;
+    if (err == ERR_OK) {
+        erase_versions(&erasing, name);
+    }
+    return err;
+}
+
+/* -- Snapshots --------------------------------------------------------------------------------- */
+
+static enum err read_masked(const struct erasing *erasing, const struct backup_name *name,
+    struct view **out_view, bool *is_masked)
+{
+    AUTO(backup_archive_deinit)
+    struct backup_archive backup = {.files = erasing->files,
+        .redactions = erasing->redactions,
+        .range = {.base = *name, .end = *name}};
+    struct past_log log;
+    enum err err = backup_archive_open(&backup, &log);
+
+    return err == ERR_OK
+               ? backup_archive_replay(&log, erasing->redactions, name->index, out_view, is_masked)
+               : err;
+}
+
+static enum err on_part_encoded(void *data, struct bytes content)
+{
+    struct erasing *erasing = data;
+    const uint64_t position = erasing->copy.number++;
+    const struct backup_name part = backup_name_part(&erasing->copy, position);
+
+    return backup_files_write(erasing->files, &part, content);
+}
+
+static bool is_part_of(const struct backup_name *part, const struct backup_name *snapshot)
+{
+    return part->kind == BACKUP_PART && part->timeline == snapshot->timeline &&
+           part->index == snapshot->index && part->time_ms == snapshot->time_ms;
+}
+
+static enum err copy_hashes(const struct erasing *erasing, const struct backup_name *name)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_files *files = erasing->files;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; err == ERR_OK && i < files->catalog->count; i++) {
+        const struct backup_name *part = &files->catalog->names[i];
+
+        if (is_part_of(part, name) && part->number >= name->number) {
+            const struct backup_name copy = backup_name_part(
+                &erasing->copy, erasing->copy.number + part->number - name->number);
+
+            err = backup_files_read(files, part, &content);
+            err = err == ERR_OK ? backup_files_write(files, &copy, buffer_bytes(&content)) : err;
+        }
+    }
+    return err;
+}
+
+/* Several objects cannot be replaced at once, so the copy is dated a millisecond later. */
+static enum err write_copy(
+    struct erasing *erasing, const struct backup_name *name, struct view *view)
+{
+    AUTO(pki_secret_deinit) struct buffer before = {.size_max = BACKUP_OBJECT_MAX};
+    AUTO(pki_secret_deinit) struct buffer after = {.size_max = BACKUP_OBJECT_MAX};
+    struct backup_snapshot snapshot;
+    enum err err = backup_files_read(erasing->files, name, &before);
+
+    if (err != ERR_OK || backup_snapshot_decode(buffer_bytes(&before), &snapshot) != ERR_OK) {
+        return err != ERR_OK ? err : ERR_CORRUPT;
+    }
+    erasing->copy = *name;
+    erasing->copy.number = 0;
+    erasing->copy.time_ms++;
+    err = backup_image_encode(view, on_part_encoded, erasing, &snapshot.image.size);
+    if (err == ERR_OK) {
+        err = copy_hashes(erasing, name);
+    }
+    if (err == ERR_OK) {
+        err = backup_snapshot_encode(&snapshot, &after);
+    }
+    return err == ERR_OK ? backup_files_write(erasing->files, &erasing->copy, buffer_bytes(&after))
+                         : err;
+}
+
+/* The latest complete snapshot of the same entry, which an earlier erasure may have written. */
+static const struct backup_name *find_latest(
+    const struct backup_catalog *catalog, const struct backup_name *name)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct backup_name *other = &catalog->names[i];
+
+        if (other->kind == BACKUP_SNAPSHOT && other->timeline == name->timeline &&
+            other->index == name->index && other->time_ms > name->time_ms &&
+            backup_catalog_has_parts(catalog, other)) {
+            name = other;
+        }
+    }
+    return name;
+}
+
+static enum err remove_snapshot(const struct erasing *erasing, const struct backup_name *name)
+{
+    const struct backup_catalog *catalog = erasing->files->catalog;
+    enum err err = remove_object(erasing, name);
+
+    for (size_t i = 0; err == ERR_OK && i < catalog->count; i++) {
+        err = is_part_of(&catalog->names[i], name) ? remove_object(erasing, &catalog->names[i])
+                                                   : ERR_OK;
+    }
+    return err;
+}
+
+static enum err erase_snapshot(struct erasing erasing, const struct backup_name *name)
+{
+    AUTO(view_release) struct view *view = NULL;
+    enum err err = read_masked(&erasing, name, &view, &erasing.is_changed);
+
+    erasing.erasure->objects += erasing.is_changed;
+    if (err != ERR_OK || !erasing.is_changed || erasing.erasure->is_dry_run) {
+        return err;
+    }
+    erasing.copy = *find_latest(erasing.files->catalog, name);
+    err = erasing.copy.time_ms == name->time_ms ? write_copy(&erasing, name, view) : ERR_OK;
+    view_release(&view);
+    if (err == ERR_OK) {
+        err = read_masked(&erasing, &erasing.copy, &view, &erasing.is_changed);
+    }
+    return err == ERR_OK ? remove_snapshot(&erasing, name) : err;
+}
+
+/* -- A timeline -------------------------------------------------------------------------------- */
+
+/* The random link keeps two commands from overwriting each other's objects. */
+static enum err save(const struct erasing *erasing, uint64_t timeline)
+{
+    const struct backup_files *files = erasing->files;
+    struct backup_name next = {.kind = BACKUP_REDACTION, .timeline = timeline};
+    uint64_t first = UINT64_MAX;
+
+    for (size_t i = 0; i < files->catalog->count; i++) {
+        const struct backup_name *name = &files->catalog->names[i];
+
+        if (name->timeline == timeline && name->index > next.index) {
+            next.index = name->index;
+        }
+        if (name->kind == BACKUP_REDACTION && name->number >= next.number) {
+            next.number = name->number + 1;
+        }
+        if (name->kind == BACKUP_LOG && name->number < first) {
+            first = name->number;
+        }
+    }
+    env_random(files->store->env, &next.link, sizeof next.link);
+    return backup_redactions_save(erasing->redactions, files, next, first);
+}
+
+enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_files *files,
+    const struct backup_redactions *redactions, uint64_t timeline)
+{
+    const struct erasing erasing = {.erasure = erasure, .files = files, .redactions = redactions};
+    const struct backup_catalog *catalog = files->catalog;
+    enum err first_err = erasure->is_dry_run ? ERR_OK : save(&erasing, timeline);
+
+    if (first_err != ERR_OK) {
+        return first_err;
+    }
+    /* One damaged object does not keep the data in the others. */
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct backup_name *name = &catalog->names[i];
+        enum err err = ERR_OK;
+
+        if (name->timeline != timeline) {
+            continue;
+        }
+        if (name->kind == BACKUP_LOG) {
+            err = erase_segment(erasing, name);
+        } else if (name->kind == BACKUP_SNAPSHOT &&
+                   backup_redactions_cover(redactions, name->revision)) {
+            err = erase_snapshot(erasing, name);
+        } else if (name->kind == BACKUP_REDACTION && !erasure->is_dry_run &&
+                   redactions->unread.code == ERR_OK) {
+            err = remove_object(&erasing, name); /* Its replacements may have the new values. */
+        }
+        if (err != ERR_OK && err != ERR_CORRUPT && err != ERR_NOT_FOUND) {
+            return err;
+        }
+        first_err = first_err != ERR_OK ? first_err : err;
+    }
+    return first_err;
+}
