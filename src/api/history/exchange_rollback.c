@@ -353,7 +353,7 @@ static void simulate(struct exchange *exchange)
 void exchange_rollback_predict(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    const struct writing *writing = &rollback->writing;
+    struct writing *writing = &rollback->writing;
     enum err err;
 
     if (!exchange_rollback_hold_memory(exchange)) {
@@ -373,9 +373,12 @@ void exchange_rollback_predict(struct exchange *exchange)
         return;
     }
     rollback->simulated.is_exempt = !exchange_rollback_has_budget(exchange);
+    err = admission_quota_close(writing); /* Until then, the operations lack the quotas' usage. */
     memory_account_enter(&rollback->simulated);
-    err = rollback_simulation_create(rollback->now, writing->operations, writing->count,
-        writing->source.now_ms, &rollback->simulation);
+    if (err == ERR_OK) {
+        err = rollback_simulation_create(rollback->now, writing->operations, writing->count,
+            writing->source.now_ms, &rollback->simulation);
+    }
     memory_account_leave();
     if (err == ERR_OK) {
         rollback_simulation_set_decrypter(

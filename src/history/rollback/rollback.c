@@ -9,11 +9,11 @@
 #include "history/rollback/kinds/rollback_trash.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
+#include "history/rollback/plan/rollback_replacement.h"
 #include "history/rollback/scope/rollback_managers.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "schema/schema_validate.h"
 
 #define PARTIAL "what was changed again since stays"
 
@@ -134,41 +134,6 @@ static struct doc build_desired(struct tree *tree, const struct rollback_subject
     return desired;
 }
 
-static bool has_issue(const struct issues *issues, const struct issue *issue)
-{
-    for (uint32_t i = 0; i < issues->count; i++) {
-        if (bytes_are_equal(issues->items[i].field, issue->field) &&
-            bytes_are_equal(issues->items[i].message, issue->message)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Set `out_why` if `desired` is valid as a new object but not as an update, which means that an
- * immutable field differs. Other validation errors are reported when it is written. */
-static enum err find_immutable(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *desired, struct bytes *out_why)
-{
-    struct issues change, alone;
-
-    *out_why = bytes_of(NULL, 0);
-    issues_init(&change, planner->source->arena);
-    issues_init(&alone, planner->source->arena);
-    change.meter = alone.meter = planner->source->meter;
-    schema_validate(subject->kind, desired, &subject->is, &change);
-    if (change.count > 0) {
-        schema_validate(subject->kind, desired, NULL, &alone);
-    }
-    for (uint32_t i = 0; i < change.count && out_why->size == 0; i++) {
-        if (!has_issue(&alone, &change.items[i])) {
-            *out_why = text_format(planner->source->arena, "%.*s: %.*s",
-                TEXT_OF(change.items[i].field), TEXT_OF(change.items[i].message));
-        }
-    }
-    return change.err != ERR_OK ? change.err : alone.err;
-}
-
 static bool has_returning_owner(const struct rollback_planner *planner, const struct object *object)
 {
     return object != NULL && rollback_owner_is_recreated(planner->source, planner->scope, object);
@@ -204,8 +169,9 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return refuse(planner, subject, step.why);
     }
     step.wanted = build_desired(tree, subject, &current, &target);
-    err = tree->err == ERR_OK ? find_immutable(planner, subject, &step.wanted, &immutable)
-                              : tree->err;
+    err = tree->err == ERR_OK
+              ? rollback_replacement_reason(planner, subject, &step.wanted, &immutable)
+              : tree->err;
     if (err != ERR_OK) {
         return err;
     }

@@ -171,24 +171,6 @@ struct bytes rollback_exact_keeps(
 struct doc rollback_exact_managers(
     struct rollback_planner *planner, const struct rollback_subject *subject);
 
-/* -- rollback_replacement.c -------------------------------------------------------------------- */
-
-/* Make `step` a replacement or refusal; its `why` names an immutable field. False: it is kept. */
-bool rollback_replacement_choose(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *target, struct rollback_step *step);
-
-/* The version that an earlier entry has deleted in order to recreate the object; or NULL. */
-const struct object *rollback_replacement_find(
-    const struct rollback_planner *planner, const struct rollback_subject *subject);
-
-/* Add the later changes of `replaced` to `was`. Returns why it cannot be recreated now, or NULL. */
-const char *rollback_replacement_prepare(
-    struct rollback_planner *planner, struct rollback_subject *subject);
-
-/* Scale a ReplicaSet to zero if it returns with a replaced Deployment. */
-void rollback_replacement_shrink(
-    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set);
-
 /* -- rollback_custom.c ------------------------------------------------------------------------- */
 
 /* Whether the CRD of the custom resource `key` is deleted or terminating now. */

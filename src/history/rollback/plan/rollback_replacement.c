@@ -1,18 +1,61 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Objects whose immutable fields differ from the target. One entry deletes such an object, and a
- * later one recreates it. The log shows that a rollback to the same revision made the deletion, so
- * the second plan needs nothing from the first, and an interrupted replacement can be resumed.
- */
-#include "history/rollback/rollback_impl.h"
+#include "history/rollback/plan/rollback_replacement.h"
 
 #include "base/text.h"
+#include "base/text_match.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
+#include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/schema_validate.h"
+
+enum { MESSAGE_MAX = 120 };
+
+static bool has_issue(const struct issues *issues, const struct issue *issue)
+{
+    for (uint32_t i = 0; i < issues->count; i++) {
+        if (bytes_are_equal(issues->items[i].field, issue->field) &&
+            bytes_are_equal(issues->items[i].message, issue->message)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Validation quotes the whole value, which for a pod template fills a screen. */
+static struct bytes without_long_value(struct bytes message)
+{
+    static const char end[] = "field is immutable";
+
+    return message.size > MESSAGE_MAX && text_ends_with(message, end) ? bytes_of_string(end)
+                                                                      : message;
+}
+
+enum err rollback_replacement_reason(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *desired, struct bytes *out_why)
+{
+    struct issues change, alone;
+
+    *out_why = bytes_of(NULL, 0);
+    issues_init(&change, planner->source->arena);
+    issues_init(&alone, planner->source->arena);
+    change.meter = alone.meter = planner->source->meter;
+    schema_validate(subject->kind, desired, &subject->is, &change);
+    if (change.count > 0) {
+        schema_validate(subject->kind, desired, NULL, &alone);
+    }
+    for (uint32_t i = 0; i < change.count && out_why->size == 0; i++) {
+        if (!has_issue(&alone, &change.items[i])) {
+            *out_why =
+                text_format(planner->source->arena, "%.*s: %.*s", TEXT_OF(change.items[i].field),
+                    TEXT_OF(without_long_value(change.items[i].message)));
+        }
+    }
+    return change.err != ERR_OK ? change.err : alone.err;
+}
 
 bool rollback_replacement_choose(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *target, struct rollback_step *step)

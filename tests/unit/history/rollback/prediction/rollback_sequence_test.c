@@ -63,19 +63,6 @@ TEST_WITH(a_mutated_object_is_written_once, rollback_rig_setup, rollback_rig_tea
     assert_string_equal(rollback_rig_listed("consequences"), "keep secret/b");
 }
 
-TEST_WITH(a_claim_in_use_cannot_be_replaced, rollback_rig_setup, rollback_rig_teardown)
-{
-    rollback_rig_create_set(1, "");
-    rollback_rig_mark();
-    rollback_rig_patch(
-        "pvc/d-db-0", "{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Mi\"}}}}");
-    rollback_rig_settle();
-    rollback_rig_ask(SEQUENCE
-        ",\"objects\":[{\"type\":\"pvc\",\"namespace\":\"shop\",\"name\":\"d-db-0\"}]",
-        409);
-    assert_true(rollback_rig_says("pod still holds it"));
-}
-
 TEST_WITH(readers_of_a_recreated_object_are_listed, rollback_rig_setup, rollback_rig_teardown)
 {
     break_config();

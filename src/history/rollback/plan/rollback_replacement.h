@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Objects whose immutable fields differ from the target. One entry deletes such an object, and a
+ * later one recreates it. The log shows that a rollback to the same revision made the deletion, so
+ * the second plan needs nothing from the first, and an interrupted replacement can be resumed.
+ *
+ * Thread   any: pure functions. An allocation failure sets `err` in the plan's tree.
+ */
+#ifndef HISTORY_ROLLBACK_PLAN_ROLLBACK_REPLACEMENT_H
+#define HISTORY_ROLLBACK_PLAN_ROLLBACK_REPLACEMENT_H
+
+#include "history/rollback/rollback.h"
+
+struct rollback_planner;
+struct rollback_subject;
+
+/* Set `out_why` if `desired` is valid as a new object, but not as an update. */
+MUST_USE enum err rollback_replacement_reason(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *desired, struct bytes *out_why);
+
+/* Make `step` a replacement or refusal; its `why` names an immutable field. False: it is kept. */
+bool rollback_replacement_choose(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *target, struct rollback_step *step);
+
+/* The version that an earlier entry has deleted in order to recreate the object; or NULL. */
+const struct object *rollback_replacement_find(
+    const struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* Add the later changes of `replaced` to `was`. Returns why it cannot be recreated now, or NULL. */
+const char *rollback_replacement_prepare(
+    struct rollback_planner *planner, struct rollback_subject *subject);
+
+/* Scale a ReplicaSet to zero if it returns with a replaced Deployment. */
+void rollback_replacement_shrink(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set);
+
+#endif
