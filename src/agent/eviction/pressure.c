@@ -11,8 +11,15 @@ enum {
     IMAGES_END_PERCENT = 20,   /* Image GC stops at this much free disk space. */
 };
 
-/* Distances from the highest eviction threshold. */
-enum { PULL_MARGIN_PERCENT = 1, TRASH_MARGIN_PERCENT = 5 };
+/* Distances from the highest eviction threshold. Within the margin of pulls, a node accepts pods
+ * but cannot pull their images, so that margin must stay small on a large disk. */
+enum {
+    PULL_MARGIN_PERCENT = 1,
+    PULL_MARGIN_BYTES_MAX = 256 << 20,
+    PULL_MARGIN_INODES_MAX = 10000,
+    TRASH_MARGIN_PERCENT = 5,
+    TRASH_MARGIN_BYTES = 1 << 30,
+};
 
 static int64_t part_of(const struct host_room *room, int percent)
 {
@@ -131,6 +138,11 @@ static int64_t higher(int64_t one, int64_t other)
     return one > other ? one : other;
 }
 
+static int64_t lower(int64_t one, int64_t other)
+{
+    return one < other ? one : other;
+}
+
 static int64_t highest_for_bytes(const struct host_load *load)
 {
     return higher(pressure_threshold(PRESSURE_DISK, load),
@@ -167,13 +179,14 @@ uint64_t pressure_disk_target(const struct host_load *load)
 uint64_t pressure_trash_target(const struct host_load *load)
 {
     int64_t threshold = highest_for_bytes(load);
+    /* A low threshold on a large disk means that the disk is meant to be nearly full. */
+    int64_t margin = lower(
+        part_of(&load->disk, TRASH_MARGIN_PERCENT), higher(threshold / 2, TRASH_MARGIN_BYTES));
 
     if (is_below(&load->inodes, highest_for_inodes(load))) {
         return UINT64_MAX;
     }
-    return is_below(&load->disk, threshold + part_of(&load->disk, TRASH_MARGIN_PERCENT))
-               ? (uint64_t)(threshold + part_of(&load->disk, 2 * TRASH_MARGIN_PERCENT))
-               : 0;
+    return is_below(&load->disk, threshold + margin) ? (uint64_t)(threshold + 2 * margin) : 0;
 }
 
 bool pressure_is_disk_short(const struct host_load *load)
@@ -187,7 +200,9 @@ void pressure_pull_reserve(const struct host_load *load, uint64_t *out_bytes, ui
     struct host_load images = load_of_images(load);
 
     *out_bytes =
-        (uint64_t)(highest_for_bytes(&images) + part_of(&images.disk, PULL_MARGIN_PERCENT));
+        (uint64_t)(highest_for_bytes(&images) +
+                   lower(part_of(&images.disk, PULL_MARGIN_PERCENT), PULL_MARGIN_BYTES_MAX));
     *out_inodes =
-        (uint64_t)(highest_for_inodes(&images) + part_of(&images.inodes, PULL_MARGIN_PERCENT));
+        (uint64_t)(highest_for_inodes(&images) +
+                   lower(part_of(&images.inodes, PULL_MARGIN_PERCENT), PULL_MARGIN_INODES_MAX));
 }

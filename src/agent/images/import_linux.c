@@ -298,6 +298,13 @@ static struct bytes name_of(const struct manifest_entry *entry)
     return name.size > 0 ? name : annotation_of(entry, OCI_NAME);
 }
 
+/* One word can be a repository ("busybox") or a tag, which does not say what the image is. */
+static bool is_tag(const char *name)
+{
+    return strpbrk(name, "/:") == NULL && (name[0] == '\0' || strcmp(name, "latest") == 0 ||
+                                              strspn(name + (name[0] == 'v'), "0123456789") > 0);
+}
+
 /* The entries with the name of entry `first` are the platforms of one image. */
 static enum err take_oci_image(struct import *import, const struct manifest *index, size_t first)
 {
@@ -315,8 +322,8 @@ static enum err take_oci_image(struct import *import, const struct manifest *ind
             entries[platforms.entries_count++] = index->entries[i];
         }
     }
-    if (names[0] != NULL && strpbrk(names[0], "/:") == NULL) {
-        names[0] = NULL; /* A tag alone does not say which repository is meant. */
+    if (names[0] != NULL && is_tag(names[0])) {
+        names[0] = NULL;
     }
     err = platforms.entries_count == 1
               ? image_reader_resolve(&import->reader, entries[0].manifest.digest)

@@ -38,6 +38,9 @@ bool pull_back_off(struct pull *pull, struct registry *registry, enum err err, u
 {
     uint64_t asked_s = registry_retry_after_s(registry);
 
+    if (err == ERR_TIMEOUT && failures > 0 && pull->connection.endpoint->url != NULL) {
+        return false; /* A mirror that hangs must not delay the next endpoint again. */
+    }
     if (failures >= PULL_ATTEMPTS_MAX || asked_s > RETRY_AFTER_MAX_S ||
         (err != ERR_CONNECTION && err != ERR_TIMEOUT && !registry_is_overloaded(registry))) {
         return false;

@@ -109,3 +109,23 @@ TEST(a_separate_image_disk_is_pruned_without_evictions)
     load.disk.free = 0;
     assert_int_equal(pressure_disk_target(&load), 0);
 }
+
+TEST(a_large_disk_far_from_its_threshold_admits_pulls_and_keeps_the_trash)
+{
+    struct host_load load = plenty;
+    uint64_t bytes, inodes;
+
+    load.disk = (struct host_room){.size = 4000 * GI, .free = 30 * GI};
+    load.inodes = (struct host_room){.size = 200000000, .free = 11000000};
+    assert_int_equal(pressure_trash_target(&load), 800 * GI);
+    load.thresholds.disk = (struct host_threshold){.is_set = true, .amount = 10 * GI};
+    pressure_pull_reserve(&load, &bytes, &inodes);
+    assert_in_range(bytes, 10 * GI + 1, 11 * GI);
+    assert_in_range(inodes, 10000001, 10100000);
+    assert_int_equal(pressure_trash_target(&load), 0);
+    load.disk.free = 14 * GI;
+    assert_int_equal(pressure_trash_target(&load), 20 * GI);
+    load.thresholds.disk.amount = 1;
+    load.disk.free = GI / 2;
+    assert_int_equal(pressure_trash_target(&load), 2 * GI + 1);
+}

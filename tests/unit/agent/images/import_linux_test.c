@@ -152,10 +152,30 @@ static void an_altered_configuration_or_manifest_is_refused(void **cmocka_state)
     }
 }
 
+static void one_word_names_a_repository_unless_it_is_a_version(void **cmocka_state)
+{
+    static const char *const words[] = {"vault", "v1.0", "3.19", "latest", ""};
+    struct scene *scene = *cmocka_state;
+    char script[800];
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        image_rig_save(&scene->rig, "1", "oci-archive", scene->archive);
+        snprintf(script, sizeof script,
+            "cd $(mktemp -dp %s) && tar xf ../archive.tar && "
+            "sed -i 's,example.org/saved:1,%s,' index.json && tar cf ../archive.tar .",
+            scene->rig.dir, words[i]);
+        image_rig_run((const char *const[]){"sh", "-c", script, NULL});
+        assert_int_equal(import(scene, NULL), i == 0 ? ERR_OK : ERR_INVALID);
+        assert_string_equal(scene->imported, i == 0 ? "docker.io/library/vault:latest\n" : "");
+        assert_int_equal(unlink(scene->archive), 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(archives_of_both_forms_are_read),
+        cmocka_unit_test(one_word_names_a_repository_unless_it_is_a_version),
         cmocka_unit_test(what_is_no_archive_is_refused),
         cmocka_unit_test(an_altered_configuration_or_manifest_is_refused),
     };

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/images/pull_linux.h"
+#include "agent/images/pull_linux_impl.h"
 #include "base/auto.h"
 #include "support/image_rig.h"
 
@@ -340,12 +340,31 @@ static void a_guarded_image_is_for_those_who_may_pull_it(void **cmocka_state)
     assert_false(scene->outcome.was_pulled);
 }
 
+static void a_mirror_that_hangs_without_progress_is_given_up(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+    const struct runtime_image_request request = {0};
+    struct registry_endpoint endpoint = {0};
+    struct pull job = {
+        .request = &request, .options = &job.connection, .connection.endpoint = &endpoint};
+
+    assert_int_equal(
+        registry_create(&job.reference, job.options, &job.registry, &scene->error), ERR_OK);
+    assert_true(pull_back_off(&job, job.registry, ERR_TIMEOUT, 1));
+    endpoint.url = "https://mirror.example/v2";
+    assert_false(pull_back_off(&job, job.registry, ERR_TIMEOUT, 1));
+    assert_true(pull_back_off(&job, job.registry, ERR_TIMEOUT, 0));
+    assert_true(pull_back_off(&job, job.registry, ERR_CONNECTION, 1));
+    registry_destroy(&job.registry);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_image_is_pulled_once),
         cmocka_unit_test(what_came_in_before_is_taken_up),
         cmocka_unit_test(the_registry_says_why_not),
+        cmocka_unit_test(a_mirror_that_hangs_without_progress_is_given_up),
         cmocka_unit_test(a_pull_can_be_canceled),
         cmocka_unit_test(unused_images_are_pruned),
         cmocka_unit_test(images_that_were_used_lately_stay),
