@@ -55,8 +55,8 @@ static void pull(struct pod_call *call)
         .credentials_count = call->keyring.count,
         .on_pull_begun = on_pull_begun,
         .stop = &call->stop,
-        /* Critical pods are admitted under disk pressure, so they may use the reserve. */
-        .budget = eviction_rank_is_critical(&call->copy->spec) ? NULL : &runtime->budget};
+        .budget = &runtime->budget,
+        .is_critical = eviction_rank_is_critical(&call->copy->spec)};
 
     if (request.reference == NULL) {
         call->is_done = true;

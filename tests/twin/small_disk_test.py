@@ -67,7 +67,8 @@ class Scenario:
         self.cluster.create_pod(name, self.node, [{
             "name": "main", "image": image, "command": ["sh", "-c", script],
             "volumeMounts": [{"name": "v", "mountPath": "/v"}]}], restartPolicy="OnFailure",
-            volumes=[{"name": "v", **(volume or {"emptyDir": {}})}], nodeName="")
+            volumes=[{"name": "v", **(volume or {"emptyDir": {}})}], nodeName="",
+            priorityClassName="system-node-critical" if name == "critical" else "")
 
     def await_phase(self, name, phase):
         def has_phase():
@@ -108,10 +109,12 @@ class Scenario:
         self.fill_trash("precious", 100 * MIB)
         trash = wait_for("the volume is in the trash", self.trash)
         for name, layer in (("large", Layer([file("a", bytes(80 * MIB))], bytes, "")),
-                            ("expanding", Layer([file("b", bytes(190 * MIB))]))):
+                            ("expanding", Layer([file("b", bytes(190 * MIB))])),
+                            ("critical", Layer([file("c", bytes(210 * MIB))]))):
+            sizes = " 2 MiB must stay free" if name == "critical" else "MiB are free"
             self.start(name, self.push(name, layer))
             wait_for("the pull fails with the sizes", lambda: any(
-                "MiB are free" in one["message"] for one in self.events(name)))
+                sizes in one["message"] for one in self.events(name)))
             self.delete(name)
         expect(self.free() > self.baseline - 102 * MIB, "failed pulls leave nothing")
         self.start_stalled_pull("cancelled")

@@ -22,12 +22,20 @@ static bool remove_dead_containers(const struct eviction_manager *eviction_manag
     return count > 0;
 }
 
-/* Running pulls count as free space: they may yet fail, and they stop when space runs out. */
+static bool is_eviction_near(const struct eviction_manager *eviction_manager)
+{
+    return eviction_manager->disk.is_short &&
+           env_now_ms(eviction_manager->options.env) + ROUND_MAX_MS / 2 >=
+               eviction_manager->disk.round_ends_ms;
+}
+
+/* Running pulls count as free space: they may yet fail, and they stop when space runs out. That of
+ * a critical pod goes on, and the trash must then go before any pod. */
 static struct host_load without_pulls(const struct eviction_manager *eviction_manager)
 {
     struct host_load load = eviction_manager->load;
 
-    if (load.image_disk.size == 0) {
+    if (load.image_disk.size == 0 && !is_eviction_near(eviction_manager)) {
         load.disk.free +=
             (int64_t)beacon_see(&eviction_manager->options.runtime->budget.pulled_bytes);
     }
@@ -87,7 +95,7 @@ static void on_pruned(void *data, const struct error *error)
     }
     if (error != NULL && error->code == ERR_BUSY) {
         /* If the store stays busy, the trash must still go before any pod. */
-        if (disk->is_short && env_now_ms(options->env) + ROUND_MAX_MS / 2 >= disk->round_ends_ms) {
+        if (is_eviction_near(eviction_manager)) {
             (void)empty_trash(eviction_manager);
         }
         return;

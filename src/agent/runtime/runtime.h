@@ -54,6 +54,7 @@ struct runtime_image_request {
     /* Both may be NULL, and must live until the outcome. A `stop` other than 0 cancels the pull. */
     const struct beacon *stop;
     struct disk_budget *budget;
+    bool is_critical; /* The pull may use most of the budget's reserve. */
 };
 
 /* `image_id` is "sha256:..." of the configuration, `repo_digest` "name@sha256:...". On failure

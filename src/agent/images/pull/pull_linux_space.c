@@ -6,7 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { CHECK_SIZE = 256 << 10, PRUNE_AHEAD_PERCENT = 2, MIB = 1 << 20 };
+enum { CHECK_SIZE = 256 << 10, PRUNE_AHEAD_PERCENT = 2, CRITICAL_DIVISOR = 10, MIB = 1 << 20 };
 
 struct space {
     uint64_t size, free, reserved;
@@ -17,6 +17,8 @@ struct space {
 static struct space read_space(const struct pull *pull)
 {
     const struct disk_budget *budget = pull->request->budget;
+    /* Critical pods are admitted under disk pressure, so they need part of the reserve. */
+    uint64_t divisor = pull->request->is_critical ? CRITICAL_DIVISOR : 1;
     struct statvfs status;
 
     if (statvfs(image_store_dir(pull->store), &status) != 0) {
@@ -24,9 +26,9 @@ static struct space read_space(const struct pull *pull)
     }
     return (struct space){.size = (uint64_t)status.f_blocks * status.f_frsize,
         .free = (uint64_t)status.f_bavail * status.f_frsize,
-        .reserved = budget == NULL ? 0 : beacon_see(&budget->reserved_bytes),
+        .reserved = budget == NULL ? 0 : beacon_see(&budget->reserved_bytes) / divisor,
         .lacks_inodes = budget != NULL && status.f_files > 0 &&
-                        status.f_favail < beacon_see(&budget->reserved_inodes)};
+                        status.f_favail < beacon_see(&budget->reserved_inodes) / divisor};
 }
 
 static bool fits(const struct space *space, uint64_t bytes)
