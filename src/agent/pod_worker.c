@@ -727,31 +727,19 @@ bool pod_worker_replace_copy(
     return true;
 }
 
-/* The kubelet reports a new image only after its next relist. Clients, upstream's conformance test
- * among them, update the pod's status in that time and do not expect a conflict. */
-static void delay_status_of_new_image(struct pod_worker *worker, const struct doc *pod)
-{
-    enum { RELIST_MS = 1000 };
-    const struct doc *now = tree_at(pod, "spec.containers");
-    const struct doc *before = tree_at(&worker->copy->doc, "spec.containers");
-
-    for (uint32_t i = 0; i < tree_count(now) && i < tree_count(before); i++) {
-        if (!bytes_are_equal(
-                tree_text(&now->elements[i], "image"), tree_text(&before->elements[i], "image"))) {
-            worker->quiet_until_ms = env_now_ms(worker->shared.env) + RELIST_MS;
-        }
-    }
-}
-
 void pod_worker_update(struct pod_worker *worker, const struct doc *pod)
 {
+    AUTO(arena_deinit) struct arena arena = {.size_max = POD_WORKER_DOC_MAX};
+    const struct doc merged =
+        pod_worker_keep_ephemeral(worker, &(struct tree){.arena = &arena}, pod);
+
     if (pod_worker_is_ahead(worker, pod)) {
         pod_worker_vanish(worker);
         return;
     }
-    delay_status_of_new_image(worker, pod);
+    pod_worker_delay_report(worker, pod);
     /* After a failure, what is known goes on to be true. */
-    if (pod_worker_replace_copy(worker, pod, tree_at(&worker->copy->doc, "spec")) &&
+    if (pod_worker_replace_copy(worker, &merged, tree_at(&worker->copy->doc, "spec")) &&
         worker->is_started) {
         pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_TICK});
     }

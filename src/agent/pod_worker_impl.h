@@ -206,6 +206,11 @@ bool pod_worker_load_result(struct pod_worker *worker);
  * end, and the agent creates another. */
 bool pod_worker_is_ahead(const struct pod_worker *worker, const struct doc *pod);
 
+/* `pod` with the ephemeral containers that a restore has removed from it. They run until they exit.
+ */
+struct doc pod_worker_keep_ephemeral(
+    const struct pod_worker *worker, struct tree *tree, const struct doc *pod);
+
 /* -- Admission (pod_worker_admission.c) -------------------------------------------------------- */
 
 /* Admit or reject the new pod, or set the alarm to decide later. */
@@ -222,5 +227,8 @@ void pod_worker_measure(struct pod_worker *worker);
 
 /* Send the status where it differs; when told to, have the Pod forgotten behind that. */
 void pod_worker_report(struct pod_worker *worker);
+
+/* Postpone the next status if `pod` changes an image. */
+void pod_worker_delay_report(struct pod_worker *worker, const struct doc *pod);
 
 #endif

@@ -197,6 +197,22 @@ static void send_status(struct pod_worker *worker)
     }
 }
 
+/* The kubelet reports a new image only after its next relist. Clients, upstream's conformance test
+ * among them, update the pod's status in that time and do not expect a conflict. */
+void pod_worker_delay_report(struct pod_worker *worker, const struct doc *pod)
+{
+    enum { RELIST_MS = 1000 };
+    const struct doc *now = tree_at(pod, "spec.containers");
+    const struct doc *before = tree_at(&worker->copy->doc, "spec.containers");
+
+    for (uint32_t i = 0; i < tree_count(now) && i < tree_count(before); i++) {
+        if (!bytes_are_equal(
+                tree_text(&now->elements[i], "image"), tree_text(&before->elements[i], "image"))) {
+            worker->quiet_until_ms = env_now_ms(worker->shared.env) + RELIST_MS;
+        }
+    }
+}
+
 void pod_worker_report(struct pod_worker *worker)
 {
     bool is_known = worker->is_started && !worker->life.was_over && !worker->life.is_vanished;

@@ -6,6 +6,7 @@
 
 #include "agent/restore/pod_results.h"
 #include "base/trace.h"
+#include "schema/field/field.h"
 
 static struct pod_results records_of(const struct pod_worker *worker)
 {
@@ -14,19 +15,29 @@ static struct pod_results records_of(const struct pod_worker *worker)
         .incarnation = *worker->shared.incarnation};
 }
 
+/* A pod that was stopped by its deletion has not finished its work. */
+static bool has_result(const struct pod_worker *worker)
+{
+    const struct pod_life *life = &worker->life;
+
+    return life->was_over ? !life->is_deleted
+                          : life->is_over && !life->is_rejected &&
+                                pod_life_is_still(life, &worker->copy->spec);
+}
+
 void pod_worker_save_result(struct pod_worker *worker)
 {
     const struct pod_life *life = &worker->life;
     struct pod_results records;
     enum err err;
 
-    if (worker->is_result_saved || worker->shared.incarnation == NULL || !life->is_over ||
-        life->is_rejected || !pod_life_is_still(life, &worker->copy->spec)) {
+    if (worker->is_result_saved || worker->shared.incarnation == NULL || !has_result(worker)) {
         return;
     }
     worker->is_result_saved = true;
     records = records_of(worker);
-    err = pod_results_add(&records, &worker->copy->spec, life);
+    err = life->was_over ? pod_results_add_reported(&records, &worker->copy->spec)
+                         : pod_results_add(&records, &worker->copy->spec, life);
     if (err != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot record that pod %s has finished: %s", worker->uid,
             err_text(err));
@@ -59,8 +70,41 @@ bool pod_worker_is_ahead(const struct pod_worker *worker, const struct doc *pod)
     return worker->shared.incarnation != NULL && *worker->shared.incarnation != 0 &&
            pod_spec_read(pod, &spec) == ERR_OK &&
            ((worker->life.is_deleted && !spec.is_deleted) ||
-               (worker->life.was_over && !spec.is_finished) ||
-               spec.count < worker->copy->spec.count);
+               (worker->life.was_over && !spec.is_finished));
+}
+
+static const struct doc *find_named(const struct doc *list, struct bytes name)
+{
+    FOR_EACH (item, list) {
+        if (bytes_are_equal(tree_text(item, "name"), name)) {
+            return item;
+        }
+    }
+    return NULL;
+}
+
+struct doc pod_worker_keep_ephemeral(
+    const struct pod_worker *worker, struct tree *tree, const struct doc *pod)
+{
+    const struct doc *known = GET(&worker->copy->doc, Pod.spec.ephemeralContainers);
+    struct doc merged, spec, list = doc_array();
+
+    if (tree_count(known) == 0) {
+        return *pod;
+    }
+    FOR_EACH (container, GET(pod, Pod.spec.ephemeralContainers)) {
+        tree_append(tree, &list, *container);
+    }
+    FOR_EACH (container, known) {
+        if (find_named(&list, GET_TEXT(container, Container.name)) == NULL) {
+            tree_append(tree, &list, *container);
+        }
+    }
+    merged = tree_shallow(tree, pod);
+    spec = tree_shallow(tree, GET(pod, Pod.spec));
+    SET_FIELD(tree, &spec, PodSpec.ephemeralContainers, list);
+    SET_FIELD(tree, &merged, Pod.spec, spec);
+    return tree->err == ERR_OK ? merged : *pod;
 }
 
 void pod_worker_report_again(struct pod_worker *worker)

@@ -17,6 +17,7 @@
 #include "agent/network/bridge_linux.h"
 #include "agent/network/packet_filter_linux.h"
 #include "agent/node_doc.h"
+#include "agent/restore/used_volumes.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/runtime_oci.h"
 #include "agent/stream/host_log_session_linux.h"
@@ -34,6 +35,7 @@
 #include "cli/node/api_servers.h"
 #include "cli/node/incarnation_file.h"
 #include "cli/node/node_load_linux.h"
+#include "cli/node/node_login.h"
 #include "cli/node/node_settings.h"
 #include "security/kubelet/node_certificate.h"
 #include "security/pki.h"
@@ -86,35 +88,13 @@ struct agent_host {
 
 /* -- Joining ----------------------------------------------------------------------------------- */
 
-/* Keep what the cluster gave us: the certificate last, as the sign that all is there. */
-static enum err save_identity(
-    struct agent_host *host, const struct join_reply *reply, struct bytes key, struct error *error)
-{
-    const char *dir = host->options.dir;
-    const struct {
-        enum data_file file;
-        struct bytes content;
-    } files[] = {{DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
-        {DATA_FILE_NODE_KEY, key}, {DATA_FILE_API_SERVERS, reply->addresses},
-        {DATA_FILE_NODE_CERTIFICATE, reply->certificate}};
-    enum err err = node_settings_forget(host->env, dir, error);
-
-    if (err == ERR_OK) {
-        err = incarnation_file_reset(host->env, dir, error);
-    }
-    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
-        err = data_dir_write(host->env, dir, files[i].file, files[i].content, error);
-    }
-    return err;
-}
-
 static void on_joined(
     void *data, const struct join_reply *reply, struct bytes key, const struct error *error)
 {
     struct agent_host *host = data;
 
     if (reply != NULL) {
-        (void)!save_identity(host, reply, key, &host->error);
+        (void)!node_login_save(host->env, host->options.dir, reply, key, &host->error);
     } else {
         host->error = *error;
     }
@@ -129,7 +109,8 @@ static bool is_loopback(const char *address)
 
 static const struct host_list *servers_of(const struct agent_host *host)
 {
-    return host->servers != NULL ? api_servers_list(host->servers) : &host->given_servers;
+    return host->options.servers == NULL && host->servers != NULL ? api_servers_list(host->servers)
+                                                                  : &host->given_servers;
 }
 
 /* The address from which we reach one of the servers; a loopback address is the last resort. */
@@ -315,6 +296,10 @@ static enum err find_servers(struct agent_host *host, struct error *error)
 
     if (err != ERR_OK && err != ERR_TOO_MANY) { /* So many are enough. */
         return err;
+    }
+    if (given != NULL &&
+        api_servers_create(host->env, host->options.dir, &host->servers, NULL) == ERR_OK) {
+        api_servers_pin(host->servers, &host->given_servers, &host->incarnation.newest);
     }
     return servers_of(host)->count > 0
                ? ERR_OK
@@ -667,6 +652,7 @@ static enum err serve(struct agent_host *host, struct error *error)
     if (data_dir_read_path(host->env, HOSTS, &host->hosts, NULL) != ERR_OK) {
         buffer_clear(&host->hosts);
     }
+    used_volumes_begin(host->env, host->options.dir, env_wall_ms(host->env) / 1000);
     err = make_parts(host, error);
     if (err == ERR_OK) {
         err = make_server(host, error);

@@ -254,7 +254,7 @@ class Drill:
     def check_pinned_node(self):
         setup_test.expect_refusal(
             self.nodes[0], "echo 'server: 10.0.0.1:6443' >>/etc/reckon/agent.yaml; "
-            "reckon reconnect %s:6443" % self.servers[0].address, 1, 'only the setting "server"')
+            "reckon reconnect %s:6443" % self.servers[0].address, 1, 'from the setting "server"')
 
 
 def main():

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/images/folder_linux.h"
+#include "agent/restore/used_volumes.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/field/field.h"
@@ -12,12 +13,18 @@
 
 enum { MS_PER_S = 1000, NUMBER_MAX = 32 };
 
-bool lost_volume_predates(const struct doc *object, uint64_t incarnation)
+static int64_t created_s(const struct doc *object)
 {
     struct moment created;
 
-    return moment_parse(GET_TEXT(object, Object.metadata.creationTimestamp), &created) == ERR_OK &&
-           created.seconds < (int64_t)(incarnation / MS_PER_S);
+    return moment_parse(GET_TEXT(object, Object.metadata.creationTimestamp), &created) == ERR_OK
+               ? created.seconds
+               : INT64_MAX;
+}
+
+bool lost_volume_predates(const struct doc *object, uint64_t incarnation)
+{
+    return created_s(object) < (int64_t)(incarnation / MS_PER_S);
 }
 
 struct bytes lost_volume_directory(const struct doc *volume)
@@ -47,6 +54,15 @@ static uint64_t read_incarnation(struct env *env, const char *data_dir)
                : 0;
 }
 
+void lost_volume_note_mount(struct env *env, const char *data_dir, const struct doc *volume)
+{
+    const struct bytes name = lost_volume_directory(volume);
+
+    if (name.size > 0) {
+        used_volumes_add(env, data_dir, name);
+    }
+}
+
 enum err lost_volume_check(
     struct env *env, const char *data_dir, const struct doc *volume, struct error *error)
 {
@@ -57,7 +73,8 @@ enum err lost_volume_check(
         return ERR_OK;
     }
     (void)snprintf(path, sizeof path, "%s/persistent/%.*s", data_dir, TEXT_OF(name));
-    if (folder_has(path) || !lost_volume_predates(volume, read_incarnation(env, data_dir))) {
+    if (folder_has(path) || !lost_volume_predates(volume, read_incarnation(env, data_dir)) ||
+        used_volumes_excludes(env, data_dir, name, created_s(volume))) {
         return ERR_OK;
     }
     return error_set(error, ERR_GONE,

@@ -3,11 +3,13 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "schema/tree.h"
+#include "schema/field/field.h"
+#include "schema/moment.h"
 
 #define DIRECTORY "%s/finished-pods"
 
@@ -100,6 +102,53 @@ enum err pod_results_add(
     (void)!env_dir_make(pods->env, directory);
     err = open_file(pods, spec->uid, ENV_FILE_CREATE, &file);
     return err == ERR_OK ? append_line(file, buffer_bytes(&line)) : err;
+}
+
+static uint64_t time_ms(struct bytes text)
+{
+    struct moment moment;
+
+    return moment_parse(text, &moment) == ERR_OK && moment.seconds > 0
+               ? (uint64_t)moment.seconds * 1000
+               : 0;
+}
+
+static void read_exits(
+    const struct doc *statuses, const struct pod_spec *spec, struct pod_life *life)
+{
+    FOR_EACH (status, statuses) {
+        const struct doc *exit = GET(status, ContainerStatus.state.terminated);
+        int i = pod_spec_find(spec, GET_TEXT(status, ContainerStatus.name));
+
+        if (i >= 0 && exit != NULL) {
+            life->is_over = true;
+            life->containers[i].attempt = (uint32_t)GET_INT(status, ContainerStatus.restartCount);
+            life->containers[i].end = (struct container_end){.is_set = true,
+                .exit_code = (int)GET_INT(exit, ContainerStateTerminated.exitCode),
+                .started_ms = time_ms(GET_TEXT(exit, ContainerStateTerminated.startedAt)),
+                .finished_ms = time_ms(GET_TEXT(exit, ContainerStateTerminated.finishedAt))};
+        }
+    }
+}
+
+enum err pod_results_add_reported(const struct pod_results *pods, const struct pod_spec *spec)
+{
+    const struct pod_results all = {
+        .env = pods->env, .data_dir = pods->data_dir, .incarnation = UINT64_MAX};
+    struct pod_life life = {.containers = calloc(spec->count, sizeof *life.containers),
+        .is_failed = TEXT_IS(spec->pod, Pod.status.phase, "Failed")};
+    enum err err = ERR_OK;
+
+    if (life.containers == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    read_exits(GET(spec->pod, Pod.status.initContainerStatuses), spec, &life);
+    read_exits(GET(spec->pod, Pod.status.containerStatuses), spec, &life);
+    if (life.is_over && !pod_results_find(&all, spec, &life)) {
+        err = pod_results_add(pods, spec, &life);
+    }
+    free(life.containers);
+    return err;
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */

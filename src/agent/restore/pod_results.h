@@ -24,6 +24,11 @@ struct pod_results {
 MUST_USE enum err pod_results_add(
     const struct pod_results *pods, const struct pod_spec *spec, const struct pod_life *life);
 
+/* The same from the status of a pod that finished under an earlier agent, unless it has a record or
+ * none of its containers ran. */
+MUST_USE enum err pod_results_add_reported(
+    const struct pod_results *pods, const struct pod_spec *spec);
+
 /* If the pod finished in an earlier incarnation, put its result into the new `life` and return
  * true. Within one incarnation, only an undelete reuses a UID, and that pod is meant to run. */
 bool pod_results_find(

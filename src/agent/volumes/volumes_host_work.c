@@ -114,6 +114,9 @@ static enum err mount_persistent(struct volumes_call *call, const struct volume_
     }
     if (err == ERR_OK && !call->is_refresh) {
         err = volume_mount(&mount, &call->arena, error);
+        if (err == ERR_OK) {
+            lost_volume_note_mount(call->host->env, mount.data_dir, part->answer);
+        }
     }
     return err == ERR_OK && part->csi != NULL ? volume_mount_renew(&mount, call->is_refresh,
                                                     &call->arena, &plan->parts[0].has_grown, error)

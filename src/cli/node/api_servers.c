@@ -25,6 +25,9 @@ struct api_servers {
     struct buffer endpoints; /* One address per line. */
     struct buffer file;      /* The content that was last read or written. */
     bool are_endpoints_stale;
+    const struct host_list *given; /* Of --server; NULL without it. */
+    const uint64_t *incarnation;
+    bool is_pinned; /* The client uses only `given`. */
     bool is_saved;
     bool has_warned; /* A failure to save the file was already logged. */
     struct env_timer *timer;
@@ -102,6 +105,16 @@ enum err api_servers_merge(const struct host_list *known, struct bytes local,
     return err;
 }
 
+bool api_servers_may_extend(const struct host_list *given, uint64_t incarnation, struct bytes lines)
+{
+    for (size_t i = 0; i < given->count; i++) {
+        if (!has_line(lines, bytes_of_string(given->items[i]))) {
+            return false;
+        }
+    }
+    return incarnation != 0;
+}
+
 /* -- Sources ----------------------------------------------------------------------------------- */
 
 /* Whether `key` names an EndpointSlice that the servers maintain for default/kubernetes. */
@@ -168,6 +181,11 @@ static enum err refresh(struct api_servers *servers, struct buffer *out)
     bool is_same;
     enum err err;
 
+    for (size_t i = 0; servers->given != NULL && i < servers->given->count; i++) {
+        if (add_line(out, bytes_of_string(servers->given->items[i])) != ERR_OK) {
+            return ERR_TOO_BIG;
+        }
+    }
     read_local(servers, &local);
     err = api_servers_merge(
         &servers->list, buffer_bytes(&local), buffer_bytes(&servers->endpoints), in_use, out);
@@ -219,6 +237,14 @@ static void on_timer_expired(void *data)
     if (servers->are_endpoints_stale) {
         read_endpoints(servers);
     }
+    if (servers->is_pinned &&
+        !api_servers_may_extend(
+            servers->given, *servers->incarnation, buffer_bytes(&servers->endpoints)) &&
+        !api_servers_may_extend(
+            servers->given, *servers->incarnation, buffer_bytes(&servers->file))) {
+        return;
+    }
+    servers->is_pinned = false;
     reload_file(servers);
     if (refresh(servers, &lines) != ERR_OK || servers->is_saved ||
         api_client_set_addresses(servers->client, servers->list.items, servers->list.count) !=
@@ -303,6 +329,14 @@ void api_servers_destroy(struct api_servers **pointer)
 const struct host_list *api_servers_list(const struct api_servers *servers)
 {
     return &servers->list;
+}
+
+void api_servers_pin(
+    struct api_servers *servers, const struct host_list *given, const uint64_t *incarnation)
+{
+    servers->given = given;
+    servers->incarnation = incarnation;
+    servers->is_pinned = true;
 }
 
 void api_servers_follow(

@@ -33,6 +33,17 @@ void api_servers_destroy(struct api_servers **servers);
 /* The current addresses. Valid until the event loop runs again. */
 const struct host_list *api_servers_list(const struct api_servers *servers);
 
+/* Leave the client at the addresses of --server, until api_servers_may_extend() holds for the
+ * endpoints or the file. They then stay first in the list. Both arguments must outlive `servers`.
+ */
+void api_servers_pin(
+    struct api_servers *servers, const struct host_list *given, const uint64_t *incarnation);
+
+/* Whether the cluster was restored and all of `given` are among the servers' addresses in `lines`.
+ * The setting then names a restored server, and not a load balancer. */
+bool api_servers_may_extend(
+    const struct host_list *given, uint64_t incarnation, struct bytes lines);
+
 /* From now on, keep the addresses of `client` up to date. */
 void api_servers_follow(
     struct api_servers *servers, struct api_client *client, struct service_feed *feed);

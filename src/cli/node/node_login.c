@@ -4,6 +4,8 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/access/admin_tls.h"
+#include "cli/node/incarnation_file.h"
+#include "cli/node/node_settings.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
@@ -34,6 +36,27 @@ enum err node_login_init(
     login->node = login->identity.common_name + strlen(NODE_PREFIX);
     return admin_tls_create_from(
         buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), &login->tls, error);
+}
+
+/* The certificate is written last, because it marks the join as complete. */
+enum err node_login_save(struct env *env, const char *dir, const struct join_reply *reply,
+    struct bytes key, struct error *error)
+{
+    const struct {
+        enum data_file file;
+        struct bytes content;
+    } files[] = {{DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
+        {DATA_FILE_NODE_KEY, key}, {DATA_FILE_API_SERVERS, reply->addresses},
+        {DATA_FILE_NODE_CERTIFICATE, reply->certificate}};
+    enum err err = node_settings_forget(env, dir, error);
+
+    if (err == ERR_OK) {
+        err = incarnation_file_reset(env, dir, error);
+    }
+    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
+        err = data_dir_write(env, dir, files[i].file, files[i].content, error);
+    }
+    return err;
 }
 
 void node_login_deinit(struct node_login *login)

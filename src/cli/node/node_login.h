@@ -11,6 +11,7 @@
 #include "base/env.h"
 #include "security/pki_identity.h"
 #include "security/tls.h"
+#include "server/join_record.h"
 
 struct node_login {
     struct tls_context *tls;
@@ -22,5 +23,9 @@ struct node_login {
 MUST_USE enum err node_login_init(
     struct node_login *login, struct env *env, const char *dir, struct error *error);
 void node_login_deinit(struct node_login *login);
+
+/* Save the result of a join, with the private key `key`. Fails with I/O errors. */
+MUST_USE enum err node_login_save(struct env *env, const char *dir, const struct join_reply *reply,
+    struct bytes key, struct error *error);
 
 #endif

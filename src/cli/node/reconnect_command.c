@@ -26,7 +26,8 @@ static enum err check_not_pinned(struct env *env, const char *dir, struct error 
         return ERR_OK;
     }
     return error_set(error, ERR_CONFLICT,
-        "the agent uses only the setting \"server\" of %.200s: change it, or remove it and repeat "
+        "the agent starts from the setting \"server\" of %.200s: change it, or remove it and "
+        "repeat "
         "this command; then restart the agent",
         agent.path);
 }

@@ -157,8 +157,8 @@ static enum err review_volume(
         !mark_known(review, node, name) && claim != NULL &&
         lost_volume_predates(volume, review->incarnation)) {
         warn(review,
-            "volume %.*s of claim %.*s/%.*s has no data, so its pods do not start; on node %.*s, "
-            "restore or create the directory persistent/%.*s",
+            "volume %.*s of claim %.*s/%.*s has no data; if its pods do not start, go to node %.*s "
+            "and restore or create the directory persistent/%.*s",
             TEXT_OF(key.name), TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
             TEXT_OF(GET_TEXT(claim, ObjectReference.name)), TEXT_OF(node), TEXT_OF(name));
     }

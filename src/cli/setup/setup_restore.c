@@ -9,8 +9,8 @@
 
 bool setup_restore_has_valid_flags(const struct arguments *arguments)
 {
-    static const int flags[] = {
-        FLAG_backup_key, FLAG_moment, FLAG_period, FLAG_timeline, FLAG_skip_damaged};
+    static const int flags[] = {FLAG_backup_key, FLAG_moment, FLAG_period, FLAG_timeline,
+        FLAG_skip_damaged, FLAG_include_deleted};
 
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         if (arguments->given[flags[i]] && arguments->restore == NULL) {
@@ -53,6 +53,7 @@ enum err setup_restore_run(
     restore.period = arguments->period;
     restore.timeline = arguments->timeline;
     restore.skip_damaged = arguments->skip_damaged;
+    restore.include_deleted = arguments->include_deleted;
     code = run_restore(&restore);
     if (code != EXIT_CODE_OK) {
         return error_set(error, code == EXIT_CODE_DAMAGED ? ERR_CORRUPT : ERR_INVALID,

@@ -140,6 +140,14 @@ static void look_into(struct runtime_paper *paper, struct arena *arena)
         posix_world_run_for(&rig.world, 1);
     }
     assert_int_equal(pod_worker_life(worker)->containers[0].stage, CONTAINER_RUNNING);
+    /* A restore removes it from the Pod, and updates still arrive. */
+    pod = wire_vector_json(
+        "{\"metadata\":{\"uid\":\"u\",\"name\":\"p\",\"namespace\":\"one\",\"generation\":7},"
+        "\"spec\":{\"terminationGracePeriodSeconds\":0,\"containers\":[" CONTAINER "]}}",
+        arena);
+    pod_worker_update(worker, &pod);
+    assert_non_null(tree_at(&worker->copy->doc, "metadata.generation"));
+    assert_int_equal(worker->copy->spec.count, 2);
 }
 
 /* It has written more than it may. */

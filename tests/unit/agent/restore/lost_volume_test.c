@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/images/folder_linux.h"
+#include "agent/restore/used_volumes.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "server/data_dir.h"
@@ -34,5 +35,11 @@ TEST(only_a_volume_from_before_the_restore_needs_its_directory)
     (void)snprintf(path, sizeof path, "%s/persistent/a", dir);
     assert_int_equal(data_dir_make(env, path, NULL), ERR_OK);
     assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/a"), NULL), ERR_OK);
+    /* Only the first mount may create the directory. */
+    used_volumes_begin(env, dir, 5);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/b"), NULL), ERR_OK);
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/b"), NULL), ERR_OK);
+    lost_volume_note_mount(env, dir, volume(9, "persistent/b"));
+    assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/b"), NULL), ERR_GONE);
     assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
 }

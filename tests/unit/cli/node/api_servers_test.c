@@ -40,3 +40,16 @@ TEST(without_endpoints_nothing_is_dropped)
 {
     expect("10.0.0.1:1,10.0.0.2:1,10.0.0.3:1", "", "", "", "10.0.0.1:1\n10.0.0.2:1\n10.0.0.3:1\n");
 }
+
+TEST(given_addresses_are_extended_only_if_they_are_restored_servers)
+{
+    const struct bytes servers = bytes_of_string("10.0.0.1:1\n10.0.0.2:1\n");
+    struct host_list direct = {0}, balanced = {0};
+
+    assert_int_equal(host_list_read(&direct, bytes_of_string("10.0.0.2:1"), NULL), ERR_OK);
+    assert_int_equal(
+        host_list_read(&balanced, bytes_of_string("10.0.0.2:1,10.0.0.100:1"), NULL), ERR_OK);
+    assert_true(api_servers_may_extend(&direct, 7, servers));
+    assert_false(api_servers_may_extend(&direct, 0, servers));
+    assert_false(api_servers_may_extend(&balanced, 7, servers));
+}

@@ -16,3 +16,13 @@ TEST(a_target_without_a_backup_creates_no_empty_cluster)
     arguments.backup_key = "key";
     assert_true(setup_restore_has_valid_flags(&arguments));
 }
+
+TEST(include_deleted_is_accepted_only_with_a_backup)
+{
+    struct arguments arguments = {.given[FLAG_include_deleted] = true, .backup_key = "key"};
+
+    assert_true(arguments_subcommand(SUBCOMMAND_init)->has[FLAG_include_deleted]);
+    assert_false(setup_restore_has_valid_flags(&arguments));
+    arguments.restore = "s3://backups/prod";
+    assert_true(setup_restore_has_valid_flags(&arguments));
+}
