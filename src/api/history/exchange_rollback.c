@@ -454,9 +454,9 @@ static bool make_plan(struct exchange *exchange)
     if (rollback->on_planned != NULL) {
         return rollback->on_planned(exchange);
     }
+    exchange_rollback_drop_optional(exchange);
     if (rollback->stage != STAGE_SINGLE) {
-        return exchange_rollback_filter(exchange) && exchange_rollback_authorize_steps(exchange) &&
-               exchange_rollback_authorize_later(exchange);
+        return exchange_rollback_filter(exchange);
     }
     return exchange_rollback_authorize_steps(exchange) &&
            (!source.is_fork || exchange_plan_check(exchange, &rollback->changes, &rollback->plan));

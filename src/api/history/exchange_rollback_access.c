@@ -188,6 +188,25 @@ static struct bytes offer_permitted_part(struct exchange *exchange)
                      TEXT_OF(buffer_bytes(&operands)), TEXT_OF(scope->name));
 }
 
+void exchange_rollback_drop_optional(struct exchange *exchange)
+{
+    struct rollback *plan = &exchange->past.back.rollback->plan;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct rollback_step step = plan->steps[i];
+        struct rbac_action action;
+
+        if (!step.is_optional || (exchange_rollback_may_get(exchange, step.kind, &step.key) &&
+                                     may_change(exchange, &step, &action))) {
+            plan->steps[count++] = step;
+        } else {
+            plan->refused -= step.verb == ROLLBACK_REFUSE;
+        }
+    }
+    plan->count = count;
+}
+
 bool exchange_rollback_authorize_steps(struct exchange *exchange)
 {
     const struct rollback *plan = &exchange->past.back.rollback->plan;

@@ -89,11 +89,19 @@ static void assume_answers(struct exchange *exchange)
     uint32_t cursor = 0;
 
     while ((call = webhook_cache_next_open(cache, &cursor)) != NULL) {
+        const struct doc *config = call->target.client_config;
+        const struct bytes namespace =
+            GET_TEXT(config, AdmissionregistrationWebhookClientConfig.service.namespace);
         struct doc text;
 
-        if (!rollback_sequence_changes_webhook(&prediction->sequence, call->target.owner,
-                GET_TEXT(call->target.client_config,
-                    AdmissionregistrationWebhookClientConfig.service.namespace))) {
+        if (!rollback_sequence_changes_webhook(
+                &prediction->sequence, call->target.owner, namespace)) {
+            continue;
+        }
+        if (rollback_sequence_removes_server(&prediction->sequence, namespace,
+                GET_TEXT(config, AdmissionregistrationWebhookClientConfig.service.name))) {
+            webhook_cache_finish(cache, call, WEBHOOK_FAILED,
+                bytes_of_string("an earlier entry deletes its server"), bytes_of(NULL, 0));
             continue;
         }
         text = tree_format(tree,

@@ -161,7 +161,7 @@ bool exchange_rollback_begin_sequence(struct exchange *exchange);
  * plan and its ID are those of all entries. */
 bool exchange_rollback_add_entry(struct exchange *exchange);
 
-/* Reduce a new plan to what is left to do. */
+/* Reduce a new plan to what is left to do, and authorize that. */
 bool exchange_rollback_filter(struct exchange *exchange);
 
 /* Check the entry that is about to be committed against the prediction. */
@@ -178,6 +178,9 @@ bool exchange_rollback_read_request(struct exchange *exchange);
 /* Check that the user may read the requested scope in `past`, or today if that is NULL. The result
  * does not depend on which objects exist. */
 bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past);
+
+/* Remove the optional steps that the user may not make. */
+void exchange_rollback_drop_optional(struct exchange *exchange);
 
 /* Check that the user may read and write the object of every step. */
 bool exchange_rollback_authorize_steps(struct exchange *exchange);

@@ -8,7 +8,6 @@
 #include "api/errors/exchange_errors.h"
 #include "base/text.h"
 #include "history/rollback/plan/rollback_parts.h"
-#include "schema/builtin.h"
 #include "state/object_peek.h"
 
 static bool check(struct exchange *exchange, enum err err)
@@ -61,9 +60,18 @@ static bool check_first_plan(struct exchange *exchange)
 bool exchange_rollback_filter(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback_step *step;
 
-    return check_first_plan(exchange) &&
-           check(exchange, rollback_progress_filter(&rollback->progress, &rollback->plan));
+    if (!check_first_plan(exchange) ||
+        !check(exchange, rollback_progress_filter(&rollback->progress, &rollback->plan)) ||
+        !exchange_rollback_authorize_steps(exchange) ||
+        !exchange_rollback_authorize_later(exchange)) {
+        return false;
+    }
+    step = rollback_progress_find_premature(&rollback->progress, &rollback->plan);
+    return step == NULL ||
+           !exchange_rollback_respond_waiting(exchange, step,
+               bytes_of_string("the volume of a claim is not yet where the plan expects it"));
 }
 
 /* -- Predicting -------------------------------------------------------------------------------- */
@@ -142,6 +150,24 @@ static enum err add_change(struct exchange *exchange, struct rollback_step step)
                : doc_array_append(&rollback->prediction.changes, &sequence->arena, copy);
 }
 
+/* The log does not have the last versions of what the simulated controllers have deleted. */
+static void note_deleted(struct rollback_history *history, const struct rollback_outcome *outcome)
+{
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct bytes key = object_key_encoded(object);
+        const struct object *last = object_map_get(view_map(outcome->planned), key);
+
+        if (last != NULL && !object_peek_has(last, "metadata", "deletionTimestamp") &&
+            object_map_get(view_map(outcome->settled), key) == NULL) {
+            rollback_history_assume_last(history, last);
+        }
+    }
+}
+
 static enum err record_entry(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -152,6 +178,9 @@ static enum err record_entry(struct exchange *exchange)
 
     for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
         err = add_change(exchange, rollback->plan.steps[i]);
+    }
+    if (outcome != NULL) {
+        note_deleted(&rollback->scan.history, outcome);
     }
     /* The simulation of the whole plan ended before the recreation. */
     if (err == ERR_OK && outcome != NULL &&
@@ -232,12 +261,6 @@ bool exchange_rollback_check_progress(struct exchange *exchange)
         return rollback_progress_covers_losses(&rollback->progress, &rollback->plan) ||
                exchange_reject(exchange, 409, "Conflict",
                    "the rest would now destroy data that the plan did not list: see a dry run");
-    }
-    /* The volume of a deleted claim may be on its way to the trash. */
-    if (step->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && step->verb == ROLLBACK_UNDELETE &&
-        exchange_rollback_respond_waiting(
-            exchange, step, bytes_of_string("its volume is not where the plan expects it"))) {
-        return false;
     }
     return exchange_reject(exchange, 409, "Conflict", "%s/%.*s has changed since the plan was made",
         step->kind->singular, TEXT_OF(step->key.name));

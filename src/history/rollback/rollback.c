@@ -29,6 +29,8 @@ static enum err add_step(struct rollback_planner *planner, const struct rollback
     step.now = subject->now;
     step.replaced = subject->replaced;
     step.old = subject->is;
+    step.is_optional = step.verb == ROLLBACK_UNDELETE && !subject->is_named &&
+                       subject->kind->builtin == KIND_CONTROLLER_REVISION;
     rollback_facts_note_gitops(planner, &step);
     return rollback_add(planner->rollback, &step);
 }
@@ -191,7 +193,7 @@ static bool prepare_undelete(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct rollback_step *step)
 {
     const struct rollback_source *source = planner->source;
-    const struct doc now = doc_string(source->now_text);
+    const struct doc now = doc_string(source->now_text), zero = doc_int(0);
 
     switch (subject->kind->builtin) {
     case KIND_JOB:
@@ -215,7 +217,10 @@ static bool prepare_undelete(struct rollback_planner *planner,
         break;
     case KIND_REPLICA_SET:
         rollback_siblings_shrink(planner->tree, source->then, source->now, &step->wanted);
-        rollback_replacement_shrink(planner, subject, &step->wanted);
+        /* The Deployment may return with a later template, and scales up the right one. */
+        if (subject->has_replaced_owner) {
+            doc_path_set(planner->tree, &step->wanted, "spec replicas", &zero);
+        }
         break;
     case KIND_CRON_JOB: /* A recreated CronJob must not run its missed schedules. */
         doc_path_set(planner->tree, &step->wanted, "status", NULL);
@@ -271,8 +276,19 @@ static enum err recreate(struct rollback_planner *planner, struct rollback_subje
         return refuse_redacted(planner, &subject);
     }
     obstacle = rollback_replacement_prepare(planner, &subject);
-    return obstacle != NULL ? refuse(planner, &subject, bytes_of_string(obstacle))
-                            : undelete(planner, &subject);
+    if (obstacle != NULL) {
+        return refuse(planner, &subject, bytes_of_string(obstacle));
+    }
+    if (doc_path_get(&subject.was, "spec replicas") != NULL && !redacted_is(subject.replaced)) {
+        struct rollback_subject last = subject;
+        struct rollback_step note = {0};
+
+        last.is = rollback_open(planner, subject.kind, subject.replaced);
+        subject.was = tree_shallow(planner->tree, &subject.was);
+        rollback_replicas_keep(planner, &last, &subject.was, &note);
+        planner->reason = note.why;
+    }
+    return undelete(planner, &subject);
 }
 
 /* -- Objects with a controller ----------------------------------------------------------------- */
@@ -528,6 +544,14 @@ static enum err choose_step(
     if (planner->options->is_exact) {
         return choose_exact_step(planner, subject);
     }
+    if (subject->has_replaced_owner && subject->now == NULL && !redacted_is(subject->then) &&
+        (!is_from_template(subject) || follows_custom_owner(planner, subject))) {
+        struct rollback_subject last = *subject;
+
+        rollback_replacement_take_last(planner, &last);
+        planner->reason = bytes_of_string("it returns with its owner, in its last version");
+        return undelete(planner, &last);
+    }
     if (follows_custom_owner(planner, subject)) {
         return subject->now == NULL || can_cancel(subject) ? undelete(planner, subject)
                                                            : protect(planner, subject);
@@ -714,8 +738,10 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
     if (object_key_decode(object_key_encoded(now != NULL ? now : then), &subject->key) != ERR_OK) {
         return ERR_CORRUPT;
     }
+    subject->has_replaced_owner = rollback_replacement_has_owner(planner, subject);
     if (subject->after != NULL &&
-        (rollback_is_terminating(subject->after) || is_deleted_with_namespace(planner, subject))) {
+        (subject->has_replaced_owner || rollback_is_terminating(subject->after) ||
+            is_deleted_with_namespace(planner, subject))) {
         subject->after = NULL;
     }
     if ((planner->source->after != NULL && rollback_managers_is_version(then, subject->after)) ||

@@ -118,6 +118,8 @@ struct rollback_step {
     bool awaits_admission; /* An admission rule refuses it until other steps have taken effect. */
     bool needs_history;    /* `volume` has changed after the source's volume history ends. */
     bool is_mutated;       /* Admission has changed `wanted`. */
+    bool is_optional;      /* It comes with its owner, unless the user may not make it. */
+    uint32_t mutation;     /* The signature of a step that would undo what admission did. */
     uint32_t signature;    /* Set by rollback_progress_filter(). */
     const struct schema_kind *kind;
     struct object_key key;

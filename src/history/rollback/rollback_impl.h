@@ -38,6 +38,7 @@ struct rollback_subject {
     const struct object *then, *after, *now;
     const struct object *replaced; /* From rollback_replacement_find(). */
     struct doc was, is;            /* The documents of `then` and `now`, or null. */
+    bool has_replaced_owner;       /* It was garbage-collected because of a replacement. */
     bool is_named;                 /* The request names it. */
 };
 

@@ -24,7 +24,9 @@ enum flag {
     PENDING = 2,
     WRITTEN = 4, /* Done, and not merely deleted for a replacement. */
     MUTATED = 8, /* What is written differs from what was asked for, so the step would recur. */
-    KEPT = 16    /* The user has seen a `keep` line for the object. */
+    KEPT = 16,   /* The user has seen a `keep` line for the object. */
+    HAS_MUTATION = 32, /* The signature is now that of the step that recurs. */
+    HAS_VOLUME = 64    /* A claim returns with its data. */
 };
 
 /* The text of a progress is its items in hexadecimal. */
@@ -79,15 +81,26 @@ static struct item item_of_loss(const struct rollback_consequence *loss)
         &loss->key, loss->effect == ROLLBACK_DELETES_DATA ? "delete" : "reuse", loss->volume);
 }
 
+static bool has_volume(const struct rollback_step *step)
+{
+    return step->trash != NULL || step->volume != NULL;
+}
+
+static void set_signature(struct item *item, uint32_t signature)
+{
+    for (unsigned i = 0; i < SIGNATURE_SIZE; i++) {
+        item->signature[i] = (uint8_t)(signature >> (8 * i));
+    }
+}
+
 static struct item item_of_step(const struct rollback_step *step)
 {
     struct item item = item_of_object(&step->key);
 
-    for (unsigned i = 0; i < SIGNATURE_SIZE; i++) {
-        item.signature[i] = (uint8_t)(step->signature >> (8 * i));
-    }
+    set_signature(&item, step->signature);
     item.flags = STEP | (step->verb != ROLLBACK_REPLACE ? WRITTEN : 0) |
-                 (step->is_mutated || step->needs_token ? MUTATED : 0);
+                 (step->is_mutated || step->needs_token ? MUTATED : 0) |
+                 (has_volume(step) ? HAS_VOLUME : 0);
     return item;
 }
 
@@ -168,10 +181,10 @@ void rollback_progress_deinit(struct rollback_progress *progress)
 
 /* -- Planning an entry ------------------------------------------------------------------------- */
 
-static uint32_t signature_of(struct tree *tree, const struct rollback_step *step)
+uint32_t rollback_progress_signature(struct tree *tree, const struct rollback_step *step)
 {
     const struct arena_mark mark = arena_mark(tree->arena);
-    uint8_t hash[SHA256_SIZE] = {(uint8_t)step->verb, step->trash != NULL || step->volume != NULL};
+    uint8_t hash[SHA256_SIZE] = {(uint8_t)step->verb, has_volume(step)};
     struct diff diff = {0};
 
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
@@ -200,7 +213,9 @@ static enum verdict judge(struct rollback_progress *progress, const struct rollb
         return TAKE; /* The rest must wait for this object's finalizer. */
     }
     if (is_written && (flags & MUTATED) != 0 && step->now != NULL &&
-        step->verb != ROLLBACK_RESTART) {
+        step->verb != ROLLBACK_RESTART &&
+        (step->verb != ROLLBACK_RESTORE || (flags & HAS_MUTATION) == 0 ||
+            find_step(progress, step) != NULL)) {
         return SKIP;
     }
     if (progress->is_fixed) {
@@ -229,16 +244,27 @@ static enum err report(
             .effect = effect, .kind = step->kind, .key = step->key, .why = bytes_of_string(why)});
 }
 
-/* The entry that wrote an object has said what it leaves of it. */
-static void drop_keeps_of_written(struct rollback_progress *progress, struct rollback *plan)
+/* The entry that wrote an object has said what it leaves of it. Other pods come and go as a result
+ * of the earlier entries. */
+static bool is_redundant(
+    struct rollback_progress *progress, const struct rollback_consequence *line)
+{
+    const unsigned flags = update_flags(progress, &line->key, progress->is_fixed ? 0 : KEPT);
+
+    if ((flags & STEP) == 0) {
+        return progress->items.size > 0 && text_is(line->key.resource, "pods");
+    }
+    return !progress->is_fixed && (flags & WRITTEN) != 0;
+}
+
+static void drop_redundant_keeps(struct rollback_progress *progress, struct rollback *plan)
 {
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < plan->consequences_count; i++) {
         const struct rollback_consequence line = plan->consequences[i];
 
-        if (line.effect != ROLLBACK_KEEPS ||
-            (update_flags(progress, &line.key, KEPT) & WRITTEN) == 0) {
+        if (line.effect != ROLLBACK_KEEPS || !is_redundant(progress, &line)) {
             plan->consequences[count++] = line;
         }
     }
@@ -250,12 +276,13 @@ enum err rollback_progress_filter(struct rollback_progress *progress, struct rol
     uint32_t count = 0;
     enum err err = ERR_OK;
 
+    drop_redundant_keeps(progress, plan);
     plan->refused = 0;
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         struct rollback_step step = plan->steps[i];
         enum verdict verdict;
 
-        step.signature = signature_of(&plan->tree, &step);
+        step.signature = rollback_progress_signature(&plan->tree, &step);
         verdict = judge(progress, &step);
         if (verdict == TAKE) {
             plan->steps[count++] = step;
@@ -265,9 +292,6 @@ enum err rollback_progress_filter(struct rollback_progress *progress, struct rol
         }
     }
     plan->count = count;
-    if (!progress->is_fixed) {
-        drop_keeps_of_written(progress, plan);
-    }
     return err != ERR_OK ? err : plan->tree.err;
 }
 
@@ -338,6 +362,23 @@ const struct rollback_step *rollback_progress_find_unplanned(
     return NULL;
 }
 
+const struct rollback_step *rollback_progress_find_premature(
+    const struct rollback_progress *progress, const struct rollback *rest)
+{
+    const struct range all = all_items(progress);
+    const struct rollback_step *recreation = NULL;
+    int64_t missing = 0;
+
+    for (size_t i = 0; i < all.count; i++) {
+        missing += (all.items[i].flags & (PENDING | HAS_VOLUME)) == (PENDING | HAS_VOLUME);
+    }
+    for (uint32_t i = 0; i < rest->count; i++) {
+        missing -= has_volume(&rest->steps[i]);
+        recreation = rest->steps[i].replaced != NULL ? &rest->steps[i] : recreation;
+    }
+    return missing > 0 && rest->refused == 0 ? recreation : NULL;
+}
+
 bool rollback_progress_covers_losses(
     const struct rollback_progress *progress, const struct rollback *entry)
 {
@@ -376,6 +417,10 @@ void rollback_progress_commit(
 
         CHECK(item != NULL);
         item->flags = (uint8_t)((item->flags & ~PENDING) | item_of_step(&entry->steps[i]).flags);
+        if (entry->steps[i].is_mutated) {
+            set_signature(item, entry->steps[i].mutation);
+            item->flags |= HAS_MUTATION;
+        }
     }
     for (uint32_t i = 0; i < entry->consequences_count; i++) {
         if (review_line(progress, &entry->consequences[i], is_last)) {

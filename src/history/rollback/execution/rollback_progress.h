@@ -28,6 +28,9 @@ struct rollback_progress {
 
 void rollback_progress_deinit(struct rollback_progress *progress);
 
+/* The hash of a step's action and field paths. */
+uint32_t rollback_progress_signature(struct tree *tree, const struct rollback_step *step);
+
 /* Remove the steps that are done and, once the progress is fixed, those for objects outside the
  * prediction. The latter get a `keep` line, and an object that has changed again gets a
  * ROLLBACK_DIFFERS line. Call this before admission alters the steps. ERR_NO_MEMORY. */
@@ -44,6 +47,11 @@ void rollback_progress_fix(struct rollback_progress *progress);
 /* The first step of `entry` that is not as predicted; NULL if all are. */
 const struct rollback_step *rollback_progress_find_unplanned(
     const struct rollback_progress *progress, const struct rollback *entry);
+
+/* A step of the filtered plan `rest` that would recreate an owner without a claim that was
+ * predicted to return, because the volume is still on its way to the trash. Otherwise NULL. */
+const struct rollback_step *rollback_progress_find_premature(
+    const struct rollback_progress *progress, const struct rollback *rest);
 
 /* Whether all data losses of `entry` were predicted. */
 bool rollback_progress_covers_losses(

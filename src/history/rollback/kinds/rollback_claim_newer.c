@@ -18,7 +18,7 @@
 #include "schema/field/field.h"
 #include "state/mirror.h"
 
-/* Collect the last versions of the recreated custom resources, by uid. */
+/* Collect the last versions of the recreated owners, by uid. */
 static enum err find_owners(const struct rollback_planner *planner, struct map *owners)
 {
     enum err err = ERR_OK;
@@ -30,6 +30,10 @@ static enum err find_owners(const struct rollback_planner *planner, struct map *
                 ? rollback_history_last(planner->source->history, step->then)
                 : NULL;
 
+        /* A revert keeps the replicas that were added later, so they need their claims. */
+        if (step->replaced != NULL && planner->source->after != NULL) {
+            last = step->replaced;
+        }
         if (last != NULL) {
             err = map_set(
                 owners, bytes_of(object_uid(last), OBJECT_UID_SIZE), (void *)(uintptr_t)last);

@@ -76,6 +76,7 @@ static enum err plan_claims(struct rollback_planner *planner, struct rollback_st
 enum err rollback_claim_plan_templates(struct rollback_planner *planner)
 {
     const struct rollback *plan = planner->rollback;
+    const uint32_t count = plan->count;
     struct rollback_source whole = *planner->source;
     struct rollback_planner inner = *planner;
     enum err err = ERR_OK;
@@ -89,6 +90,7 @@ enum err rollback_claim_plan_templates(struct rollback_planner *planner)
         if (plan->steps[i].kind->builtin == KIND_STATEFUL_SET) {
             err = plan_claims(&inner, plan->steps[i]);
         }
+        plan->steps[i].is_optional |= i >= count;
     }
     return err;
 }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "controllers/scheduler/taint.h"
 #include "history/diff/diff.h"
+#include "history/rollback/execution/rollback_progress.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/scope/rollback_managers.h"
@@ -251,8 +252,9 @@ enum err rollback_keeps_find(struct rollback_planner *planner,
         .effect = ROLLBACK_KEEPS, .kind = subject->kind, .key = subject->key};
 
     /* A fork's plan and an exact rollback are refused if they would leave something. The target of
-     * an undelete has only the deleted objects. */
+     * an undelete has only the deleted objects. A revert keeps the later changes of dependents. */
     if (planner->source->is_fork || planner->options->is_exact ||
+        (subject->has_replaced_owner && step != NULL && planner->source->history->until != 0) ||
         (planner->options->only_gone && subject->now != NULL) ||
         (step != NULL ? step->wanted.type == DOC_NULL || subject->then == NULL
                       : planner->has_only_owned)) {
@@ -316,6 +318,9 @@ enum err rollback_report_mutation(struct rollback *rollback, struct rollback_ste
         return tree->err;
     }
     step->is_mutated = true;
+    step->mutation = rollback_progress_signature(tree,
+        &(struct rollback_step){
+            .verb = ROLLBACK_RESTORE, .kind = step->kind, .old = *written, .wanted = *desired});
     kept.why = describe_fields(tree, &diff, bytes_of_string("admission changes it"));
     return rollback_add_consequence(rollback, &kept);
 }

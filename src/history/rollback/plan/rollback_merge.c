@@ -150,6 +150,17 @@ static bool split_lines(struct tree *scratch, const struct field_shape *shape,
     return doc_is_equal(&parsed, value);
 }
 
+/* Such a line belongs to a script or query in an item, and identifies no item. */
+static bool has_only_brackets(struct bytes line)
+{
+    for (size_t i = 0; i < line.size; i++) {
+        if (strchr(" \n(){}[]", line.base[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Whether the diff removes every copy of a line and adds it elsewhere. True after a failure. */
 static bool has_moved_line(struct tree *scratch, struct sequence from, struct sequence to)
 {
@@ -170,7 +181,7 @@ static bool has_moved_line(struct tree *scratch, struct sequence from, struct se
     }
     for (uint32_t i = 0; i < to.count; i++) {
         if (places_first(&removed, to.items[i]) != PLACES_NONE &&
-            places_first(&kept, to.items[i]) == PLACES_NONE) {
+            places_first(&kept, to.items[i]) == PLACES_NONE && !has_only_brackets(to.items[i])) {
             return true;
         }
     }

@@ -5,14 +5,17 @@
 #include "base/text_match.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/rollback_impl.h"
+#include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_validate.h"
+#include "state/object_custom.h"
 
-enum { MESSAGE_MAX = 120 };
+enum { MESSAGE_MAX = 120, OWNER_DEPTH_MAX = 4 };
 
 static bool has_issue(const struct issues *issues, const struct issue *issue)
 {
@@ -62,9 +65,10 @@ bool rollback_replacement_choose(struct rollback_planner *planner,
 {
     const struct bytes lost = rollback_keeps_lost_by_replacement(planner, subject, target);
     const bool was_finished = rollback_is_finished(subject->kind, &subject->was);
+    const bool can_return = !was_finished || subject->kind->builtin != KIND_POD;
     struct tree *tree = planner->tree;
 
-    if (planner->options->replaces && lost.size == 0) {
+    if (planner->options->replaces && lost.size == 0 && can_return) {
         step->verb = ROLLBACK_REPLACE;
         if (subject->kind->builtin == KIND_JOB && !was_finished) {
             rollback_add_note(
@@ -77,7 +81,7 @@ bool rollback_replacement_choose(struct rollback_planner *planner,
         return true;
     }
     /* Such as a Helm hook. Its former run is over, so there is nothing to go back to. */
-    if (!subject->is_named && was_finished) {
+    if (was_finished && (!subject->is_named || !can_return)) {
         step->why = bytes_of_string("had finished, and was created again since");
         return false;
     }
@@ -100,16 +104,29 @@ const struct object *rollback_replacement_find(
     return rollback_history_removed(planner->source->history, object_key_encoded(subject->then));
 }
 
-/* The recreation must not race with the garbage collector, or its result would depend on timing.
- * A terminating pod does not matter, and may stay for as long as its node is down. */
-static bool has_dependents(const struct view *view, const struct object *owner)
+/* A terminating pod may stay for as long as its node is down. Another workload may hold a claim,
+ * whose deletion is canceled when its former owner returns. */
+static bool may_linger(const struct rollback_planner *planner, const struct object *object)
+{
+    const struct object_key key = lookup_key(object);
+    const struct object *then = view_get(planner->source->then, &key);
+
+    return rollback_is_terminating(object) &&
+           (text_is(key.resource, "pods") ||
+               (text_is(key.resource, "persistentvolumeclaims") &&
+                   rollback_is_same_uid(then, object) &&
+                   rollback_owner_is_custom_and_returns(planner->source, planner->scope, then)));
+}
+
+/* The recreation must not race with the garbage collector, or its result would depend on timing. */
+static bool has_dependents(const struct rollback_planner *planner, const struct object *owner)
 {
     const struct object *object;
     struct index_walk walk;
 
-    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(owner));
+    view_find(&walk, planner->source->now, INDEX_BY_OWNER, lookup_uid(owner));
     while ((object = index_walk_next(&walk)) != NULL) {
-        if (!rollback_is_terminating(object) || !text_is(lookup_key(object).resource, "pods")) {
+        if (!may_linger(planner, object)) {
             return true;
         }
     }
@@ -154,7 +171,7 @@ const char *rollback_replacement_prepare(
     if (subject->now != NULL) {
         return "it can be recreated only when it is gone, and a finalizer or pod still holds it";
     }
-    if (has_dependents(planner->source->now, subject->replaced)) {
+    if (has_dependents(planner, subject->replaced)) {
         return "it can be recreated only when the objects that it owned are gone";
     }
     if (subject->after != NULL) {
@@ -163,20 +180,51 @@ const char *rollback_replacement_prepare(
     return NULL;
 }
 
-/* The Deployment may return with a later template. It scales up the ReplicaSet that has it. */
-void rollback_replacement_shrink(
-    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set)
+bool rollback_replacement_has_owner(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    const struct doc zero = doc_int(0);
-    struct rollback_subject deployment = {0};
-    struct object_owner owner;
+    const struct rollback_source *source = planner->source;
+    struct rollback_subject at = *subject;
 
-    if (!object_peek_controller(subject->then, &owner) || !text_is(owner.kind, "Deployment")) {
+    if (!planner->options->replaces || subject->kind->builtin == KIND_POD ||
+        (subject->now != NULL && !rollback_is_terminating(subject->now))) {
+        return false;
+    }
+    for (int depth = 0; at.then != NULL && depth < OWNER_DEPTH_MAX; depth++) {
+        struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
+        const uint32_t count = object_peek_owners(at.then, owners);
+        const struct bytes namespace = at.key.namespace;
+
+        at.then = NULL;
+        for (uint32_t i = 0; i < count; i++) {
+            struct rollback_subject owner = {0};
+
+            if (!rollback_owner_key(source, namespace, &owners[i], &owner.key) ||
+                view_get(source->now, &owner.key) != NULL) {
+                continue;
+            }
+            owner.then = view_get(source->then, &owner.key);
+            if (rollback_replacement_find(planner, &owner) != NULL) {
+                return true;
+            }
+            at = at.then == NULL || owners[i].is_controller ? owner : at;
+        }
+    }
+    return false;
+}
+
+void rollback_replacement_take_last(
+    const struct rollback_planner *planner, struct rollback_subject *subject)
+{
+    static const char owners[] = "metadata ownerReferences";
+    const struct object *last = rollback_history_last(planner->source->history, subject->then);
+    struct doc doc;
+
+    if (!rollback_is_same_uid(last, subject->then) || redacted_is(last) ||
+        (subject->kind->custom != NULL && object_custom_needs_webhook(last, subject->kind))) {
         return;
     }
-    deployment.key = lookup_key_in(KIND_DEPLOYMENT, subject->key.namespace, owner.name);
-    deployment.then = view_get(planner->source->then, &deployment.key);
-    if (rollback_replacement_find(planner, &deployment) != NULL) {
-        doc_path_set(planner->tree, set, "spec replicas", &zero);
-    }
+    doc = rollback_open(planner, subject->kind, last);
+    doc_path_set(planner->tree, &doc, owners, doc_path_get(&subject->was, owners));
+    subject->was = doc;
 }

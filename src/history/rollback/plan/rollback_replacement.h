@@ -30,8 +30,12 @@ const struct object *rollback_replacement_find(
 const char *rollback_replacement_prepare(
     struct rollback_planner *planner, struct rollback_subject *subject);
 
-/* Scale a ReplicaSet to zero if it returns with a replaced Deployment. */
-void rollback_replacement_shrink(
-    struct rollback_planner *planner, const struct rollback_subject *subject, struct doc *set);
+/* Whether the subject was deleted along with a direct or indirect owner that is being replaced. */
+bool rollback_replacement_has_owner(
+    const struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* Give such a dependent its last content. Its controller may have renewed a password in it. */
+void rollback_replacement_take_last(
+    const struct rollback_planner *planner, struct rollback_subject *subject);
 
 #endif

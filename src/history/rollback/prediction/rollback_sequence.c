@@ -1,20 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/prediction/rollback_sequence.h"
 
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
 
-void rollback_sequence_init(struct rollback_sequence *sequence, struct view *now)
+static void init_map(struct map *map, const struct view *view)
 {
     uint8_t seed[SIPHASH_KEY_SIZE];
 
+    memcpy(seed, &view_stat(view)->digest, sizeof seed);
+    map_init(map, seed, MAP_COUNT_MAX);
+}
+
+void rollback_sequence_init(struct rollback_sequence *sequence, struct view *now)
+{
     *sequence = (struct rollback_sequence){.arena.size_max = ROLLBACK_SEQUENCE_MEMORY_MAX,
         .views = {view_ref(now)},
         .plan.tree.arena = &sequence->arena};
-    memcpy(seed, &view_stat(now)->digest, sizeof seed);
-    map_init(&sequence->kept, seed, MAP_COUNT_MAX);
-    map_init(&sequence->restarted, seed, MAP_COUNT_MAX);
+    init_map(&sequence->restarted, now);
 }
 
 void rollback_sequence_deinit(struct rollback_sequence *sequence)
@@ -23,7 +30,6 @@ void rollback_sequence_deinit(struct rollback_sequence *sequence)
         view_release(&sequence->views[i]);
     }
     object_map_deinit(&sequence->changed);
-    map_deinit(&sequence->kept);
     map_deinit(&sequence->restarted);
     arena_deinit(&sequence->arena);
 }
@@ -49,30 +55,63 @@ static enum err add_step(struct rollback_sequence *sequence, const struct rollba
         .verb = step->verb, .kind = step->kind, .key = copy_key(&sequence->plan.tree, &step->key)};
     const enum err err = rollback_add(&sequence->plan, &own);
 
-    if (err == ERR_OK && step->wanted.type != DOC_NULL &&
+    if (err == ERR_OK &&
         (step->kind->builtin == KIND_SERVICE || rollback_is_workload(step->kind))) {
         return map_set(&sequence->restarted, own.key.namespace, sequence);
     }
     return err;
 }
 
-/* Every plan repeats the `keep` lines of the one before. */
+static struct bytes text_of(struct arena *arena, const struct object_key *key)
+{
+    return text_format(arena, "%.*s/%.*s/%.*s/%.*s", TEXT_OF(key->group), TEXT_OF(key->resource),
+        TEXT_OF(key->namespace), TEXT_OF(key->name));
+}
+
+static enum err add_key(struct map *set, struct arena *arena, const struct object_key *key)
+{
+    const struct bytes text = text_of(arena, key);
+
+    return text.size == 0 ? ERR_NO_MEMORY : map_set(set, text, set);
+}
+
+/* Remove the `keep` lines of the objects that `entry` recreates, or has a newer line for. */
+static enum err drop_outdated_keeps(
+    struct rollback_sequence *sequence, const struct rollback *entry)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = ROLLBACK_SEQUENCE_MEMORY_MAX};
+    AUTO(map_deinit) struct map newer = {0};
+    struct rollback *plan = &sequence->plan;
+    uint32_t count = 0;
+    enum err err = ERR_OK;
+
+    init_map(&newer, sequence->views[0]);
+    for (uint32_t i = 0; err == ERR_OK && i < entry->count; i++) {
+        if (entry->steps[i].now == NULL) {
+            err = add_key(&newer, &scratch, &entry->steps[i].key);
+        }
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
+        if (entry->consequences[i].effect == ROLLBACK_KEEPS) {
+            err = add_key(&newer, &scratch, &entry->consequences[i].key);
+        }
+    }
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        const struct rollback_consequence line = plan->consequences[i];
+
+        if (line.effect != ROLLBACK_KEEPS ||
+            map_get(&newer, text_of(&scratch, &line.key)) == NULL) {
+            plan->consequences[count++] = line;
+        }
+    }
+    plan->consequences_count = count;
+    return err;
+}
+
 static enum err add_line(struct rollback_sequence *sequence, struct rollback_consequence line)
 {
     struct tree *tree = &sequence->plan.tree;
 
-    if (line.effect == ROLLBACK_KEEPS && tree->err == ERR_OK) {
-        const struct arena_mark mark = arena_mark(tree->arena);
-        const struct bytes text = text_format(tree->arena, "%.*s/%.*s/%.*s/%.*s/%.*s",
-            TEXT_OF(line.key.group), TEXT_OF(line.key.resource), TEXT_OF(line.key.namespace),
-            TEXT_OF(line.key.name), TEXT_OF(line.why));
-
-        if (map_get(&sequence->kept, text) != NULL) {
-            arena_release(tree->arena, mark);
-            return ERR_OK;
-        }
-        tree->err = text.size == 0 ? ERR_NO_MEMORY : map_set(&sequence->kept, text, sequence);
-    }
     line.key = copy_key(tree, &line.key);
     line.volume = copy(tree, line.volume);
     line.why = copy(tree, line.why);
@@ -85,7 +124,9 @@ enum err rollback_sequence_add(struct rollback_sequence *sequence, const struct 
 {
     struct object_map_cursor cursor;
     struct object *object;
-    enum err err = sequence->entries < ROLLBACK_SEQUENCE_ENTRIES_MAX ? ERR_OK : ERR_TOO_MANY;
+    enum err err = sequence->entries < ROLLBACK_SEQUENCE_ENTRIES_MAX
+                       ? drop_outdated_keeps(sequence, entry)
+                       : ERR_TOO_MANY;
 
     for (uint32_t i = 0; err == ERR_OK && i < entry->count; i++) {
         err = add_step(sequence, &entry->steps[i]);
@@ -110,4 +151,46 @@ bool rollback_sequence_changes_webhook(const struct rollback_sequence *sequence,
 {
     return object_revision(configuration) > view_stat(sequence->views[0])->revision ||
            map_get(&sequence->restarted, namespace) != NULL;
+}
+
+static bool is_selected(const struct doc *selector, const struct object *pod)
+{
+    for (uint32_t i = 0; i < selector->count; i++) {
+        struct bytes value;
+
+        if (!object_peek_label(pod, doc_key(&selector->members[i]), &value) ||
+            !bytes_are_equal(value, doc_bytes(&selector->members[i].value))) {
+            return false;
+        }
+    }
+    return !rollback_is_terminating(pod);
+}
+
+/* A Service without a selector may have a server anywhere. */
+static bool may_have_server(const struct view *view, const struct object_key *key)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = OBJECT_BODY_MAX};
+    const struct object *service = view_get(view, key), *pod;
+    struct view_list pods;
+    struct doc selector;
+
+    if (service == NULL ||
+        doc_msgpack_decode(
+            object_peek_value(service, "spec", "selector"), &scratch, &selector, NULL) != ERR_OK ||
+        tree_count(&selector) == 0) {
+        return service != NULL;
+    }
+    lookup_list(&pods, view, KIND_POD, key->namespace);
+    while ((pod = view_list_next(&pods)) != NULL && !is_selected(&selector, pod)) {
+    }
+    return pod != NULL;
+}
+
+bool rollback_sequence_removes_server(
+    const struct rollback_sequence *sequence, struct bytes namespace, struct bytes service)
+{
+    const struct object_key key = lookup_key_in(KIND_SERVICE, namespace, service);
+
+    return may_have_server(sequence->views[0], &key) &&
+           !may_have_server(rollback_sequence_view(sequence), &key);
 }

@@ -26,8 +26,7 @@ struct rollback_sequence {
     struct view *views[ROLLBACK_SEQUENCE_ENTRIES_MAX + 1];
     struct rollback plan;      /* Of all entries. A step has only its verb, kind and key. */
     struct object_map changed; /* As in struct rollback_outcome. */
-    struct map kept;           /* The `keep` lines of `plan`. */
-    struct map restarted;      /* The namespaces in which a Service or workload is restored. */
+    struct map restarted;      /* The namespaces in which a Service or workload changes. */
 };
 
 void rollback_sequence_init(struct rollback_sequence *sequence, struct view *now);
@@ -48,5 +47,9 @@ MUST_USE enum err rollback_sequence_add(struct rollback_sequence *sequence,
  * server, whose Service is in `namespace`. Its answer can then not be known. */
 bool rollback_sequence_changes_webhook(const struct rollback_sequence *sequence,
     const struct object *configuration, struct bytes namespace);
+
+/* Whether the entries so far delete this Service, or all pods that it selects. */
+bool rollback_sequence_removes_server(
+    const struct rollback_sequence *sequence, struct bytes namespace, struct bytes service);
 
 #endif

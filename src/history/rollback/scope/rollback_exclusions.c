@@ -90,6 +90,19 @@ static bool is_upgraded_default(
     return !authors.has_user && !authors.has_account;
 }
 
+/* A terminating namespace counts as deleted, so its remaining contents have nowhere to return to.
+ */
+static bool was_in_terminating_namespace(
+    const struct rollback_source *source, const struct rollback_subject *subject)
+{
+    const struct object_key key = {
+        .resource = bytes_of_string("namespaces"), .name = subject->key.namespace};
+    const struct object *then =
+        subject->now == NULL && key.name.size > 0 ? view_get(source->then, &key) : NULL;
+
+    return then != NULL && rollback_is_terminating(then) && view_get(source->now, &key) == NULL;
+}
+
 const char *rollback_exclusion(
     const struct rollback_planner *planner, const struct rollback_subject *subject)
 {
@@ -98,6 +111,9 @@ const char *rollback_exclusion(
 
     if (planner->options->is_exact && !rollback_is_read_only(subject->kind)) {
         return NULL;
+    }
+    if (!subject->is_named && was_in_terminating_namespace(planner->source, subject)) {
+        return "its namespace was already being deleted at that revision";
     }
     if (kind == KIND_PERSISTENT_VOLUME && subject->then == NULL &&
         GET_TEXT(&subject->is, PersistentVolume.spec.claimRef.uid).size > 0) {

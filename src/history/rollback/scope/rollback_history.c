@@ -31,6 +31,7 @@ void rollback_history_deinit(struct rollback_history *history)
     object_map_deinit(&history->removals.answered);
     object_map_deinit(&history->removed);
     object_map_deinit(&history->predicted);
+    object_map_deinit(&history->collected);
 }
 
 /* -- Lookups ----------------------------------------------------------------------------------- */
@@ -76,7 +77,7 @@ const struct object *rollback_history_last(
     if (history == NULL) {
         return NULL;
     }
-    predicted = object_map_get(&history->predicted, object_key_encoded(then));
+    predicted = object_map_get(&history->collected, object_key_encoded(then));
     if (predicted != NULL && is_version_of(then, predicted)) {
         return predicted;
     }
@@ -107,6 +108,12 @@ const struct object *rollback_history_removed(struct rollback_history *history, 
 void rollback_history_assume_removed(struct rollback_history *history, const struct object *object)
 {
     put(&history->predicted, object);
+    put(&history->collected, object);
+}
+
+void rollback_history_assume_last(struct rollback_history *history, const struct object *object)
+{
+    put(&history->collected, object);
 }
 
 const struct change *rollback_history_next_other(

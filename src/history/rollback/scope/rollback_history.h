@@ -33,6 +33,7 @@ struct rollback_history {
     struct object_map last;
     struct object_map removed;   /* Versions that a rollback to the target state has deleted. */
     struct object_map predicted; /* The same for an entry that was only simulated. */
+    struct object_map collected; /* All that such an entry deletes, also indirectly. */
     uint64_t target;             /* The revision of the target state, during a read. */
 };
 
@@ -58,6 +59,9 @@ const struct object *rollback_history_removed(struct rollback_history *history, 
 
 /* From now on, answer as if such a rollback had deleted `object`. */
 void rollback_history_assume_removed(struct rollback_history *history, const struct object *object);
+
+/* From now on, answer as if `object` were the last version of a deleted object. */
+void rollback_history_assume_last(struct rollback_history *history, const struct object *object);
 
 /* The next change that another user made to `object` during the session; NULL if there is none.
  * `cursor` starts at 0. */

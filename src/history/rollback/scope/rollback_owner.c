@@ -63,6 +63,17 @@ static const struct schema_kind *kind_of(
                         : registry_kind_referenced(source->then, owner->version, owner->kind);
 }
 
+bool rollback_owner_key(const struct rollback_source *source, struct bytes namespace,
+    const struct object_owner *owner, struct object_key *out_key)
+{
+    const struct schema_kind *kind = kind_of(source, owner);
+
+    if (kind != NULL) {
+        *out_key = key_of(kind, namespace, owner);
+    }
+    return kind != NULL;
+}
+
 /* Whether the plan would bring back the object with this key, if it is missing. */
 static bool may_return(const struct rollback_source *source, const struct rollback_scope *scope,
     const struct schema_kind *kind, const struct object_key *key)

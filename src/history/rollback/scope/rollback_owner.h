@@ -44,4 +44,8 @@ void rollback_owner_trim(struct tree *tree, const struct rollback_source *source
 /* The workload at the top of the object's chain of controllers; the object if it has none. */
 const struct object *rollback_owner_top(const struct view *view, const struct object *object);
 
+/* The key of the owner of an object in `namespace`. False if its kind is unknown. */
+bool rollback_owner_key(const struct rollback_source *source, struct bytes namespace,
+    const struct object_owner *owner, struct object_key *out_key);
+
 #endif

@@ -368,3 +368,16 @@ TEST_WITH(only_pods_whose_values_change_are_listed, rollback_rig_setup, rollback
     assert_true(rollback_rig_says("one-file"));
     assert_true(rollback_rig_says("new-secret"));
 }
+
+TEST_WITH(
+    a_target_inside_a_namespace_deletion_blocks_nothing, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("configmaps/a", "data: {k: v}");
+    rollback_rig_delete("namespaces/shop");
+    api_rig_keep_past(&rollback_rig.api, 0);
+    rollback_rig_settle();
+    rollback_rig_create("clusterroles/new", "");
+    rollback_rig_ask("", 200);
+    assert_string_equal(rollback_rig_listed("changes"), "delete clusterrole/new");
+    assert_string_equal(rollback_rig_listed("consequences"), "keep configmap/a");
+}

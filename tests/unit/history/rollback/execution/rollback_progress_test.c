@@ -103,6 +103,23 @@ TEST_WITH(the_last_entry_reports_what_is_not_as_planned, setup, teardown)
     assert_int_equal(lines[1].effect, ROLLBACK_DIFFERS);
 }
 
+TEST_WITH(a_recreation_waits_for_the_predicted_volumes, setup, teardown)
+{
+    const struct object *any = (const void *)&arena; /* Only its presence counts. */
+
+    rollback_progress_deinit(&progress);
+    progress = (struct rollback_progress){0};
+    plan_again("oc");
+    steps[0].replaced = steps[1].trash = any;
+    assert_int_equal(rollback_progress_predict(&progress, &plan), ERR_OK);
+    rollback_progress_fix(&progress);
+    assert_null(rollback_progress_find_premature(&progress, &plan));
+    plan.count = 1;
+    assert_ptr_equal(rollback_progress_find_premature(&progress, &plan), &steps[0]);
+    steps[0].replaced = NULL;
+    assert_null(rollback_progress_find_premature(&progress, &plan));
+}
+
 TEST(other_texts_are_refused)
 {
     static const char *const texts[] = {"", "00", "0123456789abcdef0100000g"};

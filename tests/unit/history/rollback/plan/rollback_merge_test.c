@@ -117,3 +117,12 @@ TEST(a_line_does_not_move_to_a_parent_that_has_no_such_field)
     check(SOURCE("fileKeyRef", ""), SOURCE("secretKeyRef", ""), SOURCE("secretKeyRef", ", name: s"),
         SOURCE("secretKeyRef", ", name: s"), true);
 }
+
+#define ALERTS(time, first, second)                                                                \
+    "{rules: [{for: " time "}, {x: \"a\\n" first "b\\nc\\n\"}, {x: \"d\\n" second "e\\n\"}]}"
+
+TEST(a_moved_bracket_is_no_reordering)
+{
+    check(ALERTS("1h", ")\\n", ""), ALERTS("30m", ")\\n", ""), ALERTS("30m", "", ")\\n"),
+        ALERTS("1h", "", ")\\n"), false);
+}

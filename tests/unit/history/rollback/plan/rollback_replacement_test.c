@@ -41,3 +41,15 @@ TEST_WITH(the_reason_does_not_quote_a_template, rollback_rig_setup, rollback_rig
     assert_true(rollback_rig_says("spec.template: field is immutable; the old Job runs again"));
     assert_string_equal(rollback_rig_listed("consequences"), "runJob job/j");
 }
+
+TEST_WITH(a_pod_that_cannot_return_is_not_deleted, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
+    rollback_rig_patch("pods/p/status", "{\"status\":{\"phase\":\"Failed\"}}");
+    rollback_rig_mark();
+    rollback_rig_delete("pods/p");
+    rollback_rig_create("pods/p", "spec: {hostname: other, containers: [{name: c, image: i}]}");
+    rollback_rig_ask(SEQUENCE, 200);
+    assert_string_equal(rollback_rig_listed("changes"), "");
+    assert_string_equal(rollback_rig_listed("consequences"), "keep pod/p");
+}
