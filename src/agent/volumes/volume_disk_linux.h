@@ -65,6 +65,10 @@ bool volume_disk_has_nfs(const char *path);
  * ERR_CONFLICT for a symbolic link to data that still exists. */
 MUST_USE enum err volume_disk_check_erasable(const char *path, struct error *error);
 
+/* Part of that check: ERR_CONFLICT if another process has an open file or its working directory at
+ * or below `real_path`, a result of realpath(). */
+MUST_USE enum err volume_disk_check_not_open(const char *real_path, struct error *error);
+
 /* Unmount everything at and below `path` and remove it all; no link is followed. What is not there
  * is not missed. ERR_CONFLICT: a mount stays, and so does what is in it. */
 MUST_USE enum err volume_disk_remove(const char *path, struct error *error);

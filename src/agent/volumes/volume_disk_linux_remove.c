@@ -173,7 +173,10 @@ enum err volume_disk_check_erasable(const char *path, struct error *error)
         return error_set(error, ERR_IO, "/proc/self/mountinfo has no mount for %.300s", real);
     }
     err = folder_list("/proc", search_process, &search, error);
-    return err == ERR_OK && search.is_found ? ERR_CONFLICT : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    return search.is_found ? ERR_CONFLICT : volume_disk_check_not_open(real, error);
 }
 
 bool volume_disk_is_mount(const char *path)

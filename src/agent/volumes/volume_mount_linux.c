@@ -204,7 +204,9 @@ static enum err mount_device(
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     err = volume_disk_folder(device.target, 0750, VOLUME_NO_GROUP, error);
-    if (err == ERR_OK && !volume_disk_is_mount(device.target)) {
+    if (err == ERR_OK) {
+        /* An interrupted attempt may have left a mount with the wrong mode. */
+        (void)umount2(device.target, MNT_DETACH | UMOUNT_NOFOLLOW);
         err = local_device_mount(&device, error);
     }
     if (err != ERR_OK) {

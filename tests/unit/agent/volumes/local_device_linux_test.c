@@ -163,3 +163,17 @@ TEST_WITH(a_reader_leaves_the_device_unchanged_and_admits_a_writer, set_up, tear
     assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
     assert_true(shell("touch b/file; [ -e a/file ]; ! touch a/file"));
 }
+
+TEST_WITH(a_writer_does_not_inherit_an_interrupted_read_only_mount, set_up, tear_down)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct doc source = volume_of_size("16Mi", &arena);
+    const struct volume_mount volume = {
+        .source = &source, .path = target, .group = VOLUME_NO_GROUP};
+
+    attach();
+    assert_true(shell(
+        "mkfs.ext4 -q device; mkdir a.staging; mount -r device b; mount -r device a.staging"));
+    assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
+    assert_true(shell("touch a/file; [ -e b/file ]; ! touch b/file"));
+}
