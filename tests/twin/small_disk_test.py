@@ -12,10 +12,11 @@ import fcntl
 import json
 import os
 import random
+import re
 
 from tests.e2e.server_group import expect
 from tests.twin.images import nodes
-from tests.twin.images.registry import Layer, base_layer, file
+from tests.twin.images.registry import Layer, base_layer, digest_of, file
 from tests.twin.pods import lab
 from tests.twin.pods.lab import wait_for
 
@@ -116,6 +117,7 @@ class Scenario:
             wait_for("the pull fails with the sizes", lambda: any(
                 sizes in one["message"] for one in self.events(name)))
             self.delete(name)
+        self.check_estimate()
         expect(self.free() > self.baseline - 102 * MIB, "failed pulls leave nothing")
         self.start_stalled_pull("cancelled")
         self.delete("cancelled")
@@ -124,6 +126,17 @@ class Scenario:
         expect(self.trash() == trash, "a pull that cannot fit leaves the trash alone")
         self.pull("fitting", 70 * MIB)
         wait_for("the trash has made room for a pull that fits", lambda: not self.trash())
+
+    def check_estimate(self):
+        """The upper layer is already downloaded when the lower one turns out not to fit."""
+        upper = Layer([file("e", bytes(100 * MIB))])
+        image = self.push("layered", [file("d", bytes(90 * MIB))], upper)
+        (self.store / "parts" / digest_of(upper.blob).partition(":")[2]).write_bytes(upper.blob)
+        self.start("layered", image)
+        needed = wait_for("the pull fails with the sizes", lambda: re.search(
+            r"estimated (\d+) MiB", str(self.events("layered"))))
+        expect(int(needed[1]) >= 190, "all downloaded layers are measured: " + needed[0])
+        self.delete("layered")
 
     def start_stalled_pull(self, name):
         self.push(name, [file(name, os.urandom(MIB))])

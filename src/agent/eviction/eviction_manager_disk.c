@@ -107,6 +107,10 @@ static void on_pruned(void *data, const struct error *error)
     if (disk->image_target == 0 && pressure_disk_target(&eviction_manager->load) != 0) {
         return; /* Space became low meanwhile. */
     }
+    if (beacon_see(&options->runtime->budget.pulled_bytes) < disk->pulled_bytes &&
+        !is_eviction_near(eviction_manager)) {
+        return; /* A pull may have failed meanwhile, and left data for the next pruning. */
+    }
     if (empty_trash(eviction_manager)) {
         return;
     }
@@ -165,6 +169,7 @@ void eviction_manager_reclaim_disk(struct eviction_manager *eviction_manager)
     }
     if (disk->round_ends_ms != 0 && !disk->is_pruning) {
         disk->is_pruning = true;
+        disk->pulled_bytes = beacon_see(&runtime->budget.pulled_bytes);
         disk->image_target = pressure_disk_target(load);
         if (load->image_disk.size == 0 && disk->trash_target > disk->image_target) {
             disk->image_target = disk->trash_target;

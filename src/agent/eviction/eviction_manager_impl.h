@@ -16,6 +16,7 @@ struct disk_reclaimer {
     uint64_t round_ends_ms; /* The deadline of the running round, or 0. */
     uint64_t next_round_ms;
     uint64_t image_target, trash_target; /* Free bytes to reach, or 0. */
+    uint64_t pulled_bytes;               /* Of the running pulls, when the last pruning began. */
     bool is_low, is_short; /* At the last check: below a target's trigger; below a threshold. */
     bool is_pruning;
     bool is_exhausted; /* A round has ended since a threshold was met. */

@@ -32,6 +32,12 @@ static enum err on_writing(void *data, uint64_t bytes, struct error *error)
     return pull_space_claim(pipeline->pull, bytes, error);
 }
 
+static void correct_estimate(struct pipeline *pipeline, size_t place, uint64_t unpacked)
+{
+    pipeline->needed +=
+        unpacked - (EXPANSION - 1) * pipeline->pull->reader.manifest.layers[place].size;
+}
+
 /* The blob's lock keeps two pulls from unpacking the same layer at once. */
 static enum err unpack(struct pipeline *pipeline, size_t place, int fd)
 {
@@ -54,7 +60,7 @@ static enum err unpack(struct pipeline *pipeline, size_t place, int fd)
         pull_space_release(pull, pipeline->unpacked);
         pipeline->unpacked = pull_space_measure(pull, fd);
     }
-    pipeline->needed += pipeline->unpacked - (EXPANSION - 1) * blob->size;
+    correct_estimate(pipeline, place, pipeline->unpacked);
     if (err != ERR_CANCELED) {
         image_store_drop_part(pull->store, blob->digest);
         pull_space_release(pull, size);
@@ -91,10 +97,17 @@ static enum err run(struct pipeline *pipeline)
     beacon_show(&pull->stop, 1);
     for (size_t i = 0; i < DOWNLOADS_MAX; i++) {
         env_task_join(&pipeline->downloads[i].task);
-        folder_close(&pipeline->downloads[i].fd);
         registry_destroy(&pipeline->downloads[i].registry);
     }
     beacon_show(&pull->stop, 0);
+    for (size_t i = 0; i < DOWNLOADS_MAX; i++) {
+        struct pull_download *download = &pipeline->downloads[i];
+
+        if (err == ERR_NO_SPACE && download->fd >= 0) {
+            correct_estimate(pipeline, download->place, pull_space_measure(pull, download->fd));
+        }
+        folder_close(&download->fd);
+    }
     return err;
 }
 

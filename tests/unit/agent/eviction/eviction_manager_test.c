@@ -284,3 +284,68 @@ TEST(a_critical_pod_preempts_no_more_pods_than_it_needs)
     expect_preemption(2, false, true);
     expect_preemption(4, true, true);
 }
+
+/* -- Pulls and the trash ----------------------------------------------------------------------- */
+
+/* When the node turns to the trash, in seconds, while a pull holds half of the disk. 0: never. */
+static int seconds_until_purge(void (*on_load_read)(void *data, struct host_load *out_load))
+{
+    struct pressure pressure = {0};
+    struct eviction_manager *eviction_manager;
+    struct site site;
+    int seconds = 0;
+
+    site_init(&site);
+    struct trash_purge trash = {
+        .env = site.shared.env, .client = site.shared.client, .node = "n1", .data_dir = "data"};
+    const struct eviction_manager_options options = {.env = site.shared.env,
+        .runtime = site.shared.runtime,
+        .recorder = site.shared.recorder,
+        .node = "n1",
+        .pressure = &pressure,
+        .trash = &trash,
+        .on_load_read = on_load_read,
+        .load_data = &site,
+        .on_pod_wanted = next_pod,
+        .on_pressure_changed = on_pressure_changed};
+    assert_int_equal(reclaim_create(trash.env, trash.client, "data", &trash.reclaim), ERR_OK);
+    beacon_show(&options.runtime->budget.pulled_bytes, 50 * GI);
+    assert_int_equal(eviction_manager_create(&options, &eviction_manager), ERR_OK);
+    for (int i = 1; i < 100 && seconds == 0; i++) {
+        site_run_for(&site, 1);
+        seconds = trash.wait_until_ms != 0 ? i : 0;
+    }
+    assert_false(pressure.is_short[PRESSURE_DISK]);
+    site_close(&site);
+    eviction_manager_destroy(&eviction_manager);
+    trash_purge_deinit(&trash);
+    reclaim_destroy(&trash.reclaim);
+    site_deinit(&site);
+    return seconds;
+}
+
+TEST(a_running_pull_costs_the_trash_only_shortly_before_an_eviction)
+{
+    load = (struct host_load){.disk = {.size = 100 * GI, .free = 12 * GI}};
+    assert_int_equal(seconds_until_purge(read_load), 0);
+    load.disk.free = 9 * GI;
+    assert_in_range(seconds_until_purge(read_load), 30, 34);
+}
+
+/* The pull ends during the first pruning, so only the second removes its data. */
+static void read_load_of_failing_pull(void *data, struct host_load *out_load)
+{
+    struct site *site = data;
+    int prunings = *runtime_paper_calls(site->paper, RUNTIME_PAPER_PRUNE);
+
+    if (prunings > 0) {
+        beacon_show(&site->shared.runtime->budget.pulled_bytes, 0);
+    }
+    *out_load =
+        (struct host_load){.disk = {.size = 100 * GI, .free = (prunings < 2 ? 12 : 62) * GI}};
+}
+
+TEST(the_data_of_a_pull_that_fails_during_pruning_goes_before_the_trash)
+{
+    assert_int_equal(seconds_until_purge(read_load_of_failing_pull), 0);
+}
