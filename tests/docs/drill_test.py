@@ -190,7 +190,8 @@ class Drill:
         """The lost volumes and unknown directories, once doctor and the pods agree with them."""
         report = self.servers[0].attempt("reckon doctor | grep ' restore '", is_shown=True).stdout
         volumes, directories = self.get("pv,trashedvolumes"), set(self.directories())
-        lost, unknown = set(volumes) - directories, directories - set(volumes)
+        trash = {name for name, volume in volumes.items() if volume["kind"] == "TrashedVolume"}
+        lost, unknown = set(volumes) - trash - directories, directories - set(volumes)
         return ("CronJob" in report and "has not reported" not in report
                 and lost == set(re.findall(r"volume (\S+) of claim \S+ has no data", report))
                 and unknown == set(re.findall(r"directory persistent/(\S+) on node", report))
@@ -246,10 +247,16 @@ class Drill:
             self.servers[0].wait("(reckon doctor || :) | grep 'Job default/job-%d '" % number)
             for text in ("AlreadyFinished", "TrashedVolumeLost", "FailedMount.*has no data"):
                 self.admin.wait("kubectl get events | grep '%s'" % text)
+            assert self.volume_of("expired-%d" % number) in self.get("trashedvolumes")
         self.resolve(lost, unknown)
         if kind != "earliest":
             self.lose_each_server()
         self.check_applications()
+
+    def check_former_server(self):
+        setup_test.expect_refusal(
+            self.nodes[0], "echo 99999999999999 >/var/lib/reckon/agent/incarnation; "
+            "reckon reconnect %s:6443" % self.servers[0].address, 1, "before the last restore")
 
     def check_pinned_node(self):
         setup_test.expect_refusal(
@@ -276,6 +283,7 @@ def main():
             print("round %s passed after %d s" % (kind, time.monotonic() - start), flush=True)
         until(lambda: len(records("ticks")) > ticks
               and not drill.get("cronjobs")["tick"]["status"].get("active"), "the CronJob goes on")
+        drill.check_former_server()
         drill.check_pinned_node()
 
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
+#include "schema/undeleted_volume.h"
 
 enum { MS_PER_S = 1000, NUMBER_MAX = 32 };
 
@@ -17,6 +18,10 @@ static int64_t created_s(const struct doc *object)
 {
     struct moment created;
 
+    /* An undelete resets the timestamp, so the data may be of any age. */
+    if (tree_text(GET(object, Object.metadata.annotations), UNDELETED_VOLUME_ANNOTATION).size > 0) {
+        return 0;
+    }
     return moment_parse(GET_TEXT(object, Object.metadata.creationTimestamp), &created) == ERR_OK
                ? created.seconds
                : INT64_MAX;
@@ -38,7 +43,7 @@ struct bytes lost_volume_directory(const struct doc *volume)
 }
 
 /* The agent writes this file before it sends a restored cluster any request. */
-static uint64_t read_incarnation(struct env *env, const char *data_dir)
+uint64_t lost_volume_read_incarnation(struct env *env, const char *data_dir)
 {
     AUTO(env_file_close) struct env_file *file = NULL;
     char path[PATH_MAX];
@@ -73,7 +78,8 @@ enum err lost_volume_check(
         return ERR_OK;
     }
     (void)snprintf(path, sizeof path, "%s/persistent/%.*s", data_dir, TEXT_OF(name));
-    if (folder_has(path) || !lost_volume_predates(volume, read_incarnation(env, data_dir)) ||
+    if (folder_has(path) ||
+        !lost_volume_predates(volume, lost_volume_read_incarnation(env, data_dir)) ||
         used_volumes_excludes(env, data_dir, name, created_s(volume))) {
         return ERR_OK;
     }

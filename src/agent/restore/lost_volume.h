@@ -14,6 +14,9 @@
 /* Whether the object was created before the restore that began `incarnation`. */
 bool lost_volume_predates(const struct doc *object, uint64_t incarnation);
 
+/* The last incarnation that the node knows of, or 0. */
+uint64_t lost_volume_read_incarnation(struct env *env, const char *data_dir);
+
 /* The NAME of a PersistentVolume whose local path is persistent/NAME, or else nothing. */
 struct bytes lost_volume_directory(const struct doc *volume);
 

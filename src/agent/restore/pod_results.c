@@ -28,6 +28,26 @@ static enum err open_file(
     return env_file_open(pods->env, path, flags, out_file, NULL);
 }
 
+/* The reason of a pod or container as a static string; NULL if it needs no record. */
+static const char *find_reason(struct bytes text)
+{
+    static const char *const reasons[] = {"OOMKilled", "StartError", "ContainerStatusUnknown",
+        "Evicted", "Preempting", "DeadlineExceeded", "Terminated"};
+
+    for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
+        if (text_is(text, reasons[i])) {
+            return reasons[i];
+        }
+    }
+    return NULL;
+}
+
+static void set_cause(struct pod_life *life, struct bytes reason, struct bytes message)
+{
+    life->end_reason = find_reason(reason);
+    (void)snprintf(life->end_message, sizeof life->end_message, "%.*s", TEXT_OF(message));
+}
+
 /* -- Writing ----------------------------------------------------------------------------------- */
 
 static struct doc describe_exit(struct tree *tree, const struct pod_life_container *container)
@@ -38,6 +58,10 @@ static struct doc describe_exit(struct tree *tree, const struct pod_life_contain
     tree_set(tree, &exit, "restartCount", doc_int(container->attempt));
     tree_set(tree, &exit, "startedMs", doc_int((int64_t)container->end.started_ms));
     tree_set(tree, &exit, "finishedMs", doc_int((int64_t)container->end.finished_ms));
+    if (container->end.reason != NULL &&
+        find_reason(bytes_of_string(container->end.reason)) != NULL) {
+        tree_set(tree, &exit, "reason", doc_text(container->end.reason));
+    }
     return exit;
 }
 
@@ -58,6 +82,11 @@ static enum err encode(const struct pod_results *pods, const struct pod_spec *sp
     tree_set(&tree, &record, "incarnation", doc_int((int64_t)pods->incarnation));
     tree_set(&tree, &record, "failed", doc_bool(life->is_failed));
     tree_set(&tree, &record, "containers", containers);
+    if (life->end_reason != NULL) {
+        tree_set(&tree, &record, "reason", doc_text(life->end_reason));
+        tree_set(&tree, &record, "message", doc_text(life->end_message));
+        tree_set(&tree, &record, "disrupted", doc_bool(life->is_disrupted));
+    }
     return tree.err != ERR_OK ? tree.err : doc_json_encode(&record, DOC_JSON_COMPACT, out);
 }
 
@@ -125,6 +154,7 @@ static void read_exits(
             life->containers[i].attempt = (uint32_t)GET_INT(status, ContainerStatus.restartCount);
             life->containers[i].end = (struct container_end){.is_set = true,
                 .exit_code = (int)GET_INT(exit, ContainerStateTerminated.exitCode),
+                .reason = find_reason(GET_TEXT(exit, ContainerStateTerminated.reason)),
                 .started_ms = time_ms(GET_TEXT(exit, ContainerStateTerminated.startedAt)),
                 .finished_ms = time_ms(GET_TEXT(exit, ContainerStateTerminated.finishedAt))};
         }
@@ -142,6 +172,11 @@ enum err pod_results_add_reported(const struct pod_results *pods, const struct p
     if (life.containers == NULL) {
         return ERR_NO_MEMORY;
     }
+    set_cause(
+        &life, GET_TEXT(spec->pod, Pod.status.reason), GET_TEXT(spec->pod, Pod.status.message));
+    FOR_EACH (condition, GET(spec->pod, Pod.status.conditions)) {
+        life.is_disrupted |= TEXT_IS(condition, PodCondition.reason, "TerminationByKubelet");
+    }
     read_exits(GET(spec->pod, Pod.status.initContainerStatuses), spec, &life);
     read_exits(GET(spec->pod, Pod.status.containerStatuses), spec, &life);
     if (life.is_over && !pod_results_find(&all, spec, &life)) {
@@ -157,11 +192,16 @@ static void apply(const struct doc *record, const struct pod_spec *spec, struct 
 {
     life->is_over = true;
     life->is_failed = tree_is_true(record, "failed");
+    life->is_disrupted = tree_is_true(record, "disrupted");
+    set_cause(life, tree_text(record, "reason"), tree_text(record, "message"));
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct doc *exit = doc_get(tree_at(record, "containers"), spec->containers[i].name);
         struct pod_life_container *container = &life->containers[i];
 
         if (exit != NULL) {
+            const char *reason = find_reason(tree_text(exit, "reason"));
+            const char *usual = tree_int(exit, "exitCode") == 0 ? "Completed" : "Error";
+
             container->stage = CONTAINER_EXITED;
             container->was_begun = true;
             container->attempt = (uint32_t)tree_int(exit, "restartCount");
@@ -170,7 +210,7 @@ static void apply(const struct doc *record, const struct pod_spec *spec, struct 
                 .exit_code = (int)tree_int(exit, "exitCode"),
                 .started_ms = (uint64_t)tree_int(exit, "startedMs"),
                 .finished_ms = (uint64_t)tree_int(exit, "finishedMs"),
-                .reason = tree_int(exit, "exitCode") == 0 ? "Completed" : "Error"};
+                .reason = reason != NULL ? reason : usual};
         }
     }
 }

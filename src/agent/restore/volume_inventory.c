@@ -37,7 +37,7 @@ static void warn(const struct volume_inventory *inventory, const char *reason, c
 }
 
 /* The target is followed by `name` and `suffix`. The next round repeats a request that fails. */
-static bool send_request(
+static void send_request(
     struct volume_inventory *inventory, struct api_ask ask, struct bytes name, const char *suffix)
 {
     char target[LINE_SIZE];
@@ -45,7 +45,7 @@ static bool send_request(
     (void)snprintf(target, sizeof target, "%s%.*s%s", ask.target, TEXT_OF(name), suffix);
     ask.target = target;
     ask.data = inventory;
-    return api_client_ask(inventory->client, &ask, &inventory->request) == ERR_OK;
+    (void)!api_client_ask(inventory->client, &ask, &inventory->request);
 }
 
 static bool end_request(struct volume_inventory *inventory, const struct api_outcome *outcome)
@@ -83,7 +83,7 @@ static void publish(struct volume_inventory *inventory)
     SET_FIELD(&tree, &metadata, ObjectMeta.annotations, annotations);
     SET_FIELD(&tree, &body, Node.metadata, metadata);
     if (tree.err == ERR_OK) {
-        (void)send_request(inventory, ask, node_name(inventory), "/status");
+        send_request(inventory, ask, node_name(inventory), "/status");
     }
 }
 
@@ -101,7 +101,7 @@ static bool has_directory(const struct volume_inventory *inventory, struct bytes
     return false;
 }
 
-static bool is_erased(const struct volume_inventory *inventory, const struct doc *trashed)
+static bool is_missing(const struct volume_inventory *inventory, const struct doc *trashed)
 {
     const struct bytes name = GET_TEXT(trashed, Object.metadata.name);
     char path[LINE_SIZE];
@@ -113,27 +113,11 @@ static bool is_erased(const struct volume_inventory *inventory, const struct doc
            lost_volume_predates(trashed, inventory->listed) && !has_directory(inventory, name);
 }
 
-static void on_deleted(void *data, const struct api_outcome *outcome)
-{
-    struct volume_inventory *inventory = data;
-    char message[LINE_SIZE];
-
-    if (!end_request(inventory, outcome)) {
-        inventory->erased[0] = '\0';
-        publish(inventory);
-        return;
-    }
-    (void)snprintf(message, sizeof message,
-        "Volume %s was removed from the trash: its data was erased before the restore",
-        inventory->erased);
-    warn(inventory, "TrashedVolumeLost", message);
-    env_timer_start(inventory->timer, 0, ROUND_MS);
-}
-
+/* The entries stay, because their disk may only be unmounted. */
 static void on_trash_listed(void *data, const struct api_outcome *outcome)
 {
     struct volume_inventory *inventory = data;
-    const struct api_ask ask = {.method = "DELETE", .target = TRASH "/", .on_answered = on_deleted};
+    char message[LINE_SIZE];
 
     if (!end_request(inventory, outcome) && outcome->result != ERR_NOT_FOUND) {
         return;
@@ -141,11 +125,12 @@ static void on_trash_listed(void *data, const struct api_outcome *outcome)
     FOR_EACH (trashed, GET(outcome->doc, ObjectList.items)) {
         const struct bytes name = GET_TEXT(trashed, Object.metadata.name);
 
-        if (is_erased(inventory, trashed)) {
-            if (send_request(inventory, ask, name, "")) {
-                (void)snprintf(inventory->erased, sizeof inventory->erased, "%.*s", TEXT_OF(name));
-            }
-            return;
+        if (is_missing(inventory, trashed)) {
+            (void)snprintf(message, sizeof message,
+                "Volume %.*s in the trash has no directory: it was erased before the restore, or "
+                "its disk is not mounted",
+                TEXT_OF(name));
+            warn(inventory, "TrashedVolumeLost", message);
         }
     }
     inventory->trash_checked = inventory->listed;
@@ -171,13 +156,6 @@ static void run_listing(struct env_job *job)
     char path[PATH_MAX], number[LINE_SIZE];
     enum err err;
 
-    /* The volume is Released now, and goes only when reclaim.h has removed its directory. */
-    if (inventory->erased[0] != '\0') {
-        (void)snprintf(
-            path, sizeof path, "%s/persistent/%s", inventory->data_dir, inventory->erased);
-        (void)!env_dir_make(inventory->env, path);
-        inventory->erased[0] = '\0';
-    }
     (void)snprintf(number, sizeof number, "%" PRIu64, inventory->listed);
     buffer_clear(&inventory->text);
     inventory->err = buffer_append(&inventory->text, number, strlen(number));
@@ -201,7 +179,7 @@ static void on_listed(struct env_job *job)
     } else if (inventory->trash_checked == inventory->listed) {
         publish(inventory);
     } else if (inventory->node != NULL) {
-        (void)send_request(inventory, ask, node_name(inventory), "");
+        send_request(inventory, ask, node_name(inventory), "");
     }
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * In a cluster that was restored, keeps a list of the node's volume directories in an annotation of
- * its Node (docs/internals/formats/incarnation.md). It also deletes the restored TrashedVolumes
- * whose data is gone, so that no undelete promises it.
+ * its Node (docs/internals/formats/incarnation.md). It also reports the restored TrashedVolumes
+ * whose directory is missing.
  *
  * Owner    the caller's storage: set the first five fields and zero the rest. Call
  *          volume_inventory_deinit() before the client is destroyed.
@@ -28,13 +28,12 @@ struct volume_inventory {
     struct env_timer *timer;
     struct env_worker *worker; /* NULL before the first restore. */
     struct env_job job;
-    bool is_listing;    /* The job owns the next three fields. */
+    bool is_listing;    /* The job owns the next two fields. */
     struct buffer text; /* The annotation's value. */
     enum err err;
-    char erased[256]; /* A volume that has just been deleted from the trash, or "". */
     struct api_request *request;
     uint64_t listed;        /* The incarnation in `text`. */
-    uint64_t trash_checked; /* The last incarnation whose trash matched the disk. */
+    uint64_t trash_checked; /* The last incarnation whose trash was compared with the disk. */
 };
 
 /* Fails with ERR_NO_MEMORY. */

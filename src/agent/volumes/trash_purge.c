@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/host/disk_use_linux.h"
+#include "agent/restore/lost_volume.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -78,13 +79,15 @@ static void choose(struct trash_purge *purge, const struct doc *items)
 {
     struct tree tree = {.arena = &purge->arena};
     struct doc candidates = doc_array();
+    const uint64_t incarnation = lost_volume_read_incarnation(purge->env, purge->data_dir);
     uint32_t count = 1U << purge->passes;
 
     arena_deinit(&purge->arena);
     arena_init(&purge->arena, ARENA_MAX);
     purge->chosen = doc_array();
     FOR_EACH (item, items) {
-        if (!HAS(item, Object.metadata.deletionTimestamp)) {
+        if (!HAS(item, Object.metadata.deletionTimestamp) &&
+            !lost_volume_predates(item, incarnation)) {
             tree_append(&tree, &candidates, *item);
         }
     }
@@ -194,6 +197,8 @@ static void on_listed_for_size(void *data, const struct api_outcome *outcome)
 {
     struct trash_measurement *measurement = data;
     struct tree tree = {.arena = &measurement->arena};
+    const uint64_t incarnation =
+        lost_volume_read_incarnation(measurement->purge->env, measurement->purge->data_dir);
     const struct doc *items =
         outcome->result == ERR_OK ? GET(outcome->doc, ObjectList.items) : NULL;
 
@@ -201,6 +206,9 @@ static void on_listed_for_size(void *data, const struct api_outcome *outcome)
     FOR_EACH (item, items) {
         struct bytes name = GET_TEXT(item, Object.metadata.name);
 
+        if (lost_volume_predates(item, incarnation)) {
+            continue;
+        }
         tree_append(&tree, &measurement->paths,
             doc_string(text_format(
                 tree.arena, "%s/persistent/%.*s", measurement->purge->data_dir, TEXT_OF(name))));

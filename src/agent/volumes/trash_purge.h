@@ -4,6 +4,7 @@
  *
  * It only deletes TrashedVolumes. The servers then release the volumes, and reclaim.h erases them,
  * so the log decides a race with an undelete. Each pass deletes twice as many as the one before.
+ * It skips those that a restore has brought back, because they may have been in use since.
  *
  * Owner    the caller's storage: set the first five fields and zero the rest. Call
  *          trash_purge_deinit() before the client is destroyed.

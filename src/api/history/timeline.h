@@ -9,18 +9,12 @@
 #ifndef API_HISTORY_TIMELINE_H
 #define API_HISTORY_TIMELINE_H
 
+#include "state/incarnation_key.h"
 #include "state/object_key.h"
 
 static inline struct object_key timeline_key(void)
 {
     return object_key_of("reckon.dev", "timelines", "", "current");
-}
-
-/* `reckon recover` writes only this object (server/recovery/incarnation.h), with the same effect on
- * watches. */
-static inline struct object_key incarnation_key(void)
-{
-    return object_key_of("reckon.dev", "incarnations", "", "current");
 }
 
 #endif

@@ -27,9 +27,13 @@ static enum err check_not_pinned(struct env *env, const char *dir, struct error 
     }
     return error_set(error, ERR_CONFLICT,
         "the agent starts from the setting \"server\" of %.200s: change it, or remove it and "
-        "repeat "
-        "this command; then restart the agent",
+        "repeat this command; then restart the agent",
         agent.path);
+}
+
+static void on_incarnation_seen(void *data, uint64_t number)
+{
+    *(uint64_t *)data = number;
 }
 
 /* The old addresses are given up only for a server that the agent can use. */
@@ -47,6 +51,7 @@ static enum err check_server(
         .addresses_count = 1};
     const struct api_ask ask = {.method = "GET", .target = "/api/v1/services?limit=1"};
     struct doc response;
+    uint64_t seen = 0;
     enum err err = node_login_init(&login, env, dir, error);
 
     if (err == ERR_OK) {
@@ -55,10 +60,19 @@ static enum err check_server(
     if (err != ERR_OK) {
         return err;
     }
-    options.incarnation.on_raised = NULL; /* Only the agent writes that file. */
+    /* Compare the incarnations here: the client would only report an unreachable server. */
+    options.incarnation = (struct api_incarnation){.on_raised = on_incarnation_seen, .data = &seen};
     options.tls = login.tls;
     err = api_client_create(&options, &client);
-    return err == ERR_OK ? admin_api_request(env, client, ask, &arena, &response, error) : err;
+    if (err == ERR_OK) {
+        err = admin_api_request(env, client, ask, &arena, &response, error);
+    }
+    if (err == ERR_OK && seen < incarnation.newest) {
+        return error_set(error, ERR_CONFLICT,
+            "%s is a server from before the last restore or recovery, or has not caught up yet",
+            address);
+    }
+    return err;
 }
 
 static enum err reconnect(const char *dir, const char *address, struct error *error)

@@ -170,14 +170,16 @@ static enum err review_trash(
 {
     const struct doc *claim =
         GET(GET(trashed, TrashedVolume.spec.volume), PersistentVolumeSpec.claimRef);
+    const struct bytes node = GET_TEXT(trashed, TrashedVolume.spec.nodeName);
+    const bool is_missing =
+        !mark_known(review, node, key.name) && mark_known(review, node, bytes_of_string(""));
 
-    (void)mark_known(review, GET_TEXT(trashed, TrashedVolume.spec.nodeName), key.name);
     if (lost_volume_predates(trashed, review->incarnation)) {
-        warn(review,
-            "volume %.*s of claim %.*s/%.*s is in the trash and will be erased; if the claim was "
-            "undeleted after the restored point, undelete it again",
+        warn(review, "volume %.*s of claim %.*s/%.*s is in the trash until you delete it; %s",
             TEXT_OF(key.name), TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
-            TEXT_OF(GET_TEXT(claim, ObjectReference.name)));
+            TEXT_OF(GET_TEXT(claim, ObjectReference.name)),
+            is_missing ? "its directory was erased, or its disk is not mounted"
+                       : "if the claim was undeleted after the restored point, undelete it again");
     }
     return ERR_OK;
 }

@@ -9,6 +9,9 @@
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/roster.h"
+#include "schema/moment.h"
+#include "schema/undeleted_volume.h"
+#include "state/incarnation_key.h"
 #include "state/object_peek.h"
 #include "writer/admission/admission_volume.h"
 #include "writer/admission/trash_retention.h"
@@ -70,13 +73,17 @@ enum err volume_trash_add(const struct reactor_input *input, struct reaction *re
         reaction, &tree, KIND_PERSISTENT_VOLUME, deleted_volume(input, &tree, volume));
 }
 
-void volume_trash_exempt(struct tree *tree, struct doc *volume)
+static void annotate(struct tree *tree, struct doc *volume, const char *key, const char *value)
 {
     struct doc metadata = tree_shallow(tree, GET(volume, Object.metadata));
 
-    object_edit_set_entry(
-        tree, &metadata, FIELD(ObjectMeta.annotations), TRASH_RETENTION, doc_text("0s"));
+    object_edit_set_entry(tree, &metadata, FIELD(ObjectMeta.annotations), key, doc_text(value));
     SET_FIELD(tree, volume, Object.metadata, metadata);
+}
+
+void volume_trash_exempt(struct tree *tree, struct doc *volume)
+{
+    annotate(tree, volume, TRASH_RETENTION, "0s");
 }
 
 struct doc volume_trash_content(struct tree *tree, const struct doc *trashed)
@@ -91,6 +98,22 @@ struct doc volume_trash_content(struct tree *tree, const struct doc *trashed)
     SET_OPTIONAL(tree, &volume, PersistentVolume.spec, GET(trashed, TrashedVolume.spec.volume));
     object_edit_add_finalizer(tree, &volume, ADMISSION_VOLUME_FINALIZER);
     return volume;
+}
+
+/* The time of the last restore or recovery in Unix seconds, or 0. */
+static int64_t restored_s(const struct view *view)
+{
+    const struct object_key key = incarnation_key();
+    const struct object *object = view_get(view, &key);
+
+    return object != NULL ? object_peek_int(object, "spec", "number") / MS_PER_S : 0;
+}
+
+void volume_trash_mark_undeleted(const struct view *view, struct tree *tree, struct doc *volume)
+{
+    if (restored_s(view) != 0) {
+        annotate(tree, volume, UNDELETED_VOLUME_ANNOTATION, "true");
+    }
 }
 
 /* -- The controller ---------------------------------------------------------------------------- */
@@ -111,6 +134,28 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
+/* Such a volume may have been undeleted and used in the history that the restore discarded. */
+static bool is_restored(const struct view *view, const struct doc *trashed)
+{
+    struct moment created;
+
+    return moment_parse(GET_TEXT(trashed, Object.metadata.creationTimestamp), &created) == ERR_OK &&
+           created.seconds < restored_s(view);
+}
+
+static enum err cancel_expiry(struct tree *tree, struct reaction *reaction, struct doc trashed)
+{
+    struct doc status = doc_object();
+
+    if (!HAS(&trashed, TrashedVolume.status.expirationTimestamp)) {
+        return ERR_OK;
+    }
+    SET_OPTIONAL(tree, &status, TrashedVolumeStatus.remainingSeconds,
+        GET(&trashed, TrashedVolume.status.remainingSeconds));
+    SET_FIELD(tree, &trashed, TrashedVolume.status, status);
+    return reaction_update(reaction, tree, KIND_TRASHED_VOLUME, trashed);
+}
+
 /* Only the monotonic time since the last update counts, so a wrong clock erases nothing. */
 static enum err count_down(
     const struct reactor_input *input, struct reaction *reaction, struct doc trashed)
@@ -122,6 +167,9 @@ static enum err count_down(
     bool is_measured = input->silent_ms != REACTOR_SILENT;
     int64_t elapsed_s = is_measured ? (int64_t)(input->silent_ms / MS_PER_S) : 1;
 
+    if (is_restored(input->view, &trashed)) {
+        return cancel_expiry(&tree, reaction, trashed);
+    }
     if (elapsed_s >= remaining_s) {
         return reaction_delete(reaction, KIND_TRASHED_VOLUME, trashed);
     }
@@ -203,7 +251,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_trash_reactor = {.name = "volume-trash-controller",
-    .version = 2,
+    .version = 3,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -34,4 +34,7 @@ void volume_trash_exempt(struct tree *tree, struct doc *volume);
 /* The PersistentVolume that a TrashedVolume describes, without a UID or a status. */
 struct doc volume_trash_content(struct tree *tree, const struct doc *trashed);
 
+/* In a restored cluster, annotate an undeleted volume so that its node checks for its data. */
+void volume_trash_mark_undeleted(const struct view *view, struct tree *tree, struct doc *volume);
+
 #endif

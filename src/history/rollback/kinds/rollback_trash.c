@@ -56,7 +56,7 @@ struct rollback_trash rollback_trash_find(struct tree *tree, const struct rollba
     const struct object *object = get(source->now, KIND_TRASHED_VOLUME, name);
     const struct object *volume = get(source->now, KIND_PERSISTENT_VOLUME, name);
     struct doc trashed = doc_null();
-    struct bytes node;
+    struct bytes node, expiry;
 
     if (object == NULL || (volume != NULL && !rollback_is_terminating(volume)) ||
         tree->err != ERR_OK) {
@@ -64,11 +64,14 @@ struct rollback_trash rollback_trash_find(struct tree *tree, const struct rollba
     }
     tree->err = object_doc_of(object, builtin_kind(KIND_TRASHED_VOLUME), 0, tree->arena, &trashed);
     node = GET_TEXT(&trashed, TrashedVolume.spec.nodeName);
+    expiry = HAS(&trashed, TrashedVolume.status.expirationTimestamp)
+                 ? GET_TEXT(&trashed, TrashedVolume.status.expirationTimestamp)
+                 : bytes_of_string("it is deleted");
     return (struct rollback_trash){.object = object,
         .obstacle = find_obstacle(source, claim, &trashed),
         .place = text_format(tree->arena, "the trash of %snode %.*s until %.*s",
             get(source->now, KIND_NODE, node) == NULL ? "the deleted " : "", TEXT_OF(node),
-            TEXT_OF(GET_TEXT(&trashed, TrashedVolume.status.expirationTimestamp)))};
+            TEXT_OF(expiry))};
 }
 
 bool rollback_trash_has_data(const struct view *now, const struct object *claim)
@@ -111,6 +114,7 @@ enum err rollback_trash_restore(struct writing *writing, const struct object *tr
         return ERR_CORRUPT;
     }
     volume = volume_trash_content(tree, &record);
+    volume_trash_mark_undeleted(writing->source.view, tree, &volume);
     metadata_set(tree, &volume,
         &(struct metadata){.name = removal.key.name, .uid = uid, .created = writing->now});
     doc_path_set(tree, &volume, "status phase", &phase);

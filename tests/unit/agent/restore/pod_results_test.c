@@ -9,6 +9,7 @@
 #include "base/env_posix.h"
 #include "server/data_dir.h"
 #include "support/golden_file.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 static struct pod_results pods;
@@ -72,4 +73,19 @@ TEST_WITH(a_full_file_drops_its_oldest_records, setup, teardown)
     assert_true(pod_results_find(&pods, &spec, &life));
     spec.uid = bytes_of_string("a");
     assert_false(pod_results_find(&pods, &spec, &life));
+}
+
+TEST_WITH(a_result_keeps_its_reasons, setup, teardown)
+{
+    spec.pod = yaml_doc(
+        "{status: {phase: Failed, reason: Evicted, message: low, conditions: [{type: "
+        "DisruptionTarget, reason: TerminationByKubelet}], containerStatuses: [{name: work, "
+        "state: {terminated: {exitCode: 137, reason: OOMKilled}}}]}}");
+    assert_int_equal(pod_results_add_reported(&pods, &spec), ERR_OK);
+    pods.incarnation++;
+    assert_true(pod_results_find(&pods, &spec, &life));
+    assert_string_equal(container.end.reason, "OOMKilled");
+    assert_string_equal(life.end_reason, "Evicted");
+    assert_string_equal(life.end_message, "low");
+    assert_true(life.is_disrupted);
 }

@@ -2,6 +2,7 @@
 #include "agent/volumes/trash_purge.h"
 
 #include "base/text.h"
+#include "server/data_dir.h"
 #include "state/level.h"
 #include "support/rollback_rig.h"
 #include "unit/unit.h"
@@ -91,4 +92,17 @@ TEST_WITH(evictions_do_not_wait_for_a_server_that_refuses, setup, teardown)
     rollback_rig.api.read_refusal = ERR_FORBIDDEN;
     assert_true(step(true));
     assert_false(step(true));
+}
+
+TEST_WITH(volumes_that_a_restore_brought_back_are_kept, setup, teardown)
+{
+    const char *number = TEXT("%lld\n", (long long)env_wall_ms(purge.env));
+
+    assert_int_equal(data_dir_make(purge.env, "/data", NULL), ERR_OK);
+    assert_int_equal(
+        data_dir_write(purge.env, "/data", DATA_FILE_INCARNATION, bytes_of_string(number), NULL),
+        ERR_OK);
+    assert_true(step(true));
+    assert_false(step(true));
+    assert_oldest_are_deleted(0);
 }

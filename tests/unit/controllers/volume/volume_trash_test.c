@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "support/restore_entry.h"
 #include "support/volume_rig.h"
 #include "unit/unit.h"
 
@@ -119,4 +120,29 @@ TEST_WITH(a_shared_directory_is_retained_without_the_trash_too, setup, teardown)
     volume_rig_assert(&rig, "persistentvolumes", "v", "status.phase", "Released");
     volume_rig_assert(
         &rig, "persistentvolumes", "v", "spec.persistentVolumeReclaimPolicy", "Retain");
+}
+
+static void restore_cluster(void)
+{
+    AUTO(buffer_deinit) struct buffer entry = {.size_max = 1024};
+
+    crew_rig_wait(&rig, 5000);
+    assert_int_equal(crew_rig_apply(&rig, restore_entry(rig.now_ms, &entry)), ERR_OK);
+}
+
+TEST_WITH(a_restored_volume_does_not_expire, setup, teardown)
+{
+    put_volume("Delete", "Bound");
+    restore_cluster();
+    crew_rig_wait(&rig, 4 * HOUR_MS);
+    assert_true(is_in_trash());
+    volume_rig_assert(&rig, "trashedvolumes", "v", "status.expirationTimestamp", "");
+}
+
+TEST_WITH(a_volume_deleted_after_a_restore_expires, setup, teardown)
+{
+    restore_cluster();
+    put_volume("Delete", "Bound");
+    crew_rig_wait(&rig, 4 * HOUR_MS);
+    assert_false(is_in_trash());
 }

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/kinds/rollback_trash.h"
 
+#include "agent/restore/lost_volume.h"
+#include "base/auto.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "state/level.h"
+#include "state/object_doc.h"
+#include "support/restore_entry.h"
 #include "support/rollback_rig.h"
 #include "unit/unit.h"
 
@@ -200,4 +205,25 @@ TEST_WITH(the_advice_for_a_terminating_namespace_keeps_the_data, setup, rollback
     rollback_rig_settle();
     rollback_rig_ask(SHOP, 200);
     assert_data_is_back();
+}
+
+TEST_WITH(
+    a_node_checks_the_data_of_a_volume_undeleted_after_a_restore, setup, rollback_rig_teardown)
+{
+    const struct object_key key =
+        lookup_cluster_key(KIND_PERSISTENT_VOLUME, bytes_of_string(strchr(volume, '/') + 1));
+    AUTO(buffer_deinit) struct buffer entry = {.size_max = 1024};
+    uint64_t incarnation;
+    struct doc doc;
+
+    delete_and_settle("namespaces/shop");
+    api_rig_run_for(&rollback_rig.api, 10000);
+    incarnation = env_wall_ms(rollback_rig.api.world.env);
+    api_rig_apply(&rollback_rig.api, restore_entry(incarnation, &entry));
+    rollback_rig_ask(SHOP, 200);
+    assert_data_is_back();
+    assert_int_equal(object_doc_of(state_get(rollback_rig.api.state, &key),
+                         builtin_kind(KIND_PERSISTENT_VOLUME), 0, &rollback_rig.arena, &doc),
+        ERR_OK);
+    assert_true(lost_volume_predates(&doc, incarnation));
 }

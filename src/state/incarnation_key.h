@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Where the state records the last restore or recovery (docs/internals/formats/incarnation.md).
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef STATE_INCARNATION_KEY_H
+#define STATE_INCARNATION_KEY_H
+
+#include "state/object_key.h"
+
+/* `reckon recover` writes only this object. It expires watches as a new timeline does. */
+static inline struct object_key incarnation_key(void)
+{
+    return object_key_of("reckon.dev", "incarnations", "", "current");
+}
+
+#endif
