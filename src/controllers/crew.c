@@ -422,6 +422,7 @@ void crew_begin(struct crew *crew)
 {
     crew_end(crew);
     crew->is_leading = true;
+    crew_timers_restart_overdue(crew);
     begin_walk(crew);
 }
 

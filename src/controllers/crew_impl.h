@@ -216,6 +216,10 @@ uint64_t crew_timers_start(
 /* Give a new leader's task the timer of its key, if there is one. */
 void crew_timers_resume(struct task *task);
 
+/* Heartbeats reach a follower at most once. Restart the node timeouts that the former leader would
+ * have acted on, if it had missed the same ones. */
+void crew_timers_restart_overdue(struct crew *crew);
+
 void crew_timers_clear(struct crew *crew);
 
 /* Periodically remove the timers of objects that were deleted long ago. */

@@ -3,12 +3,16 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
 #include "controllers/crew_impl.h"
 #include "controllers/roster.h"
 
 /* The timer of a deleted object is kept for longer than any controller waits for it. */
 enum { DELETED_MS = 600000 };
+
+/* The timeout of node_health.c, and the time that a leader may need to act on it. */
+enum { OVERDUE_MS = 40000 + 5000 };
 
 struct timer {
     uint64_t start_ms; /* Of ops->now(). */
@@ -63,6 +67,33 @@ void crew_timers_resume(struct task *task)
 
     if (timer != NULL) {
         task->heard_ms = timer->start_ms + 1;
+    }
+}
+
+static bool exists(const struct crew *crew, struct bytes key)
+{
+    AUTO(view_release) struct view *view = crew->ops->view(crew->data);
+
+    return object_map_get(view_map(view), key) != NULL;
+}
+
+void crew_timers_restart_overdue(struct crew *crew)
+{
+    for (uint32_t i = 0; i < crew->stations_count; i++) {
+        struct station *station = &crew->stations[i];
+        uint32_t cursor = 0;
+        struct bytes key;
+        void *value;
+
+        while (station->reactor == &node_health_reactor &&
+               map_next(&station->timers, &cursor, &key, &value)) {
+            const uint64_t now_ms = crew->ops->now(crew->data);
+            struct timer *timer = value;
+
+            if (timer->start_ms + OVERDUE_MS < now_ms && exists(crew, key)) {
+                timer->start_ms = now_ms;
+            }
+        }
     }
 }
 

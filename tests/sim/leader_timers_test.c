@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/timestamp.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
 #include "sim/sim_plane.h"
@@ -59,6 +60,7 @@ struct run {
     struct sim_plane *plane;
     uint64_t started_ms[TIMERS], heartbeat_ms;
     bool has_ended[TIMERS];
+    uint64_t leader, changes;
     uint64_t lost_ms; /* The time that the faults so far may cost a timer. */
 };
 
@@ -141,27 +143,31 @@ static struct run begin(uint64_t seed)
         .plane = sim_plane_create(&(struct sim_plane_options){.seed = seed, .guest = &guest})};
 }
 
+static void stall_leader(struct run *run)
+{
+    for (size_t i = 0; i < SIM_PLANE_SERVERS; i++) {
+        struct sim_server *server = run->plane->servers[i];
+
+        if (replica_is_leader(server->replica)) {
+            run->changes += server->id != run->leader;
+            run->leader = server->id;
+            env_sim_host_pause(server->host, (now_ms(run) + STALL_MS) * ENV_SIM_MS);
+            run->lost_ms += STALL_MS;
+        }
+    }
+}
+
 static void timers_survive_constant_leader_changes(void **state)
 {
     struct run run = begin(2);
-    uint64_t changes = 0, leader = 0;
 
     (void)state;
 
     while (now_ms(&run) < 410000) {
         pass(&run, 4000 + sim_plane_chance(run.plane, 10000));
-        for (size_t i = 0; i < SIM_PLANE_SERVERS; i++) {
-            struct sim_server *server = run.plane->servers[i];
-
-            if (replica_is_leader(server->replica)) {
-                changes += server->id != leader;
-                leader = server->id;
-                env_sim_host_pause(server->host, (now_ms(&run) + STALL_MS) * ENV_SIM_MS);
-                run.lost_ms += STALL_MS;
-            }
-        }
+        stall_leader(&run);
     }
-    assert_in_range(changes, 20, 200);
+    assert_in_range(run.changes, 20, 200);
     for (size_t i = 0; i < TIMERS; i++) {
         assert_string_equal(
             run.started_ms[i] != 0 && run.has_ended[i] == (timers[i].duration_s != 0)
@@ -169,6 +175,97 @@ static void timers_survive_constant_leader_changes(void **state)
                 : timers[i].name,
             "");
     }
+    sim_plane_destroy(&run.plane);
+}
+
+/* Run for one step, and stall the leader every four seconds. */
+static void step_with_stalls(struct run *run)
+{
+    pass(run, STEP_MS);
+    if (now_ms(run) / STEP_MS % 16 == 0) {
+        stall_leader(run);
+    }
+}
+
+/* The first object of this kind that contains `text`, or NULL. */
+static const struct object *find(const struct view *view, int kind, const char *text)
+{
+    const struct object *object;
+    struct view_list list;
+
+    lookup_list_all(&list, view, kind);
+    do {
+        object = view_list_next(&list);
+    } while (object != NULL && memmem(object_body(object).base, object_body(object).size, text,
+                                   strlen(text)) == NULL);
+    return object;
+}
+
+static bool has(const struct run *run, int kind, const char *text)
+{
+    AUTO(view_release) struct view *view = sim_plane_view(run->plane);
+
+    return find(view, kind, text) != NULL;
+}
+
+static void create(struct run *run, int kind, const char *yaml)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    AUTO(view_release) struct view *view = sim_plane_view(run->plane);
+    struct decision decision = {.kind = DECISION_CREATE, .schema = builtin_kind(kind)};
+
+    assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), &arena, &decision.doc, NULL), ERR_OK);
+    sim_plane_propose(run->plane, COMMAND_OBJECTS, view, &decision, &arena);
+    pass(run, 1000);
+}
+
+/* Delete the pod with `text`, or the claimRef of the volume with it. A controller must bring `text`
+ * back after `delay_ms`. */
+static void check_delay(struct run *run, int kind, const char *text, uint64_t delay_ms)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    AUTO(view_release) struct view *view = sim_plane_view(run->plane);
+    struct decision decision = {
+        .kind = kind == KIND_POD ? DECISION_DELETE : DECISION_UPDATE, .schema = builtin_kind(kind)};
+    const struct object *object = find(view, kind, text);
+    const uint64_t start_ms = now_ms(run), lost_ms = run->lost_ms, changes = run->changes;
+    struct tree tree = {.arena = &arena};
+
+    assert_non_null(object);
+    assert_int_equal(
+        object_doc_of(object, decision.schema, OBJECT_DOC_TYPED, &arena, &decision.doc), ERR_OK);
+    if (kind != KIND_POD) {
+        struct doc spec = *tree_at(&decision.doc, "spec");
+
+        tree_set(&tree, &spec, "claimRef", (struct doc){0});
+        tree_set(&tree, &decision.doc, "spec", spec);
+    }
+    sim_plane_propose(run->plane, COMMAND_OBJECTS, view, &decision, &arena);
+    pass(run, 1500);
+    while (!has(run, kind, text) && now_ms(run) < start_ms + 3 * delay_ms) {
+        step_with_stalls(run);
+    }
+    assert_in_range(
+        now_ms(run) - start_ms, delay_ms - 1000, delay_ms + run->lost_ms - lost_ms + SLACK_MS);
+    assert_in_range(run->changes - changes, 2, 20);
+}
+
+static void short_delays_survive_constant_leader_changes(void **state)
+{
+    struct run run = begin(3);
+
+    (void)state;
+    pass(&run, 5000);
+    create(&run, KIND_PERSISTENT_VOLUME, "{metadata: {name: local}, spec: " VOLUME "}");
+    create(&run, KIND_PERSISTENT_VOLUME_CLAIM,
+        "{metadata: {name: claim, namespace: default}, spec: {accessModes: [ReadWriteOnce], "
+        "volumeName: local, storageClassName: '', resources: {requests: {storage: 1Gi}}}}");
+    check_delay(&run, KIND_PERSISTENT_VOLUME, "PersistentVolumeClaim", 15000);
+    pass(&run, 3000);
+    create(&run, KIND_JOB,
+        "{metadata: {name: job, namespace: default}, spec: {template: {spec: {restartPolicy: "
+        "Never, containers: [{name: worker, image: i}]}}}}");
+    check_delay(&run, KIND_POD, "worker", 10000);
     sim_plane_destroy(&run.plane);
 }
 
@@ -202,6 +299,7 @@ static void an_outage_gives_nodes_their_full_time(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(timers_survive_constant_leader_changes),
+        cmocka_unit_test(short_delays_survive_constant_leader_changes),
         cmocka_unit_test(an_outage_gives_nodes_their_full_time)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

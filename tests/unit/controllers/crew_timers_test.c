@@ -126,3 +126,13 @@ TEST_WITH(another_skipped_input_restarts_the_timers_of_its_controller, setup, te
     crew_rig_wait(&rig, 1000);
     assert_int_equal(crew_rig_count(&rig, "pods"), 0);
 }
+
+TEST_WITH(a_follower_that_lost_heartbeats_does_not_mark_the_node_as_leader, setup, teardown)
+{
+    crew_rig_wait(&rig, 60000);
+    crew_mail_begin(&rig.mail);
+    crew_rig_wait(&rig, 39000);
+    assert_true(is_ready("b"));
+    crew_rig_wait(&rig, 1000);
+    assert_false(is_ready("b"));
+}
