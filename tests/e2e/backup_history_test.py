@@ -52,6 +52,29 @@ def outlive_retention(group, revision, after_each=lambda: None):
     wait_for("retention drops revision %d" % revision, is_dropped)
 
 
+def trim_log(group, revision, backup):
+    """Make server 1 drop `revision` with few writes, then restart it with the default retention.
+
+    Retention needs a historical snapshot, due after 16 MiB, and a later Raft snapshot. The backup
+    requests that one, which would otherwise take 64 MiB.
+    """
+    def fill():
+        return write(group, 1, "filler", os.urandom(200000).hex())
+
+    def restart(*flags):
+        group.kill(1)
+        group.start(1, "--backup-to", backup, *flags)
+        wait_for("the API answers", fill)
+        wait_until_shipped(group, 1)
+
+    restart(*RETENTION, "--backup-snapshot-interval", "4s")
+    for _ in range(43):
+        fill()
+    wait_for("retention drops revision %d" % revision,
+             lambda: fill() and read_at(group, 1, revision) == 410)
+    restart()
+
+
 def query(group, number, *words):
     return group.run(number, *words, "-n", "default").stdout
 

@@ -33,6 +33,28 @@ def leak_and_redact(group, name):
     return done.stderr
 
 
+def check_redaction_of_deleted(group, s3):
+    """Redact a deleted copy of the backup twice. It stays deleted, and restorable."""
+    group.ask(1, "POST", CONFIGMAPS, {"metadata": {"name": "old"}, "data": {"a": "leaked-old"}})
+    group.ask(1, "DELETE", CONFIGMAPS + "/old")
+    wait_until_shipped(group, 1)
+    for key in s3.keys("prod/"):
+        s3.ask("PUT", "former-" + key, s3.ask("GET", key)[1])
+        s3.ask("DELETE", "former-" + key)
+    former = s3.url("former-prod"), *s3.flags
+    redact = "redact", "configmap/old", "--field", "a", "--yes", "--backup-to", *former
+    expect("files of the backup" in group.run(1, *redact).stdout, "deleted files are rewritten")
+    expect(not s3.keys("former-prod/log_"), "no segment is current again")
+    create(group, 1, "second", 20)
+    group.ask(1, "DELETE", CONFIGMAPS + "/second")
+    group.run(1, "redact", "configmap/second", *redact[2:])
+    reckon("backup", "verify", *former, "--backup-key", group.data(1) + "/pki/ca.key")
+    reckon("restore", *former, "--backup-key", group.data(1) + "/pki/ca.key", "--data",
+           group.data(3))
+    history = group.run(3, "history", "configmap/old", "-n", "default", "-o", "json").stdout
+    expect('"old"' in history and "leaked-" not in history, history)
+
+
 def check_redactions(group, s3):
     expect("Warning" not in leak_and_redact(group, "free"), "nothing is kept")
     expect(noncurrent_segments(s3) == 0, "the former versions are deleted")
@@ -81,6 +103,7 @@ def run(group, s3):
     group.begin(1)
     create(group, 1, "first")
     wait_until_shipped(group, 1)
+    check_redaction_of_deleted(group, s3)
     check_redactions(group, s3)
     wait_for("the leader probes", lambda: any(
         method == "GET" and "reckon-backup-1_" in path for method, path in s3.requests))

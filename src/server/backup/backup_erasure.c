@@ -30,14 +30,30 @@ static void erase_versions(const struct erasing *erasing, const struct backup_na
     }
 }
 
-static enum err remove_object(const struct erasing *erasing, const struct backup_name *name)
+/* The catalog includes what retention has left behind delete markers. Such an object's replacement
+ * is deleted too, or the backup would begin with it and have a gap. */
+static bool is_deleted(const struct erasing *erasing, const struct backup_name *name)
 {
     struct backup_store *store = erasing->files->store;
     char text[BACKUP_NAME_SIZE];
-    enum err err;
 
     backup_name_write(name, text);
-    err = store->ops->remove(store, text, erasing->files->error);
+    return store->ops->probe(store, text, NULL) == ERR_NOT_FOUND;
+}
+
+static enum err remove_current(const struct erasing *erasing, const struct backup_name *name)
+{
+    struct backup_store *store = erasing->files->store;
+    char text[BACKUP_NAME_SIZE];
+
+    backup_name_write(name, text);
+    return store->ops->remove(store, text, erasing->files->error);
+}
+
+static enum err remove_object(const struct erasing *erasing, const struct backup_name *name)
+{
+    enum err err = remove_current(erasing, name);
+
     if (err == ERR_OK) {
         erase_versions(erasing, name);
     }
@@ -68,6 +84,7 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
     AUTO(buffer_deinit) struct buffer after = {.size_max = BACKUP_OBJECT_MAX};
     const struct backup_redaction *item;
     uint32_t cursor = 0;
+    bool was_deleted;
     enum err err;
 
     do {
@@ -86,12 +103,13 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
     if (err != ERR_OK || erasing.erasure->is_dry_run) {
         return err;
     }
+    was_deleted = erasing.is_changed && is_deleted(&erasing, name);
     err =
         erasing.is_changed ? backup_files_write(erasing.files, name, buffer_bytes(&after)) : ERR_OK;
     if (err == ERR_OK) {
         erase_versions(&erasing, name);
     }
-    return err;
+    return err == ERR_OK && was_deleted ? remove_current(&erasing, name) : err;
 }
 
 /* -- Snapshots --------------------------------------------------------------------------------- */
@@ -204,18 +222,40 @@ static enum err erase_snapshot(struct erasing erasing, const struct backup_name 
 {
     AUTO(view_release) struct view *view = NULL;
     enum err err = read_masked(&erasing, name, &view, &erasing.is_changed);
+    bool needs_copy;
 
     erasing.erasure->objects += erasing.is_changed;
     if (err != ERR_OK || !erasing.is_changed || erasing.erasure->is_dry_run) {
         return err;
     }
     erasing.copy = *find_latest(erasing.files->catalog, name);
-    err = erasing.copy.time_ms == name->time_ms ? write_copy(&erasing, name, view) : ERR_OK;
+    needs_copy = erasing.copy.time_ms == name->time_ms;
+    err = needs_copy ? write_copy(&erasing, name, view) : ERR_OK;
     view_release(&view);
     if (err == ERR_OK) {
         err = read_masked(&erasing, &erasing.copy, &view, &erasing.is_changed);
     }
+    if (err == ERR_OK && needs_copy && is_deleted(&erasing, name)) {
+        err = remove_current(&erasing, &erasing.copy); /* Retention deletes its parts. */
+    }
     return err == ERR_OK ? remove_snapshot(&erasing, name) : err;
+}
+
+/* An interrupted erasure leaves the parts of a snapshot that it has replaced. */
+static enum err erase_leftover(const struct erasing *erasing, const struct backup_name *part)
+{
+    const struct backup_catalog *catalog = erasing->files->catalog;
+
+    if (find_latest(catalog, part) == part) {
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (catalog->names[i].kind == BACKUP_SNAPSHOT && is_part_of(part, &catalog->names[i])) {
+            return ERR_OK;
+        }
+    }
+    erasing->erasure->objects++;
+    return erasing->erasure->is_dry_run ? ERR_OK : remove_object(erasing, part);
 }
 
 /* -- A timeline -------------------------------------------------------------------------------- */
@@ -267,6 +307,9 @@ enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_
         } else if (name->kind == BACKUP_SNAPSHOT &&
                    backup_redactions_cover(redactions, name->revision)) {
             err = erase_snapshot(erasing, name);
+        } else if (name->kind == BACKUP_PART &&
+                   backup_redactions_cover(redactions, name->revision)) {
+            err = erase_leftover(&erasing, name);
         } else if (name->kind == BACKUP_REDACTION && !erasure->is_dry_run &&
                    redactions->unread.code == ERR_OK) {
             err = remove_object(&erasing, name); /* Its replacements may have the new values. */

@@ -80,6 +80,20 @@ static enum err put(
     return backup_files_write(&files, name, content);
 }
 
+/* A directory can be unmounted and mounted again between two probes, which would leave a gap.
+ * Retention may delete a segment that the snapshot covers, but never the snapshot. */
+static bool is_directory_replaced(const struct backup_log *log)
+{
+    struct backup_store *store = log->task.store;
+    const struct backup_name *last =
+        log->segment.index > log->covered ? &log->segment : &log->probed_snapshot;
+    char text[BACKUP_NAME_SIZE];
+
+    backup_name_write(last, text);
+    return last->index != 0 && !backup_store_is_s3(store->options.url) &&
+           store->ops->probe(store, text, NULL) == ERR_NOT_FOUND;
+}
+
 static enum err upload_entries(struct backup_shipper *shipper)
 {
     struct backup_log *log = &shipper->log;
@@ -98,6 +112,9 @@ static enum err upload_entries(struct backup_shipper *shipper)
     }
     if (log->erased > log->covered) {
         return ERR_PENDING;
+    }
+    if (is_directory_replaced(log)) {
+        return ERR_STALE;
     }
     err = backup_fence_check(log->task.store, log->name.timeline, &log->task.error);
     if (err != ERR_OK) {
@@ -131,6 +148,13 @@ static void on_uploaded(struct env_job *job)
     bool was_full = log->entries.size >= BACKUP_PIECE_SIZE;
     uint64_t applied;
 
+    if (log->task.result == ERR_STALE) {
+        trace(TRACE_WARNING, "backup", "the last upload is missing from %s; listing it again",
+            log->task.store->options.url);
+        log->task.is_busy = false;
+        shipper->has_lost_objects = true;
+        return;
+    }
     if (log->task.result == ERR_PENDING) {
         log->task.is_busy = false;
         shipper->snapshot_wanted =
@@ -172,6 +196,7 @@ static void start_upload(struct backup_shipper *shipper)
     log->is_closing = log->entries.size >= BACKUP_PIECE_SIZE ||
                       now_ms - log->opened_ms >= backup_shipper_period_ms(shipper);
     log->covered = shipper->snapshot_index;
+    log->probed_snapshot = shipper->snapshot;
     log->task.next_ms = now_ms + UPLOAD_MS;
     backup_task_submit(&log->task, upload, on_uploaded);
 }

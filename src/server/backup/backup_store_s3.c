@@ -417,6 +417,7 @@ static enum err remove_object(struct backup_store *store, const char *name, stru
     enum err err = send_request(s3_of(store),
         &(struct request){.method = "DELETE", .name = name, .response = &response}, &failure);
 
+    (void)map_remove(&s3_of(store)->deleted, bytes_of_string(name));
     return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK
                                                  : error_set(error, err, "%s", failure.text);
 }
@@ -522,11 +523,15 @@ static enum err list(
 
 /* -- Erasing versions -------------------------------------------------------------------------- */
 
+/* The version that stands for a deleted object counts as current: it may be the only copy. */
 static enum err collect_noncurrent(void *data, const struct s3_version *version)
 {
     const struct listing *listing = data;
+    const char *name = listing->prefix + strlen(listing->s3->prefix);
+    const char *listed = map_get(&listing->s3->deleted, bytes_of_string(name));
 
     return !version->is_latest && version->id[0] != '\0' &&
+                   (listed == NULL || strcmp(version->id, listed) != 0) &&
                    strcmp(version->key, listing->prefix) == 0
                ? buffer_append(listing->data, version->id, strlen(version->id) + 1)
                : ERR_OK;

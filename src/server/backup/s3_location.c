@@ -9,11 +9,14 @@
 #define DIGITS "0123456789"
 #define REGION_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-" DIGITS
 
-/* Amazon's domain at the end of `host`, or NULL. */
+/* Amazon's domain at the end of an S3 endpoint, or NULL. EC2 and load balancers share it. */
 static const char *find_amazon(const char *host)
 {
     const char *domain = strstr(host, AMAZON);
 
+    if (strncmp(host, "s3", 2) != 0 && strstr(host, ".s3") == NULL) {
+        return NULL;
+    }
     return domain != NULL && (strcmp(domain, AMAZON) == 0 || strcmp(domain, AMAZON ".cn") == 0)
                ? domain
                : NULL;

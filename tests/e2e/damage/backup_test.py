@@ -12,8 +12,7 @@ import struct
 import sys
 import tempfile
 
-from tests.e2e.backup_history_test import (RETENTION, outlive_retention, read_at,
-                                           wait_until_shipped, write)
+from tests.e2e.backup_history_test import read_at, trim_log, wait_until_shipped, write
 from tests.e2e.damage import file_damage
 from tests.e2e.server_group import Group, enter, expect, wait_for
 
@@ -53,13 +52,7 @@ def run(group):
 
     backup = group.folder + "/backup"
     group.begin(1)
-    group.kill(1)
-    group.start(1, "--backup-to", backup, *RETENTION)
-    first = wait_for("the API answers", lambda: write(group, 1, "old", "first"))
-    outlive_retention(group, first, lambda: wait_until_shipped(group, 1))
-    group.kill(1)
-    group.start(1, "--backup-to", backup)
-    wait_for("the API answers", lambda: write(group, 1, "filler", ""))
+    trim_log(group, write(group, 1, "old", "first"), backup)
     past = {write(group, 1, "old", value): value for value in "abc"}
     write(group, 1, "old", "last")
     group.kill(1)
@@ -70,10 +63,12 @@ def run(group):
     log = pathlib.Path(group.folder, "1.log")
     wait_for("the snapshot is rebuilt", lambda: "rebuilt the past state" in log.read_text())
     wait_for("the past states are back", lambda: readable(group, 1, past) == past)
+    wait_for("the status is healthy", lambda: group.status(1))
 
     wait_until_shipped(group, 1)
     for path in glob.glob(backup + "/*_*"):
         os.remove(path)
+    write(group, 1, "filler", "")
     wait_for("the loss is noticed", lambda: glob.glob(backup + "/reckon-backup-*"))
     wait_until_shipped(group, 1)
     wait_for("the backup is shipped again", is_restored)

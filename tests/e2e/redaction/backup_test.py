@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """No restore shows a redacted value, and no file of the backup keeps it.
 
-    backup_test.py RECKON
+    backup_test.py RECKON [--long]
 """
 
 import base64
@@ -13,8 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e.backup_history_test import (CONFIGMAPS, RETENTION, outlive_retention, read_at,
-                                           wait_until_shipped, write)
+from tests.e2e.backup_history_test import CONFIGMAPS, read_at, trim_log, wait_until_shipped, write
 from tests.e2e.server_group import Group, enter, expect, wait_for
 
 PLACEHOLDER = "RedactedByReckon"
@@ -55,24 +54,16 @@ def snapshot_revisions(backup):
     return [int(name.split("_")[4]) for name in os.listdir(backup) if name.startswith("snapshot")]
 
 
-def run(group):
-    backup, old_copy = group.folder + "/backup", group.folder + "/copy"
-    group.begin(1)
-    oldest = write(group, 1, "old", OLDEST)
-    group.ask(1, "POST", SECRETS, {"metadata": {"name": "copy"}, "data": {"a": ENCODED}})
-    second = write(group, 1, "old", SECOND)
-    group.kill(1)
-    group.start(1, *RETENTION, "--backup-to", backup)
-    wait_until_shipped(group, 1)
-    snapshot = snapshot_revisions(backup)[0]
-    outlive_retention(group, second, lambda: wait_until_shipped(group, 1))
-    recent = write(group, 1, "old", "leaked-recently")
-    write(group, 1, "old", "new")
-    group.ask(1, "DELETE", SECRETS + "/copy")
-    wait_until_shipped(group, 1)
-    shutil.copytree(backup, old_copy, ignore=shutil.ignore_patterns("*.tmp"))
+def check_leftover_part(group, backup, old_copy):
+    """A redaction was interrupted between the removal of a snapshot and that of its parts."""
+    part = shutil.copy(min(glob.glob(old_copy + "/part_*")), backup)
+    subprocess.run([group.reckon, "redact", "--value-stdin", "--yes", "--data", group.data(1)],
+                   input=SECOND, text=True, check=True)
+    expect(not os.path.exists(part), "the repeated command removes the part")
 
-    redact = "redact", "configmap/old", "--field", "a"
+
+def check_servers_only(group, backup, redact, recent):
+    """A dry run, and a redaction that cannot reach the backup."""
     expect("will be rewritten" in group.run(1, *redact).stdout, "the plan names the backup")
     expect(not glob.glob(backup + "/redaction_*"), "a dry run writes nothing")
     done = group.run(1, *redact, "--yes", "--backup-to", backup + "-absent", check=False)
@@ -82,13 +73,34 @@ def run(group):
     done = restore(group, backup, "--to", recent)
     expect("configmaps/old" in done.stderr, "a later redaction in the log is applied")
     expect("Repeat reckon redact" in restore(group, backup).stderr, "older copies are a warning")
+
+
+def run(group, is_long):
+    backup, old_copy = group.folder + "/backup", group.folder + "/copy"
+    group.begin(1)
+    oldest = write(group, 1, "old", OLDEST)
+    group.ask(1, "POST", SECRETS, {"metadata": {"name": "copy"}, "data": {"a": ENCODED}})
+    second = write(group, 1, "old", SECOND)
+    trim_log(group, second, backup)
+    snapshot = min(snapshot_revisions(backup))
+    recent = write(group, 1, "old", "leaked-recently")
+    write(group, 1, "old", "new")
+    group.ask(1, "DELETE", SECRETS + "/copy")
+    wait_until_shipped(group, 1)
+    shutil.copytree(backup, old_copy, ignore=shutil.ignore_patterns("*.tmp"))
+
+    redact = "redact", "configmap/old", "--field", "a"
+    if is_long:
+        check_servers_only(group, backup, redact, recent)
     done = group.run(1, *redact, "--yes", check=False)
     expect(done.returncode == 0 and "files of the backup" in done.stdout, done)
+    check_leftover_part(group, backup, old_copy)
     group.kill(1)
     subprocess.run([group.reckon, "backup", "verify", backup, "--backup-key",
                     group.data(1) + "/pki/ca.key"], check=True)
     check_restore(group, backup, [], "new", [oldest, second, recent])
-    check_restore(group, backup, ["--to", second], PLACEHOLDER, [oldest, second])
+    if is_long:
+        check_restore(group, backup, ["--to", second], PLACEHOLDER, [oldest, second])
 
     # With the records alone, as after an interruption, a restore masks the former files.
     for path in glob.glob(backup + "/redaction_*"):
@@ -107,7 +119,7 @@ def main():
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-backup-") as folder, Group(
             sys.argv[1], folder, "--journal-size", "16") as group:
-        run(group)
+        run(group, "--long" in sys.argv)
 
 
 if __name__ == "__main__":

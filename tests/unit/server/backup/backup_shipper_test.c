@@ -224,3 +224,21 @@ TEST_WITH(an_idle_leader_replaces_a_lost_part_and_fills_a_gap, setup, teardown)
     }
     assert_int_equal(RUN("backup", "verify", rig.url, "--backup-key", rig.key), 0);
 }
+
+TEST_WITH(a_directory_that_is_unmounted_between_two_probes_gets_no_gap, setup, teardown)
+{
+    char mounted[BACKUP_RIG_PATH_SIZE], hidden[BACKUP_RIG_PATH_SIZE];
+
+    snprintf(mounted, sizeof mounted, "%s-mounted", rig.url);
+    snprintf(hidden, sizeof hidden, "%s-hidden", rig.url);
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(rename(rig.url, mounted), 0);
+    (void)backup_rig_put(&rig, 1, "a", "");
+    backup_rig_await(&rig, 1);
+    assert_int_equal(rename(rig.url, hidden), 0);
+    assert_int_equal(rename(mounted, rig.url), 0);
+    (void)backup_rig_put(&rig, 1, "b", "");
+    backup_rig_await(&rig, 1);
+    assert_int_equal(RUN("backup", "verify", rig.url, "--backup-key", rig.key), 0);
+}

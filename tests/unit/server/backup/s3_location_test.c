@@ -34,3 +34,15 @@ TEST(a_redirect_stays_with_the_service)
     assert_false(
         s3_location_follow(&location, &(struct s3_response){.endpoint = "s3.test:1@other.test"}));
 }
+
+TEST(a_service_on_ec2_is_not_amazon_s3)
+{
+    static const char host[] = "ec2-192-0-2-1.compute-1.amazonaws.com";
+    struct s3_location location;
+
+    s3_location_init(&location, bytes_of_string(host), NULL);
+    assert_string_equal(location.region, "us-east-1");
+    assert_true(s3_location_follow(
+        &location, &(struct s3_response){.endpoint = "other.test", .region = "eu-west-1"}));
+    assert_string_equal(location.host, host);
+}
