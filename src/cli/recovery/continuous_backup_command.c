@@ -11,7 +11,9 @@
 #include "cli/output/text_table.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/recovery/backup_source.h"
+#include "history/replay/entries/command_body.h"
 #include "security/pki.h"
+#include "server/backup/backup_redactions.h"
 
 static enum exit_code finish(const char *words, enum err err, const struct error *error)
 {
@@ -199,11 +201,48 @@ static enum err verify_snapshot(struct backup_source *source, const struct backu
     return err == ERR_OK ? backup_source_hashes(source, name, NULL, NULL, error) : err;
 }
 
+static enum err collect_erased(void *indices, const struct archive_entry *entry)
+{
+    return entry->is_purged && entry->operations > 0
+               ? buffer_append(indices, &entry->index, sizeof entry->index)
+               : ERR_OK;
+}
+
+/* Only a warning, because an entry that was purged before its upload has no replacement either. */
+static enum err check_replacements(
+    const struct backup_source *source, const struct buffer *erased, struct error *error)
+{
+    AUTO(backup_redactions_deinit) struct backup_redactions redactions = {0};
+    const struct backup_files files = {source->store, source->key, &source->catalog, error};
+    const uint64_t *indices = (const void *)erased->base;
+    uint64_t first = 0, count = 0;
+    enum err err;
+
+    backup_redactions_init(&redactions);
+    err = backup_redactions_load(&redactions, &files, source->timeline, indices[0]);
+    for (size_t i = 0; err == ERR_OK && i < erased->size / sizeof *indices; i++) {
+        const struct backup_redaction *item = backup_redactions_find(&redactions, indices[i]);
+
+        if (item == NULL || !command_body_is_replacement(item->body)) {
+            first = count++ == 0 ? indices[i] : first;
+        }
+    }
+    if (count > 0) {
+        fprintf(stderr,
+            "Warning: %" PRIu64 " erased entries have no replacement, starting with entry %" PRIu64
+            ". They were purged, or %s/redaction_* is missing. The points from each to the next "
+            "snapshot cannot be restored.\n",
+            count, first, source->url);
+    }
+    return err;
+}
+
 /* Verify a range of the backup. If it has snapshots at or before entry `skipped`, start at the
  * newest of them. */
 static enum err verify_range(struct backup_source *source, const struct backup_range *range,
     uint64_t skipped, struct error *error)
 {
+    AUTO(buffer_deinit) struct buffer erased = {.size_max = BACKUP_REDACTIONS_MAX};
     const struct backup_history *history = &source->history;
     struct archive_mark mark = {.revision_next = 1}, position;
     uint64_t base = range->base.index;
@@ -227,7 +266,10 @@ static enum err verify_range(struct backup_source *source, const struct backup_r
     if (err != ERR_OK) {
         return err;
     }
-    err = backup_source_walk(source, &mark, range->end.index, NULL, NULL, error);
+    err = backup_source_walk(source, &mark, range->end.index, collect_erased, &erased, error);
+    if (err == ERR_OK && erased.size > 0) {
+        err = check_replacements(source, &erased, error);
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -261,7 +261,7 @@ static enum err erase_leftover(const struct erasing *erasing, const struct backu
 /* -- A timeline -------------------------------------------------------------------------------- */
 
 /* The random link keeps two commands from overwriting each other's objects. */
-static enum err save(const struct erasing *erasing, uint64_t timeline)
+static enum err save(const struct erasing *erasing, uint64_t timeline, uint64_t *out_link)
 {
     const struct backup_files *files = erasing->files;
     struct backup_name next = {.kind = BACKUP_REDACTION, .timeline = timeline};
@@ -281,7 +281,38 @@ static enum err save(const struct erasing *erasing, uint64_t timeline)
         }
     }
     env_random(files->store->env, &next.link, sizeof next.link);
+    *out_link = next.link;
     return backup_redactions_save(erasing->redactions, files, next, first);
+}
+
+static bool has_redaction(const struct backup_catalog *catalog, uint64_t link)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (catalog->names[i].kind == BACKUP_REDACTION && catalog->names[i].link == link) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Concurrent commands can write each other's values back. Each saves its objects before it rewrites
+ * anything, so at least one of them finds an object that it has not read. */
+static enum err check_concurrent(const struct backup_files *files, uint64_t own_link)
+{
+    AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
+    enum err err = backup_catalog_load(&catalog, files->store, files->error);
+
+    for (size_t i = 0; err == ERR_OK && i < catalog.count; i++) {
+        const struct backup_name *name = &catalog.names[i];
+
+        if (name->kind == BACKUP_REDACTION && name->link != own_link &&
+            !has_redaction(files->catalog, name->link)) {
+            return error_set(files->error, ERR_CONFLICT,
+                "another reckon redact changed the backup at the same time; repeat both commands, "
+                "one after the other");
+        }
+    }
+    return err;
 }
 
 enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_files *files,
@@ -289,7 +320,8 @@ enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_
 {
     const struct erasing erasing = {.erasure = erasure, .files = files, .redactions = redactions};
     const struct backup_catalog *catalog = files->catalog;
-    enum err first_err = erasure->is_dry_run ? ERR_OK : save(&erasing, timeline);
+    uint64_t link = 0;
+    enum err first_err = erasure->is_dry_run ? ERR_OK : save(&erasing, timeline, &link);
 
     if (first_err != ERR_OK) {
         return first_err;
@@ -318,6 +350,11 @@ enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_
             return err;
         }
         first_err = first_err != ERR_OK ? first_err : err;
+    }
+    if (!erasure->is_dry_run) {
+        enum err err = check_concurrent(files, link);
+
+        return err != ERR_OK ? err : first_err;
     }
     return first_err;
 }

@@ -70,6 +70,20 @@ def a_bad_object_is_skipped_by_every_leader(group):
         1, "DELETE", APPS + "deployments/bad-reconcile")[0] in (200, 404))
 
 
+def followers_skip_a_bad_change_too(group):
+    def is_skipped_everywhere():
+        return all('reckon_skipped_work{name="job-controller"} 1'
+                   in group.ask(number, "GET", "/metrics")[1] for number in (1, 2, 3))
+
+    group.begin(3)
+    for name in "bad-change", "good":
+        group.add("/apis/batch/v1/namespaces/default/jobs", name,
+                  {"template": {"spec": {**POD, "restartPolicy": "Never"}}})
+    group.until("every server skips the Job", is_skipped_everywhere)
+    group.shows(CORE + "pods", '"good-')
+    expect(group.log().count("working on: job-controller") == 6, "two crashes on each server")
+
+
 def other_work_goes_on_and_skips_expire(group):
     group.begin(1)
     group.add(CORE + "pods", "bad-pod", POD)
@@ -150,7 +164,8 @@ def main():
     os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":handle_segv=0"
     for case in (a_bad_object_is_skipped_by_every_leader, other_work_goes_on_and_skips_expire,
                  a_background_job_is_skipped, a_disabled_controller_does_not_run,
-                 an_automatic_rollback_is_skipped, a_truncated_archive_is_named):
+                 an_automatic_rollback_is_skipped, a_truncated_archive_is_named,
+                 followers_skip_a_bad_change_too):
         if "".join(sys.argv[3:]) in case.__name__:
             print(case.__name__, flush=True)
             with tempfile.TemporaryDirectory() as folder, Group(sys.argv[2], folder) as group:

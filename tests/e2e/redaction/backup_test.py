@@ -28,6 +28,13 @@ def restore(group, backup, *flags):
                      "--advertise", group.address(2), *map(str, flags), check=False)
 
 
+def verify(group, backup):
+    """The warnings of a successful verification."""
+    return subprocess.run([group.reckon, "backup", "verify", backup, "--backup-key",
+                           group.data(1) + "/pki/ca.key"],
+                          check=True, capture_output=True, text=True).stderr
+
+
 def expect_clean(group):
     with open(group.data(2) + "/archive", "rb") as archive:
         expect(b"leaked-" not in archive.read(), "the restored archive has no value")
@@ -62,6 +69,13 @@ def check_leftover_part(group, backup, old_copy):
     expect(not os.path.exists(part), "the repeated command removes the part")
 
 
+def check_lock(group, redact):
+    """flock stands in for another redaction on this server."""
+    done = subprocess.run(["flock", group.data(1) + "/pki/ca.crt", group.reckon, *redact, "--yes",
+                           "--data", group.data(1)], check=False, capture_output=True, text=True)
+    expect(done.returncode == 1 and "another reckon redact is running" in done.stderr, done)
+
+
 def check_servers_only(group, backup, redact, recent):
     """A dry run, and a redaction that cannot reach the backup."""
     expect("will be rewritten" in group.run(1, *redact).stdout, "the plan names the backup")
@@ -90,14 +104,14 @@ def run(group, is_long):
     shutil.copytree(backup, old_copy, ignore=shutil.ignore_patterns("*.tmp"))
 
     redact = "redact", "configmap/old", "--field", "a"
+    check_lock(group, redact)
     if is_long:
         check_servers_only(group, backup, redact, recent)
     done = group.run(1, *redact, "--yes", check=False)
     expect(done.returncode == 0 and "files of the backup" in done.stdout, done)
     check_leftover_part(group, backup, old_copy)
     group.kill(1)
-    subprocess.run([group.reckon, "backup", "verify", backup, "--backup-key",
-                    group.data(1) + "/pki/ca.key"], check=True)
+    expect("Warning" not in verify(group, backup), "every erased entry has a replacement")
     check_restore(group, backup, [], "new", [oldest, second, recent])
     if is_long:
         check_restore(group, backup, ["--to", second], PLACEHOLDER, [oldest, second])
@@ -106,6 +120,9 @@ def run(group, is_long):
     for path in glob.glob(backup + "/redaction_*"):
         shutil.move(path, old_copy)
     check_restore(group, old_copy, ["--to", snapshot, "--since", snapshot], PLACEHOLDER, [snapshot])
+    expect("redaction_* is missing" in verify(group, backup), "verify notices the lost records")
+    expect(restore(group, backup).returncode == 0, "the latest point does not need them")
+    expect_clean(group)
     # Without the records and the later log, the rewritten files have nothing to show.
     for path in glob.glob(backup + "/log_*"):
         if int(os.path.basename(path).split("_")[4]) >= recent:

@@ -5,6 +5,7 @@
 #include "cli/history/redact/redact_command.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -37,6 +38,7 @@ struct redacting {
     uint64_t oldest_state;
     bool is_committed;
     struct console console;
+    struct env_file *lock;
     struct console_log log;
     struct view *types; /* Read only if the type is not built in. */
     struct query_subject subject;
@@ -57,6 +59,7 @@ static void release(struct redacting **redacting)
         pki_secret_deinit(&(*redacting)->value);
         view_release(&(*redacting)->types);
         console_log_close(&(*redacting)->log);
+        env_file_close(&(*redacting)->lock);
         console_close(&(*redacting)->console);
         free(*redacting);
         *redacting = NULL;
@@ -174,12 +177,32 @@ static enum err connect_to_longest_history(
     return console_open(&redacting->console, &redacting->redirected, &redacting->error);
 }
 
+/* If two commands plan on the same log, each one's replacements keep the other's values. The lock
+ * is on an existing file, so that it works on a full disk. Only another holder is a failure. */
+static enum err lock_data_dir(struct redacting *redacting, const char *dir)
+{
+    char path[PATH_MAX];
+    enum err err;
+
+    snprintf(path, sizeof path, "%s/pki/ca.crt", dir);
+    err = env_file_open(redacting->console.env, path, ENV_FILE_READ_ONLY | ENV_FILE_LOCK,
+        &redacting->lock, &(struct error){0});
+    return err != ERR_BUSY ? ERR_OK
+                           : error_set(&redacting->error, ERR_CONFLICT,
+                                 "nothing was erased: another reckon redact is running on %s; "
+                                 "repeat this command afterwards",
+                                 dir);
+}
+
 static enum err open_log(
     struct redacting *redacting, const struct arguments *arguments, bool reads_types)
 {
     struct error *error = &redacting->error;
     enum err err = connect_to_longest_history(redacting, arguments);
 
+    if (err == ERR_OK && arguments->yes && arguments->data != NULL) {
+        err = lock_data_dir(redacting, arguments->data);
+    }
     if (err == ERR_OK) {
         err = read_latest(redacting);
     }
