@@ -51,7 +51,7 @@ static const struct use {
     {"v1.ImageVolumeSource", "agent/pod_spec.c", "reference pullPolicy"},
     {"v1.PersistentVolumeClaimVolumeSource", "agent/volumes/volume_plan.c", "claimName readOnly"},
     {"v1.EphemeralVolumeSource", "controllers/volume/volume_ephemeral.c", "volumeClaimTemplate"},
-    {"v1.NFSVolumeSource", "agent/volumes/volume_mount_linux.c", "server path readOnly"},
+    {"v1.NFSVolumeSource", "agent/volumes/mount_options_linux.c", "server path readOnly"},
     {"v1.EmptyDirVolumeSource", "agent/volumes/volume_plan.c", "medium sizeLimit"},
     {"v1.HostPathVolumeSource", "agent/volumes/volume_plan.c", "path type"},
     {"v1.SecretVolumeSource", "agent/volumes/volume_plan.c",
