@@ -146,7 +146,8 @@ def too_many_objects(user):
     teams = [user, User(user.cluster, "second-half")]
     good = user.mark()
     for team in teams:
-        apply(team, manifests("Secret", map(str, range(33000))))
+        for first in range(0, 33000, 8250):
+            apply(team, manifests("Secret", map(str, range(first, first + 8250))))
     user.reckon("rollback --all --to", good, fails=True)
     for team in teams:
         team.roll_back(good)

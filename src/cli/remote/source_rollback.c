@@ -21,7 +21,13 @@
 
 #define FIELD_MANAGER "reckon-rollback"
 
-enum { ARENA_MAX = 256 << 20, REQUEST_MS = 60000, ATTEMPTS_MAX = 5 };
+enum {
+    ARENA_MAX = 256 << 20,
+    REQUEST_MS = 60000,
+    ATTEMPTS_MAX = 5,
+    POLL_MS = 200,
+    POLLS_MAX = 150
+};
 
 struct source {
     struct env *env;
@@ -344,12 +350,26 @@ static enum err merge_manifest(struct source *source, const struct doc *change)
     return err;
 }
 
-static enum err create(struct source *source, const struct doc *change, const char **out_outcome)
+/* Kubernetes serves a new CRD's resource only once it is established, which can take seconds. */
+static enum err post_manifest(
+    struct source *source, const struct doc *change, struct doc *out_response)
 {
     const struct api_ask ask = {.method = "POST", .body = tree_at(change, "source.manifest")};
+    unsigned polls_left = source->has_new_parent && !source->is_dry_run ? POLLS_MAX : 0;
+    enum err err;
+
+    do {
+        err = request_for(source, ask, change, out_response);
+    } while (err == ERR_NOT_FOUND && polls_left-- > 0 &&
+             admin_api_pause(source->env, POLL_MS) == ERR_OK);
+    return err;
+}
+
+static enum err create(struct source *source, const struct doc *change, const char **out_outcome)
+{
     const struct object_key key = key_of(change);
     struct doc response = doc_null();
-    enum err err = request_for(source, ask, change, &response);
+    enum err err = post_manifest(source, change, &response);
     const struct error refusal = source->error;
 
     *out_outcome = "created";

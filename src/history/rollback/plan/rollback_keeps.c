@@ -52,6 +52,11 @@ static struct doc edited_fields(struct tree *tree, const struct rollback_subject
 
 static bool is_handwritten(const struct rollback_subject *subject, const struct doc *object)
 {
+    /* From Kubernetes, such a request can lack field managers, but it names its author. */
+    if (subject->kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST &&
+        !HAS(object, Object.metadata.managedFields)) {
+        return !text_begins(GET_TEXT(object, CertificateSigningRequest.spec.username), "system:");
+    }
     return subject->kind->builtin != KIND_NODE &&
            !text_is(subject->key.namespace, "kube-node-lease") &&
            !HAS(object, Object.metadata.ownerReferences) && authorship_is_edited(object) &&

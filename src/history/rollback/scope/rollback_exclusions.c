@@ -36,6 +36,7 @@ static bool has_generated_endpoints(const struct rollback_subject *subject)
 static const char *exclusion_by_kind(const struct rollback_subject *subject)
 {
     const bool is_changed = subject->then != NULL && subject->now != NULL;
+    struct bytes value;
 
     if (rollback_is_read_only(subject->kind)) {
         return "only the server writes this kind";
@@ -50,6 +51,11 @@ static const char *exclusion_by_kind(const struct rollback_subject *subject)
     case KIND_LEASE:
     case KIND_RESOURCE_SLICE:
         return "this kind is never rolled back: use kubectl";
+    case KIND_API_SERVICE: /* kube-apiserver registers one for each group version that it serves. */
+        return object_peek_label(subject->now != NULL ? subject->now : subject->then,
+                   bytes_of_string("kube-aggregator.kubernetes.io/automanaged"), &value)
+                   ? "the server maintains it"
+                   : NULL;
     case KIND_CSI_NODE:
         return "its node reports the drivers that run there";
     case KIND_NODE:
