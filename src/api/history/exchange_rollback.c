@@ -241,6 +241,7 @@ static void start_breakage(struct exchange *exchange)
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct breakage_request request = {.now_ms = rollback->writing.source.now_ms,
         .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
+        .lists_uncertain = true,
         .may_read = exchange_rollback_may_read,
         .data = exchange};
     const enum err err = describe_change(exchange, &request);

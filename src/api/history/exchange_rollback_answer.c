@@ -9,6 +9,7 @@
 #include "base/timestamp.h"
 #include "base/uuid.h"
 #include "history/breakage/breakage_access.h"
+#include "history/breakage/breakage_verdict.h"
 #include "history/diff/field_hunks.h"
 #include "history/rollback/execution/rollback_manifests.h"
 #include "history/rollback/plan/doc_path.h"
@@ -198,8 +199,8 @@ static void show_breakage(
     const struct exchange_rollback *rollback, struct tree *tree, struct doc *response)
 {
     const struct breakage *breakage = rollback->breakage;
-    struct doc list = doc_array();
 
+    tree_set(tree, response, "breakage", doc_array());
     for (const struct breakage_finding *finding = breakage_findings(breakage); finding != NULL;
          finding = finding->next) {
         struct doc item = doc_object();
@@ -207,13 +208,9 @@ static void show_breakage(
 
         if (object_key_decode(finding->subject, &key) == ERR_OK) {
             show_key(tree, registry_kind_of(rollback->now, &key), &key, &item);
-            tree_set(tree, &item, "check", doc_text(finding->check));
-            tree_set(tree, &item, "when", doc_text(finding->is_latent ? "restart" : "now"));
-            tree_set(tree, &item, "why", doc_string(finding->why));
-            tree_append(tree, &list, item);
+            breakage_verdict_add(tree, finding, item, response);
         }
     }
-    tree_set(tree, response, "breakage", list);
     if (breakage != NULL && !breakage_is_complete(breakage)) {
         tree_set(tree, response, "incomplete", doc_bool(true));
     }
@@ -377,6 +374,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     if (exchange->is_dry_run) {
         show_breakage(rollback, &tree, &result);
         show_unchecked(exchange, plan, &tree, &result);
+        breakage_verdict_set(&tree, &result);
     }
     if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {
         show_manifests(&tree, plan, &result);

@@ -120,6 +120,9 @@ static enum err read_flags(struct command *command)
     if (arguments->health_timeout != NULL && !arguments->rollback_on_failure) {
         return error_set(&command->error, ERR_INVALID, "--timeout requires --rollback-on-failure");
     }
+    if (arguments->fail_on_uncertain && !arguments->dry_run) {
+        return error_set(&command->error, ERR_INVALID, "--fail-on-uncertain requires --dry-run");
+    }
     if (arguments->fail_on_breakage && !arguments->dry_run) {
         return error_set(&command->error, ERR_INVALID, "--fail-on-breakage requires --dry-run");
     }
@@ -402,8 +405,8 @@ static enum err apply(struct command *command)
     if (arguments->json) {
         plan_print_json(&answer);
     }
-    return err == ERR_OK && arguments->fail_on_breakage
-               ? plan_print_check_breakage(&answer, &command->error)
+    return err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)
+               ? plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &command->error)
                : err;
 }
 

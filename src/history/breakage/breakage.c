@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/text_match.h"
+#include "history/breakage/breakage_verdict.h"
 #include "state/mirror.h"
 
 enum { ARENA_MAX = 256 << 20 };
@@ -13,24 +14,13 @@ enum { ASPECT_ANY = 1, ASPECT_TRAFFIC = 2, ASPECT_NEW_PODS = 4, ASPECT_ALL = 7 }
 
 /* -- What has changed -------------------------------------------------------------------------- */
 
-static bool differs(
-    const struct breakage *breakage, struct bytes key, const char *first, const char *second)
-{
-    const struct object *before = object_map_get(view_map(breakage->before.view), key);
-    const struct object *after = object_map_get(view_map(breakage->after.view), key);
-
-    return before == NULL || after == NULL ||
-           !bytes_are_equal(
-               object_peek_value(before, first, second), object_peek_value(after, first, second));
-}
-
 static unsigned aspects_of(const struct breakage *breakage, struct bytes key)
 {
     switch (incidents_kind(key)) {
     case KIND_NAMESPACE:
         return ASPECT_ALL;
     case KIND_RESOURCE_QUOTA:
-        return differs(breakage, key, "spec", NULL) ? ASPECT_ANY | ASPECT_NEW_PODS : 0;
+        return breakage_differs(breakage, key, "spec", NULL) ? ASPECT_ANY | ASPECT_NEW_PODS : 0;
     case KIND_LIMIT_RANGE:
     case KIND_SERVICE_ACCOUNT:
     case KIND_NODE:
@@ -142,14 +132,14 @@ static void check_workload(struct breakage_state *state, const struct object *ob
     if (eviction != NULL && state == &breakage->after) {
         breakage_report(state, *eviction, "%.*s", TEXT_OF(eviction->why));
     }
-    is_changed = differs(breakage, key, "spec", NULL);
+    is_changed = breakage_differs(breakage, key, "spec", NULL);
     if (is_touched(breakage, ASPECT_ANY)) {
         breakage_check_references(state, workload);
     }
     if (workload->kind != KIND_POD && (is_changed || is_touched(breakage, ASPECT_NEW_PODS))) {
         breakage_check_next_pod(state, workload);
     }
-    is_replaced = eviction != NULL || differs(breakage, key, "spec", "template") ||
+    is_replaced = eviction != NULL || breakage_differs(breakage, key, "spec", "template") ||
                   (is_changed && breakage_workload(&breakage->before, key) == NULL);
     for (struct breakage_finding *found = state->found; found != NULL; found = found->next) {
         found->is_latent = workload->kind == KIND_CRON_JOB || (found->is_latent && !is_replaced);
@@ -197,13 +187,25 @@ static bool is_visible(const struct breakage *breakage, const struct breakage_fi
     return true;
 }
 
+/* Such as "MissingKey/secret/login/token". A called port is left out: it may be from a Secret. */
+static struct bytes make_id(struct breakage *breakage, const struct breakage_finding *finding)
+{
+    const bool has_target = finding->target.size > 0;
+    const bool has_detail = finding->detail.size > 0 && !text_begins(finding->detail, ":");
+
+    return text_format(&breakage->arena, "%s%s%s%s%.*s", finding->check, has_target ? "/" : "",
+        has_target ? breakage_name(&breakage->after, finding->target) : "", has_detail ? "/" : "",
+        TEXT_OF(has_detail ? finding->detail : bytes_of_string("")));
+}
+
 static void add_if_new(struct breakage *breakage, const struct breakage_finding *finding)
 {
     struct breakage_finding *kept;
+    struct doc annotations;
 
     for (const struct breakage_finding *old = breakage->before.found; old != NULL;
          old = old->next) {
-        if (breakage_is_same(old, finding)) {
+        if (breakage_is_same(old, finding) && (finding->is_uncertain || !old->is_uncertain)) {
             return;
         }
     }
@@ -217,7 +219,12 @@ static void add_if_new(struct breakage *breakage, const struct breakage_finding 
         .detail = breakage_keep(breakage, finding->detail),
         .why = breakage_keep(breakage, finding->why),
         .is_latent = finding->is_latent,
-        .is_inferred = finding->is_inferred};
+        .is_inferred = finding->is_inferred,
+        .is_uncertain = finding->is_uncertain,
+        .id = make_id(breakage, finding)};
+    annotations = breakage_peek(&breakage->after, breakage_get(&breakage->after, finding->subject),
+        "metadata", "annotations");
+    kept->accepted = breakage_keep(breakage, breakage_verdict_accepted(&annotations, kept->id));
     *(breakage->last != NULL ? &breakage->last->next : &breakage->first) = kept;
     breakage->last = kept;
     breakage->count++;

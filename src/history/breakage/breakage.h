@@ -28,6 +28,7 @@ struct breakage_request {
     struct bytes namespace;           /* Check only the objects in this namespace; empty: all. */
     struct bytes subject;             /* Check only the object with this key; empty: all. */
     bool is_traffic_only;             /* Check only calls, Services and routes. */
+    bool lists_uncertain;             /* Also list what may or may not break. */
     uint64_t now_ms;
     struct secret_decrypter decrypter; /* May be zeroed. */
     bool (*may_read)(void *data, struct bytes key);
@@ -41,8 +42,11 @@ struct breakage_finding {
     struct bytes detail;      /* Distinguishes findings with the same check and target. */
     struct bytes evidence[3]; /* The keys of other objects that the finding reveals; or empty. */
     struct bytes why;
-    bool is_latent;   /* Running pods work until they are replaced. */
-    bool is_inferred; /* It relies on a convention, such as that pods declare their ports. */
+    struct bytes id;       /* Names the finding in the annotation that accepts it. */
+    struct bytes accepted; /* The reason in that annotation; or empty. */
+    bool is_uncertain;     /* The objects do not tell whether it breaks. */
+    bool is_latent;        /* Running pods work until they are replaced. */
+    bool is_inferred;      /* It relies on a convention, such as that pods declare their ports. */
     struct breakage_finding *next;
 };
 

@@ -92,6 +92,10 @@ const struct object *breakage_get(struct breakage_state *state, struct bytes key
 /* Whether the object is in the earlier state, or there is no such state to tell. */
 bool breakage_existed(struct breakage_state *state, struct bytes key);
 
+/* Whether a field differs between the states, or one of them lacks the object. */
+bool breakage_differs(
+    const struct breakage *breakage, struct bytes key, const char *first, const char *second);
+
 /* The decrypted and decoded values of a ConfigMap or Secret; an empty object if there are none. */
 struct doc breakage_values(struct breakage_state *state, struct bytes key);
 
@@ -123,8 +127,18 @@ void breakage_check_references(
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler);
 void breakage_check_binding(struct breakage_state *state, const struct object *binding);
 
-/* breakage_providers.c: whether something is expected to create the missing object. */
-bool breakage_is_provided(struct breakage_state *state, struct bytes key);
+/* -- breakage_providers.c ---------------------------------------------------------------------- */
+
+/* Why a missing object may exist after all, as the end of a sentence: ", but an operator may
+ * create it". Empty if nothing suggests that. */
+const char *breakage_doubt(struct breakage_state *state, struct bytes key);
+
+/* The custom resource from which an operator generates the object; or NULL. */
+const struct object *breakage_provider(struct breakage_state *state, struct bytes key);
+
+/* Whether the provider lists all keys of its Secret, and `name` is not among them. */
+bool breakage_provider_omits(
+    struct breakage_state *state, const struct object *provider, struct bytes name);
 
 /* -- breakage_pods.c --------------------------------------------------------------------------- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognizes the Secrets, ConfigMaps and claims that a controller or a Job will create. */
+/* Recognizes the Secrets, ConfigMaps, Services and claims that a controller or a pod may create. */
 #include "history/breakage/breakage_impl.h"
 
 #include "base/text_match.h"
@@ -30,8 +30,8 @@ static bool requests(struct breakage_state *state, const struct object *custom, 
                bytes_are_equal(own.name, doc_bytes(&name));
     }
     /* Operators name what they create after its owner. */
-    return !breakage_existed(state, object_key_encoded(custom)) && !breakage_existed(state, key) &&
-           change_risk_has_word(doc_bytes(&name), own.name);
+    return breakage_differs(state->breakage, object_key_encoded(custom), "spec", NULL) &&
+           !breakage_existed(state, key) && change_risk_has_word(doc_bytes(&name), own.name);
 }
 
 /* Whether the resource is a common one that creates nothing for pods to use. */
@@ -45,7 +45,7 @@ static bool is_passive(struct object_key where)
     return schema_list_has(groups, where.group) || schema_list_has(resources, where.resource);
 }
 
-static bool is_requested(struct breakage_state *state, struct bytes key)
+const struct object *breakage_provider(struct breakage_state *state, struct bytes key)
 {
     struct incident_cursor definitions, cursor;
     const struct object *definition, *custom;
@@ -61,12 +61,49 @@ static bool is_requested(struct breakage_state *state, struct bytes key)
         }
         breakage_seek(&cursor, state->view, where);
         while (!is_passive(where) && (custom = incidents_next(&cursor)) != NULL) {
-            if (requests(state, custom, key)) {
-                return true;
+            const struct arena_mark mark = arena_mark(&state->breakage->scratch);
+            const bool is_provider = requests(state, custom, key);
+
+            arena_release(&state->breakage->scratch, mark);
+            if (is_provider) {
+                return custom;
             }
         }
     }
-    return false;
+    return NULL;
+}
+
+static bool has_member(const struct doc *spec, const char *path, struct bytes name)
+{
+    return tree_at(spec, path) != NULL && doc_get(tree_at(spec, path), name) != NULL;
+}
+
+bool breakage_provider_omits(
+    struct breakage_state *state, const struct object *provider, struct bytes name)
+{
+    const struct object_key own = incidents_parts(object_key_encoded(provider));
+    const struct doc spec = breakage_peek(state, provider, "spec", NULL);
+
+    if (text_is(own.resource, "sealedsecrets")) {
+        return !has_member(&spec, "encryptedData", name) &&
+               !has_member(&spec, "template.data", name);
+    }
+    if (!text_is(own.group, "external-secrets.io") || !text_is(own.resource, "externalsecrets") ||
+        text_is(tree_text(&spec, "target.creationPolicy"), "Merge") ||
+        tree_at(&spec, "target.template.templateFrom") != NULL ||
+        has_member(&spec, "target.template.data", name)) {
+        return false;
+    }
+    if (tree_count(tree_at(&spec, "target.template.data")) > 0 &&
+        !text_is(tree_text(&spec, "target.template.mergePolicy"), "Merge")) {
+        return true;
+    }
+    FOR_EACH (item, tree_at(&spec, "data")) {
+        if (bytes_are_equal(tree_text(item, "secretKey"), name)) {
+            return false;
+        }
+    }
+    return tree_count(tree_at(&spec, "dataFrom")) == 0;
 }
 
 static bool names_certificate(
@@ -111,6 +148,16 @@ static bool is_issued(struct breakage_state *state, enum builtin kind, struct ob
     return false;
 }
 
+/* A workload that waits for an object can create it only in an init container. */
+static bool starts_program(struct breakage_state *state, const struct breakage_workload *workload)
+{
+    const struct bytes key = object_key_encoded(workload->object);
+
+    return GET_COUNT(&workload->pod.spec, PodSpec.initContainers) > 0
+               ? breakage_differs(state->breakage, key, "spec", "template")
+               : !breakage_existed(state, key) && !bytes_are_equal(key, state->breakage->subject);
+}
+
 /* Whether the change installs a program beside the object that has the permission to create it. */
 static bool has_installer(struct breakage_state *state, struct object_key object)
 {
@@ -121,12 +168,10 @@ static bool has_installer(struct breakage_state *state, struct object_key object
 
     for (const struct breakage_list *list = breakage_workloads(state, object.namespace);
          list != NULL; list = list->next) {
-        struct bytes key = object_key_encoded(list->workload->object);
         struct bytes account = GET_TEXT(&list->workload->pod.spec, PodSpec.serviceAccountName);
         struct rbac_user user = {0};
 
-        if (account.size == 0 || breakage_existed(state, key) ||
-            bytes_are_equal(key, breakage->subject)) {
+        if (account.size == 0 || !starts_program(state, list->workload)) {
             continue;
         }
         if (state->rbac == NULL && breakage->tree.err == ERR_OK) {
@@ -144,18 +189,23 @@ static bool has_installer(struct breakage_state *state, struct object_key object
     return false;
 }
 
-bool breakage_is_provided(struct breakage_state *state, struct bytes key)
+const char *breakage_doubt(struct breakage_state *state, struct bytes key)
 {
-    struct object_key parts = incidents_parts(key);
+    const struct object_key parts = incidents_parts(key);
+    const bool is_secret = key.size > 0 && incidents_kind(key) == KIND_SECRET;
 
-    if (key.size == 0 || text_is(parts.name, "kube-root-ca.crt")) {
-        return true;
+    if (parts.namespace.size == 0) {
+        return "";
     }
-    if (incidents_kind(key) == KIND_SECRET &&
-        (state->breakage->lacks_secrets || is_issued(state, KIND_INGRESS, parts) ||
-            is_issued(state, KIND_SERVICE, parts))) {
-        return true;
+    if (is_secret && state->breakage->lacks_secrets) {
+        return ", but this mirror does not record Secrets";
     }
-    return is_requested(state, key) ||
-           (!breakage_existed(state, key) && has_installer(state, parts));
+    if ((is_secret &&
+            (is_issued(state, KIND_INGRESS, parts) || is_issued(state, KIND_SERVICE, parts))) ||
+        breakage_provider(state, key) != NULL) {
+        return ", but an operator may create it";
+    }
+    return !breakage_existed(state, key) && has_installer(state, parts)
+               ? ", but a pod that this change starts may create it"
+               : "";
 }

@@ -6,9 +6,14 @@
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
 {
+    const char *doubt = breakage_doubt(state, key);
+
     breakage_report(state,
-        (struct breakage_finding){.check = "MissingObject", .target = key, .is_latent = is_latent},
-        "%s does not exist", breakage_name(state, key));
+        (struct breakage_finding){.check = "MissingObject",
+            .target = key,
+            .is_latent = is_latent,
+            .is_uncertain = doubt[0] != '\0'},
+        "%s does not exist%s", breakage_name(state, key), doubt);
 }
 
 static bool is_removed(struct breakage_state *state, struct bytes key)
@@ -31,10 +36,44 @@ static bool has_key(struct breakage_state *state, const struct object *object, s
 
 static void report_key(struct breakage_state *state, struct bytes key, struct bytes name)
 {
+    const struct object *provider = breakage_provider(state, key);
+    const char *doubt = "";
+
+    if (provider != NULL
+            ? breakage_differs(state->breakage, object_key_encoded(provider), "spec", NULL)
+            : !breakage_existed(state, key)) {
+        doubt = breakage_doubt(state, key);
+    }
     breakage_report(state,
-        (struct breakage_finding){
-            .check = "MissingKey", .target = key, .detail = name, .is_latent = true},
-        "%s has no key \"%.*s\"", breakage_name(state, key), TEXT_OF(name));
+        (struct breakage_finding){.check = "MissingKey",
+            .target = key,
+            .detail = name,
+            .is_latent = true,
+            .is_uncertain = doubt[0] != '\0'},
+        "%s has no key \"%.*s\"%s", breakage_name(state, key), TEXT_OF(name), doubt);
+}
+
+/* Report a key that the Secret will lack once its operator has written it. True if so. */
+static bool check_generated_key(struct breakage_state *state, struct bytes key, struct bytes name)
+{
+    const struct object *secret = breakage_get(state, key);
+    const struct object *provider =
+        secret == NULL || object_peek_has(secret, "metadata", "ownerReferences")
+            ? breakage_provider(state, key)
+            : NULL;
+
+    if (provider == NULL || !breakage_provider_omits(state, provider, name)) {
+        return false;
+    }
+    breakage_report(state,
+        (struct breakage_finding){.check = "MissingKey",
+            .target = key,
+            .detail = name,
+            .evidence = {object_key_encoded(provider)},
+            .is_latent = true},
+        "%s gives %s no key \"%.*s\"", breakage_name(state, object_key_encoded(provider)),
+        breakage_name(state, key), TEXT_OF(name));
+    return true;
 }
 
 /* Whether another source supplies the variable or file. */
@@ -102,19 +141,19 @@ static void check_config(struct breakage_state *state, const struct breakage_wor
         /* A subPath may name a file of another source of its volume. */
         bool is_exact = reference->is_live || reference->alias.size > 0;
 
-        if (reference->is_optional) {
+        if (reference->is_optional || key.size == 0 ||
+            text_is(reference->name, "kube-root-ca.crt") ||
+            (is_exact && reference->key.size > 0 &&
+                check_generated_key(state, key, reference->key))) {
             continue;
         }
         if (object == NULL) {
-            if (!breakage_is_provided(state, key)) {
-                breakage_report_missing(state, key, true);
-            }
+            breakage_report_missing(state, key, true);
         } else if (reference->key.size == 0) {
             check_removed_keys(state, &references, reference, key);
         } else if (!has_key(state, object, reference->key) &&
                    (is_exact || !is_supplied(state, &references, reference->key)) &&
-                   !text_contains(object_peek_value(object, "type", NULL), SECRET_OF_ACCOUNT) &&
-                   (breakage_existed(state, key) || !breakage_is_provided(state, key))) {
+                   !text_contains(object_peek_value(object, "type", NULL), SECRET_OF_ACCOUNT)) {
             report_key(state, key, reference->key);
         }
     }
@@ -136,7 +175,7 @@ static void check_pull_secrets(
         struct bytes key = breakage_key(
             state, KIND_SECRET, namespace, GET_TEXT(secret, LocalObjectReference.name));
 
-        if (is_removed(state, key) && !breakage_is_provided(state, key)) {
+        if (is_removed(state, key)) {
             breakage_report_missing(state, key, true);
         }
     }
@@ -185,7 +224,7 @@ static void check_claims(struct breakage_state *state, const struct breakage_wor
             is_overridden |= bytes_are_equal(
                 GET_TEXT(template, Object.metadata.name), GET_TEXT(volume, Volume.name));
         }
-        if (claim == NULL && !is_overridden && !breakage_is_provided(state, key)) {
+        if (claim == NULL && !is_overridden && key.size > 0) {
             breakage_report_missing(state, key, true);
         } else if (claim != NULL && !object_peek_has(claim, "spec", "volumeName")) {
             check_class(state, object_peek_text(claim, "spec", "storageClassName"), key);

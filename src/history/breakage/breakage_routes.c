@@ -41,12 +41,17 @@ static void check_certificate(struct breakage_state *state, struct bytes key, st
                               : host_certificate_problem(tree_text(&values, "tls.crt"), host,
                                     state->breakage->request.now_ms);
 
-    if (problem != NULL && !breakage_is_provided(state, key)) {
+    if (problem != NULL && key.size > 0) {
+        const char *doubt = breakage_doubt(state, key);
+
         breakage_report(state,
-            (struct breakage_finding){.check = "BadCertificate", .detail = host, .evidence = {key}},
-            "the certificate for %.*s in %s %s",
+            (struct breakage_finding){.check = "BadCertificate",
+                .detail = host,
+                .evidence = {key},
+                .is_uncertain = doubt[0] != '\0'},
+            "the certificate for %.*s in %s %s%s",
             TEXT_OF(host.size > 0 ? host : bytes_of_string("its hosts")), breakage_name(state, key),
-            problem);
+            problem, doubt);
     }
 }
 

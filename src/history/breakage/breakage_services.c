@@ -203,11 +203,14 @@ void breakage_check_call(struct breakage_state *state, struct breakage_call call
         follow_aliases(state, &call) ? follow(state, &call, &finding) : SERVICE_PATH_OPEN;
     bool shows_port =
         call.port != 0 && (call.source.size == 0 || incidents_kind(call.source) != KIND_SECRET);
+    const char *doubt =
+        result == SERVICE_PATH_NO_SERVICE ? breakage_doubt(state, call.service) : "";
 
     if (result == SERVICE_PATH_OPEN) {
         return;
     }
     finding.target = call.service;
+    finding.is_uncertain = doubt[0] != '\0';
     finding.is_latent = call.is_latent;
     finding.detail = text_format(&state->breakage->scratch, ":%u", (unsigned)call.port);
     if (result >= SERVICE_PATH_INGRESS_DENIED) {
@@ -218,12 +221,12 @@ void breakage_check_call(struct breakage_state *state, struct breakage_call call
                 .namespace,
             bytes_of_string("-"));
     }
-    breakage_report(state, finding, "requests to %s%.*s fail: %s",
+    breakage_report(state, finding, "requests to %s%.*s fail: %s%s",
         breakage_name(state, call.service),
         TEXT_OF(shows_port
                     ? text_format(&state->breakage->scratch, " on port %u", (unsigned)call.port)
                     : bytes_of_string("")),
-        service_path_text(result));
+        service_path_text(result), doubt);
 }
 
 /* -- Services ---------------------------------------------------------------------------------- */

@@ -93,6 +93,17 @@ bool breakage_existed(struct breakage_state *state, struct bytes key)
                                breakage_get(&state->breakage->before, key) != NULL);
 }
 
+bool breakage_differs(
+    const struct breakage *breakage, struct bytes key, const char *first, const char *second)
+{
+    const struct object *before = object_map_get(view_map(breakage->before.view), key);
+    const struct object *after = object_map_get(view_map(breakage->after.view), key);
+
+    return before == NULL || after == NULL ||
+           !bytes_are_equal(
+               object_peek_value(before, first, second), object_peek_value(after, first, second));
+}
+
 struct doc breakage_values(struct breakage_state *state, struct bytes key)
 {
     const struct secret_decrypter *decrypter = &state->breakage->request.decrypter;
@@ -410,8 +421,11 @@ void breakage_report(
     va_list arguments;
     enum err err;
 
+    if (finding.is_uncertain && !breakage->request.lists_uncertain) {
+        return;
+    }
     for (; *link != NULL; link = &(*link)->next) {
-        if (breakage_is_same(*link, &finding)) {
+        if (breakage_is_same(*link, &finding) && (finding.is_uncertain || !(*link)->is_uncertain)) {
             return;
         }
     }

@@ -80,7 +80,7 @@ function summarize({ changes, consequences, incomplete, omitted, refused, restar
 // The response to a dry run.
 export function drawPlan(answer) {
   const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
-  const { entries, notPredicted = [], waitsFor } = answer;
+  const { accepted = [], entries, notPredicted = [], uncertain = [], waitsFor } = answer;
   const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
   const unchecked = omissionsOf({ notChecked }).map((text) => h("p", { class: "caution" }, text));
 
@@ -99,6 +99,8 @@ export function drawPlan(answer) {
     listed,
     breakage.map((one) => h("p", { class: "removed" },
       `${one.kind}/${one.name} would break ${one.when === "now" ? "now" : "at its next restart"}: ${one.why}`)),
+    uncertain.map((one) => h("p", { class: "caution" }, `Could not tell whether ${one.kind}/${one.name} breaks: ${one.why}`)),
+    accepted.map((one) => h("p", { class: "quiet" }, `Accepted for ${one.kind}/${one.name}: ${one.why} (reason: ${one.reason})`)),
     omitted > 0 && h("p", { class: "quiet" }, `Not listed: ${count(omitted, "more consequence")}. Preview a smaller scope to see all.`),
     manifests && [h("p", {}, "A mirror changes nothing. Apply these manifests to the source cluster:"), copyable(manifests)],
   ];

@@ -19,6 +19,7 @@ NETWORKING = "networking.k8s.io/v1"
 POD = "spec.template.spec."
 MAIN = POD + "containers.0."
 CHECK = ("-n", "shop", "--dry-run", "--fail-on-breakage")
+STRICT = ("-n", "shop", "--dry-run", "--fail-on-uncertain")
 
 
 def server(name, **container):
@@ -177,6 +178,22 @@ def the_flag_sets_the_exit_code(cluster):
     has(cluster.cli("rollback", "secret/login", "--to", str(bad), *CHECK, code=1), line)
 
 
+def only_the_strict_flag_fails_on_a_generated_secret(cluster):
+    issued = copy.deepcopy(SECURE)
+    issued["metadata"]["annotations"] = {"cert-manager.io/issuer": "ca"}
+    has(cluster.apply([issued], *CHECK), "Could not tell whether ingress/web")
+    has(cluster.apply([issued], *STRICT, code=1), "1 finding")
+    has(cluster.apply([issued], "--fail-on-uncertain", code=2), "requires --dry-run")
+
+
+def an_annotation_accepts_one_finding(cluster):
+    api = edit("deployment/api", "metadata.annotations",
+               {"reckon.dev/accept-breakage": "MissingKey/secret/login/key: added by hand"})
+    has(cluster.apply([RENAMED_KEY], *CHECK, code=1), "id: MissingKey/secret/login/key")
+    has(cluster.apply([RENAMED_KEY, api], *STRICT), "Accepted for deployment/api", "by hand")
+    has(findings(cluster, api, RENAMED_KEY, "serviceaccount/api")[0], "deployment/api PodRefused")
+
+
 def findings_name_only_what_the_user_may_get(cluster):
     cluster.apply([role("secrets", "get patch", "secrets"), binding("ann", "secrets", "ann"),
                    role("apps", "get patch", "deployments"), binding("bob", "apps", "bob")],
@@ -211,5 +228,6 @@ def a_reported_failure_is_undone(cluster):
 
 if __name__ == "__main__":
     main(1, [install, faults_are_named, harmless_changes_are_silent, the_flag_sets_the_exit_code,
+             only_the_strict_flag_fails_on_a_generated_secret, an_annotation_accepts_one_finding,
              findings_name_only_what_the_user_may_get, a_mirror_checks_a_change_and_writes_nothing,
              a_reported_failure_is_undone])

@@ -11,6 +11,7 @@
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
 #include "cli/output/word_wrap.h"
+#include "history/breakage/breakage_verdict.h"
 #include "history/diff/diff.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -266,6 +267,15 @@ static void print_consequences(const struct plan_print *print, const struct doc 
     }
 }
 
+static void print_id(const struct doc *finding, FILE *file)
+{
+    if (tree_text(finding, "id").size > 0) {
+        (void)fputs("  id: ", file);
+        shown_text_print(file, tree_text(finding, "id"), false);
+        (void)fputs("\n", file);
+    }
+}
+
 static void print_breakage(const struct plan_print *print, const struct doc *answer, FILE *file)
 {
     const struct plan_print qualified = {.arena = print->arena, .has_namespaces = true};
@@ -276,6 +286,17 @@ static void print_breakage(const struct plan_print *print, const struct doc *ans
         word_wrap_format(file, "%.*s would break %s: %.*s", TEXT_OF(name),
             text_is(tree_text(finding, "when"), "now") ? "now" : "at its next restart",
             TEXT_OF(tree_text(finding, "why")));
+        print_id(finding, file);
+    }
+    FOR_EACH (finding, tree_at(answer, "uncertain")) {
+        word_wrap_format(file, "Could not tell whether %.*s breaks: %.*s",
+            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(tree_text(finding, "why")));
+        print_id(finding, file);
+    }
+    FOR_EACH (finding, tree_at(answer, "accepted")) {
+        word_wrap_format(file, "Accepted for %.*s: %.*s (reason: %.*s)",
+            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(tree_text(finding, "why")),
+            TEXT_OF(tree_text(finding, "reason")));
     }
     (void)fflush(file);
     FOR_EACH (omission, tree_at(answer, "notChecked")) {
@@ -304,25 +325,29 @@ void plan_print_warnings(const struct doc *answer, struct arena *arena)
     print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }
 
-enum err plan_print_check_breakage(const struct doc *answer, struct error *error)
+enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, struct error *error)
 {
-    const struct doc *findings = tree_at(answer, "breakage");
+    const char *flag = is_strict ? "--fail-on-uncertain" : "--fail-on-breakage";
+    const uint32_t count = tree_count(tree_at(answer, "breakage")) +
+                           (is_strict ? tree_count(tree_at(answer, "uncertain")) : 0);
+    const char *problem = NULL;
 
     (void)fflush(stdout);
-    if (tree_count(findings) > 0) {
-        return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %u finding%s", findings->count,
-            findings->count == 1 ? "" : "s");
+    if (count > 0) {
+        return error_set(error, ERR_CONFLICT,
+            "%s: %u finding%s. To accept one, annotate its object with %s: \"ID: REASON\"", flag,
+            count, count == 1 ? "" : "s", BREAKAGE_ACCEPT_ANNOTATION);
     }
     if (tree_int(answer, "refused") > 0) {
-        return error_set(error, ERR_CONFLICT,
-            "--fail-on-breakage: a plan with refused changes cannot be checked");
+        problem = "a plan with refused changes cannot be checked";
+    } else if (tree_at(answer, is_strict ? "verdict" : "breakage") == NULL) {
+        problem = "the server is too old for this check";
+    } else if (tree_is_true(answer, "incomplete")) {
+        problem = "the change is too large to check completely";
+    } else if (is_strict && !text_is(tree_text(answer, "verdict"), "fine")) {
+        problem = "not everything could be checked";
     }
-    if (findings == NULL || tree_is_true(answer, "incomplete")) {
-        return error_set(error, ERR_CONFLICT, "--fail-on-breakage: %s",
-            findings == NULL ? "the server is too old to check for breakage"
-                             : "the change is too large to check completely");
-    }
-    return ERR_OK;
+    return problem == NULL ? ERR_OK : error_set(error, ERR_CONFLICT, "%s: %s", flag, problem);
 }
 
 void plan_print_json(const struct doc *answer)

@@ -24,8 +24,10 @@ void plan_print(const struct plan_print *print, const struct doc *answer);
 /* Print only the consequences and what would break, to standard error. */
 void plan_print_warnings(const struct doc *answer, struct arena *arena);
 
-/* For --fail-on-breakage: ERR_CONFLICT unless the response shows that nothing would break. */
-MUST_USE enum err plan_print_check_breakage(const struct doc *answer, struct error *error);
+/* For --fail-on-breakage: ERR_CONFLICT unless the response shows that nothing would break.
+ * `is_strict` is for --fail-on-uncertain. */
+MUST_USE enum err plan_print_check_breakage(
+    const struct doc *answer, bool is_strict, struct error *error);
 
 /* Print the whole response as one line of JSON. */
 void plan_print_json(const struct doc *answer);

@@ -507,6 +507,9 @@ static enum err check(struct rollback *rollback, bool only_gone)
             return ERR_INVALID;
         }
     }
+    if (arguments->fail_on_uncertain && !arguments->dry_run) {
+        return error_set(&rollback->error, ERR_INVALID, "--fail-on-uncertain requires --dry-run");
+    }
     if (arguments->fail_on_breakage && !arguments->dry_run) {
         return error_set(&rollback->error, ERR_INVALID, "--fail-on-breakage requires --dry-run");
     }
@@ -591,8 +594,8 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     } else {
         print_response(rollback, &answer);
     }
-    if (err == ERR_OK && arguments->fail_on_breakage) {
-        err = plan_print_check_breakage(&answer, &rollback->error);
+    if (err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)) {
+        err = plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &rollback->error);
     }
     return err == ERR_OK && !is_mirror && tree_int(&answer, "refused") > 0 ? ERR_REFUSED : err;
 }

@@ -52,9 +52,23 @@ TEST(only_a_complete_check_for_breakage_passes)
         "{}", "{breakage: [], incomplete: true}", "{breakage: [], mirror: true, refused: 1}"};
     struct error error = {0};
 
-    assert_int_equal(plan_print_check_breakage(yaml_doc("breakage: []"), &error), ERR_OK);
+    assert_int_equal(plan_print_check_breakage(yaml_doc("breakage: []"), false, &error), ERR_OK);
     for (size_t i = 0; i < sizeof unchecked / sizeof unchecked[0]; i++) {
         assert_int_equal(
-            plan_print_check_breakage(yaml_doc("%s", unchecked[i]), &error), ERR_CONFLICT);
+            plan_print_check_breakage(yaml_doc("%s", unchecked[i]), false, &error), ERR_CONFLICT);
+    }
+}
+
+TEST(only_the_strict_check_needs_the_verdict_fine)
+{
+    static const char *const uncertain[] = {"{breakage: []}", "{breakage: [], verdict: uncertain}"};
+    struct error error = {0};
+
+    assert_int_equal(plan_print_check_breakage(yaml_doc("verdict: fine"), true, &error), ERR_OK);
+    for (size_t i = 0; i < sizeof uncertain / sizeof uncertain[0]; i++) {
+        const struct doc *answer = yaml_doc("%s", uncertain[i]);
+
+        assert_int_equal(plan_print_check_breakage(answer, false, &error), ERR_OK);
+        assert_int_equal(plan_print_check_breakage(answer, true, &error), ERR_CONFLICT);
     }
 }
