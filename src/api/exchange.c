@@ -18,12 +18,14 @@
 #include "api/mirror/exchange_mirror.h"
 #include "api/registered/exchange_registered.h"
 #include "api/registered/registered_discovery.h"
+#include "api/watch/exchange_watch_limits.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
 #include "state/command.h"
+#include "state/incarnation_key.h"
 #include "state/object_doc.h"
 #include "state/view_resource.h"
 
@@ -562,10 +564,14 @@ void exchange_shared_deinit(struct exchange_shared *shared)
     feed_window_deinit(&shared->window);
 }
 
-/* Every watch once; one that ends itself leaves the list. */
-static void tick_watches(struct exchange_shared *shared)
+static void tick_watch(struct exchange *exchange)
 {
-    uint64_t now_ms = env_now_ms(shared->env);
+    exchange_watch_tick(exchange, env_now_ms(exchange->shared->env));
+}
+
+/* Every watch once; one that ends itself leaves the list. */
+static void each_watch(struct exchange_shared *shared, void (*visit)(struct exchange *))
+{
     struct list seen;
     struct list *link;
 
@@ -574,17 +580,26 @@ static void tick_watches(struct exchange_shared *shared)
          link = list_pop_front(&shared->watches)) {
         struct exchange *exchange = LIST_ITEM(link, struct exchange, watch.link);
         list_push_back(&seen, link);
-        exchange_watch_tick(exchange, now_ms);
+        visit(exchange);
     }
     for (link = list_pop_front(&seen); link != NULL; link = list_pop_front(&seen)) {
         list_push_back(&shared->watches, link);
     }
 }
 
+static bool is_incarnation(const struct change *change)
+{
+    struct object_key key;
+
+    return text_begins(change_key(change), "reckon.dev") &&
+           object_key_decode(change_key(change), &key) == ERR_OK &&
+           bytes_are_equal(key.resource, incarnation_key().resource);
+}
+
 void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *batch)
 {
     const struct change_list *changes = feed_batch_changes(batch);
-    bool is_erasing = feed_batch_is_erasing(batch), is_reset;
+    bool is_erasing = feed_batch_is_erasing(batch), is_reset, is_restore = false;
 
     if (feed_batch_is_reset(batch)) {
         rights_forget(&shared->rights);
@@ -593,9 +608,13 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
     for (uint32_t i = 0; i < changes->count; i++) {
         rights_note(&shared->rights, &changes->items[i]);
         exchange_fairness_note(shared, &changes->items[i]);
+        is_restore |= is_incarnation(&changes->items[i]);
     }
     watch_dispatch_wake(&shared->dispatch, feed_batch_is_reset(batch) ? NULL : changes);
     feed_window_push(&shared->window, batch, &is_reset);
+    if (is_restore) {
+        each_watch(shared, exchange_watch_check_restore);
+    }
     watch_dispatch_run(&shared->dispatch);
     if (is_erasing) {
         feed_window_forget(&shared->window);
@@ -628,7 +647,7 @@ static void each_relay(struct exchange_shared *shared)
 void exchange_shared_tick(struct exchange_shared *shared)
 {
     feed_window_age(&shared->window, env_now_ms(shared->env));
-    tick_watches(shared);
+    each_watch(shared, tick_watch);
     each_relay(shared);
     exchange_fairness_tick(shared);
     registered_discovery_tick(shared);

@@ -3,7 +3,6 @@
 
 #include "api/answer.h"
 #include "api/history/past_access.h"
-#include "api/history/timeline.h"
 #include "api/kube_proto.h"
 #include "api/list/exchange_candidates.h"
 #include "api/list/exchange_choice.h"
@@ -666,14 +665,12 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
 
 /* -- The beginning ----------------------------------------------------------------------------- */
 
-/* The client may know changes that a restore or a recovery has undone. */
-static bool precedes_restore(const struct view *view, uint64_t revision)
+void exchange_watch_check_restore(struct exchange *exchange)
 {
-    const struct object_key keys[] = {timeline_key(), incarnation_key()};
-    const struct object *timeline = view_get(view, &keys[0]), *recovery = view_get(view, &keys[1]);
-
-    return (timeline != NULL && revision < object_revision(timeline)) ||
-           (recovery != NULL && revision < object_revision(recovery));
+    if (!exchange->past.is_asked &&
+        exchange_watch_precedes_restore(exchange, exchange->watch.start_revision)) {
+        end_as_too_old(exchange, exchange->watch.start_revision);
+    }
 }
 
 static void subscribe(struct exchange *exchange)
@@ -722,7 +719,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
         return;
     }
     if (!tells_state && !exchange->past.is_asked &&
-        (precedes_restore(window->view, revision) ||
+        (exchange_watch_precedes_restore(exchange, revision) ||
             !past_access_allows(exchange, revision, NULL))) {
         end_as_too_old(exchange, revision);
         return;

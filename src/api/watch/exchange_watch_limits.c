@@ -3,6 +3,7 @@
 
 #include "api/exchange_impl.h"
 #include "api/front.h"
+#include "api/history/timeline.h"
 #include "api/watch/watch_memory.h"
 #include "base/text.h"
 
@@ -41,6 +42,16 @@ bool exchange_watch_is_cut_off(const struct exchange *exchange)
     const struct core *core = exchange->shared->core;
 
     return !exchange->past.is_asked && (core_is_isolated(core) || core_is_unhealthy(core));
+}
+
+bool exchange_watch_precedes_restore(const struct exchange *exchange, uint64_t revision)
+{
+    const struct view *view = exchange->shared->window.view;
+    const struct object_key keys[] = {timeline_key(), incarnation_key()};
+    const struct object *timeline = view_get(view, &keys[0]), *recovery = view_get(view, &keys[1]);
+
+    return (timeline != NULL && revision < object_revision(timeline)) ||
+           (recovery != NULL && revision < object_revision(recovery));
 }
 
 void exchange_watch_count_memory(struct exchange *exchange)

@@ -23,6 +23,13 @@ uint64_t exchange_watch_next_bookmark(const struct exchange_watch *watch, uint64
 /* Whether the watch could stay silent while other servers have changes. */
 bool exchange_watch_is_cut_off(const struct exchange *exchange);
 
+/* Whether a client at `revision` may know changes that a restore or a recovery has undone. */
+bool exchange_watch_precedes_restore(const struct exchange *exchange, uint64_t revision);
+
+/* End the running watch with 410 if that is so. A recovered server accepts watches before it has
+ * applied the entry that marks the recovery. */
+void exchange_watch_check_restore(struct exchange *exchange);
+
 /* Count what the watch holds now. */
 void exchange_watch_count_memory(struct exchange *exchange);
 

@@ -5,6 +5,8 @@
 
 #include "api/watch/watch_memory.h"
 #include "base/auto.h"
+#include "state/command.h"
+#include "state/incarnation_key.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
 
@@ -59,6 +61,36 @@ TEST(a_large_event_waits_for_memory_and_none_is_lost)
         env_timer_start(timer, 2000, 0);
         assert_int_equal(count_events(paths[i]), 3);
     }
+    env_timer_destroy(&timer);
+    api_rig_deinit(&rig);
+}
+
+static void on_recovery_applied(void *data)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[16];
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
+    const struct operation operation = {.kind = OPERATION_PUT,
+        .key = incarnation_key(),
+        .uid = uid,
+        .payload = bytes_of_string("\x80")};
+
+    assert_int_equal(buffer_append(&body, salt, sizeof salt), ERR_OK);
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    api_rig_apply(data, buffer_bytes(&body));
+}
+
+TEST(a_watch_that_began_before_the_recovery_entry_expires)
+{
+    AUTO(api_answer_deinit) struct api_answer answer = {0};
+    struct env_timer *timer = NULL;
+
+    api_rig_init_simulated(&rig);
+    api_rig_make_namespace(&rig, "one");
+    assert_int_equal(env_timer_create(rig.world.env, on_recovery_applied, &rig, &timer), ERR_OK);
+    env_timer_start(timer, 2000, 0);
+    api_rig_request(&rig, "GET", MAPS "?watch=1&timeoutSeconds=6&resourceVersion=1", "",
+        bytes_of(NULL, 0), &answer);
+    assert_non_null(memmem(answer.text.base, answer.text.size, "Expired", strlen("Expired")));
     env_timer_destroy(&timer);
     api_rig_deinit(&rig);
 }
