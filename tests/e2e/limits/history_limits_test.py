@@ -183,7 +183,8 @@ def undelete_in_parts(server):
         code, output = command(server, "undelete", "ns/shop", "--dry-run")
         expect(code == 0 and "not be atomic" in output, "the dry run warns")
         code, output = command(server, "undelete", "ns/shop")
-        expect(code == 0 and output.index("not be atomic") < output.index("Entry 1"), "it warns")
+        expect(code == 0 and output.index("not be atomic") < output.index("Entry 1 is"),
+               "it warns")
         expect(contents() == before, "all Secrets are back")
         delete()
         request = {"to": revision, "onlyGone": True, "objects": [{"type": "ns", "name": "shop"}]}

@@ -122,6 +122,7 @@ static bool dry_run(struct undo *undo)
         .arena = &arena,
         .open = search->query->open,
         .data = search->query->data};
+    const struct view *types = search->query->types;
     struct rollback plan;
 
     timestamp_write(
@@ -139,8 +140,8 @@ static bool dry_run(struct undo *undo)
     arena_reset(&search->scratch);
     if (then == NULL || after == NULL || source.now == NULL ||
         rollback_plan(&plan, &source, scopes,
-            &(struct rollback_options){
-                .replaces = true, .recreates = !view_is_mirror(search->query->types)}) != ERR_OK) {
+            &(struct rollback_options){.replaces = true,
+                .recreates = types == NULL || !view_is_mirror(types)}) != ERR_OK) {
         undo->refusal = bytes_of_string("a rollback cannot be planned");
         return false;
     }
