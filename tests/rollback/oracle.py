@@ -157,8 +157,10 @@ class Verdict:
     def check_maintained(self, key):
         """What an operator maintains keeps its last value, and returns with its parent."""
         old, new = self.before.get(key), self.after.get(key)
+        # In a mirror's source, an undeleted object gets a new UID.
+        original = self.target.get(key) if self.request.is_remote and not old else new
         if new and intent(new) not in (intent(self.last_version(key)),
-                                       intent(self.last_version(key, uid(new)))):
+                                       intent(self.last_version(key, uid(original)))):
             yield "a value that the operator had retired is back"
         elif old and not new and key in self.target and not self.is_collected(key):
             yield "the operator's object was deleted"

@@ -76,8 +76,11 @@ static bool is_changed_by_user(
         is_handwritten(subject, object)) {
         return true;
     }
+    /* Without an author, a mirror must not hide a conflict or a missing Node. */
     if (authors.has_user || !authors.has_account) {
-        return authors.has_user;
+        return authors.has_user || (view_is_mirror(planner->source->now) &&
+                                       (subject->now == NULL ? subject->kind->builtin == KIND_NODE
+                                                             : planner->is_partial));
     }
     /* What an operator does with its own dependents follows from their owner. */
     return !object_peek_controller(subject->now != NULL ? subject->now : subject->then, &owner) ||
