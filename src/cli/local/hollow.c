@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/uuid.h"
 #include "schema/field/field.h"
 #include "schema/pod/hollow_pod.h"
 
@@ -150,9 +151,14 @@ static void send_pod_requests(struct hollow *hollow)
 static struct doc status_of(struct tree *tree, const struct doc *pod, const char *now)
 {
     struct doc updated = tree_shallow(tree, pod), patch = doc_object();
+    struct hollow_pod simulated = {.now = bytes_of_string(now)};
     const struct doc *status;
+    uint8_t uid[UUID_SIZE];
 
-    hollow_pod_set_status(tree, &updated, &(struct hollow_pod){.now = bytes_of_string(now)});
+    if (uuid_read(GET_TEXT(pod, Pod.metadata.uid), uid)) {
+        simulated.address = hollow_pod_address(tree, uid);
+    }
+    hollow_pod_set_status(tree, &updated, &simulated);
     status = GET(&updated, Pod.status);
     if (status != NULL) {
         SET_FIELD(tree, &patch, Pod.status, *status);

@@ -27,13 +27,6 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
-static struct doc address_of(struct tree *tree, const struct object *pod)
-{
-    const uint8_t *uid = object_uid(pod);
-
-    return tree_format(tree, "%u.%u.%u.%u", 240u | (uid[0] & 15u), uid[1], uid[2], uid[3]);
-}
-
 /* Whether the simulated pod runs to completion. `out_seconds` is its remaining time. */
 static bool will_end(const struct reactor_input *input, const struct object *object,
     const struct doc *pod, int64_t *out_seconds)
@@ -52,13 +45,12 @@ static enum err update_status(const struct reactor_input *input, const struct ob
 {
     struct tree tree = {.arena = input->arena};
     struct hollow_pod hollow = {.has_ended = has_ended};
-    struct doc now, address;
+    struct doc now;
 
     now = lookup_now(input, &tree);
-    address = address_of(&tree, object);
+    hollow.address = hollow_pod_address(&tree, object_uid(object));
     if (tree.err == ERR_OK) {
         hollow.now = doc_bytes(&now);
-        hollow.address = doc_bytes(&address);
         hollow_pod_set_status(&tree, pod, &hollow);
     }
     return reaction_update(reaction, &tree, KIND_POD, *pod);

@@ -80,6 +80,14 @@ static void set_address(struct tree *tree, struct doc *status, struct bytes addr
     SET_FIELD(tree, status, PodStatus.podIPs, addresses);
 }
 
+struct bytes hollow_pod_address(struct tree *tree, const uint8_t *uid)
+{
+    const struct doc text =
+        tree_format(tree, "%u.%u.%u.%u", 240u | (uid[0] & 15u), uid[1], uid[2], uid[3]);
+
+    return tree->err == ERR_OK ? doc_bytes(&text) : bytes_of(NULL, 0);
+}
+
 void hollow_pod_set_status(struct tree *tree, struct doc *pod, const struct hollow_pod *hollow)
 {
     struct doc started = started_at(pod, hollow);

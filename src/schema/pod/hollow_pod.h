@@ -16,6 +16,9 @@ struct hollow_pod {
     bool has_ended;       /* If true, all containers exited with 0. Otherwise they are ready. */
 };
 
+/* An address in the reserved range 240.0.0.0/4, from the first four bytes of the pod's UID. */
+struct bytes hollow_pod_address(struct tree *tree, const uint8_t *uid);
+
 /* Update the status of `pod` in place. Unrelated status fields are kept. */
 void hollow_pod_set_status(struct tree *tree, struct doc *pod, const struct hollow_pod *hollow);
 

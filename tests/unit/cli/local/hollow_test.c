@@ -105,6 +105,7 @@ TEST_WITH(simulated_pods_report_running_and_can_be_deleted, setup, teardown)
     }
     assert_int_equal(code, 200);
     assert_int_equal(ask("GET", PODS "/p", "", "status.containerStatuses.0.name", "c"), 200);
+    assert_int_not_equal(ask("GET", PODS "/p", "", "status.podIP", ""), 200);
     assert_int_equal(hollow_running(scene.hollow), 1);
     assert_int_equal(ask("DELETE", PODS "/p", "", NULL, NULL), 200);
     for (int i = 0; i < TRIES && code != 404; i++) {
