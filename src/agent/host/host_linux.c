@@ -20,7 +20,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/host/container_memory_linux.h"
 #include "agent/runtime/apparmor_linux.h"
+#include "agent/runtime/cgroup_root_linux.h"
 
 enum {
     FILE_MAX = 8192,
@@ -58,6 +60,21 @@ static int64_t read_memory(const char *name)
     read_file("/proc/meminfo", text);
     at = strstr(text, name);
     return at == NULL ? 0 : strtoll(at + strlen(name), NULL, 10) * 1024;
+}
+
+static struct host_room read_node_memory(void)
+{
+    struct host_room memory = {
+        .size = read_memory("MemTotal:"), .free = read_memory("MemAvailable:")};
+    struct container_memory container;
+
+    if (container_memory_read(CGROUP_ROOT, memory.size, &container)) {
+        const int64_t available = container.limit - container.used + container.inactive_file;
+
+        memory.size = container.limit;
+        memory.free = available < memory.free ? available : memory.free;
+    }
+    return memory;
 }
 
 /* Every thread counts against both limits. */
@@ -137,7 +154,7 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
     machine->has_deep_read_only = host_linux_has_deep_read_only();
     machine->has_selinux = access("/sys/fs/selinux/enforce", F_OK) == 0;
     machine->lacks_apparmor = !apparmor_is_enabled(&(struct apparmor){.sys = "/sys"});
-    machine->memory = read_memory("MemTotal:");
+    machine->memory = read_node_memory().size;
     machine->pids = read_pid_max();
     read_huge_pages(machine->huge_pages);
     if (statvfs(data_dir, &disk) == 0) {
@@ -173,8 +190,7 @@ void host_linux_load(const char *data_dir, struct host_load *out_load)
     struct stat of_data, of_images;
     const char *slash;
 
-    *out_load = (struct host_load){
-        .memory = {.size = read_memory("MemTotal:"), .free = read_memory("MemAvailable:")}};
+    *out_load = (struct host_load){.memory = read_node_memory()};
     read_disk(data_dir, &out_load->disk, &out_load->inodes);
     (void)snprintf(images, sizeof images, "%s/images", data_dir);
     if (stat(data_dir, &of_data) == 0 && stat(images, &of_images) == 0 &&

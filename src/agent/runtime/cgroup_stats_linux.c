@@ -10,7 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/host/container_memory_linux.h"
 #include "agent/images/folder_linux.h"
+#include "agent/runtime/cgroup_root_linux.h"
 #include "base/text.h"
 
 enum { TEXT_MAX = 16384, INTERFACE_COUNTERS = 16 };
@@ -283,11 +285,16 @@ static void read_machine_memory(struct runtime_gauge *gauge)
     static const struct counter counters[] = {COUNTER("MemTotal:", memory_used, 1024),
         COUNTER("MemFree:", cache, 1024), COUNTER("Inactive(file):", memory, 1024), {0}};
     struct runtime_gauge machine = {0};
+    struct container_memory container;
     char text[TEXT_MAX];
 
     parse_counters(read_text("/proc/meminfo", text), counters, &machine);
     gauge->memory_used = machine.memory_used - machine.cache;
     gauge->memory = machine.memory;
+    if (container_memory_read(CGROUP_ROOT, (int64_t)machine.memory_used, &container)) {
+        gauge->memory_used = (uint64_t)container.used;
+        gauge->memory = (uint64_t)container.inactive_file;
+    }
 }
 
 void cgroup_stats_linux_read(
