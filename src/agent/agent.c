@@ -696,9 +696,11 @@ void agent_destroy(struct agent **pointer)
     free(agent);
 }
 
-enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data)
+enum err agent_shut_down(
+    struct agent *agent, bool is_short, void (*on_done)(void *data), void *data)
 {
     const struct node_shutdown_options options = {.env = agent->options.env,
+        .is_short = is_short,
         .on_pod_wanted = next_worker,
         .pods_data = agent,
         .on_done = on_done,

@@ -78,7 +78,8 @@ void agent_destroy(struct agent **agent);
 
 /* Mark the node as not ready and stop its pods (node_shutdown.h); no pod starts afterwards. At most
  * once. ERR_UNAVAILABLE: the agent has not taken over the pods yet; ERR_NO_MEMORY. */
-MUST_USE enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data);
+MUST_USE enum err agent_shut_down(
+    struct agent *agent, bool is_short, void (*on_done)(void *data), void *data);
 
 /* Record a Warning event about the node. */
 void agent_warn(const struct agent *agent, const char *reason, const char *message);

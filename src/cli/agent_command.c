@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * reckon agent: runs until it is told to stop, or must; the node's pods run on. SIGUSR1 stops the
- * pods instead, and a SIGTERM that follows waits for that.
+ * pods instead, and a SIGTERM that follows waits for that. SIGPWR does both within seconds.
  */
 #include <limits.h>
 #include <signal.h>
@@ -116,7 +116,10 @@ static void on_shutdown_signal(void *data, int number)
     if (running->pods == PODS_RUNNING && running->host != NULL) {
         trace(TRACE_INFO, "agent", "shutting the node down on signal %d", number);
         running->pods = PODS_STOPPING;
-        agent_host_shut_down(running->host, on_pods_stopped);
+        agent_host_shut_down(running->host, number == SIGPWR, on_pods_stopped);
+    }
+    if (number == SIGPWR) {
+        on_signal(data, number);
     }
 }
 
@@ -173,6 +176,7 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     }
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGUSR1, on_shutdown_signal, running) != ERR_OK ||
+        env_posix_on_signal(running->env, SIGPWR, on_shutdown_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot install signal handlers");
     }

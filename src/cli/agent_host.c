@@ -772,10 +772,10 @@ void agent_host_destroy(struct agent_host **pointer)
     free(host);
 }
 
-void agent_host_shut_down(struct agent_host *host, void (*on_done)(void *data))
+void agent_host_shut_down(struct agent_host *host, bool is_short, void (*on_done)(void *data))
 {
     if (host->agent == NULL ||
-        agent_shut_down(host->agent, on_done, host->options.data) != ERR_OK) {
+        agent_shut_down(host->agent, is_short, on_done, host->options.data) != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot stop the pods: the agent does not manage them yet");
         on_done(host->options.data);
     }

@@ -57,6 +57,6 @@ void agent_host_destroy(struct agent_host **host);
 
 /* As agent_shut_down(), at most once. `on_done` gets the options' data; it is called at once if the
  * agent has not started yet. */
-void agent_host_shut_down(struct agent_host *host, void (*on_done)(void *data));
+void agent_host_shut_down(struct agent_host *host, bool is_short, void (*on_done)(void *data));
 
 #endif

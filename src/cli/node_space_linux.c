@@ -32,6 +32,8 @@ enum {
 };
 
 #define INSIDE_LINK "eth0"
+/* `reckon up` was killed. Its successor needs the node's names, so pods get no grace period. */
+#define SIGNAL_ORPHANED SIGUSR2
 
 static enum err fail(struct error *error, const char *what)
 {
@@ -248,12 +250,12 @@ static void reap(struct first *first)
 
 static void on_signal(struct first *first, int number)
 {
-    if (number == SIGTERM || number == SIGINT || number == SIGHUP) {
+    if (number != SIGCHLD) {
         first->is_stopping = true;
         if (first->agent == 0) {
             _exit(0);
         }
-        (void)kill(first->agent, SIGTERM);
+        (void)kill(first->agent, number == SIGNAL_ORPHANED ? SIGTERM : SIGPWR);
     }
 }
 
@@ -308,8 +310,8 @@ static void await(pid_t first, const sigset_t *awaited, int *out_exit_code)
 
     for (;;) {
         int number = sigwaitinfo(awaited, NULL);
-        if (number == SIGTERM || number == SIGINT || number == SIGHUP) {
-            (void)kill(first, SIGTERM);
+        if (number > 0 && number != SIGCHLD) {
+            (void)kill(first, number);
         }
         if (waitpid(first, &status, WNOHANG) == first) {
             *out_exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -332,7 +334,8 @@ enum err node_space_run(
     sigaddset(&awaited, SIGINT);
     sigaddset(&awaited, SIGHUP);
     sigaddset(&awaited, SIGCHLD);
-    if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 ||
+    sigaddset(&awaited, SIGNAL_ORPHANED);
+    if (prctl(PR_SET_PDEATHSIG, SIGNAL_ORPHANED) != 0 ||
         sigprocmask(SIG_BLOCK, &awaited, &first.usual) != 0) {
         return fail(error, "cannot set up the node's signal handling");
     }
@@ -349,12 +352,14 @@ enum err node_space_run(
         return fail(error, "cannot start the node's init process");
     }
     if (pid == 0) {
+        (void)setsid(); /* Ctrl-C must not reach the agent, which would exit before the pods. */
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || !mount_inside(options)) {
             trace(
                 TRACE_ERROR, "node", "cannot set up the node's mounts: %s", strerrordesc_np(errno));
             _exit(EXIT_NOT_STARTED);
         }
-        loopback_dns_linux_start(NODE_RESOLVER_FILE, machine_netns);
+        loopback_dns_linux_start(
+            NODE_RESOLVER_FILE, machine_netns, options->address, options->data);
         be_first(&first, &awaited);
     }
     await(pid, &awaited, out_exit_code);

@@ -15,6 +15,7 @@
 #include "cli/kubeconfig.h"
 #include "cli/local/bridge_owner_linux.h"
 #include "cli/local/cluster_name_linux.h"
+#include "cli/local/host_monitor.h"
 #include "cli/up_dir.h"
 #include "cli/up_host_linux.h"
 #include "cli/up_member.h"
@@ -23,8 +24,9 @@
 
 enum {
     START_MS = 180000, /* For everything, on a slow machine. */
-    LOOK_MS = 15000,   /* Between looks at the administrator's certificate and others' filters. */
+    LOOK_MS = 15000,   /* Between looks at the administrator's certificate. */
     GRACE_MS = 10000,
+    NODE_GRACE_MS = 30000, /* Its pods stop first. */
     ASK_DELAY_MS = 20,
     ASK_TRIES = 500,
     OUTPUT_MAX = 64 << 10,
@@ -62,6 +64,7 @@ struct up {
     struct up_record record;
     unsigned servers, nodes; /* This time. */
     bool is_host_open;
+    struct host_monitor monitor;
     bool is_new; /* The directory: where the beginning fails it goes again. */
     struct up_member_options member_options;
     struct running *members[UP_SERVERS_MAX + UP_NODES_MAX];
@@ -141,6 +144,7 @@ static void leave(struct up *up)
     }
     up->phase = LEAVING;
     env_timer_stop(up->timer);
+    host_monitor_stop(&up->monitor);
     errand_destroy(&up->errand);
     for (unsigned i = 0; i < up->members_count; i++) {
         struct running *running = up->members[i];
@@ -204,6 +208,7 @@ static void on_member_ready(void *data, const char *rest)
     struct up *up = running->up;
 
     running->phase = UP;
+    up->monitor.awaits_node &= running->member.kind != UP_MEMBER_NODE;
     running->failures = 0;
     running->was_ready = true;
     if (running->member.kind == UP_MEMBER_SERVER) {
@@ -261,7 +266,7 @@ static void start_member(struct running *running)
         .output = running->member.output,
         .trace = running->member.trace,
         .ready = running->member.ready,
-        .grace_ms = GRACE_MS,
+        .grace_ms = running->member.kind == UP_MEMBER_NODE ? NODE_GRACE_MS : GRACE_MS,
         .on_ready = on_member_ready,
         .on_ended = on_member_ended,
         .on_stopped = on_member_stopped,
@@ -397,6 +402,7 @@ static void on_voting(void *data, const struct error *error)
         return;
     }
     up->are_voters = true;
+    up->monitor.awaits_node = up->nodes > 0;
     tell(up, up->servers > 1 ? "all %u servers are voting members" : "the server is the leader",
         up->servers);
     advance(up);
@@ -506,12 +512,7 @@ static void ask_kubeconfig(struct up *up)
 static void look(struct up *up)
 {
     uint8_t hash[SHA256_SIZE];
-    struct error error = {0};
 
-    if (up->is_host_open && up_host_let_pass(&up->record, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "up", "cannot allow node traffic through the host firewall: %s",
-            error.text);
-    }
     hash_certificates(up, hash);
     if (up->errand == NULL && memcmp(hash, up->shown, sizeof hash) != 0) {
         ask_kubeconfig(up);
@@ -659,12 +660,9 @@ static enum err open_host(struct up *up, struct error *error)
         tell(up, "10.244.0.0/16 has a conflicting route: pods are reachable only from nodes");
         bridge_owner_explain_route(up->options.on_progress, up->options.data);
     }
-    err = up_host_lead_out(&up->record, error);
-    if (err != ERR_OK) {
-        tell(up, "nodes cannot reach other machines: %s", error->text);
-        *error = (struct error){0};
-    }
-    return ERR_OK;
+    up->monitor = (struct host_monitor){
+        .record = &up->record, .on_progress = up->options.on_progress, .data = up->options.data};
+    return host_monitor_start(&up->monitor, up->env, error);
 }
 
 static enum err add_member(
@@ -796,5 +794,6 @@ void up_destroy(struct up **pointer)
     bridge_owner_unlock(&up->bridge_lock);
     env_file_close(&up->lock);
     env_timer_destroy(&up->timer);
+    host_monitor_stop(&up->monitor);
     free(up);
 }

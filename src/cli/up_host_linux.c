@@ -17,6 +17,7 @@
 #include "agent/runtime/cgroup_root_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "cli/local/host_firewall_linux.h"
 
 #define CGROUPS "/sys/fs/cgroup"
 #define FORWARD "/proc/sys/net/ipv4/ip_forward"
@@ -262,6 +263,17 @@ static enum err set_forwarding(bool does, struct error *error)
     return err;
 }
 
+static bool has_masquerade_rule(const char *table)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 16};
+    struct error ignored;
+    char command[64];
+
+    snprintf(command, sizeof command, "list table ip %s", table);
+    return nftables_ask(command, &text, &ignored) == ERR_OK && text.size > 0 &&
+           memmem(text.base, text.size, "masquerade", strlen("masquerade")) != NULL;
+}
+
 enum err up_host_lead_out(const struct up_record *record, struct error *error)
 {
     char name[UP_HOST_NAME_MAX + 1];
@@ -279,16 +291,8 @@ enum err up_host_lead_out(const struct up_record *record, struct error *error)
         " chain postrouting { type nat hook postrouting priority 100;"
         " ip saddr %s/%d oifname != { \"%s\", \"lo\" } masquerade; }\n}\n",
         name, name, name, network, PREFIX, name);
-    err = nftables_run(text, error);
-    return err == ERR_OK ? up_host_let_pass(record, error) : err;
-}
-
-enum err up_host_let_pass(const struct up_record *record, struct error *error)
-{
-    char name[UP_HOST_NAME_MAX + 1];
-
-    up_host_bridge(record, name);
-    return forward_rules_open(name, error);
+    err = has_masquerade_rule(name) ? ERR_OK : nftables_run(text, error);
+    return err == ERR_OK ? forward_rules_open(name, error) : err;
 }
 
 /* -- Closing ----------------------------------------------------------------------------------- */
@@ -365,12 +369,15 @@ static enum err close_links(const struct up_record *record, struct error *error)
 
 static void find_other(void *data, const struct rtnetlink_link *link)
 {
+    static const char *const prefixes[] = {"reckon", "docker", "br-", "podman", "cni", "virbr"};
     unsigned *bridges = data;
 
-    *bridges += strncmp(link->name, "reckon", 6) == 0;
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+        *bridges += strncmp(link->name, prefixes[i], strlen(prefixes[i])) == 0;
+    }
 }
 
-/* Another cluster on this machine may need it still. */
+/* Another cluster, a container engine or a VPN may have started since, and need forwarding. */
 static enum err close_way_out(const struct up_record *record, struct error *error)
 {
     AUTO(rtnetlink_close) struct rtnetlink host = {0};
@@ -393,7 +400,7 @@ static enum err close_way_out(const struct up_record *record, struct error *erro
         if (err == ERR_OK) {
             err = rtnetlink_list_links(&host, find_other, &bridges, error);
         }
-        if (err == ERR_OK && bridges == 0) {
+        if (err == ERR_OK && bridges == 0 && !host_firewall_masquerades()) {
             err = set_forwarding(false, error);
         }
     }

@@ -32,12 +32,9 @@ MUST_USE enum err up_host_open(
 bool up_host_forwards(void);
 
 /* Let nodes reach the world with this machine's address. After up_host_open(), which stands where
- * this fails. ERR_UNSUPPORTED. */
+ * this fails. Call it periodically: it restores what a firewall reload has removed, and adds
+ * exceptions for a Docker that starts later. ERR_UNSUPPORTED. */
 MUST_USE enum err up_host_lead_out(const struct up_record *record, struct error *error);
-
-/* What nodes send one another and the world passes where another program drops what is forwarded,
- * as Docker does. That program may come later, or make its rules anew: to be called again. */
-MUST_USE enum err up_host_let_pass(const struct up_record *record, struct error *error);
 
 /* Remove the bridge, links, rules and control groups; forward no longer where it was us. */
 MUST_USE enum err up_host_close(const struct up_record *record, struct error *error);

@@ -90,6 +90,22 @@ def an_exit_code_is_reported(here):
            "pod/fails", "--timeout=120s")
 
 
+def pods_get_sigterm_when_the_cluster_stops(here):
+    """A pod that ignores the signal must not use up the time of a more important one."""
+    create(here, "stubborn", "echo started; exec sleep 999")
+    create(here, "saves", "trap 'echo >/out/saved; exit' TERM; echo started; sleep 999 & wait",
+           {"volumeMounts": [{"name": "out", "mountPath": "/out"}]}, restartPolicy="Always",
+           priorityClassName="system-node-critical",
+           volumes=[{"name": "out", "hostPath": {"path": here.folder}}])
+    for name in "stubborn", "saves":
+        here.await_output("logs", name, expect="started")
+    here.stop()
+    if not os.path.exists(here.folder + "/saved"):
+        raise SystemExit("the pod got no SIGTERM")
+    here.start()
+    here.await_output("get", "pod", "saves", expect=r"Running +1 ")
+
+
 def main():
     hide_runc()
     kubectls = machine.kubectls()
@@ -105,6 +121,7 @@ def main():
         a_command_answers_while_it_runs(here)
         an_exit_code_is_reported(here)
         here.k("delete", "pod", "shell", "fails", expect="deleted")
+        pods_get_sigterm_when_the_cluster_stops(here)
     return 0
 
 

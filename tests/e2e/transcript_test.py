@@ -1,6 +1,6 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""The transcript of ./up: kubectl deploys, updates and rolls back real containers.
+"""kubectl deploys, updates and rolls back real containers.
 
     transcript_test.py RECKON calm      three servers, two nodes, every kubectl
     transcript_test.py RECKON killed    and two servers are killed during the rolling update

@@ -131,7 +131,8 @@ enum err node_shutdown_create(
         return ERR_NO_MEMORY;
     }
     shutdown->options = *options;
-    shutdown->end_ms = env_now_ms(options->env) + NODE_SHUTDOWN_MAX_MS;
+    shutdown->end_ms = env_now_ms(options->env) +
+                       (options->is_short ? NODE_SHUTDOWN_SHORT_MS : NODE_SHUTDOWN_MAX_MS);
     shutdown->priority = INT64_MIN;
     env_timer_start(shutdown->timer, 0, POLL_MS);
     *out_shutdown = shutdown;

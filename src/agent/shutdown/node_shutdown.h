@@ -5,8 +5,8 @@
  *
  * Owner    create/destroy, before the workers.
  * Thread   loop thread.
- * Limit    NODE_SHUTDOWN_MAX_MS of grace periods in total. A priority gets at most an equal share
- *          of the time that is left, so that no pod uses up the time of more important ones.
+ * Limit    NODE_SHUTDOWN_MAX_MS of grace periods in total, or less. A priority gets at most an
+ * equal share of the time that is left, so that no pod uses up the time of more important ones.
  * Promise  on_done is called once, from a timer, unless the shutdown is destroyed first.
  */
 #ifndef AGENT_SHUTDOWN_NODE_SHUTDOWN_H
@@ -16,11 +16,14 @@
 
 /* TimeoutStopSec of packaging/reckon-agent.service.in is longer. */
 #define NODE_SHUTDOWN_MAX_MS 600000
+/* `docker stop` kills everything after 10 s. */
+#define NODE_SHUTDOWN_SHORT_MS 7000
 
 struct node_shutdown;
 
 struct node_shutdown_options {
     struct env *env;
+    bool is_short;
     /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *pods_data, uint32_t *cursor);
     void *pods_data;

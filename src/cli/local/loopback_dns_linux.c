@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -17,19 +18,19 @@
 #include "base/text.h"
 #include "base/trace.h"
 
+#define DOCKER_RESOLVER "127.0.0.11"
+
 struct resolvers {
     char addresses[RESOLVER_SERVERS_MAX][ENV_ADDRESS_MAX];
     size_t count;
+    char for_pods[ENV_ADDRESS_MAX]; /* Empty unless the resolver is Docker's. */
 };
 
-static void find_resolvers(const char *path, struct resolvers *resolvers)
+static void find_resolvers(struct bytes text, const char *node_address, struct resolvers *resolvers)
 {
-    AUTO(folder_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    uint8_t text[NODE_RESOLVER_SIZE_MAX];
-    ssize_t size = fd < 0 ? 0 : read(fd, text, sizeof text);
     struct resolver_file file;
 
-    resolver_file_read(bytes_of(text, size < 0 ? 0 : (size_t)size), &file);
+    resolver_file_read(text, &file);
     for (size_t i = 0; i < file.servers.count && resolvers->count < RESOLVER_SERVERS_MAX; i++) {
         struct bytes server = file.servers.items[i];
         bool is_v6 = text_is(server, "::1");
@@ -39,11 +40,36 @@ static void find_resolvers(const char *path, struct resolvers *resolvers)
                 is_v6 ? "[%.*s]:53" : "%.*s:53", TEXT_OF(server));
         }
     }
+    if (file.servers.count == 1 && text_is(file.servers.items[0], DOCKER_RESOLVER)) {
+        snprintf(resolvers->for_pods, ENV_ADDRESS_MAX, "%s:53", node_address);
+    }
 }
 
-/* Start a DNS server on `address` that forwards queries to the same address. This is not a loop,
- * because relay() makes the forwarder use another network namespace. */
-static void listen_at(struct env *env, const struct dns_table *table, const char *address)
+/* Mount a copy of `text` over `resolv_conf`, with `node_address` as its only name server. */
+static bool replace_file(
+    const char *resolv_conf, struct bytes text, const char *node_address, const char *data_dir)
+{
+    AUTO(folder_close) int fd = -1;
+    char path[FOLDER_PATH_MAX];
+    struct bytes line;
+    bool is_written;
+
+    if (folder_path(path, NULL, "%s/resolv.conf", data_dir) != ERR_OK) {
+        return false;
+    }
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    is_written = fd >= 0 && dprintf(fd, "nameserver %s\n", node_address) > 0;
+    while (is_written && text_next(&text, '\n', &line)) {
+        is_written =
+            text_begins(text_trim(line), "nameserver") || dprintf(fd, "%.*s\n", TEXT_OF(line)) > 0;
+    }
+    return is_written && mount(path, resolv_conf, NULL, MS_BIND, NULL) == 0;
+}
+
+/* Start a DNS server on `address`. That can equal `upstream` without a loop, because relay()
+ * makes the forwarder use another network namespace. */
+static void listen_at(
+    struct env *env, const struct dns_table *table, const char *address, const char *upstream)
 {
     struct dns_server_options options = {.env = env, .address = address, .table = table};
     struct error error = {0};
@@ -51,7 +77,7 @@ static void listen_at(struct env *env, const struct dns_table *table, const char
     enum err err = dns_forwarder_create(env, &options.forwarder);
 
     if (err == ERR_OK) {
-        dns_forwarder_set_resolvers(options.forwarder, &address, 1);
+        dns_forwarder_set_resolvers(options.forwarder, &upstream, 1);
         err = dns_server_create(&options, &server, &error);
     }
     if (err != ERR_OK) {
@@ -73,7 +99,10 @@ static _Noreturn void relay(const struct resolvers *resolvers, int machine_netns
         _exit(1);
     }
     for (size_t i = 0; i < resolvers->count; i++) {
-        listen_at(env, table, resolvers->addresses[i]);
+        listen_at(env, table, resolvers->addresses[i], resolvers->addresses[i]);
+    }
+    if (resolvers->for_pods[0] != '\0') {
+        listen_at(env, table, resolvers->for_pods, resolvers->addresses[0]);
     }
     if (setns(machine_netns, CLONE_NEWNET) != 0 || write(ready, "", 1) != 1) {
         _exit(1);
@@ -82,13 +111,18 @@ static _Noreturn void relay(const struct resolvers *resolvers, int machine_netns
     _exit(0);
 }
 
-void loopback_dns_linux_start(const char *resolv_conf, int machine_netns)
+void loopback_dns_linux_start(
+    const char *resolv_conf, int machine_netns, const char *node_address, const char *data_dir)
 {
+    AUTO(folder_close) int fd = open(resolv_conf, O_RDONLY | O_CLOEXEC);
+    uint8_t content[NODE_RESOLVER_SIZE_MAX];
+    const ssize_t size = fd < 0 ? 0 : read(fd, content, sizeof content);
+    const struct bytes text = bytes_of(content, size < 0 ? 0 : (size_t)size);
     struct resolvers resolvers = {0};
     int ready[2] = {-1, -1};
     char byte;
 
-    find_resolvers(resolv_conf, &resolvers);
+    find_resolvers(text, node_address, &resolvers);
     if (resolvers.count == 0) {
         return;
     }
@@ -99,6 +133,10 @@ void loopback_dns_linux_start(const char *resolv_conf, int machine_netns)
     if (read(ready[0], &byte, 1) != 1) {
         trace(TRACE_WARNING, "node", "cannot start the DNS relay for the resolver at %s",
             resolvers.addresses[0]);
+    } else if (resolvers.for_pods[0] != '\0' &&
+               !replace_file(resolv_conf, text, node_address, data_dir)) {
+        trace(TRACE_WARNING, "node", "cannot replace %s: pods with dnsPolicy Default have no DNS",
+            resolv_conf);
     }
     folder_close(&ready[0]);
 }

@@ -131,12 +131,12 @@ static void a_node_has_processes_and_a_network_of_its_own(void **cmocka_state)
     char text[4096];
 
     (void)cmocka_state;
-    start("echo $$; cat /proc/sys/net/ipv4/ip_forward; ip -4 -br address show eth0;"
+    start("echo $PPID; cat /proc/sys/net/ipv4/ip_forward; ip -4 -br address show eth0;"
           "ip route show default; exit 7",
         60000);
     read_until("", text, sizeof text);
-    /* The shell is the second process. */
-    assert_memory_equal(text, "2\n1\n", 4);
+    /* The shell is a child of the first process. */
+    assert_memory_equal(text, "1\n1\n", 4);
     assert_non_null(strstr(text, "10.201.7.11/24"));
     assert_non_null(strstr(text, "default via 10.201.7.1"));
     assert_int_equal(await(), 7);
@@ -183,7 +183,7 @@ static void a_signal_ends_the_agent_and_then_the_node(void **cmocka_state)
     char text[4096];
 
     (void)cmocka_state;
-    start("trap 'echo end; exit 0' TERM; sleep 600 & echo begun; wait", 60000);
+    start("trap 'echo end; exit 0' PWR; sleep 600 & echo begun; wait", 60000);
     read_until("begun\n", text, sizeof text);
     assert_int_equal(kill(node, SIGTERM), 0);
     read_until("", text, sizeof text);

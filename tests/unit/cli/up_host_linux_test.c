@@ -120,6 +120,25 @@ static void nodes_get_a_way_out_and_the_machine_is_as_before(void **cmocka_state
     assert_int_equal(up_host_forwards(), !own.forwards);
 }
 
+static void forwarding_stays_on_for_a_program_that_started_later(void **cmocka_state)
+{
+    static const char *const programs[] = {"ip link add docker0 type bridge",
+        "ip link del docker0 && nft 'table ip vpn { chain out {"
+        " type nat hook postrouting priority 100; masquerade; }; }'"};
+    struct up_record own = record;
+    bool is_routed;
+
+    (void)cmocka_state;
+    own.forwards = true;
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+        assert_int_equal(up_host_open(&own, &is_routed, &error), ERR_OK);
+        assert_int_equal(up_host_lead_out(&own, &error), ERR_OK);
+        assert_int_equal(system(programs[i]), 0);
+        assert_int_equal(up_host_close(&own, &error), ERR_OK);
+        assert_true(up_host_forwards());
+    }
+}
+
 static void assert_has_rules(bool wanted)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
@@ -142,7 +161,7 @@ static void nodes_pass_docker_that_comes_before_them_or_later(void **cmocka_stat
     assert_has_rules(true);
     assert_int_equal(nftables_run(docker, &error), ERR_OK);
     assert_has_rules(false);
-    assert_int_equal(up_host_let_pass(&record, &error), ERR_OK);
+    assert_int_equal(up_host_lead_out(&record, &error), ERR_OK);
     assert_has_rules(true);
     assert_int_equal(up_host_close(&record, &error), ERR_OK);
     assert_has_rules(false);
@@ -242,6 +261,8 @@ int main(void)
             who_asks_from_the_machine_itself_keeps_the_address, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             nodes_get_a_way_out_and_the_machine_is_as_before, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            forwarding_stays_on_for_a_program_that_started_later, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             nodes_pass_docker_that_comes_before_them_or_later, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
