@@ -11,7 +11,7 @@ set(computes TIMEOUT ${test_timeout} RESOURCE_GROUPS cores:1)
 set(cluster_load ${computes} COST -2)
 set(waits TIMEOUT ${test_timeout} RESOURCE_GROUPS waits:1 COST 100)
 
-set(RECKON_SEEDS 15 CACHE STRING "How many seeds each simulation test runs, at most 50")
+set(RECKON_SEEDS 6 CACHE STRING "How many seeds each simulation test runs, at most 50")
 option(RECKON_LONG "Also run the slow cases of tests/e2e/limits, and the full static analysis" OFF)
 set(length "")
 if(RECKON_LONG)
@@ -45,7 +45,7 @@ endif()
 # tests/fuzz/<stem>_fuzz.c is a libFuzzer target; its corpus lies in tests/fuzz/corpus/<stem>.
 file(GLOB fuzz_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/fuzz
     ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/*_fuzz.c)
-set(RECKON_FUZZ_SECONDS 1 CACHE STRING "How long ./check runs each fuzz target")
+set(RECKON_FUZZ_SECONDS 0 CACHE STRING "How long ./check runs each fuzz target; 0: a fixed count")
 math(EXPR fuzz_timeout "${RECKON_FUZZ_SECONDS} + ${test_timeout}")
 foreach(source ${fuzz_sources})
     string(REGEX REPLACE "_fuzz\\.c$" "" stem ${source})

@@ -38,8 +38,9 @@ if(NOT RECKON_FUZZ)
                 COMMAND sim_run --servers ${servers} --seed ${half} --count ${RECKON_SEEDS})
         endforeach()
         add_test(NAME sim/twice-${servers}
-            COMMAND sim_run --servers ${servers} --seed 901 --count 5 --twice)
-        math(EXPR count "${RECKON_SEEDS} + 2") # At least one seed for each scenario.
+            COMMAND sim_run --servers ${servers} --seed 901 --twice
+                --count $<IF:$<BOOL:${RECKON_LONG}>,5,2>)
+        set(count $<IF:$<BOOL:${RECKON_LONG}>,52,17>) # At least one seed for each scenario.
         add_test(NAME sim/liveness-${servers}
             COMMAND sim_run --liveness --servers ${servers} --clients 1 --count ${count})
         set_tests_properties(sim/seeds-${servers}-1 sim/seeds-${servers}-51 sim/twice-${servers}

@@ -532,7 +532,12 @@ def headers_alone(tree):
     flags = compile_flags(tree.build) + ["-I%s" % (tree.root / folder)
                                          for folder in ("src", "tests", "bench")]
     command = [compiler, "-fsyntax-only"] + flags
-    names = [source.path for source in tree.files((".h",))]
+    # The Clang build compiles a header alone if a source includes it first.
+    leading = {"src/" + match.group(2) for source in tree.files((".c",), "src")
+               if (match := INCLUDE.search(source.text))}
+    guarded = re.compile(r"\s*#ifndef (\w+)\n#define \1\n.*#endif\s*", re.DOTALL)
+    names = [source.path for source in tree.files((".h",))
+             if source.path not in leading or not guarded.fullmatch(source.code)]
     with tempfile.TemporaryDirectory() as folder:
         running = []
         for name in names:

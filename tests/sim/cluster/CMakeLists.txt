@@ -30,10 +30,12 @@ if(NOT RECKON_FUZZ)
         endforeach()
         foreach(first 1 101)
             add_test(NAME sim/rollback-${first}
-                COMMAND ${kube_sim_program} --rollback --nodes 2 --seed ${first} --count 100)
+                COMMAND ${kube_sim_program} --rollback --nodes 2 --seed ${first}
+                    --count $<IF:$<BOOL:${RECKON_LONG}>,100,30>)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
-        add_test(NAME sim/restore COMMAND ${kube_sim_program} --restore --count ${RECKON_SEEDS})
+        add_test(NAME sim/restore
+            COMMAND ${kube_sim_program} --restore --count $<IF:$<BOOL:${RECKON_LONG}>,200,15>)
         set_tests_properties(sim/restore PROPERTIES LABELS sim ${computes})
         # One seed for each kind of breaking change, and two for each failure without a cause.
         set(incidents_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/incidents_run)
@@ -47,7 +49,8 @@ if(NOT RECKON_FUZZ)
     add_test(NAME sim/cluster-limits-claims COMMAND sim_limits claims)
     set_tests_properties(sim/cluster-limits-claims
         PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
-    add_test(NAME sim/cluster-twice COMMAND kube_sim_run --seed 901 --count 3 --twice)
+    add_test(NAME sim/cluster-twice COMMAND kube_sim_run --seed 901 --twice
+        --count $<IF:$<BOOL:${RECKON_LONG}>,3,1>)
     add_test(NAME sim/rollback-twice
         COMMAND kube_sim_run --rollback --nodes 2 --seed 901 --count 2 --twice)
     set_tests_properties(sim/cluster-twice sim/rollback-twice
