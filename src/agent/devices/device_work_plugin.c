@@ -142,7 +142,7 @@ static struct doc edits_of(
     struct tree *tree, const struct doc *response, const struct doc *container)
 {
     static const char *const options[][4] = {
-        {"rbind", "rprivate", "rw", NULL}, {"rbind", "rprivate", "ro", NULL}};
+        {"rbind", "rprivate", NULL}, {"rbind", "rprivate", "ro", NULL}};
     struct doc edits = doc_object(), mounts = doc_array(), annotations = doc_object(),
                cdi = doc_array();
     const struct doc *item;

@@ -11,6 +11,8 @@
 
 #define ABI_PATH "/etc/apparmor.d/abi/3.0"
 #define PROFILES_PATH "kernel/security/apparmor/profiles" /* Below /sys. */
+/* Under no_new_privs, crun can only stack a profile on its own. */
+#define STACKED_WITH_CRUN "crun//&" APPARMOR_DEFAULT_PROFILE
 
 enum { FILE_MAX = 16 << 20, PARSER_TIMEOUT_MS = 60000 };
 
@@ -27,8 +29,10 @@ static const char DEFAULT_RULES[] =
     "  deny mount,\n"
     "  signal (receive),\n"
     "  signal (send) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
+    "  signal (send) peer=" STACKED_WITH_CRUN ",\n"
     "  ptrace (readby, tracedby),\n"
     "  ptrace (read, trace) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
+    "  ptrace (read, trace) peer=" STACKED_WITH_CRUN ",\n"
     "  deny /proc/* w,\n"
     "  deny /proc/{[^0-9s]*,s[^y]*,sysvipc}/** w,\n"
     "  deny /proc/sys/[^k]** w,\n"

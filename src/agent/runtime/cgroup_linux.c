@@ -15,6 +15,7 @@
 #include "agent/runtime/cgroup_linux_impl.h"
 #include "agent/runtime/cgroup_root_linux.h"
 #include "agent/runtime/command_linux.h"
+#include "agent/runtime/oci_config.h"
 #include "base/auto.h"
 #include "base/text.h"
 
@@ -290,12 +291,6 @@ static enum err make_group(
     }
 }
 
-/* From [2, 262144] to [1, 10000], as Kubernetes does. */
-static long long weight_of(uint64_t shares)
-{
-    return (long long)(1 + (shares - 2) * 9999 / (SHARES_MAX - 2));
-}
-
 static enum err limit_v2(struct cgroup *cgroup, const char *path,
     const struct runtime_sandbox *sandbox, struct error *error)
 {
@@ -306,7 +301,8 @@ static enum err limit_v2(struct cgroup *cgroup, const char *path,
         err = make_group(mount, path, true, error);
     }
     if (err == ERR_OK && sandbox->cpu_shares >= 2) {
-        err = write_value(mount, path, "cpu.weight", weight_of(sandbox->cpu_shares), error);
+        err = write_value(
+            mount, path, "cpu.weight", oci_config_cpu_weight(sandbox->cpu_shares), error);
     }
     if (err == ERR_OK && cgroup_has_swap_limit(cgroup)) { /* The kubelet's NoSwap. */
         err = write_value(mount, path, "memory.swap.max", 0, error);
@@ -370,8 +366,9 @@ enum err cgroup_set_shares(
     const struct mount *mount = find_mount(cgroup, "cpu");
 
     shares = shares < SHARES_MAX ? shares : SHARES_MAX;
-    return cgroup->is_v2 ? write_value(mount, path, "cpu.weight", weight_of(shares), error)
-                         : write_value(mount, path, "cpu.shares", (long long)shares, error);
+    return cgroup->is_v2
+               ? write_value(mount, path, "cpu.weight", oci_config_cpu_weight(shares), error)
+               : write_value(mount, path, "cpu.shares", (long long)shares, error);
 }
 
 /* Set the CPU weight of the parent, or of its child `below` ("/NAME"). */

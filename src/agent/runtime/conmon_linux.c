@@ -13,13 +13,17 @@
 
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/command_linux.h"
+#include "agent/runtime/oci_config.h"
+#include "agent/runtime/runtime_log_linux.h"
 #include "base/arena.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 
 enum {
-    ARGS_MAX = 40,
+    ARGS_MAX = 48,
+    LOG_POLL_MS = 20,
+    LOG_POLLS = 500,
     ANSWER_MAX = 64 << 10,
     CREATE_TIMEOUT_MS = 120000,
     START_TIMEOUT_MS = 30000,
@@ -57,45 +61,14 @@ static enum err read_answer(int fd, struct buffer *out, struct error *error)
     }
 }
 
-/* What stands behind the last `msg="` of lines that runc writes as key=value, up to the closing
- * quote; all of it where there is none. Backslashes go. */
-static struct bytes find_message(struct bytes text, char out[ANSWER_MAX])
-{
-    static const char key[] = "msg=\"";
-    const uint8_t *at = NULL;
-    struct bytes rest = text;
-    size_t size = 0;
-
-    while (rest.size > 0) {
-        const uint8_t *next = memmem(rest.base, rest.size, key, sizeof key - 1);
-
-        if (next == NULL) {
-            break;
-        }
-        at = next + sizeof key - 1;
-        rest = bytes_of(at, (size_t)(rest.base + rest.size - at));
-    }
-    if (at == NULL) {
-        return text;
-    }
-    for (size_t i = 0; i < rest.size && rest.base[i] != '"' && size < ANSWER_MAX; i++) {
-        if (rest.base[i] == '\\' && i + 1 < rest.size) {
-            i++;
-        }
-        out[size++] = (char)rest.base[i];
-    }
-    return bytes_of(out, size);
-}
-
 /* runc's own words, without the parts that are the same in each of them. */
 static enum err refuse(const struct doc *message, struct error *error)
 {
     static const char prefix[] = "runc create failed: ";
-    char unquoted[ANSWER_MAX];
     struct bytes text =
         message != NULL && message->type == DOC_STRING ? doc_bytes(message) : (struct bytes){0};
 
-    text = text_trim(find_message(text, unquoted));
+    text = text_trim(text);
     while (text.size > 0 && text.base[text.size - 1] == '\n') {
         text.size--;
     }
@@ -162,8 +135,8 @@ static enum err name_log(const char *path, char out_name[FOLDER_PATH_MAX], struc
                : folder_path(out_name, error, "k8s-file:%s/%s", here, path);
 }
 
-static enum err run_conmon(
-    const struct conmon_container *container, int sync_fd, struct error *error)
+static enum err run_conmon(const struct conmon_container *container, const char *runtime_log,
+    int sync_fd, struct error *error)
 {
     static const char *const env[] = {"_OCI_SYNCPIPE=3", NULL};
     char log[FOLDER_PATH_MAX];
@@ -171,9 +144,11 @@ static enum err run_conmon(
     char conmon_file[FOLDER_PATH_MAX];
     const char *args[ARGS_MAX] = {container->conmon, "--api-version", "1", "--cid", container->id,
         "--cuuid", container->id, "--name", container->id, "--runtime", container->runc,
-        "--runtime-arg", "--root", "--runtime-arg", container->root, "--bundle", container->bundle,
-        "--container-pidfile", pid_file, "--exit-dir", container->exit_dir, "--log-path", log,
-        "--log-level", "error", "--full-attach", "--no-sync-log", "--conmon-pidfile", conmon_file};
+        "--runtime-arg", "--root", "--runtime-arg", container->root, "--runtime-arg", "--log",
+        "--runtime-arg", runtime_log, "--runtime-arg", "--log-format=json", "--bundle",
+        container->bundle, "--container-pidfile", pid_file, "--exit-dir", container->exit_dir,
+        "--log-path", log, "--log-level", "error", "--full-attach", "--no-sync-log",
+        "--conmon-pidfile", conmon_file};
     struct command command = {.args = args,
         .env = env,
         .stdio = {-1, -1, -1},
@@ -205,24 +180,51 @@ static enum err run_conmon(
     return code == 0 ? ERR_OK : error_set(error, ERR_IO, "conmon exited with %d", code);
 }
 
+/* With a terminal, conmon exits without a response, possibly before the runtime has logged why. */
+static void explain(const char *runtime_log, bool may_be_late, struct error *error)
+{
+    char message[RUNTIME_LOG_MESSAGE_SIZE];
+    struct doc text;
+
+    for (int polls = 0; !runtime_log_read_error(runtime_log, message); polls++) {
+        if (!may_be_late || polls == LOG_POLLS) {
+            return;
+        }
+        (void)poll(NULL, 0, LOG_POLL_MS);
+    }
+    text = doc_text(message);
+    (void)refuse(&text, error);
+}
+
 enum err conmon_create(const struct conmon_container *container, int *out_pid, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer answer = {0};
     AUTO(folder_close) int in = -1;
+    char runtime_log[FOLDER_PATH_MAX]; /* Without it, warnings go to the container's log. */
     int ends[2];
-    enum err err;
+    enum err err = folder_path(runtime_log, error, "%s/runtime.log", container->bundle);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return folder_fail(error, "pipe for", "conmon");
     }
     in = ends[0];
     buffer_init(&answer, ANSWER_MAX);
-    err = run_conmon(container, ends[1], error);
+    err = run_conmon(container, runtime_log, ends[1], error);
     folder_close(&ends[1]);
     if (err == ERR_OK) {
         err = read_answer(in, &answer, error);
     }
-    return err == ERR_OK ? read_pid(buffer_bytes(&answer), out_pid, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_pid(buffer_bytes(&answer), out_pid, error);
+    if (err == ERR_IO) {
+        explain(runtime_log, container->has_tty && answer.size == 0, error);
+    }
+    return err;
 }
 
 /* -- Start ------------------------------------------------------------------------------------- */
@@ -257,6 +259,19 @@ static bool read_start_pipe(const char *path, int pid)
     return false;
 }
 
+/* A CDI device can bring such hooks, which newer versions of runc run only in `runc start`. */
+static bool has_poststart_hooks(const char *bundle)
+{
+    static const char key[] = "\"poststart\":";
+    AUTO(buffer_deinit) struct buffer text = {.size_max = OCI_CONFIG_SIZE_MAX};
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    return folder_path(path, &ignored, "%s/config.json", bundle) == ERR_OK &&
+           folder_read(path, &text, &ignored) == ERR_OK && text.size > 0 &&
+           memmem(text.base, text.size, key, sizeof key - 1) != NULL;
+}
+
 enum err conmon_start(const struct conmon_container *container, int pid, struct error *error)
 {
     const char *const args[] = {
@@ -269,7 +284,8 @@ enum err conmon_start(const struct conmon_container *container, int pid, struct 
         err = folder_path(state, error, "%s/%s/state.json", container->root, container->id);
     }
     /* crun has a pipe of the same name that works in the other direction, and no state.json. */
-    if (err != ERR_OK || (folder_has(state) && read_start_pipe(path, pid))) {
+    if (err != ERR_OK || (folder_has(state) && !has_poststart_hooks(container->bundle) &&
+                             read_start_pipe(path, pid))) {
         return err;
     }
     if (conmon_start_ticks(pid) == 0) {

@@ -13,17 +13,15 @@
 #include <unistd.h>
 
 #include "agent/runtime/command_linux.h"
+#include "agent/runtime/runtime_log_linux.h"
 #include "base/auto.h"
-#include "base/doc_json.h"
 #include "base/text.h"
 
 enum {
     ARGS_MAX = 1024,
     READY_TIMEOUT_MS = 60000,
     READY_POLL_MS = 2,
-    LOG_MAX = 64 << 10,
     TERMINAL_PATH_MAX = 64,
-    MESSAGE_SHOWN_MAX = 400,
 };
 
 /* A command on its way. */
@@ -140,39 +138,12 @@ static enum err start(struct engine *engine, const char *program, const struct r
 
 /* -- Until it runs ----------------------------------------------------------------------------- */
 
-/* The last message of level error that the OCI runtime wrote down. */
 static enum err refuse(struct launch *launch)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct bytes message = bytes_of_string("no reason was given");
-    struct error ignored;
-    struct bytes rest;
-    struct bytes line;
+    char message[RUNTIME_LOG_MESSAGE_SIZE];
 
-    arena_init(&arena, 16 * LOG_MAX);
-    buffer_init(&text, LOG_MAX);
-    (void)!folder_read(launch->log, &text, &ignored); /* Without it no reason is known. */
-    rest = buffer_bytes(&text);
-    while (text_next(&rest, '\n', &line)) {
-        const struct doc *level;
-        const struct doc *found;
-        struct doc doc;
-
-        if (doc_json_decode(line, &arena, &doc, NULL) != ERR_OK) {
-            continue;
-        }
-        level = doc_lookup(&doc, "level");
-        found = doc_lookup(&doc, "msg");
-        if (level != NULL && level->type == DOC_STRING && text_is(doc_bytes(level), "error") &&
-            found != NULL && found->type == DOC_STRING) {
-            message = doc_bytes(found);
-        }
-    }
-    if (message.size > MESSAGE_SHOWN_MAX) {
-        message.size = MESSAGE_SHOWN_MAX;
-    }
-    return error_set(launch->error, ERR_IO, "OCI runtime exec failed: %.*s", TEXT_OF(message));
+    return error_set(launch->error, ERR_IO, "OCI runtime exec failed: %s",
+        runtime_log_read_error(launch->log, message) ? message : "no reason was given");
 }
 
 /* Poll for the pid file: inotify instances are scarce on a full node, and crun fills the file only

@@ -318,7 +318,7 @@ static void add_bind(
     const struct oci_config *config = writer->config;
     bool is_read_only = config->container->security.is_root_read_only &&
                         (source == config->resolv_conf || source == config->hostname);
-    const char *const options[] = {"bind", "rprivate", is_read_only ? "ro" : "rw", NULL};
+    const char *const options[] = {"bind", "rprivate", is_read_only ? "ro" : NULL, NULL};
 
     if (source != NULL && !oci_config_has_mount(writer->config->container, target)) {
         add_mount(writer, mounts, target, "bind", source, options);
@@ -341,7 +341,12 @@ static void add_system_mounts(struct writer *writer, struct doc *mounts)
     add_mount(writer, mounts, "/dev/pts", "devpts", "devpts", pts);
     add_mount(writer, mounts, "/dev/mqueue", "mqueue", "mqueue", proc);
     add_mount(writer, mounts, "/sys", "sysfs", "sysfs", sys);
-    add_mount(writer, mounts, "/sys/fs/cgroup", "cgroup", "cgroup", cgroup);
+    if (config->is_cgroup_v2 && config->container->security.is_privileged) {
+        /* A new mount in the host's cgroup namespace would reset options such as nsdelegate. */
+        add_bind(writer, mounts, "/sys/fs/cgroup", "/sys/fs/cgroup");
+    } else {
+        add_mount(writer, mounts, "/sys/fs/cgroup", "cgroup", "cgroup", cgroup);
+    }
     add_bind(writer, mounts, "/dev/shm", config->shm != NULL ? config->shm : "/dev/shm");
     add_bind(writer, mounts, "/etc/hosts", config->hosts);
     add_bind(writer, mounts, "/etc/resolv.conf", config->resolv_conf);
@@ -370,14 +375,14 @@ static void add_own_mount(
     };
     bool is_deep = mount->is_read_only && mount->read_only_depth != RUNTIME_MOUNT_FLAT &&
                    writer->config->has_deep_read_only;
-    const char *options[7] = {"rbind", propagations[mount->propagation],
-        is_deep               ? "rro"
-        : mount->is_read_only ? "ro"
-                              : "rw",
-        NULL};
+    const char *options[7] = {"rbind", propagations[mount->propagation]};
     static const char *const of_image[] = {"rbind", "rprivate", "ro", "nosuid", "nodev", NULL};
-    size_t count = 3;
+    size_t count = 2;
 
+    /* From runc 1.2 on, "rw" would clear the source's ro, nosuid, nodev and noexec. */
+    if (mount->is_read_only) {
+        options[count++] = is_deep ? "rro" : "ro";
+    }
     if (mount->is_nosuid) {
         options[count++] = "nosuid";
     }
@@ -496,7 +501,13 @@ static struct doc write_resources(struct writer *writer)
         }
         put(writer, &resources, "memory", memory);
     }
-    if (container->cpu_shares > 0) {
+    if (container->cpu_shares > 0 && writer->config->is_cgroup_v2) {
+        /* Runtimes differ in how they convert shares, and a resize must use the same formula. */
+        long long weight = oci_config_cpu_weight(container->cpu_shares);
+
+        put(writer, &unified, "cpu.weight",
+            doc_string(text_format(&writer->arena, "%lld", weight)));
+    } else if (container->cpu_shares > 0) {
         put(writer, &cpu, "shares", doc_int((int64_t)container->cpu_shares));
     }
     if (container->cpu_quota_us > 0) {

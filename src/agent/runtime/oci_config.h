@@ -67,6 +67,14 @@ struct oci_config {
 MUST_USE enum err oci_config_write(const struct oci_config *config, struct buffer *out,
     struct process_user *out_user, struct error *error);
 
+/* Convert CPU shares in [2, 262144] to a cgroup v2 weight in [1, 10000], as the kubelet does. */
+static inline long long oci_config_cpu_weight(uint64_t shares)
+{
+    return shares <= 2        ? 1
+           : shares >= 262144 ? 10000
+                              : (long long)(1 + (shares - 2) * 9999 / 262142);
+}
+
 /* Whether a container with this security context runs under a seccomp profile. */
 bool oci_config_has_seccomp(const struct runtime_security *security);
 

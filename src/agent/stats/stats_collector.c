@@ -20,6 +20,7 @@ enum {
     WORK_MAX = 8 << 20,
     CONTAINERS_MAX = 4 * MEASUREMENT_PODS_MAX,
     SOON_MS = 2000,
+    AGE_MIN_MS = 5000, /* Until then, the runtime's own set-up dominates the CPU time. */
     NEW_MS =
         2 * STATS_COLLECTOR_MS, /* A younger container's CPU rate is averaged over its lifetime. */
 };
@@ -121,7 +122,7 @@ static struct measurement_usage use_of(const struct stats_collector *stats_colle
     if (before != NULL && before->taken_us < gauge->taken_us && before->cpu_ns <= gauge->cpu_ns) {
         window_us = gauge->taken_us - before->taken_us;
         used_ns = gauge->cpu_ns - before->cpu_ns;
-    } else if (age_ms > 0 && age_ms < NEW_MS) {
+    } else if (age_ms >= AGE_MIN_MS && age_ms < NEW_MS) {
         window_us = age_ms * 1000;
     }
     if (window_us >= 1000) {

@@ -266,10 +266,47 @@ static void an_image_may_have_as_many_layers_as_the_kernel_stacks(void **cmocka_
     assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
 }
 
+static void a_volume_keeps_the_options_of_the_hosts_mount(void **cmocka_state)
+{
+    static const struct runtime_sandbox alone = {.pod_uid = "options-pod", .name = "options"};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
+    struct runtime_rig *rig = *cmocka_state;
+    char source[256], log[256];
+    struct runtime_mount volume = {.source = source, .target = "/volume"};
+    struct runtime_container container = {.pod_uid = alone.pod_uid,
+        .name = "options",
+        .image_id = rig->image_id,
+        .command = (const char *const[]){"/bin/cat", "/proc/self/mountinfo", NULL},
+        .mounts = &volume,
+        .mounts_count = 1,
+        .log_path = log,
+        .security = {.user = -1, .group = -1}};
+
+    snprintf(source, sizeof source, "%s/volume", rig->logs);
+    assert_int_equal(folder_make(source, &rig->error), ERR_OK);
+    assert_int_equal(mount("none", source, "tmpfs", MS_RDONLY | MS_NOSUID | MS_NOEXEC, NULL), 0);
+    runtime_rig_log_path(rig, container.name, log);
+    assert_int_equal(runtime_rig_sandbox(rig, &alone), ERR_OK);
+    assert_int_equal(runtime_rig_create(rig, &container), ERR_OK);
+    assert_int_equal(runtime_rig_start(rig, rig->id), ERR_OK);
+    runtime_rig_await_output(rig, container.name, " /volume ro,nosuid,noexec", &text);
+
+    /* A mount error keeps its reason, also with a terminal. */
+    container.name = "terminal";
+    container.has_tty = true;
+    volume.target = "/bin/cat";
+    assert_int_equal(runtime_rig_create(rig, &container), ERR_OK);
+    assert_int_equal(runtime_rig_start(rig, rig->id), ERR_IO);
+    assert_non_null(strstr(rig->error.text, "ot a directory"));
+    assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
+    assert_int_equal(umount(source), 0);
+}
+
 static int run(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(containers_may_share_their_processes),
         cmocka_unit_test(a_confined_container_makes_no_namespaces),
+        cmocka_unit_test(a_volume_keeps_the_options_of_the_hosts_mount),
         cmocka_unit_test(folders_that_the_image_declares_as_volumes_can_be_written),
         cmocka_unit_test(the_environment_is_not_written_to_disk),
         cmocka_unit_test(an_image_may_have_as_many_layers_as_the_kernel_stacks)};

@@ -197,6 +197,7 @@ static void mounts_come_from_the_top_down(void **cmocka_state)
     assert_true(is_at(scene, "mounts.7.destination", "/a/b"));
     assert_true(is_at(scene, "mounts.9.destination", "/a/b/c"));
     assert_true(has(scene, "mounts.9.options", "ro"));
+    assert_false(has(scene, "mounts.6.options", "rw") || has(scene, "mounts.8.options", "rw"));
     assert_true(is_at(scene, "linux.rootfsPropagation", "rslave"));
     scene->container.mounts = &(struct runtime_mount){.source = "/c",
         .target = "/c",
@@ -251,6 +252,10 @@ static void limits_and_namespaces_are_told(void **cmocka_state)
     assert_non_null(doc_get(
         doc_lookup(&scene->doc, "linux.resources.unified"), bytes_of_string("memory.swap.max")));
     assert_int_equal(doc_lookup(&scene->doc, "process.oomScoreAdj")->integer, -500);
+    assert_null(doc_lookup(&scene->doc, "linux.resources.cpu.shares"));
+    assert_true(text_is(doc_bytes(doc_get(doc_lookup(&scene->doc, "linux.resources.unified"),
+                            bytes_of_string("cpu.weight"))),
+        "20"));
     assert_true(has(scene, "linux.maskedPaths", "/proc/kcore"));
     scene->container.security.is_proc_unmasked = true;
     assert_int_equal(write_config(scene), ERR_OK);

@@ -107,3 +107,19 @@ TEST_WITH(a_pod_with_many_containers_does_not_hide_the_others, setup, teardown)
     assert_answer("/api/v1/namespaces/one/pods/a", "status.phase", "Running");
     assert_answer(METRICS "/namespaces/one/pods/p", "containers.1.name", "side");
 }
+
+TEST_WITH(a_pod_that_has_just_started_has_no_cpu_rate, setup, teardown)
+{
+    enum { STEP_MS = 2000 };
+
+    api_rig_run_for(&rig.api, STATS_COLLECTOR_MS);
+    for (int i = 0; i <= STATS_COLLECTOR_MS / STEP_MS; i++) {
+        char name[16], path[128];
+
+        snprintf(name, sizeof name, "p%d", i);
+        snprintf(path, sizeof path, METRICS "/namespaces/one/pods/%s", name);
+        stats_rig_make_pod(&rig, name);
+        api_rig_run_for(&rig.api, STEP_MS);
+        assert_answer(path, "reason", "NotFound");
+    }
+}
