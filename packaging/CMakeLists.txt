@@ -22,7 +22,7 @@ foreach(name grafana-dashboard.json haproxy.cfg kube-dns-endpoints.yaml promethe
     install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/${name}
         DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
 endforeach()
-install(FILES reckon-pods.service DESTINATION lib/systemd/system)
+install(FILES reckon-pods.service reckon.slice DESTINATION lib/systemd/system)
 install(FILES sysctl.conf DESTINATION lib/sysctl.d RENAME 50-reckon.conf)
 install(CODE "
     set(source_dir \"${CMAKE_CURRENT_SOURCE_DIR}\")

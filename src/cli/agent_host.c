@@ -34,6 +34,7 @@
 #include "cli/host_list.h"
 #include "cli/node/api_servers.h"
 #include "cli/node/incarnation_file.h"
+#include "cli/node/node_address.h"
 #include "cli/node/node_load_linux.h"
 #include "cli/node/node_login.h"
 #include "cli/node/node_settings.h"
@@ -47,6 +48,8 @@
 #define API_NAME "kube-apiserver" /* What the certificates of the servers' APIs say. */
 #define HOSTS "/etc/hosts"
 
+enum { NETWORK_POLL_MS = 1000, NETWORK_POLLS_PER_WARNING = 60 };
+
 _Static_assert(HOST_LIST_MAX <= API_CLIENT_ADDRESSES_MAX, "the client takes every server");
 
 struct agent_host {
@@ -55,6 +58,7 @@ struct agent_host {
     struct env_timer *timer; /* Begins to serve, or to fail, outside of callbacks. */
     struct joining *joining;
     bool has_joined;
+    unsigned network_polls;
     struct error error;
     char name[PKI_TEXT_MAX + 1];
     char address[HOST_TEXT_MAX];
@@ -102,52 +106,16 @@ static void on_joined(
     env_timer_start(host->timer, 0, 0);
 }
 
-static bool is_loopback(const char *address)
-{
-    return text_begins(bytes_of_string(address), "127.") || strcmp(address, "::1") == 0;
-}
-
 static const struct host_list *servers_of(const struct agent_host *host)
 {
     return host->options.servers == NULL && host->servers != NULL ? api_servers_list(host->servers)
                                                                   : &host->given_servers;
 }
 
-/* The address from which we reach one of the servers; a loopback address is the last resort. */
 static enum err find_address(struct agent_host *host, struct error *error)
 {
-    const struct host_list *servers = servers_of(host);
-    struct token token;
-    enum err err = ERR_OK;
-
-    if (host->options.address != NULL) {
-        snprintf(host->address, sizeof host->address, "%s", host->options.address);
-        return ERR_OK;
-    }
-    for (size_t i = 0; i < servers->count; i++) {
-        char source[HOST_TEXT_MAX];
-
-        if (host->address[0] == '\0' || is_loopback(host->address)) {
-            host_linux_address(servers->items[i], source);
-            if (source[0] != '\0') {
-                memcpy(host->address, source, sizeof source);
-            }
-        }
-    }
-    if (host->address[0] == '\0' && host->options.token != NULL) {
-        err = token_decode(bytes_of_string(host->options.token), &token, error);
-        for (size_t i = 0; err == ERR_OK && i < token.addresses_count; i++) {
-            if (host->address[0] == '\0') {
-                host_linux_address(token.addresses[i], host->address);
-            }
-        }
-        token_deinit(&token);
-    }
-    if (err == ERR_OK && host->address[0] == '\0') {
-        err = error_set(error, ERR_INVALID,
-            "no server is reachable from this host: set the node's address with --address");
-    }
-    return err;
+    return node_address_find(
+        host->options.address, servers_of(host), host->options.token, host->address, error);
 }
 
 static enum err join(struct agent_host *host, struct error *error)
@@ -320,10 +288,10 @@ static bool serves_dns(const struct agent_host *host)
     return (host->settings.cluster.disabled & CLUSTER_COMPONENT_DNS) == 0;
 }
 
-static void on_limit_failed(void *data, const char *text)
+static void on_load_warned(void *data, const char *reason, const char *text)
 {
-    trace(TRACE_WARNING, "agent", "cannot enforce the reservations yet: %s", text);
-    agent_warn(((struct agent_host *)data)->agent, "FailedNodeAllocatableEnforcement", text);
+    trace(TRACE_WARNING, "agent", "%s: %s", reason, text);
+    agent_warn(((struct agent_host *)data)->agent, reason, text);
 }
 
 static enum err make_parts(struct agent_host *host, struct error *error)
@@ -364,7 +332,7 @@ static enum err make_parts(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         err = node_load_init(&host->load, from->dir, runtime.cgroup_parent, &host->facts, error);
-        host->load.on_failed = on_limit_failed;
+        host->load.on_warned = on_load_warned;
         host->load.data = host;
     }
     if (err == ERR_OK) {
@@ -633,6 +601,17 @@ static enum err import_archives(struct agent_host *host, struct error *error)
     return options.dir == NULL ? ERR_OK : image_archives_import(&options, error);
 }
 
+/* The servers are read again each time, because `reckon reconnect` may change them. */
+static void wait_for_network(struct agent_host *host, const struct error *cause)
+{
+    if (host->network_polls++ % NETWORK_POLLS_PER_WARNING == 0) {
+        trace(TRACE_WARNING, "agent", "waiting for the network: %s", cause->text);
+    }
+    api_servers_destroy(&host->servers);
+    host->given_servers = (struct host_list){0};
+    env_timer_start(host->timer, NETWORK_POLL_MS, 0);
+}
+
 static enum err serve(struct agent_host *host, struct error *error)
 {
     enum err err = make_tls(host, error);
@@ -642,6 +621,10 @@ static enum err serve(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         err = find_address(host, error);
+    }
+    if (err == ERR_CONNECTION) {
+        wait_for_network(host, error);
+        return ERR_OK;
     }
     if (err == ERR_OK) {
         err = make_client(host, error);

@@ -23,10 +23,12 @@
 #include "cli/daemon/archive_fault_linux.h"
 #include "cli/daemon/daemon_log.h"
 #include "cli/daemon/memory_limit_linux.h"
+#include "cli/daemon/network_wait_linux.h"
 #include "cli/daemon/service_manager_linux.h"
 #include "cli/history/fork/fork_world.h"
 #include "cli/history/incidents/incident_flags.h"
 #include "cli/recovery/backup_flags.h"
+#include "cli/setup/unit_paths_linux.h"
 #include "controllers/roster.h"
 #include "log/replica.h"
 #include "security/pki.h"
@@ -43,6 +45,7 @@
 #define MEMORY_PER_STATE 8
 #define RESTARTS_MAX 16              /* For repairs, in the life of one process. */
 #define FILES_MAX ((size_t)64 << 20) /* Memory for the files that flags name. */
+#define NETWORK_WAIT_MS 120000
 #define HOARD_SIZE ((size_t)256 << 20)
 
 struct running {
@@ -100,7 +103,13 @@ enum exit_code server_command_finish(
 
 static enum exit_code finish(const struct arguments *arguments, const struct error *error)
 {
-    return server_command_finish(arguments, "server", error);
+    struct error whole = *error, cause = {0};
+
+    if (error->code != ERR_OK && env_posix_has_journal() &&
+        unit_paths_check(arguments, &cause) != ERR_OK) {
+        (void)error_set(&whole, error->code, "%.250s (%.250s)", error->text, cause.text);
+    }
+    return server_command_finish(arguments, "server", &whole);
 }
 
 static enum err run_in(struct running *running, const struct server_options *options)
@@ -371,6 +380,20 @@ static enum exit_code load_and_serve(
     return finish(arguments, &error);
 }
 
+/* If the network stays down, the start fails with its own error, and systemd repeats it. */
+static void prepare_service(struct env *env, const struct arguments *arguments, bool is_rehearsal)
+{
+    struct error error = {0};
+
+    if (is_rehearsal || !env_posix_has_journal()) {
+        return;
+    }
+    if (unit_paths_check(arguments, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "server", "%s", error.text);
+    }
+    (void)network_wait_for_server(env, arguments->data, arguments->listen, NETWORK_WAIT_MS);
+}
+
 static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -408,17 +431,18 @@ static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
     if (!has_valid_flags(arguments)) {
         return EXIT_CODE_USAGE;
     }
-    host_linux_primary_address(machine_address);
     hoard_memory(HOARD_SIZE);
     if (env_posix_create(&env) != ERR_OK) {
         fprintf(stderr, "reckon server: out of memory\n");
         return EXIT_CODE_FAILED;
     }
     daemon_log_begin(env, arguments);
+    prepare_service(env, arguments, is_rehearsal);
+    host_linux_primary_address(machine_address);
     /* systemd does not restart the server after this exit code. */
     if (removal_marker_check(env, arguments->data, &error) != ERR_OK ||
         audit_flags_load(&audit, env, arguments, &error) != ERR_OK) {
-        daemon_log_end(arguments, "server", &error);
+        (void)finish(arguments, &error);
         return EXIT_CODE_USAGE;
     }
     options.audit = audit.settings.sinks_count > 0 ? &audit.settings : NULL;

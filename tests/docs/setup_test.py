@@ -86,6 +86,8 @@ def main():
                                          "--service-cidr 10.43.0.0/16 --cluster-cidr 10.42.0.0/16"))
         for name in ("kubeconfig", "agent.token"):
             assert first.path("/etc/reckon/" + name).stat().st_mode & 0o077 == 0
+        machines[1].wait("kubectl --kubeconfig /etc/reckon/kubeconfig get nodes")
+        assert not machines[3].path("/etc/reckon/kubeconfig").exists()
         for name in ("10.43.0.1", "kubernetes.default.svc.example.test"):
             first.wait("kubectl --kubeconfig /etc/reckon/kubeconfig --server https://10.0.0.3:6443 "
                        "--tls-server-name %s get --raw /readyz" % name)

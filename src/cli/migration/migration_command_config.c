@@ -97,18 +97,12 @@ enum err migration_command_write_config(struct migration *migration, const char 
 static enum err configure(
     struct migration *migration, struct service_setup *service, const char *token_path)
 {
-    struct bytes log = tree_text(tree_at(&migration->progress, "settings"), "audit-log-path");
     enum err err = edit_config(migration, &service->text);
 
     if (err == ERR_OK && token_path != NULL) {
         err = config_edit_set(&service->text, "token-file", token_path);
     }
-    if (err != ERR_OK || !text_begins(log, "/")) {
-        return err;
-    }
-    log.size = (size_t)((const uint8_t *)memrchr(log.base, '/', log.size) - log.base);
-    return service_setup_allow_writing(
-        service, "audit", migration_format(migration, "%.*s", TEXT_OF(log)), &migration->error);
+    return err;
 }
 
 enum err migration_command_start_server(struct migration *migration, const char *token_path)

@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "agent/host/host_linux.h"
+#include "agent/host/system_oom_linux.h"
+#include "agent/images/folder_linux.h"
 #include "agent/runtime/cgroup_linux.h"
+#include "base/trace.h"
 
 /* The memory limit for all pods together, or 0 for none. */
 static int64_t memory_limit(const struct host_facts *facts)
@@ -39,6 +42,10 @@ enum err node_load_init(struct node_load *load, const char *dir, const char *cgr
     if (err != ERR_OK) {
         return err;
     }
+    load->kernel_log = system_oom_open();
+    if (load->kernel_log < 0) {
+        trace(TRACE_INFO, "agent", "cannot open /dev/kmsg, so there will be no SystemOOM events");
+    }
     err = limit(load, &failure);
     return err == ERR_OK || err == ERR_BUSY
                ? ERR_OK
@@ -47,6 +54,9 @@ enum err node_load_init(struct node_load *load, const char *dir, const char *cgr
 
 void node_load_deinit(struct node_load *load)
 {
+    if (load->cgroup != NULL) {
+        folder_close(&load->kernel_log);
+    }
     cgroup_destroy(&load->cgroup);
 }
 
@@ -65,7 +75,11 @@ void node_load_read(void *data, struct host_load *out_load)
     const struct host_facts *facts = load->facts;
     struct error failure = {0};
     uint64_t memory, processes;
+    char message[SYSTEM_OOM_MESSAGE_SIZE];
 
+    while (system_oom_next(load->kernel_log, message)) {
+        load->on_warned(load->data, "SystemOOM", message);
+    }
     host_linux_load(load->dir, out_load);
     out_load->thresholds = facts->thresholds;
     out_load->soft = facts->soft;
@@ -75,7 +89,7 @@ void node_load_read(void *data, struct host_load *out_load)
     if (!load->is_limited && limit(load, &failure) != ERR_OK &&
         strcmp(failure.text, load->reported.text) != 0) {
         load->reported = failure;
-        load->on_failed(load->data, failure.text);
+        load->on_warned(load->data, "FailedNodeAllocatableEnforcement", failure.text);
     }
     cgroup_measure_all_pods(load->cgroup, &memory, &processes);
     cap(&out_load->memory, memory_limit(facts), memory);

@@ -18,8 +18,10 @@ struct node_load {
     struct cgroup *cgroup;
     bool is_limited;
     struct error reported;
-    /* Called if setting the limits fails; it is retried later. The owner sets this after init. */
-    void (*on_failed)(void *data, const char *text);
+    int kernel_log; /* Open or -1 while `cgroup` is set. */
+    /* Called with an event about the node: a SystemOOM, or a failure to set the limits, which is
+     * retried later. The owner sets this after init. */
+    void (*on_warned)(void *data, const char *reason, const char *text);
     void *data;
 };
 

@@ -9,10 +9,12 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "cli/setup/config_edit.h"
+#include "cli/setup/unit_paths_linux.h"
 #include "cli/syntax/settings.h"
 #include "server/data_dir.h"
 
 #define DROP_IN_DIR "/etc/systemd/system/reckon-%s.service.d"
+#define DROP_IN "50-reckon-paths.conf" /* Sorts before the override.conf of systemctl edit. */
 
 enum { ARENA_MAX = 4 << 20, UNIT_SIZE = 32 };
 
@@ -53,11 +55,13 @@ enum err service_setup_run(
 
 /* -- The configuration ------------------------------------------------------------------------- */
 
-static bool has_file(const struct service_setup *setup, enum data_file file)
+static bool is_member(const struct service_setup *setup, const char *dir)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    bool is_server = setup->subcommand->id == SUBCOMMAND_server;
 
-    return data_dir_read(setup->env, setup->settings.data, file, &text, NULL) == ERR_OK;
+    return data_dir_read(setup->env, dir,
+               is_server ? DATA_FILE_ADDRESSES : DATA_FILE_NODE_CERTIFICATE, &text, NULL) == ERR_OK;
 }
 
 enum err service_setup_open(struct service_setup *setup, struct env *env, enum subcommand_id id,
@@ -88,8 +92,7 @@ enum err service_setup_open(struct service_setup *setup, struct env *env, enum s
         error_prefix(error, "%s", setup->path);
         return err;
     }
-    setup->is_member =
-        has_file(setup, id == SUBCOMMAND_server ? DATA_FILE_ADDRESSES : DATA_FILE_NODE_CERTIFICATE);
+    setup->is_member = is_member(setup, setup->settings.data);
     return buffer_append(&setup->text, setup->former.base, setup->former.size);
 }
 
@@ -102,10 +105,8 @@ void service_setup_close(struct service_setup *setup)
 
 static bool is_relative_path(const struct arguments_flag *flag, const char *value)
 {
-    struct bytes placeholder = bytes_of_string(flag->placeholder != NULL ? flag->placeholder : "");
-
-    return (text_begins(placeholder, "FILE") || text_begins(placeholder, "DIR")) &&
-           value[0] != '/' && strcmp(value, "-") != 0 && strstr(value, "://") == NULL;
+    return unit_paths_is_path_flag(flag) && value[0] != '/' && strcmp(value, "-") != 0 &&
+           strstr(value, "://") == NULL;
 }
 
 enum err service_setup_set(
@@ -120,6 +121,26 @@ enum err service_setup_set(
     }
     err = value == NULL ? ERR_NO_MEMORY : config_edit_set(&setup->text, row.name, value);
     return err == ERR_OK ? err : error_set(error, err, "--%s: %s", row.name, err_text(err));
+}
+
+enum err service_setup_set_data(struct service_setup *setup, const char *root, struct error *error)
+{
+    const char *separator = root[0] != '\0' && root[strlen(root) - 1] == '/' ? "" : "/";
+    const char *dir = (const char *)text_format(
+        &setup->arena, "%s%s%s", root, separator, setup->subcommand->words)
+                          .base;
+
+    if (dir == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    if (setup->is_member && !is_member(setup, dir)) {
+        return error_set(error, ERR_EXISTS,
+            "--data: this machine already has its data in %.200s; move that to %.200s first",
+            setup->settings.data, dir);
+    }
+    setup->settings.data = dir;
+    setup->is_member = is_member(setup, dir);
+    return service_setup_set(setup, FLAG_data, dir, error);
 }
 
 enum err service_setup_set_token(
@@ -143,25 +164,41 @@ static enum err systemctl(
     return service_setup_run(setup->env, args, NULL, error);
 }
 
-enum err service_setup_allow_writing(
-    const struct service_setup *setup, const char *name, const char *path, struct error *error)
+static enum err make_drop_in(
+    const struct service_setup *setup, struct bytes config, struct buffer *out, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct arguments settings = {0};
+    enum err err = settings_apply(config, setup->subcommand, &settings, &arena, error);
+
+    return err == ERR_OK ? unit_paths_prepare(setup->subcommand->id, &settings, out, error) : err;
+}
+
+enum err service_setup_prepare_paths(const struct service_setup *setup, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = SETTINGS_SIZE_MAX};
+
+    return make_drop_in(setup, buffer_bytes(&setup->text), &text, error);
+}
+
+static enum err update_drop_in(
+    const struct service_setup *setup, struct bytes config, struct error *error)
 {
     const char *const reload[] = {"systemctl", "daemon-reload", NULL};
-    char real[PATH_MAX], file[PATH_MAX], text[2 * PATH_MAX];
-    enum err err = env_dir_make(setup->env, path);
+    AUTO(buffer_deinit) struct buffer text = {.size_max = SETTINGS_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer former = {.size_max = SETTINGS_SIZE_MAX};
+    char dir[PATH_MAX], file[PATH_MAX];
+    enum err err = make_drop_in(setup, config, &text, error);
 
-    if ((err != ERR_OK && err != ERR_EXISTS) || realpath(path, real) == NULL) {
-        return error_set(error, ERR_IO, "cannot create %s: %s", path, err_text(err));
+    snprintf(dir, sizeof dir, DROP_IN_DIR, setup->subcommand->words);
+    snprintf(file, sizeof file, DROP_IN_DIR "/" DROP_IN, setup->subcommand->words);
+    if (err != ERR_OK ||
+        (text.size == 0 && data_dir_read_path(setup->env, file, &former, NULL) != ERR_OK)) {
+        return err;
     }
-    if (strpbrk(real, "\"\\%\n") != NULL) {
-        return error_set(error, ERR_INVALID, "%s: the path has one of \" \\ %% or a newline", path);
-    }
-    snprintf(file, sizeof file, DROP_IN_DIR, setup->subcommand->words);
-    (void)!env_dir_make(setup->env, file);
-    snprintf(file, sizeof file, DROP_IN_DIR "/%s.conf", setup->subcommand->words, name);
-    /* The "-" prefix lets the service start even if the directory does not exist. */
-    snprintf(text, sizeof text, "[Service]\nReadWritePaths=\"-%s\"\n", real);
-    err = data_dir_write_path(setup->env, file, bytes_of_string(text), error);
+    printf("writing %s for the configured paths\n", file);
+    (void)!env_dir_make(setup->env, dir);
+    err = data_dir_write_path(setup->env, file, buffer_bytes(&text), error);
     return err == ERR_OK ? service_setup_run(setup->env, reload, NULL, error) : err;
 }
 
@@ -174,6 +211,7 @@ static void undo(const struct service_setup *setup, const char *unit, bool was_a
     (void)!systemctl(setup, "stop", unit, NULL);
     (void)!service_setup_run(setup->env, journal, NULL, NULL);
     (void)!data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->former), NULL);
+    (void)!update_drop_in(setup, buffer_bytes(&setup->former), &(struct error){0});
     if (was_active) {
         (void)!systemctl(setup, "start", unit, NULL);
     }
@@ -183,8 +221,11 @@ enum err service_setup_start(struct service_setup *setup, struct error *error)
 {
     char unit[UNIT_SIZE];
     bool was_active;
-    enum err err = data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->text), error);
+    enum err err = update_drop_in(setup, buffer_bytes(&setup->text), error);
 
+    if (err == ERR_OK) {
+        err = data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->text), error);
+    }
     if (err != ERR_OK) {
         return err;
     }

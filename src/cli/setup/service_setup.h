@@ -39,16 +39,21 @@ void service_setup_close(struct service_setup *setup);
 MUST_USE enum err service_setup_set(
     struct service_setup *setup, int flag, const char *value, struct error *error);
 
+/* Use ROOT/server or ROOT/agent as the data directory, also for `settings` and `is_member`.
+ * ERR_EXISTS: that would leave the service's data behind. */
+MUST_USE enum err service_setup_set_data(
+    struct service_setup *setup, const char *root, struct error *error);
+
 /* Write the token to a file that only root can read, and store its path in the settings. */
 MUST_USE enum err service_setup_set_token(
     struct service_setup *setup, const char *token, struct error *error);
 
-/* Create the directory `path`, and let the service write to it by the systemd drop-in `name`. */
-MUST_USE enum err service_setup_allow_writing(
-    const struct service_setup *setup, const char *name, const char *path, struct error *error);
+/* Check the paths in the edited settings, and create their directories. The start does this too. */
+MUST_USE enum err service_setup_prepare_paths(
+    const struct service_setup *setup, struct error *error);
 
-/* Write the file, start or restart the service, wait until it is ready, and enable it. A failure
- * prints the end of the service's journal. */
+/* Write the file and the unit's drop-in for its paths, start or restart the service, wait until it
+ * is ready, and enable it. A failure prints the end of the service's journal. */
 MUST_USE enum err service_setup_start(struct service_setup *setup, struct error *error);
 
 /* Run a program and wait for it. Its standard output goes to the file `output`, unless that is

@@ -14,7 +14,6 @@
 #include "cli/recovery/restore_review.h"
 #include "cli/setup/service_setup.h"
 #include "cli/setup/setup_restore.h"
-#include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/joining.h"
@@ -59,7 +58,18 @@ static void find_config(struct setup *setup)
     }
 }
 
-static enum err begin(struct setup *setup, struct error *error)
+static enum err open_service(
+    struct setup *setup, enum subcommand_id id, bool is_wanted, struct error *error)
+{
+    struct service_setup *service = id == SUBCOMMAND_server ? &setup->server : &setup->agent;
+    enum err err = service_setup_open(service, setup->env, id, setup->config_dir, error);
+
+    return err == ERR_OK && is_wanted && setup->arguments->data != NULL
+               ? service_setup_set_data(service, setup->arguments->data, error)
+               : err;
+}
+
+static enum err begin(struct setup *setup, bool is_server, struct error *error)
 {
     enum err err;
 
@@ -70,11 +80,10 @@ static enum err begin(struct setup *setup, struct error *error)
     if (env_posix_create(&setup->env) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err =
-        service_setup_open(&setup->server, setup->env, SUBCOMMAND_server, setup->config_dir, error);
-    return err != ERR_OK ? err
-                         : service_setup_open(&setup->agent, setup->env, SUBCOMMAND_agent,
-                               setup->config_dir, error);
+    err = open_service(setup, SUBCOMMAND_server, is_server, error);
+    return err != ERR_OK
+               ? err
+               : open_service(setup, SUBCOMMAND_agent, !setup->arguments->disable_agent, error);
 }
 
 /* -- Flags ------------------------------------------------------------------------------------- */
@@ -84,7 +93,7 @@ static bool is_for(const struct arguments *arguments, int flag, enum subcommand_
 {
     bool is_servers = arguments_subcommand(SUBCOMMAND_server)->has[flag];
 
-    return arguments->given[flag] && flag != FLAG_token_file &&
+    return arguments->given[flag] && flag != FLAG_token_file && flag != FLAG_data &&
            arguments_subcommand(service)->has[flag] && is_servers == (service == SUBCOMMAND_server);
 }
 
@@ -146,20 +155,6 @@ static enum err set_listen(struct setup *setup, struct error *error)
     return service_setup_set(&setup->server, FLAG_listen, address, error);
 }
 
-static enum err allow_backup(const struct setup *setup, struct error *error)
-{
-    const char *url = setup->arguments->backup_to;
-    enum err err;
-
-    if (url == NULL || strstr(url, "://") != NULL) {
-        return ERR_OK;
-    }
-    err = service_sandbox_check(url, error);
-    err = err == ERR_OK ? service_setup_allow_writing(&setup->server, "backup", url, error) : err;
-    error_prefix(error, "--backup-to");
-    return err;
-}
-
 static enum err start_server(struct setup *setup, struct error *error)
 {
     enum err err = set_listen(setup, error);
@@ -167,11 +162,11 @@ static enum err start_server(struct setup *setup, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    err = allow_backup(setup, error);
+    err = copy_flags(setup->arguments, &setup->server, error);
     if (err != ERR_OK) {
         return err;
     }
-    err = copy_flags(setup->arguments, &setup->server, error);
+    err = service_setup_prepare_paths(&setup->server, error); /* Before a long restore. */
     if (err != ERR_OK) {
         return err;
     }
@@ -220,25 +215,6 @@ static enum err start_agent(struct setup *setup, bool is_server, struct error *e
     return service_setup_start(&setup->agent, error);
 }
 
-static enum err start(struct setup *setup, bool is_server, struct error *error)
-{
-    enum err err = is_server ? start_server(setup, error) : ERR_OK;
-
-    return err != ERR_OK || setup->arguments->disable_agent ? err
-                                                            : start_agent(setup, is_server, error);
-}
-
-static enum exit_code finish(const char *words, enum err err, const struct error *error)
-{
-    if (err != ERR_OK) {
-        fprintf(
-            stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
-    }
-    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
-}
-
-/* -- reckon init ------------------------------------------------------------------------------- */
-
 static enum err write_kubeconfig(const struct setup *setup, struct error *error)
 {
     const char *const args[] = {
@@ -255,14 +231,31 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    if (setup->arguments->backup_to != NULL && setup->arguments->restore == NULL) {
-        printf("\nThe backup cannot be restored without its key. Save the output of this command "
-               "outside the cluster:\n\n    reckon backup key\n");
-    }
     printf("\nThe cluster is running. To use it as administrator:\n\n    export KUBECONFIG=%s\n",
         path);
     return ERR_OK;
 }
+
+static enum err start(struct setup *setup, bool is_server, struct error *error)
+{
+    enum err err = is_server ? start_server(setup, error) : ERR_OK;
+
+    if (err == ERR_OK && !setup->arguments->disable_agent) {
+        err = start_agent(setup, is_server, error);
+    }
+    return err == ERR_OK && is_server ? write_kubeconfig(setup, error) : err;
+}
+
+static enum exit_code finish(const char *words, enum err err, const struct error *error)
+{
+    if (err != ERR_OK) {
+        fprintf(
+            stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+}
+
+/* -- reckon init ------------------------------------------------------------------------------- */
 
 static void print_quoted(const char *value)
 {
@@ -373,6 +366,10 @@ static enum err complete_cluster(struct setup *setup, struct error *error)
     } else if (!setup->arguments->disable_agent) {
         printf("this machine runs no pods; to change that, run the command for nodes below\n");
     }
+    if (err == ERR_OK && setup->arguments->backup_to != NULL && setup->arguments->restore == NULL) {
+        printf("\nThe backup cannot be restored without its key. Save the output of this command "
+               "outside the cluster:\n\n    reckon backup key\n");
+    }
     if (err == ERR_OK) {
         err = write_kubeconfig(setup, error);
     }
@@ -385,7 +382,7 @@ static enum err complete_cluster(struct setup *setup, struct error *error)
 
 static enum err init_cluster(struct setup *setup, struct error *error)
 {
-    enum err err = begin(setup, error);
+    enum err err = begin(setup, true, error);
 
     if (err != ERR_OK) {
         return err;
@@ -450,7 +447,7 @@ static enum err check_cluster(
 
 static enum err join_cluster(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err = begin(setup, error);
+    enum err err = begin(setup, is_server, error);
 
     if (err != ERR_OK) {
         return err;

@@ -4,7 +4,10 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "base/auto.h"
 #include "base/text.h"
+#include "cli/syntax/settings.h"
+#include "server/data_dir.h"
 
 #define SERVER_FILE "pki/server.crt"
 #define NODE_FILE "pki/node.crt"
@@ -54,35 +57,63 @@ static bool has_kubeconfig(struct env *env, const struct default_data_variables 
            (is_set(variables->home) && has_file(env, variables->home, ".kube", "config"));
 }
 
+/* The directory that a packaged service is configured with, if it is in use; otherwise NULL. */
+static const char *find_configured(struct env *env, bool is_server, struct arena *arena)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = SETTINGS_SIZE_MAX};
+    const char *path = is_server ? "/etc/reckon/server.yaml" : "/etc/reckon/agent.yaml";
+    const struct subcommand *service =
+        arguments_subcommand(is_server ? SUBCOMMAND_server : SUBCOMMAND_agent);
+    struct arguments settings = {0};
+    struct error ignored = {0};
+
+    if (data_dir_read_path(env, path, &text, &ignored) != ERR_OK ||
+        settings_apply(buffer_bytes(&text), service, &settings, arena, &ignored) != ERR_OK ||
+        settings.data == NULL) {
+        return NULL;
+    }
+    return has_file(env, settings.data, "pki", is_server ? "server.crt" : "node.crt")
+               ? settings.data
+               : NULL;
+}
+
 void default_data_find(struct env *env, const struct default_data_variables *variables,
     const struct subcommand *subcommand, struct arguments *arguments, struct arena *arena)
 {
     const char *parent = is_set(variables->root) ? variables->root : DEFAULT_DATA_ROOT;
-    const char *found = NULL;
+    const char *found;
+    bool needs_server = false, needs_node = false;
     bool uses_server_port = subcommand->has[FLAG_cert];
     bool uses_api = subcommand->has[FLAG_login] && subcommand->has[FLAG_data] &&
                     subcommand->id != SUBCOMMAND_fork && subcommand->id != SUBCOMMAND_mirror;
 
     if (arguments->data != NULL) {
         parent = arguments->data;
-        if ((uses_server_port || uses_api) && !has_file(env, parent, ".", SERVER_FILE)) {
-            found = find_server(env, parent);
-        }
+        needs_server = (uses_server_port || uses_api) && !has_file(env, parent, ".", SERVER_FILE);
     } else if (uses_server_port) {
         /* With any of these flags the cluster may be remote, so do not default to a local
          * server. */
         bool is_remote = arguments->server != NULL || arguments->cert != NULL ||
                          arguments->key != NULL || arguments->ca != NULL ||
                          arguments->login != NULL || arguments->context != NULL;
-        found = is_remote ? NULL : find_server(env, parent);
+        needs_server = !is_remote;
     } else if (uses_api) {
-        found = has_kubeconfig(env, variables, arguments) ? NULL : find_server(env, parent);
-    } else if (subcommand->id == SUBCOMMAND_backup_key) {
-        found = find_server(env, parent);
-    } else if (arguments_is_in_group(subcommand->words, "image") ||
-               subcommand->id == SUBCOMMAND_reconnect) {
-        found = find_node(env, parent);
+        needs_server = !has_kubeconfig(env, variables, arguments);
+    } else {
+        needs_server = subcommand->id == SUBCOMMAND_backup_key;
+        needs_node = arguments_is_in_group(subcommand->words, "image") ||
+                     subcommand->id == SUBCOMMAND_reconnect;
     }
+    if (!needs_server && !needs_node) {
+        return;
+    }
+    if (arguments->data == NULL && !is_set(variables->root)) {
+        arguments->data = find_configured(env, needs_server, arena);
+        if (arguments->data != NULL) {
+            return;
+        }
+    }
+    found = needs_server ? find_server(env, parent) : find_node(env, parent);
     if (found != NULL) {
         struct bytes path = text_format(arena, "%s/%s", parent, found);
         arguments->data = path.base != NULL ? (const char *)path.base : arguments->data;

@@ -4,7 +4,7 @@
  *
  * The package keeps a server in ROOT/server and a node in ROOT/agent; `reckon up` uses ROOT/server1
  * and ROOT/node1. ROOT is $RECKON_DATA, or DEFAULT_DATA_ROOT. Subcommands that create a data
- * directory never get a default.
+ * directory never get a default. Without $RECKON_DATA, the settings in /etc/reckon come first.
  *
  * Thread   one; blocking.
  */

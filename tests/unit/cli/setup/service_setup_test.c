@@ -39,5 +39,9 @@ TEST(settings_are_added_to_those_of_the_file)
     assert_string_equal(read.data, "/none");
     assert_memory_equal(read.manifests, dir, strlen(dir));
     assert_true(read.retention_days == 7 && read.deny_external_ips);
+    assert_int_equal(service_setup_set_data(&setup, "/disk/", NULL), ERR_OK);
+    assert_string_equal(setup.settings.data, "/disk/server");
+    setup.is_member = true;
+    assert_int_equal(service_setup_set_data(&setup, "/other", NULL), ERR_EXISTS);
     assert_int_equal(data_dir_remove(env, dir, NULL), ERR_OK);
 }

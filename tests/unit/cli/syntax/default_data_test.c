@@ -105,3 +105,18 @@ TEST_WITH(one_of_several_nodes_is_never_chosen, setup, teardown)
     create("/r/agent", DATA_FILE_NODE_CERTIFICATE);
     assert_string_equal(data_of("reckon image ls"), "/r/agent");
 }
+
+TEST_WITH(the_configured_directory_is_found, setup, teardown)
+{
+    assert_int_equal(data_dir_make(env, "/etc/reckon", NULL), ERR_OK);
+    assert_int_equal(
+        data_dir_write_path(env, "/etc/reckon/server.yaml", bytes_of_string("data: /disk"), NULL),
+        ERR_OK);
+    variables.root = NULL;
+    assert_string_equal(data_of("reckon status"), "");
+    create("/disk", DATA_FILE_SERVER_CERTIFICATE);
+    assert_string_equal(data_of("reckon status"), "/disk");
+    assert_string_equal(data_of("reckon init"), "");
+    variables.root = "/r";
+    assert_string_equal(data_of("reckon status"), "");
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/setup/unit_paths_linux.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/text.h"
+#include "cli/syntax/default_data.h"
+#include "server/config/service_sandbox.h"
+
+#define EDIT "with systemctl edit reckon-server"
+
+/* A path that a service reads, or a directory in which it writes. */
+struct use {
+    enum subcommand_id service;
+    int flag;
+    bool is_written;
+    char path[PATH_MAX];
+};
+
+typedef enum err (*use_fn)(const struct use *use, void *data, struct error *error);
+
+bool unit_paths_is_path_flag(const struct arguments_flag *flag)
+{
+    struct bytes placeholder = bytes_of_string(flag->placeholder != NULL ? flag->placeholder : "");
+
+    return text_begins(placeholder, "FILE") || text_begins(placeholder, "DIR");
+}
+
+static bool is_below(const char *path, const char *dir)
+{
+    size_t size = strlen(dir);
+
+    return strncmp(path, dir, size) == 0 && (path[size] == '/' || path[size] == '\0');
+}
+
+static bool is_temporary(const char *path)
+{
+    return is_below(path, "/tmp") || is_below(path, "/var/tmp");
+}
+
+static bool is_in_home(const char *path)
+{
+    return service_sandbox_check(path, NULL) != ERR_OK && !is_temporary(path);
+}
+
+static enum err for_each_use(enum subcommand_id service, const struct arguments *settings,
+    use_fn on_use, void *data, struct error *error)
+{
+    for (int flag = 0; flag < FLAG_COUNT; flag++) {
+        const struct arguments_flag row = arguments_flag(arguments_subcommand(service), flag);
+        bool is_output_file = flag == FLAG_audit_log_path || flag == FLAG_witness;
+        struct use use = {.service = service,
+            .flag = flag,
+            .is_written = is_output_file || flag == FLAG_data || flag == FLAG_backup_to};
+        char number[ARGUMENTS_NUMBER_SIZE];
+        struct bytes rest, item;
+
+        if (!settings->given[flag] || !unit_paths_is_path_flag(&row)) {
+            continue;
+        }
+        rest = bytes_of_string(arguments_value(settings, flag, number));
+        while (text_next(&rest, strchr(row.placeholder, ',') != NULL ? ',' : '\0', &item)) {
+            enum err err;
+
+            if (!text_begins(item, "/") || (is_output_file && text_begins(item, "/dev/"))) {
+                continue;
+            }
+            (void)snprintf(use.path, sizeof use.path, "%.*s", TEXT_OF(item));
+            if (is_output_file) {
+                (void)dirname(use.path);
+            }
+            err = on_use(&use, data, error);
+            if (err != ERR_OK) {
+                error_prefix(error, "--%s", row.name);
+                return err;
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+/* -- The drop-in ------------------------------------------------------------------------------- */
+
+static enum err append(struct buffer *out, const char *before, const char *path, const char *after)
+{
+    char line[2 * PATH_MAX];
+
+    (void)snprintf(line, sizeof line, "%s%s%s\n", before, path, after);
+    return buffer_append(out, line, strlen(line));
+}
+
+static enum err allow_reading(const char *path, struct buffer *out)
+{
+    char real[PATH_MAX];
+
+    return is_in_home(path) || (realpath(path, real) != NULL && is_in_home(real))
+               ? append(out, "[Service]\nProtectHome=read-only", "", "")
+               : ERR_OK;
+}
+
+/* The unit creates these directories, and the server can write to them. */
+static bool is_packaged(const char *path)
+{
+    return is_below(path, DEFAULT_DATA_ROOT) || is_below(path, "/var/log/reckon");
+}
+
+static enum err check_place(const struct use *use, const char *path, struct error *error)
+{
+    if (strpbrk(path, "\"\\%\n") != NULL) {
+        return error_set(
+            error, ERR_INVALID, "%.200s: the path has one of \" \\ %% or a newline", path);
+    }
+    return use->service != SUBCOMMAND_server || (use->flag == FLAG_data && is_in_home(path))
+               ? ERR_OK
+               : service_sandbox_check(path, error);
+}
+
+static enum err allow_writing(
+    const struct use *use, const char *path, struct buffer *out, struct error *error)
+{
+    char real[PATH_MAX];
+    enum err err = check_place(use, path, error);
+
+    if (err != ERR_OK || is_packaged(realpath(path, real) != NULL ? real : path)) {
+        return err;
+    }
+    if ((mkdir(path, 0700) != 0 && errno != EEXIST) || realpath(path, real) == NULL) {
+        return folder_fail(error, "create", path);
+    }
+    err = check_place(use, real, error);
+    if (err == ERR_OK && use->flag == FLAG_data) {
+        err = append(out, "[Unit]\nRequiresMountsFor=\"", real, "\"");
+    }
+    if (err != ERR_OK || use->service != SUBCOMMAND_server) {
+        return err;
+    }
+    /* The "-" prefix lets the service start even if the directory does not exist. */
+    err = append(out, "[Service]\nReadWritePaths=\"-", real, "\"");
+    return err == ERR_OK ? allow_reading(path, out) : err;
+}
+
+/* For DIR/server, the server gets DIR, so that it can create its directory again. */
+static enum err allow_data(const struct use *use, struct buffer *out, struct error *error)
+{
+    char parent[PATH_MAX], *name;
+    struct stat status;
+
+    memcpy(parent, use->path, sizeof parent);
+    name = strrchr(parent, '/');
+    if (name == parent || strcmp(name + 1, arguments_subcommand(use->service)->words) != 0) {
+        return allow_writing(use, use->path, out, error);
+    }
+    *name = '\0';
+    if (lstat(use->path, &status) == 0) { /* It may be a link or a mount point. */
+        enum err err = allow_writing(use, use->path, out, error);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return allow_writing(use, parent, out, error);
+}
+
+static enum err allow(const struct use *use, void *out, struct error *error)
+{
+    if (use->flag == FLAG_data) {
+        return allow_data(use, out, error);
+    }
+    if (use->service != SUBCOMMAND_server) {
+        return ERR_OK; /* The agent has no sandbox. */
+    }
+    return use->is_written ? allow_writing(use, use->path, out, error)
+                           : allow_reading(use->path, out);
+}
+
+enum err unit_paths_prepare(enum subcommand_id service, const struct arguments *settings,
+    struct buffer *out, struct error *error)
+{
+    return for_each_use(service, settings, allow, out, error);
+}
+
+/* -- Diagnosis --------------------------------------------------------------------------------- */
+
+/* An errno, or 0. A missing directory can be created if its nearest ancestor is writable. */
+static int find_obstacle(const struct use *use)
+{
+    char path[PATH_MAX];
+
+    memcpy(path, use->path, sizeof path);
+    while (access(path, use->is_written ? W_OK : R_OK) != 0) {
+        if (errno != ENOENT || !use->is_written) {
+            return errno;
+        }
+        (void)dirname(path);
+    }
+    return 0;
+}
+
+static enum err check(const struct use *use, void *data, struct error *error)
+{
+    int obstacle = find_obstacle(use);
+
+    (void)data;
+    if (obstacle == ENOENT && is_temporary(use->path)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "systemd hides %.120s from the server: move it to /etc/reckon", use->path);
+    }
+    if (obstacle == EACCES && is_in_home(use->path) && access("/home", X_OK) != 0) {
+        return error_set(error, ERR_FORBIDDEN,
+            "systemd hides %.120s from the server: move it, or set ProtectHome=read-only " EDIT,
+            use->path);
+    }
+    if (obstacle == EACCES && geteuid() == 0) {
+        return error_set(error, ERR_FORBIDDEN,
+            "under systemd the server cannot override file permissions: root must own %.120s, and "
+            "be allowed to enter its parents",
+            use->path);
+    }
+    if (obstacle == EROFS) {
+        return error_set(error, ERR_FORBIDDEN,
+            "%.120s is read-only in systemd's sandbox: create the directory, and add it to "
+            "ReadWritePaths= " EDIT,
+            use->path);
+    }
+    return ERR_OK;
+}
+
+enum err unit_paths_check(const struct arguments *settings, struct error *error)
+{
+    return for_each_use(SUBCOMMAND_server, settings, check, NULL, error);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The paths in a service's settings, and what its systemd unit needs to reach them.
+ *
+ * Thread   one; blocking.
+ */
+#ifndef CLI_SETUP_UNIT_PATHS_LINUX_H
+#define CLI_SETUP_UNIT_PATHS_LINUX_H
+
+#include "base/buffer.h"
+#include "cli/arguments.h"
+
+/* Whether the values of a flag can be paths. */
+bool unit_paths_is_path_flag(const struct arguments_flag *flag);
+
+/* Append the drop-in for the settings of a server or an agent; nothing if the packaged unit
+ * suffices. Creates the directories that the drop-in names, but not their parents. ERR_INVALID: a
+ * path cannot be used under systemd. */
+MUST_USE enum err unit_paths_prepare(enum subcommand_id service, const struct arguments *settings,
+    struct buffer *out, struct error *error);
+
+/* In the server's sandbox: if a configured path is out of reach, say why and how to fix it. Returns
+ * ERR_FORBIDDEN for the first such path. */
+MUST_USE enum err unit_paths_check(const struct arguments *settings, struct error *error);
+
+#endif
