@@ -30,6 +30,8 @@ def parse_options():
     parser.add_argument("--jobs", type=int, default=5, help="pods per node at a time")
     parser.add_argument("--patience", type=float, default=12, metavar="SECONDS",
                         help="how long a difference must last; doubled with each attempt")
+    parser.add_argument("--reboot", action="store_true",
+                        help="instead of changing the pods, reboot both nodes under --jobs of them")
     parser.add_argument("--attempts", type=int, default=3)
     parser.add_argument("--shrink", type=int, default=1, metavar="COUNT",
                         help="how many failed cases to shrink")
@@ -71,6 +73,15 @@ def check(nodes, case, options):
     return lasting
 
 
+def check_reboots(nodes, cases, options):
+    for first in range(0, len(cases), options.jobs):
+        batch = cases[first:first + options.jobs]
+        for case, found in zip(batch, runner.run_with_reboot(nodes, batch, options.patience)):
+            verdict = "differs (%s)" % " ".join(case["parts"]) if found else "same"
+            print("%s: %s" % (case["name"], verdict), *found.values(), sep="\n    ")
+            yield list(found)
+
+
 def main():
     options = parse_options()
     lab.enter()
@@ -83,11 +94,12 @@ def main():
         expect(cases and not refused, "there are cases, and all are valid: %s" % refused)
         pool = concurrent.futures.ThreadPoolExecutor(options.jobs)
         cluster.callback(pool.shutdown, wait=False, cancel_futures=True)
-        results = pool.map(lambda case: check(nodes, case, options), cases)
+        results = (check_reboots(nodes, cases, options) if options.reboot
+                   else pool.map(lambda case: check(nodes, case, options), cases))
         failed = [(case, found[0]) for case, found in zip(cases, results) if found]
         print("%d of %d pods differ" % (len(failed), len(cases)),
               *(case["name"] for case, _ in failed))
-        for case, fact in failed[:options.shrink]:
+        for case, fact in failed[:0 if options.reboot else options.shrink]:
             print("the smallest case for '%s':\n%s" % (
                 fact, json.dumps(runner.shrink_case(nodes, case, fact, options.patience))))
         cluster.expect_no_sanitizer_reports()

@@ -233,6 +233,12 @@ class Instance:
             with open(self.out / "journal", "a", encoding="utf-8") as journal:
                 print(path.stem, "exit", file=journal)
 
+    def forget_runs(self):
+        """While the node is down: discard what the containers have written."""
+        for path in *self.out.glob("*.run"), *self.out.glob("*.report"):
+            path.unlink()
+        (self.out / "journal").write_text("")
+
     def order(self, container, script):
         """Have the container's main process run shell commands."""
         (self.out / "order").write_text(script + "\n")

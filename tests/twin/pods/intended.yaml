@@ -42,6 +42,22 @@
   match:
   - ' mount \S+ \(public\) \| tmpfs (.*) \| ext4 \1$'
   - ' size \S+ \(public\) \| \d+k \| -$'
+- case: The reason of a container that a power cut interrupted
+  reckon: '`Error` instead of `Unknown`, with the same exit code 255'
+  reason: The reason follows from the exit code
+  match:
+  - '^reboot status\.\S+\.terminated\.reason \| Unknown \| Error$'
+  - '^reboot outcome \| Failed( \S+=(Unknown|Completed))+ \| Failed( \S+=(Error|Completed))+$'
+- case: The `restartCount` of an init container after a reboot
+  reckon: Always increases
+  reason: The kubelet can lose the count when it removes the earlier container
+  match:
+  - '^reboot status\.initContainerStatuses\.\S+\.restartCount \| (0 \| [12]|1 \| [23])$'
+- case: The event `NetworkNotReady` after a reboot
+  reckon: Not sent while the network is being set up
+  reason: The agent sets up the network before it looks at its pods
+  match:
+  - '^reboot event pod NetworkNotReady \| Warning \| -$'
 - version: containerd 1.6 does not report a container's user
   match:
   - '^status\.\S+\.user\.linux\.\S+ \| - \|'

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs a case on both nodes, step by step, and shrinks one that differs."""
 
+import concurrent.futures
+import itertools
 import time
 
 from tests.e2e import polling
@@ -66,6 +68,34 @@ def run(nodes, case, patience_s):
     for one in pair:
         one.remove()
     return found
+
+
+def run_with_reboot(nodes, cases, patience_s):
+    """Start all cases, and reboot both nodes once. Returns a result like run()'s for each case."""
+    pairs = [[instance.Instance(node, spec, number) for node in nodes]
+             for spec, number in zip(map(spec_of, cases), instance.NUMBERS)]
+
+    def take(pair, name, step):
+        if pair[0].pod and steps.is_finished(pair[0]):
+            return {}
+        found = compare(pair, step, {}, patience_s)[0]
+        found.update(compare(pair, steps.report, found, patience_s)[0])
+        lines = {key: "%s %s" % (name, line) for key, line in found.items()}
+        return {key: line for key, line in lines.items()
+                if not any(pattern.search(line) for pattern in facts.INTENDED)}
+
+    with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
+        before = list(pool.map(lambda pair: take(pair, "start", steps.start), pairs))
+        for node, pods in zip(nodes, zip(*pairs)):
+            node.machine.run("sync -f /var/lib")
+            node.cut_power()
+            for one in pods:
+                one.forget_runs()
+            node.boot()
+        after = list(pool.map(lambda pair: take(pair, "reboot", steps.come_back), pairs))
+    for one in itertools.chain(*pairs):
+        one.remove()
+    return [first or second for first, second in zip(before, after)]
 
 
 def shrink(items, fails):

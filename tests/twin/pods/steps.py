@@ -47,6 +47,13 @@ def start(one):
     return lambda: has_started(one)
 
 
+def come_back(one):
+    """After a reboot. The instance still has its status from before."""
+    former = {name: one.statuses()[name]["containerID"] for name in one.running()}
+    return lambda: has_started(one) and all(
+        one.statuses()[name]["containerID"] != former.get(name) for name in one.running())
+
+
 def report(one):
     names = one.running()
     for name in names:
