@@ -12,7 +12,11 @@
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
-enum { EVICTION_MS = 5000 }; /* Maximum delay until a workload reports a pod's deletion. */
+enum {
+    EVICTION_MS = 5000, /* Maximum delay until a workload reports a pod's deletion. */
+    REPEATED_EVICTIONS_MIN = 3,
+    POD_START_MS = 60000 /* The time allowed for the pod after the last of them. */
+};
 
 struct node_search {
     struct incident_analysis *analysis;
@@ -174,6 +178,47 @@ static bool is_eviction(struct incident_dependency *dependency, const struct pas
                analysis->incident->workload);
 }
 
+struct eviction_series {
+    uint32_t count;
+    uint64_t first_ms, last_ms;
+    bool was_ready; /* The first evicted pod. */
+};
+
+/* Sees the newest change first, and proposes no candidate. */
+static bool count_eviction(struct incident_dependency *dependency, const struct past_change *change)
+{
+    struct eviction_series *series = dependency->data;
+
+    if (is_eviction(dependency, change) &&
+        (change->after == NULL ||
+            object_peek_has(change->after, "metadata", "deletionTimestamp"))) {
+        series->first_ms = change->header->time_ms;
+        series->last_ms = series->count++ == 0 ? series->first_ms : series->last_ms;
+        series->was_ready = TEXT_IS(
+            symptom_condition(change->before, "Ready", &dependency->analysis->search->scratch),
+            PodCondition.status, "True");
+    }
+    return false;
+}
+
+/* Whether somebody removed a working pod, and still removes its replacements at the same pace. */
+static bool has_repeated_evictions(struct incident_analysis *analysis)
+{
+    const struct incident_time last = incidents_last(analysis->search, analysis->incident);
+    struct eviction_series series = {0};
+
+    incidents_examine(&(struct incident_dependency){.analysis = analysis,
+        .kind = KIND_POD,
+        .after = incidents_unproven(analysis),
+        .to = last.revision,
+        .concerns = count_eviction,
+        .data = &series});
+    return series.count >= REPEATED_EVICTIONS_MIN && series.was_ready &&
+           last.time_ms <= series.last_ms +
+                               (series.last_ms - series.first_ms) / (series.count - 1) +
+                               POD_START_MS;
+}
+
 static enum incident_weight weigh_eviction(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {
@@ -181,17 +226,24 @@ static enum incident_weight weigh_eviction(struct incident_dependency *dependenc
     if (field != NULL && !text_is(field->path, "metadata.deletionTimestamp")) {
         return WEIGHT_NONE;
     }
-    /* Blame the eviction only if the incident has ended. A replacement pod that never becomes ready
-     * has some other problem. */
-    return dependency->analysis->incident->end.revision != 0 ? WEIGHT_PLAUSIBLE : WEIGHT_RELATED;
+    return *(const enum incident_weight *)dependency->data;
 }
 
 void incidents_examine_evictions(struct incident_analysis *analysis)
 {
+    const bool is_repeated = has_repeated_evictions(analysis);
+    /* Blame a single eviction only if the incident has ended. A replacement pod that never becomes
+     * ready has some other problem. */
+    enum incident_weight weight =
+        is_repeated || analysis->incident->end.revision != 0 ? WEIGHT_PLAUSIBLE : WEIGHT_RELATED;
+
     incidents_examine(&(struct incident_dependency){.analysis = analysis,
         .kind = KIND_POD,
         .after = incidents_unproven(analysis),
         .concerns = is_eviction,
         .weigh = weigh_eviction,
-        .candidate.relation = "a pod whose replacement took that long to become ready"});
+        .data = &weight,
+        .candidate.relation = is_repeated
+                                  ? "one of several pods that were evicted or deleted in a row"
+                                  : "a pod whose replacement took that long to become ready"});
 }

@@ -641,3 +641,28 @@ TEST_WITH(a_partial_fix_is_not_blamed, setup, teardown)
     set_ready(&db, false);
     (void)expect("data", change);
 }
+
+TEST_WITH(repeated_evictions_are_the_cause_while_they_continue, setup, teardown)
+{
+    const uint64_t first = past.revision_next;
+
+    replace_pod(&web, false);
+    (void)expect("shop", 0);
+    for (int i = 0; i < 3; i++) {
+        wait_s(100);
+        replace_pod(&web, false);
+    }
+    yaml_doc_assert_text(json_of(expect("shop", first)), "evicted or deleted in a row");
+    wait_s(600);
+    (void)expect("shop", 0);
+}
+
+TEST_WITH(deleting_pods_that_already_fail_is_not_the_cause, setup, teardown)
+{
+    set_ready(&web, false);
+    for (int i = 0; i < 3; i++) {
+        wait_s(100);
+        replace_pod(&web, false);
+    }
+    (void)expect("shop", 0);
+}
