@@ -64,6 +64,7 @@ struct exchange_access_settings {
     bool has_short_tokens; /* --service-account-extend-token-expiration=false */
     bool accepts_bootstrap_tokens;
     const char *server_address; /* Of the port for other servers and administrators. */
+    const uint8_t *digest_key;  /* Of a mirror (history/mirror/mirror_digest.h). */
 };
 
 /* What the exchanges of one front share. */

@@ -3,6 +3,7 @@
 
 #include "api/account_token.h"
 #include "api/answer.h"
+#include "api/apply/exchange_stage.h"
 #include "api/encryption/exchange_secret.h"
 #include "api/front_actor.h"
 #include "api/identity/exchange_identity.h"
@@ -757,7 +758,7 @@ bool exchange_is_authorized(struct exchange *exchange)
     struct rbac_action action = exchange_action(exchange);
 
     return exchange->route.place == ROUTE_HEALTH || exchange->route.place == ROUTE_VERSION ||
-           is_open_to_users(exchange) ||
+           is_open_to_users(exchange) || exchange_stage_mode(exchange).is_permitted ||
            may(exchange, &user, &action, url_parameter(&exchange->url, "fieldSelector"));
 }
 

@@ -2,6 +2,7 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/answer.h"
+#include "api/apply/exchange_stage.h"
 #include "api/limits/limit_failure.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -9,6 +10,7 @@
 #include "base/text.h"
 #include "schema/apply/client_side_apply.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
 #include "schema/managed_fields.h"
 #include "schema/schema_decode.h"
@@ -253,6 +255,7 @@ static bool merge_config(struct exchange *exchange, struct tree *tree, const str
     const struct schema_kind *kind = exchange->route.kind;
     struct managed_fields_writer writer = exchange_writer(exchange, true);
     const struct client_side_apply input = {tree, kind->object, live, config, &writer};
+    const bool is_client_side = exchange_stage_mode(exchange).is_client_side;
     struct error error = {0};
     struct writing writing;
     enum err err;
@@ -263,9 +266,10 @@ static bool merge_config(struct exchange *exchange, struct tree *tree, const str
         }
         writer.converter = webhook_conversion_converter(&writing, kind, false);
     }
-    err = client_side_apply_merge(&input, apply, &error);
+    err = is_client_side ? client_side_apply_predict(&input, apply, &error)
+                         : client_side_apply_merge(&input, apply, &error);
     /* kubectl migrates with further requests, which an atomic apply cannot send. */
-    if (err == ERR_OK && exchange->stage != NULL) {
+    if (err == ERR_OK && exchange->stage != NULL && !is_client_side) {
         err = client_side_apply_migrate(&input, apply, &error);
     }
     if (err == ERR_CONFLICT) {
@@ -313,7 +317,11 @@ bool exchange_apply_config(struct exchange *exchange, const struct doc *old)
         !merge_config(exchange, &tree, old != NULL ? old : &live, &reduced, &apply)) {
         return false;
     }
-    if (err == ERR_OK) {
+    if (old != NULL && exchange_stage_mode(exchange).keeps_managers) {
+        const struct doc *managers = GET(old, Object.metadata.managedFields);
+
+        apply.managers = managers != NULL ? *managers : doc_array();
+    } else if (err == ERR_OK) {
         err = renew_annotation(
             &tree, url_parameter(&exchange->url, "fieldManager"), &config, &apply.merged);
     }

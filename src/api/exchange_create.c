@@ -4,6 +4,7 @@
 #include "api/identity/exchange_account.h"
 
 #include "api/answer.h"
+#include "api/apply/exchange_stage.h"
 #include "api/identity/exchange_authorizer.h"
 #include "api/webhook/exchange_webhook.h"
 #include "base/text.h"
@@ -208,7 +209,8 @@ bool exchange_may_create(struct exchange *exchange)
         .namespace = route->namespace,
         .name = route->name};
 
-    return exchange_require(exchange, &action, exchange_resume_attempt);
+    return exchange_stage_mode(exchange).is_permitted ||
+           exchange_require(exchange, &action, exchange_resume_attempt);
 }
 
 void exchange_apply_new(struct exchange *exchange)

@@ -293,7 +293,7 @@ bool exchange_check_grant(struct exchange *exchange, const struct doc *old)
     struct bytes plural = bytes_of_string(exchange->route.kind->plural);
 
     if (!text_is(bytes_of_string(exchange->route.kind->group), GROUP) ||
-        is_given_already(exchange, old)) {
+        exchange_stage_mode(exchange).is_permitted || is_given_already(exchange, old)) {
         return true;
     }
     return text_is(plural, "roles") || text_is(plural, "clusterroles") ? check_role(exchange, old)

@@ -538,6 +538,7 @@ static void set_access(struct api_host *host)
             .reviews = review_host_client(host->reviews),
             .webhook_credentials = &access->webhook_credentials,
             .server_address = host->options.advertise,
+            .digest_key = host->options.mirror != NULL ? host->options.mirror->digest_key : NULL,
             .kubelets = &host->kubelet_settings,
             .proxy = &access->proxy,
             .event_limiter = host->event_limiter,

@@ -63,9 +63,14 @@ static struct rollback_scope *link_changes(struct exchange_batch *batch, uint32_
     *out_unchanged = 0;
     for (uint32_t i = batch->count; i-- > 0;) {
         struct rollback_scope *scope = &batch->documents[i].scope;
-        const struct object_key key = rollback_scope_key(scope);
-        const struct schema_kind *stored = registry_kind_of(batch->stage.commands.view, &key);
+        const struct schema_kind *stored;
+        struct object_key key;
 
+        if (batch->documents[i].is_skipped) {
+            continue;
+        }
+        key = rollback_scope_key(scope);
+        stored = registry_kind_of(batch->stage.commands.view, &key);
         scope->kind = stored != NULL ? stored : scope->kind;
         if (batch->documents[i].is_changed) {
             scope->also = first;
@@ -91,6 +96,9 @@ static void merge_documents(struct exchange *exchange)
     rollback->more = doc_object();
     tree_set(tree, &rollback->more, "unchanged", doc_uint(unchanged));
     tree_set(tree, &rollback->more, "warnings", batch->warnings);
+    if (batch->not_checked.count > 0) {
+        tree_set(tree, &rollback->more, "notChecked", batch->not_checked);
+    }
     if (rollback->scopes != NULL && exchange_batch_has_deadline(batch) &&
         !exchange_batch_add_deadline(exchange)) {
         return;
@@ -238,8 +246,12 @@ static void on_present(struct exchange *exchange)
     map_init(&batch->keys, seed, BATCH_DOCUMENTS_MAX);
     batch->next = batch->errors = 0;
     batch->count = batch->sent;
-    batch->must_plan_pruning = batch->set.id.size > 0;
-    batch->warnings = doc_array();
+    batch->must_plan_pruning = batch->set.id.size > 0 || batch->release.tool != GITOPS_NONE;
+    batch->warnings = batch->not_checked = doc_array();
+    if (batch->release_warning.size > 0) {
+        tree_append(
+            &back->rollback->writing.tree, &batch->warnings, doc_string(batch->release_warning));
+    }
     for (uint32_t i = 0; i < batch->count; i++) {
         struct exchange_batch_document *document = &batch->documents[i];
 

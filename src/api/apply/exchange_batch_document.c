@@ -2,9 +2,11 @@
 /* Builds the child request for one document of an apply, and collects its results. */
 #include "api/apply/exchange_batch_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/utf8.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
@@ -29,12 +31,15 @@ static struct bytes truncate_utf8(struct bytes text, size_t size_max)
 /* Format the object's name for messages, such as "configmap/settings -n shop". */
 static struct bytes name_of(struct arena *arena, const struct exchange_batch_document *document)
 {
+    const struct bytes name = GET_TEXT(document->object, Object.metadata.name);
     const struct rollback_scope *scope = &document->scope;
     struct bytes kind = scope->kind != NULL ? bytes_of_string(scope->kind->singular)
                                             : GET_TEXT(document->object, Object.kind);
 
     return text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(truncate_utf8(kind, NAME_SHOWN_MAX)),
-        TEXT_OF(truncate_utf8(GET_TEXT(document->object, Object.metadata.name), NAME_SHOWN_MAX)),
+        TEXT_OF(truncate_utf8(
+            name.size > 0 ? name : GET_TEXT(document->object, Object.metadata.generateName),
+            NAME_SHOWN_MAX)),
         scope->namespace.size > 0 ? " -n " : "",
         TEXT_OF(truncate_utf8(scope->namespace, NAME_SHOWN_MAX)));
 }
@@ -49,13 +54,58 @@ void exchange_batch_refuse(struct exchange *exchange, struct exchange_batch_docu
     document->error = (struct failure_cause){.reason = text_format(arena, "%s", reason),
         .field = document < batch->documents + batch->sent
                      ? text_format(arena, "items[%td]", document - batch->documents)
-                     : bytes_of_string("applySet"),
+                     : bytes_of_string(batch->set.id.size > 0 ? "applySet" : "release"),
         .message = text_format(arena, "%.*s%s%.*s: %s%.*s",
             TEXT_OF(truncate_utf8(document->source, NAME_SHOWN_MAX)),
             document->source.size > 0 ? ": " : "", TEXT_OF(name_of(arena, document)),
             batch->is_checking_rollback ? "could not be rolled back: " : "",
             TEXT_OF(truncate_utf8(message, TEXT_SHOWN_MAX)))};
     batch->is_checking_rollback = false;
+}
+
+void exchange_batch_warn(
+    struct exchange *exchange, const struct exchange_batch_document *document, struct bytes text)
+{
+    struct tree *tree = &exchange->past.back.rollback->writing.tree;
+    struct doc *warnings = &exchange_batch_of(exchange)->warnings;
+
+    if (warnings->count < WARNINGS_MAX) {
+        const struct bytes name = name_of(tree->arena, document);
+
+        tree_append(tree, warnings,
+            tree_format(
+                tree, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(truncate_utf8(text, TEXT_SHOWN_MAX))));
+    }
+}
+
+void exchange_batch_omit(
+    struct exchange *exchange, struct exchange_batch_document *document, const char *why)
+{
+    struct tree *tree = &exchange->past.back.rollback->writing.tree;
+    const struct bytes name = name_of(tree->arena, document);
+    struct doc omission = doc_object();
+
+    document->is_skipped = true;
+    tree_set(tree, &omission, "reason", doc_text("document"));
+    tree_set(tree, &omission, "message",
+        tree_format(tree, "%.*s is not checked, because %s", TEXT_OF(name), why));
+    tree_append(tree, &exchange_batch_of(exchange)->not_checked, omission);
+}
+
+static void list_errors(
+    struct exchange *exchange, const struct failure_cause *causes, unsigned count)
+{
+    struct tree tree = {.arena = &exchange->arena};
+    struct doc response = doc_object(), errors = doc_array();
+
+    for (unsigned i = 0; i < count; i++) {
+        tree_append(&tree, &errors, doc_string(causes[i].message));
+    }
+    tree_set(&tree, &response, "refused", doc_uint(exchange_batch_of(exchange)->errors));
+    tree_set(&tree, &response, "errors", errors);
+    if (exchange_check(exchange, tree.err)) {
+        exchange_answer(exchange, 200, &response);
+    }
 }
 
 void exchange_batch_fail(struct exchange *exchange)
@@ -81,6 +131,10 @@ void exchange_batch_fail(struct exchange *exchange)
         exchange_fail_err(exchange, err);
         return;
     }
+    if (batch->lists_errors) {
+        list_errors(exchange, causes, count);
+        return;
+    }
     failure = failure_bad(arena, "nothing was changed: %u of %u documents %s refused:%.*s%s",
         batch->errors, batch->count, batch->errors == 1 ? "was" : "were",
         TEXT_OF(buffer_bytes(&lines)), batch->errors > count ? "\nand more" : "");
@@ -99,7 +153,7 @@ static struct bytes identify(struct exchange *exchange, struct exchange_batch_do
     const struct doc *metadata = GET(document->object, Object.metadata);
     struct bytes version = GET_TEXT(document->object, Object.apiVersion);
     struct bytes kind = GET_TEXT(document->object, Object.kind);
-    struct bytes hook = tree_text(GET(metadata, ObjectMeta.annotations), "helm.sh/hook");
+    struct bytes hook = gitops_tracking_hook(GITOPS_HELM, document->object);
     struct rollback_scope *scope = &document->scope;
 
     scope->name = GET_TEXT(metadata, ObjectMeta.name);
@@ -114,7 +168,7 @@ static struct bytes identify(struct exchange *exchange, struct exchange_batch_do
             TEXT_OF(truncate_utf8(kind, NAME_SHOWN_MAX)),
             TEXT_OF(truncate_utf8(version, NAME_SHOWN_MAX)));
     }
-    if (hook.size > 0) {
+    if (hook.size > 0 && batch->release.tool == GITOPS_NONE) {
         return text_format(&exchange->arena,
             "is a Helm hook (%.*s), which cannot run within one atomic change: render the chart "
             "with --no-hooks",
@@ -183,7 +237,17 @@ static struct bytes query_of(
     const struct exchange_batch *batch = exchange_batch_of(exchange);
 
     if (document < batch->documents + batch->sent) {
-        return batch->query;
+        AUTO(buffer_deinit) struct buffer escaped = {.size_max = EXCHANGE_BODY_MAX};
+        const struct bytes manager =
+            document->action.manager.size > 0 ? document->action.manager : batch->manager;
+
+        if (url_escape(manager.size > 0 ? manager : bytes_of_string("kubectl"), &escaped) !=
+            ERR_OK) {
+            return bytes_of_string(""); /* An apply without a manager is refused. */
+        }
+        return text_format(&exchange->arena, "?fieldManager=%.*s&fieldValidation=Strict%s%s",
+            TEXT_OF(buffer_bytes(&escaped)), batch->is_forced ? "&force=true" : "",
+            exchange->is_dry_run ? "&dryRun=All" : "");
     }
     return text_format(&exchange->arena, "?%s%s",
         document->is_pruned ? "propagationPolicy=Background"
@@ -192,7 +256,8 @@ static struct bytes query_of(
 }
 
 static enum err make_request(struct exchange *exchange,
-    const struct exchange_batch_document *document, struct exchange *child)
+    const struct exchange_batch_document *document, const struct doc *manifest,
+    struct exchange *child)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     const struct route_scope scope = {.view = batch->stage.commands.view};
@@ -219,8 +284,7 @@ static enum err make_request(struct exchange *exchange,
         exchange_custom_use(child,
             registry_definition(scope.view, route->group, bytes_of_string(route->kind->plural)));
     }
-    return document->is_pruned ? ERR_OK
-                               : doc_json_encode(document->object, DOC_JSON_COMPACT, &child->body);
+    return document->is_pruned ? ERR_OK : doc_json_encode(manifest, DOC_JSON_COMPACT, &child->body);
 }
 
 static struct bytes explain(enum err err)
@@ -232,26 +296,65 @@ static struct bytes explain(enum err err)
                                                   : err_text(err));
 }
 
+static bool is_skipped_hook(const struct exchange_batch *batch, const struct doc *object)
+{
+    const struct bytes events = gitops_tracking_hook(GITOPS_ARGO_CD, object);
+
+    if (batch->release.tool != GITOPS_NONE) {
+        return gitops_tracking_is_transient(batch->release.tool, object);
+    }
+    return events.size > 0 && gitops_tracking_is_idle_hook(events) &&
+           gitops_tracking_hook(GITOPS_HELM, object).size == 0;
+}
+
 struct bytes exchange_batch_resolve(
     struct exchange *exchange, struct exchange_batch_document *document)
 {
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
     struct bytes why = identify(exchange, document);
 
+    /* A hook may have a generated name, or the name of another object. In an ApplySet it claims its
+     * key, so that what an earlier apply created is not pruned. */
+    if (is_skipped_hook(batch, document->object) && (why.size > 0 || batch->set.id.size == 0)) {
+        return bytes_of(NULL, 0);
+    }
     return why.size > 0 ? why : explain(claim_key(exchange, document));
+}
+
+static void warn_of_hook(struct exchange *exchange, const struct exchange_batch_document *document)
+{
+    const enum gitops_tool tool = exchange_batch_of(exchange)->release.tool;
+    const struct bytes events = truncate_utf8(
+        gitops_tracking_hook(tool == GITOPS_NONE ? GITOPS_ARGO_CD : tool, document->object),
+        NAME_SHOWN_MAX);
+
+    if (document->is_skipped || (tool == GITOPS_NONE && events.size > 0)) {
+        exchange_batch_warn(exchange, document,
+            text_format(&exchange->arena, "is %s hook (%.*s), %s",
+                tool == GITOPS_HELM ? "a Helm" : "an Argo CD", TEXT_OF(events),
+                document->is_skipped ? "and is skipped"
+                                     : "but is applied together with the other objects"));
+    }
 }
 
 bool exchange_batch_prepare(
     struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child)
 {
     struct bytes why = exchange_batch_resolve(exchange, document);
+    struct doc manifest = *document->object;
 
-    if (why.size == 0) {
-        why = explain(make_request(exchange, document, child));
+    document->is_skipped = is_skipped_hook(exchange_batch_of(exchange), &manifest);
+    warn_of_hook(exchange, document);
+    if (why.size == 0 && !document->is_skipped && exchange->is_dry_run) {
+        why = exchange_batch_adapt(exchange, document, child, &manifest);
+    }
+    if (why.size == 0 && !document->is_skipped) {
+        why = explain(make_request(exchange, document, &manifest, child));
     }
     if (why.size > 0) {
         exchange_batch_refuse(exchange, document, "BadRequest", why);
     }
-    return why.size == 0;
+    return why.size == 0 && !document->is_skipped;
 }
 
 /* -- The response ------------------------------------------------------------------------------ */
@@ -266,6 +369,18 @@ static void collect_error(
 
     if (doc_json_decode(body, &scratch, &status, &error) != ERR_OK) {
         exchange_batch_refuse(exchange, document, "InternalError", body);
+        return;
+    }
+    if (document->action.recreates &&
+        text_contains(GET_TEXT(&status, Status.message), "immutable")) {
+        exchange_batch_omit(exchange, document, "it would be deleted and recreated");
+        return;
+    }
+    /* Only server-side apply refuses unknown fields, and list items with the same key. */
+    if (document->action.is_client_side &&
+        text_begins(GET_TEXT(&status, Status.message), "failed to create typed patch")) {
+        exchange_batch_warn(exchange, document, GET_TEXT(&status, Status.message));
+        exchange_batch_omit(exchange, document, "it has unknown fields or duplicate list items");
         return;
     }
     reason = text_format(&scratch, "%.*s%c", TEXT_OF(GET_TEXT(&status, Status.reason)), '\0');
@@ -287,19 +402,16 @@ static struct bytes unquote(struct arena *arena, struct bytes quoted)
     return bytes_of(text, size);
 }
 
-static void collect_warnings(struct tree *tree, struct doc *warnings,
+static void collect_warnings(struct exchange *exchange, struct arena *arena,
     const struct exchange_batch_document *document, struct bytes headers)
 {
     const size_t size = strlen(WARNING_PREFIX);
     struct bytes line;
 
-    while (warnings->count < WARNINGS_MAX && text_next(&headers, '\n', &line)) {
+    while (text_next(&headers, '\n', &line)) {
         if (text_begins(line, WARNING_PREFIX)) {
-            struct bytes name = name_of(tree->arena, document);
-            struct bytes text = unquote(tree->arena, bytes_of(line.base + size, line.size - size));
-
-            tree_append(
-                tree, warnings, tree_format(tree, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(text)));
+            exchange_batch_warn(
+                exchange, document, unquote(arena, bytes_of(line.base + size, line.size - size)));
         }
     }
 }
@@ -363,8 +475,7 @@ void exchange_batch_collect(
         collect_error(exchange, document, child);
         return;
     }
-    collect_warnings(tree, &exchange_batch_of(exchange)->warnings, document,
-        buffer_bytes(&child->reply.headers));
+    collect_warnings(exchange, &child->arena, document, buffer_bytes(&child->reply.headers));
     /* A request that wrote nothing has put its annotations in the audit log itself. */
     if (child->write.is_committed) {
         collect_annotations(

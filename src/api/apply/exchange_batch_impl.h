@@ -13,6 +13,7 @@
 #include "api/apply/exchange_stage.h"
 #include "api/history/exchange_rollback_impl.h"
 #include "base/map.h"
+#include "history/replay/authors/gitops_tracking.h"
 
 struct exchange_batch_document {
     const struct doc *object;
@@ -20,8 +21,9 @@ struct exchange_batch_document {
     bool is_pruned;      /* The object is to be deleted, and `object` only names it. */
     /* These fields are reset for each attempt. */
     struct rollback_scope scope; /* `kind` is NULL until it is known. */
-    bool is_changed;
-    struct failure_cause error; /* The message is empty if there is no error. */
+    bool is_changed, is_skipped;
+    struct gitops_action action; /* Zeroed without a release. */
+    struct failure_cause error;  /* The message is empty if there is no error. */
 };
 
 /* The ApplySet (KEP-3659) to which the documents belong. */
@@ -41,7 +43,12 @@ struct exchange_batch {
     struct exchange_batch_set set;
     struct bytes namespace; /* The default for documents without a namespace. */
     bool enforces_namespace;
-    struct bytes query;          /* The query string of each child request. */
+    struct gitops_release release; /* The tool that a dry run predicts, if any. */
+    struct bytes release_warning;
+    struct bytes manager;
+    bool is_forced;
+    bool is_check;               /* A dry run by a user with the role reckon:check. */
+    bool lists_errors;           /* Refused documents get a response with status 200. */
     int64_t confirm_s, health_s; /* Seconds until each deadline; 0: there is none. */
     uint64_t end_ms;             /* No document is begun after this time. */
     /* These fields are reset for each attempt. */
@@ -51,7 +58,7 @@ struct exchange_batch {
     uint32_t next;   /* The number of finished documents. */
     bool must_plan_pruning;
     uint32_t errors;
-    struct doc warnings;
+    struct doc warnings, not_checked;
     struct exchange *child; /* The request of the current document, until it is answered. */
     bool is_starting;       /* ops->run() has not yet returned for `child`. */
     bool is_checking_rollback;
@@ -77,8 +84,8 @@ bool exchange_batch_read_request(struct exchange *exchange);
 struct bytes exchange_batch_resolve(
     struct exchange *exchange, struct exchange_batch_document *document);
 
-/* Set up `child` as the request that applies the document. On failure, records the error in the
- * document and returns false. */
+/* Set up `child` as the request that applies the document. Returns false if the document is
+ * skipped, or after recording an error in it. */
 bool exchange_batch_prepare(
     struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
 
@@ -89,16 +96,45 @@ void exchange_batch_collect(
 void exchange_batch_refuse(struct exchange *exchange, struct exchange_batch_document *document,
     const char *reason, struct bytes message);
 
-/* Respond with 400 and the errors of all documents. */
+/* Add a warning about the document. `text` is copied. */
+void exchange_batch_warn(
+    struct exchange *exchange, const struct exchange_batch_document *document, struct bytes text);
+
+/* Leave the document out of a dry run, which makes its verdict uncertain. */
+void exchange_batch_omit(
+    struct exchange *exchange, struct exchange_batch_document *document, const char *why);
+
+/* Respond with the errors of all documents. */
 void exchange_batch_fail(struct exchange *exchange);
+
+/* -- exchange_batch_release.c ------------------------------------------------------------------ */
+
+/* Read "TOOL/[NAMESPACE/]NAME", and the settings of that release. */
+bool exchange_batch_read_release(struct exchange *exchange, struct bytes text);
+
+/* Whether RBAC lets the user do this to the object. Sends no response. */
+bool exchange_batch_may(
+    struct exchange *exchange, const char *verb, const struct rollback_scope *scope);
+
+/* For a dry run: set the stage's mode and the document's `action` and `is_skipped`, and make
+ * `manifest` what the tool would send, in the arena of `child`. Returns why the document is
+ * refused; empty if it is not. */
+struct bytes exchange_batch_adapt(struct exchange *exchange,
+    struct exchange_batch_document *document, struct exchange *child, struct doc *manifest);
+
+/* exchange_batch_secret.c: for a dry run, put the `live` values into an unshared `manifest` where
+ * its own are the same or cannot be compared. `live` may be NULL. */
+void exchange_batch_adapt_secret(struct exchange *exchange,
+    const struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
+    const struct doc *live);
 
 /* -- exchange_batch_prune.c -------------------------------------------------------------------- */
 
 /* Read "[TYPE/]NAME" as the parent of the ApplySet, and label the `items` as its members. */
 bool exchange_batch_join_set(struct exchange *exchange, struct bytes parent, struct doc *items);
 
-/* Append a deletion for each ApplySet member that the client no longer sent, and a document that
- * updates the ApplySet's parent. */
+/* Append a deletion for each member of the ApplySet or release that the client no longer sent, and
+ * a document that updates the ApplySet's parent. */
 bool exchange_batch_plan_pruning(struct exchange *exchange);
 
 /* exchange_batch_limits.c: check that the user and the namespaces may have one more deadline. */

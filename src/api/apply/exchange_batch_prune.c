@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Pruning by the ApplySet convention (KEP-3659). Members have a label with the set's ID, and the
- * annotations of a parent object say in which kinds and namespaces to look for them.
+ * annotations of a parent object say in which kinds and namespaces to look for them. A dry run
+ * can instead prune the members of a release, as its tool would.
  */
 #include "api/apply/exchange_batch_impl.h"
 
@@ -46,8 +47,12 @@ struct pruning {
 
 static bool refuse(struct exchange *exchange, const char *why)
 {
-    return exchange_bad_request(exchange, "nothing was changed: ApplySet \"%.*s\": %s",
-        TEXT_OF(exchange_batch_of(exchange)->set.name), why);
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    const bool is_set = batch->release.tool == GITOPS_NONE;
+    const struct bytes name = is_set ? batch->set.name : batch->release.key.name;
+
+    return exchange_bad_request(exchange, "nothing was changed: %s \"%.*s\": %s",
+        is_set ? "ApplySet" : "release", TEXT_OF(name), why);
 }
 
 static bool check(struct exchange *exchange, enum err err)
@@ -314,6 +319,7 @@ static bool prune_object(
 {
     struct rollback_scope scope = {.kind = kind};
     struct exchange_batch_document *document;
+    const char *why_kept;
     struct doc doc;
 
     if (!check(pruning->exchange,
@@ -322,17 +328,18 @@ static bool prune_object(
     }
     scope.name = GET_TEXT(&doc, Object.metadata.name);
     scope.namespace = GET_TEXT(&doc, Object.metadata.namespace);
-    if (text_is(
-            tree_text(GET(&doc, Object.metadata.annotations), "helm.sh/resource-policy"), "keep")) {
+    why_kept = gitops_tracking_why_kept(&pruning->batch->release, &doc);
+    if (why_kept != NULL) {
         tree_append(pruning->tree, &pruning->batch->warnings,
-            tree_format(pruning->tree, "%s/%.*s is not pruned: it has helm.sh/resource-policy=keep",
-                kind->singular, TEXT_OF(scope.name)));
+            tree_format(pruning->tree, "%s/%.*s is not pruned: %s", kind->singular,
+                TEXT_OF(scope.name), why_kept));
         return true;
     }
     document = add_document(pruning, &scope, doc_object(), true);
     if (document != NULL && holds_documents(pruning, &scope, object)) {
         exchange_batch_refuse(pruning->exchange, document, "BadRequest",
-            bytes_of_string("other objects of the ApplySet would be deleted with it"));
+            text_format(pruning->tree->arena, "other objects of the %s would be deleted with it",
+                pruning->batch->set.id.size > 0 ? "ApplySet" : "release"));
         exchange_batch_fail(pruning->exchange);
         return false;
     }
@@ -402,6 +409,104 @@ static bool prune_kinds(struct pruning *pruning, bool is_namespaced)
     return true;
 }
 
+/* -- Releases ---------------------------------------------------------------------------------- */
+
+static bool mentions(const struct object *object, const char *map, struct bytes name)
+{
+    const struct bytes packed = object_peek_value(object, "metadata", map);
+
+    return packed.size > 0 && memmem(packed.base, packed.size, name.base, name.size) != NULL;
+}
+
+/* The served kind of `object` if it is a member that the user may list and get; else NULL. */
+static const struct schema_kind *kind_of_member(
+    struct pruning *pruning, const struct object *object, const struct object_key *key)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    const struct gitops_release *release = &pruning->batch->release;
+    struct rollback_scope scope = {.namespace = key->namespace, .name = key->name};
+    struct object_owner owner;
+    struct doc doc;
+
+    if (object_peek_controller(object, &owner) ||
+        object_peek_has(object, "metadata", "deletionTimestamp") ||
+        !(mentions(object, "annotations", release->key.name) ||
+            mentions(object, "labels", release->key.name))) {
+        return NULL;
+    }
+    scope.kind = registry_kind_of(pruning->view, key);
+    if (scope.kind == NULL || !exchange_batch_may(pruning->exchange, "get", &scope) ||
+        !exchange_batch_may(pruning->exchange, "list", &scope)) {
+        return NULL;
+    }
+    pruning->tree->err = object_doc_of(object, scope.kind, OBJECT_DOC_METADATA, &scratch, &doc);
+    return pruning->tree->err == ERR_OK && gitops_tracking_is_member(release, &doc)
+               ? find_kind(pruning->view, bytes_of_string(scope.kind->group),
+                     bytes_of_string(scope.kind->kind))
+               : NULL;
+}
+
+static bool prune_members(struct pruning *pruning, bool is_namespaced, bool *has_members)
+{
+    struct object_map_cursor cursor;
+    struct object *object;
+
+    object_map_seek(&cursor, view_map(pruning->exchange->past.back.then), bytes_of_string(""));
+    while (pruning->tree->err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+        const struct schema_kind *kind = NULL;
+        struct object_key key;
+
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            (key.namespace.size > 0) == is_namespaced) {
+            kind = kind_of_member(pruning, object, &key);
+        }
+        *has_members |= kind != NULL;
+        if (kind != NULL && map_get(&pruning->batch->keys, object_key_encoded(object)) == NULL &&
+            !prune_object(pruning, kind, object)) {
+            return false;
+        }
+    }
+    return check(pruning->exchange, pruning->tree->err);
+}
+
+static bool prune_release(struct pruning *pruning)
+{
+    bool has_members = false;
+
+    if (!prune_members(pruning, true, &has_members) ||
+        !prune_members(pruning, false, &has_members)) {
+        return false;
+    }
+    if (!has_members) {
+        tree_append(pruning->tree, &pruning->batch->warnings,
+            doc_text("no object that you may list belongs to the release: check its name and "
+                     "namespace, unless it is new"));
+    }
+    return true;
+}
+
+/* -- The plan ---------------------------------------------------------------------------------- */
+
+static bool prune_set(struct pruning *pruning)
+{
+    const struct exchange_batch *batch = pruning->batch;
+    struct tree *tree = pruning->tree;
+    const struct schema_kind *kind =
+        registry_kind_typed(pruning->view, batch->set.version, batch->set.kind);
+
+    if (kind == NULL) {
+        return refuse(pruning->exchange, "the kind of the parent is no longer served");
+    }
+    pruning->parent = (struct rollback_scope){.kind = kind,
+        .name = batch->set.name,
+        .namespace = kind->is_namespaced ? batch->namespace : bytes_of_string("")};
+    add_words(tree, &pruning->applied.namespaces, pruning->parent.namespace);
+    pruning->searched = (struct extent){tree_shallow(tree, &pruning->applied.kinds),
+        tree_shallow(tree, &pruning->applied.namespaces)};
+    return read_parent(pruning) && prune_kinds(pruning, true) && prune_kinds(pruning, false) &&
+           add_parent(pruning);
+}
+
 bool exchange_batch_plan_pruning(struct exchange *exchange)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
@@ -414,27 +519,18 @@ bool exchange_batch_plan_pruning(struct exchange *exchange)
         .view = batch->stage.commands.view,
         .tooling = bytes_of_string("kubectl/reckon"),
         .applied = {doc_object(), doc_object()}};
-    const struct schema_kind *kind =
-        registry_kind_typed(pruning.view, batch->set.version, batch->set.kind);
 
-    if (kind == NULL) {
-        return refuse(exchange, "the kind of the parent is no longer served");
-    }
-    pruning.parent = (struct rollback_scope){.kind = kind,
-        .name = batch->set.name,
-        .namespace = kind->is_namespaced ? batch->namespace : bytes_of_string("")};
-    add_words(tree, &pruning.applied.namespaces, pruning.parent.namespace);
     for (uint32_t i = 0; i < batch->sent; i++) {
         struct exchange_batch_document *document = &batch->documents[i];
 
         if (batch->errors > 0 || exchange_batch_resolve(exchange, document).size > 0) {
             return true; /* Skip pruning; the document errors will fail the apply. */
         }
+        if (document->scope.kind == NULL) { /* A skipped hook. */
+            continue;
+        }
         add_words(tree, &pruning.applied.kinds, group_kind(tree->arena, document->scope.kind));
         add_words(tree, &pruning.applied.namespaces, document->scope.namespace);
     }
-    pruning.searched = (struct extent){tree_shallow(tree, &pruning.applied.kinds),
-        tree_shallow(tree, &pruning.applied.namespaces)};
-    return read_parent(&pruning) && prune_kinds(&pruning, true) && prune_kinds(&pruning, false) &&
-           add_parent(&pruning);
+    return batch->release.tool != GITOPS_NONE ? prune_release(&pruning) : prune_set(&pruning);
 }

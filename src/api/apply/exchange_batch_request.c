@@ -4,7 +4,6 @@
 
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
-#include "base/auto.h"
 #include "base/compression.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -117,7 +116,7 @@ static bool read_documents(struct exchange *exchange, const struct doc *request)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     const struct doc *items = tree_at(request, "items"), *sources = tree_at(request, "sources");
-    bool prunes = tree_at(request, "applySet") != NULL;
+    bool prunes = tree_at(request, "applySet") != NULL || tree_at(request, "release") != NULL;
 
     if (tree_count(items) == 0 || items->type != DOC_ARRAY) {
         return exchange_bad_request(exchange, "items: expected a list of at least one object");
@@ -155,20 +154,28 @@ static bool read_seconds(
            exchange_bad_request(exchange, "%s: expected 1 to 86400 seconds", field);
 }
 
-static bool make_query(struct exchange *exchange, const struct doc *request)
+static bool read_options(struct exchange *exchange, const struct doc *request)
 {
-    AUTO(buffer_deinit) struct buffer escaped = {.size_max = EXCHANGE_BODY_MAX};
     struct exchange_batch *batch = exchange_batch_of(exchange);
-    struct bytes manager = tree_text(request, "fieldManager");
+    const struct rbac_action check = {
+        .verb = bytes_of_string("post"), .path = bytes_of_string("/record/check")};
+    const bool has_release = tree_at(request, "release") != NULL;
 
-    if (manager.size > MANAGER_MAX ||
-        url_escape(manager.size > 0 ? manager : bytes_of_string("kubectl"), &escaped) != ERR_OK) {
+    batch->manager = tree_text(request, "fieldManager");
+    batch->is_forced = tree_is_true(request, "force");
+    batch->is_check = exchange->is_dry_run && exchange_may(exchange, &check);
+    batch->lists_errors = tree_is_true(request, "listErrors");
+    if (batch->manager.size > MANAGER_MAX) {
         return exchange_bad_request(exchange, "fieldManager: expected at most 128 bytes");
     }
-    batch->query = text_format(&exchange->arena, "?fieldManager=%.*s&fieldValidation=Strict%s%s",
-        TEXT_OF(buffer_bytes(&escaped)), tree_is_true(request, "force") ? "&force=true" : "",
-        exchange->is_dry_run ? "&dryRun=All" : "");
-    return true;
+    if ((has_release || batch->lists_errors) && !exchange->is_dry_run) {
+        return exchange_bad_request(exchange, "release and listErrors require dryRun");
+    }
+    if (has_release &&
+        (tree_at(request, "applySet") != NULL || exchange_batch_has_deadline(batch))) {
+        return exchange_bad_request(exchange, "a release cannot have an ApplySet or a deadline");
+    }
+    return !has_release || exchange_batch_read_release(exchange, tree_text(request, "release"));
 }
 
 /* Reject unknown fields, wrong types and query parameters. Otherwise a misspelled "dryRun" would be
@@ -181,7 +188,8 @@ static bool check_members(struct exchange *exchange, const struct doc *request)
     } known[] = {{"items", DOC_ARRAY}, {"sources", DOC_ARRAY}, {"namespace", DOC_STRING},
         {"enforceNamespace", DOC_BOOL}, {"fieldManager", DOC_STRING}, {"force", DOC_BOOL},
         {"dryRun", DOC_BOOL}, {"deleteData", DOC_BOOL}, {"confirmWithinSeconds", DOC_INT},
-        {"healthyWithinSeconds", DOC_INT}, {"applySet", DOC_STRING}, {"reason", DOC_STRING}};
+        {"healthyWithinSeconds", DOC_INT}, {"applySet", DOC_STRING}, {"release", DOC_STRING},
+        {"listErrors", DOC_BOOL}, {"reason", DOC_STRING}};
 
     for (uint32_t i = 0; i < request->count; i++) {
         const struct doc_member *member = &request->members[i];
@@ -220,7 +228,7 @@ bool exchange_batch_read_request(struct exchange *exchange)
     batch->enforces_namespace = tree_is_true(&request, "enforceNamespace");
     return read_seconds(exchange, &request, "confirmWithinSeconds", &batch->confirm_s) &&
            read_seconds(exchange, &request, "healthyWithinSeconds", &batch->health_s) &&
-           make_query(exchange, &request) && read_documents(exchange, &request) &&
+           read_options(exchange, &request) && read_documents(exchange, &request) &&
            (tree_at(&request, "applySet") == NULL ||
                exchange_batch_join_set(
                    exchange, tree_text(&request, "applySet"), tree_member(&request, "items")));

@@ -15,12 +15,25 @@
 #include "api/exchange_impl.h"
 #include "writer/batch/command_batch.h"
 
+/* How a dry run treats the current document. All are false for a request that writes. */
+struct exchange_stage_mode {
+    bool is_permitted;   /* The role reckon:check stands in for the permission to write it. */
+    bool is_client_side; /* Predict a three-way merge instead of a server-side apply. */
+    bool keeps_managers; /* Leave managedFields and the last-applied annotation as they are. */
+};
+
 struct exchange_stage {
+    struct exchange_stage_mode mode;
     struct exchange *parent;
     struct command_batch commands;
     struct rights roles; /* The roles in commands.view, used to resolve a binding's roleRef. */
     /* Takes the place of exchange_write(), and calls `on_step` before it returns. */
     void (*write)(struct exchange *exchange, exchange_step_fn on_step);
 };
+
+static inline struct exchange_stage_mode exchange_stage_mode(const struct exchange *exchange)
+{
+    return exchange->stage != NULL ? exchange->stage->mode : (struct exchange_stage_mode){0};
+}
 
 #endif

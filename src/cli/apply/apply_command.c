@@ -11,10 +11,12 @@
 #include "base/text.h"
 #include "cli/access/admin_api.h"
 #include "cli/apply/apply_input.h"
+#include "cli/apply/apply_markdown.h"
 #include "cli/arguments.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/shown_print.h"
+#include "history/replay/authors/gitops_tracking.h"
 #include "history/rollback/execution/rollback_deadline.h"
 #include "schema/field/field.h"
 
@@ -33,7 +35,8 @@ struct command {
     struct arena arena;
     struct tree tree;
     struct apply_input input;
-    struct doc request;
+    struct doc request, answer;
+    bool is_json, is_markdown;
     struct error error;
 };
 
@@ -105,6 +108,47 @@ static enum err add_duration(
             "%s: \"%.50s\" is not a duration from 1s to 24h, such as 5m", flag, typed);
     }
     tree_set(&command->tree, &command->request, member, doc_uint(duration_ms / MS_PER_S));
+    return ERR_OK;
+}
+
+static enum err read_format(struct command *command)
+{
+    const struct arguments *arguments = command->arguments;
+    const char *format = arguments->output != NULL ? arguments->output : "";
+
+    command->is_json = arguments->json || strcmp(format, "json") == 0;
+    command->is_markdown = strcmp(format, "markdown") == 0;
+    if (!command->is_markdown) {
+        return arguments->output == NULL || strcmp(format, "json") == 0
+                   ? ERR_OK
+                   : error_set(&command->error, ERR_INVALID, "-o takes json or markdown");
+    }
+    if (!arguments->dry_run || command->is_json) {
+        return error_set(&command->error, ERR_INVALID,
+            "-o markdown requires --dry-run, and cannot be combined with --json");
+    }
+    tree_set(&command->tree, &command->request, "listErrors", doc_bool(true));
+    return ERR_OK;
+}
+
+static enum err read_release(struct command *command)
+{
+    const struct arguments *arguments = command->arguments;
+    struct gitops_release release;
+
+    if (arguments->tool_release == NULL) {
+        return ERR_OK;
+    }
+    if (!gitops_tracking_parse(
+            bytes_of_string(arguments->tool_release), bytes_of(NULL, 0), &release)) {
+        return error_set(&command->error, ERR_INVALID,
+            "--release: expected helm/, argocd/ or flux/, and [NAMESPACE/]NAME");
+    }
+    if (!arguments->dry_run || arguments->prune) {
+        return error_set(&command->error, ERR_INVALID,
+            "--release requires --dry-run, and cannot be combined with --prune");
+    }
+    tree_set(&command->tree, &command->request, "release", doc_text(arguments->tool_release));
     return ERR_OK;
 }
 
@@ -201,7 +245,7 @@ static enum err report_errors(struct command *command)
     enum err err = ERR_OK;
 
     print_lines("reckon apply: ", &command->input.errors);
-    if (command->input.objects.count > 0 && !command->input.is_full) {
+    if (command->input.objects.count > 0 && !command->input.is_full && !command->is_markdown) {
         tree_set(&command->tree, &command->request, "dryRun", doc_bool(true));
         (void)doc_object_remove(&command->request, bytes_of_string("applySet"));
         err = add_documents(command);
@@ -331,13 +375,13 @@ static enum err follow(struct command *command, struct doc *answer)
     struct doc *deadline = tree_member(answer, "deadline");
     enum err err;
 
-    if (deadline != NULL && !arguments->json && arguments->confirm_within != NULL) {
+    if (deadline != NULL && !command->is_json && arguments->confirm_within != NULL) {
         print_confirmation(command, deadline);
     }
     if (deadline == NULL || !arguments->rollback_on_failure) {
         return ERR_OK;
     }
-    if (!arguments->json) {
+    if (!command->is_json) {
         (void)printf(
             "Waiting for the workloads. The cluster rolls back %.*s unless they are healthy "
             "by %.*s, also if this command ends.\n",
@@ -346,7 +390,7 @@ static enum err follow(struct command *command, struct doc *answer)
     }
     (void)fflush(stdout);
     err = await_health(command, deadline);
-    return err == ERR_OK ? print_outcome(deadline, arguments->json) : err;
+    return err == ERR_OK ? print_outcome(deadline, command->is_json) : err;
 }
 
 /* kubectl prints the refusal itself, so test for "range", which is as new as "reason". */
@@ -392,8 +436,13 @@ static enum err apply(struct command *command)
     if (err != ERR_OK) {
         return err;
     }
+    command->answer = answer;
+    if (tree_at(&answer, "errors") != NULL) {
+        print_lines("reckon apply: ", tree_at(&answer, "errors"));
+        return ERR_REFUSED;
+    }
     print_lines("Warning: ", tree_at(&answer, "warnings"));
-    if (!arguments->json) {
+    if (!command->is_json && !command->is_markdown) {
         plan_print(&(struct plan_print){.arena = &command->arena,
                        .has_namespaces = arguments->namespace == NULL,
                        .is_forward = true,
@@ -402,12 +451,33 @@ static enum err apply(struct command *command)
         print_summary(command, &answer);
     }
     err = follow(command, &answer);
-    if (arguments->json) {
+    if (command->is_json) {
         plan_print_json(&answer);
     }
     return err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)
                ? plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &command->error)
                : err;
+}
+
+/* A check that has failed prints a comment too, so that it replaces that of an earlier commit. */
+static enum err print_markdown(struct command *command, enum err outcome)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = APPLY_MARKDOWN_SIZE_MAX};
+    const char *release = command->arguments->tool_release;
+    enum err err;
+
+    if (command->answer.type != DOC_OBJECT) {
+        if (command->input.errors.type == DOC_ARRAY && command->input.errors.count == 0 &&
+            outcome != ERR_REFUSED) {
+            tree_append(&command->tree, &command->input.errors, doc_text(command->error.text));
+        }
+        command->answer = doc_object();
+        tree_set(&command->tree, &command->answer, "errors", command->input.errors);
+    }
+    err = apply_markdown_write(
+        &command->answer, bytes_of_string(release != NULL ? release : ""), &text);
+    (void)printf("%.*s", TEXT_OF(buffer_bytes(&text)));
+    return outcome != ERR_OK ? outcome : err;
 }
 
 enum exit_code run_apply(const struct arguments *arguments)
@@ -417,11 +487,14 @@ enum exit_code run_apply(const struct arguments *arguments)
 
     begin(&command, arguments);
     err = read_flags(&command);
+    err = err == ERR_OK ? read_format(&command) : err;
+    err = err == ERR_OK ? read_release(&command) : err;
     if (err != ERR_OK) {
         (void)finish(&command, "apply", err);
         return EXIT_CODE_USAGE;
     }
-    return finish(&command, "apply", apply(&command));
+    err = apply(&command);
+    return finish(&command, "apply", command.is_markdown ? print_markdown(&command, err) : err);
 }
 
 enum exit_code run_confirm(const struct arguments *arguments)

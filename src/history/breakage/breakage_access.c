@@ -62,7 +62,8 @@ static void describe(const struct breakage_access *access, const char *where,
 void breakage_access_describe(
     const struct breakage_access *access, const struct doc *namespaces, struct doc *answer)
 {
-    struct doc omitted = doc_array();
+    const struct doc *earlier = tree_at(answer, "notChecked");
+    struct doc omitted = earlier != NULL ? tree_shallow(access->tree, earlier) : doc_array();
 
     FOR_EACH (namespace, namespaces) {
         describe(access, "in the namespace ", doc_bytes(namespace), &omitted);

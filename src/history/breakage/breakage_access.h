@@ -16,7 +16,7 @@ struct breakage_access {
     void *data;
 };
 
-/* Set "notChecked" in `answer` to a list of statements: one for each of the `namespaces`, an array
+/* Append statements to "notChecked" in `answer`: one for each of the `namespaces`, an array
  * of names, in which something cannot be read, and one for the rest of the cluster. Failures are
  * recorded in the tree. */
 void breakage_access_describe(

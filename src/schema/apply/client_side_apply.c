@@ -23,21 +23,31 @@ static struct doc with_managers(struct tree *tree, const struct doc *object, str
 
 /* -- Conflicts --------------------------------------------------------------------------------- */
 
-/* Find the fields that have the same value in the annotation and in the live object. False if the
- * annotation is missing, malformed or in another API version. */
-static bool find_unchanged(const struct client_side_apply *input, struct doc *out_set)
+/* Decode the annotation, and find its fields. False if it is missing, malformed or in another API
+ * version. */
+static bool read_annotation(
+    const struct client_side_apply *input, struct doc *out_decoded, struct doc *out_set)
 {
     struct tree *tree = input->tree;
     struct bytes text =
         tree_text(GET(input->live, Object.metadata.annotations), CLIENT_SIDE_APPLY_ANNOTATION);
-    struct field_comparison change;
-    struct doc last, decoded, set;
+    struct doc last;
     struct error ignored = {0};
 
-    if (text.size == 0 || doc_json_decode(text, tree->arena, &last, NULL) != ERR_OK ||
-        !bytes_are_equal(GET_TEXT(&last, Object.apiVersion), input->writer->version) ||
-        schema_decode(input->object, &last, tree->arena, &decoded, NULL, NULL) != ERR_OK ||
-        field_set_of(tree, input->object, &last, &set, &ignored) != ERR_OK) {
+    return text.size > 0 && doc_json_decode(text, tree->arena, &last, NULL) == ERR_OK &&
+           bytes_are_equal(GET_TEXT(&last, Object.apiVersion), input->writer->version) &&
+           schema_decode(input->object, &last, tree->arena, out_decoded, NULL, NULL) == ERR_OK &&
+           field_set_of(tree, input->object, &last, out_set, &ignored) == ERR_OK;
+}
+
+/* Find the fields that have the same value in the annotation and in the live object. */
+static bool find_unchanged(const struct client_side_apply *input, struct doc *out_set)
+{
+    struct tree *tree = input->tree;
+    struct field_comparison change;
+    struct doc decoded, set;
+
+    if (!read_annotation(input, &decoded, &set)) {
         return false;
     }
     field_compare(tree, input->object, &decoded, input->live, &change);
@@ -223,4 +233,52 @@ enum err client_side_apply_migrate(
     *apply = (struct managed_fields_apply){.is_forced = apply->is_forced};
     return managed_fields_apply(
         tree, input->object, &live, input->config, input->writer, apply, error);
+}
+
+/* -- Prediction -------------------------------------------------------------------------------- */
+
+/* A strategic merge patch drops the defaults of a Deployment's former strategy ($retainKeys). */
+static void drop_former_strategy(const struct client_side_apply *input, struct doc *merged)
+{
+    if (!input->object->is_custom &&
+        TEXT_IS(input->config, Deployment.spec.strategy.type, "Recreate") &&
+        GET(input->config, Deployment.spec.strategy.rollingUpdate) == NULL) {
+        struct doc spec = tree_shallow(input->tree, GET(merged, Deployment.spec));
+
+        SET_FIELD(input->tree, &spec, DeploymentSpec.strategy,
+            *GET(input->config, Deployment.spec.strategy));
+        SET_FIELD(input->tree, merged, Deployment.spec, spec);
+    }
+}
+
+enum err client_side_apply_predict(
+    const struct client_side_apply *input, struct managed_fields_apply *apply, struct error *error)
+{
+    struct tree *tree = input->tree;
+    const struct managed_fields_writer *writer = input->writer;
+    const struct doc *entries = GET(input->live, Object.metadata.managedFields);
+    const struct doc annotation = annotation_set(tree), name = doc_string(writer->manager);
+    const struct doc owner = applier_entry(tree, writer->manager, writer->version);
+    const struct doc keeper =
+        applier_entry(tree, bytes_of_string(ANNOTATION_MANAGER), writer->version);
+    struct doc names = find_client_side_names(tree, entries, &annotation);
+    struct doc managers = doc_array(), last, set, live;
+    enum err err;
+
+    if (tree_has(&names, &name) && read_annotation(input, &last, &set)) {
+        field_ownership_add(tree, &managers, &owner, &set);
+    } else {
+        names = doc_array();
+        tree_append(tree, &names, name);
+        managers = upgrade_managers(input, entries, &names);
+    }
+    field_ownership_add(tree, &managers, &keeper, &annotation);
+    live = with_managers(tree, input->live, managers);
+    *apply = (struct managed_fields_apply){.is_forced = true};
+    err = managed_fields_apply(tree, input->object, &live, input->config, writer, apply, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    drop_former_strategy(input, &apply->merged);
+    return tree->err;
 }

@@ -21,11 +21,14 @@ bool manifest_file_is_named(const char *name)
 
 /* -- Objects ----------------------------------------------------------------------------------- */
 
-static enum err add_object(
-    struct tree *tree, struct doc *objects, const struct doc *object, struct error *error)
+static enum err add_object(struct tree *tree, struct doc *objects, const struct doc *object,
+    bool is_loose, struct error *error)
 {
+    const bool has_name = GET_TEXT(object, Object.metadata.name).size > 0 ||
+                          (is_loose && GET_TEXT(object, Object.metadata.generateName).size > 0);
+
     if (GET_TEXT(object, Object.apiVersion).size == 0 || GET_TEXT(object, Object.kind).size == 0 ||
-        GET_TEXT(object, Object.metadata.name).size == 0) {
+        !has_name) {
         return error_set(error, ERR_INVALID, "object %u lacks apiVersion, kind or metadata.name",
             objects->count + 1);
     }
@@ -54,8 +57,8 @@ static struct doc typed_item(struct tree *tree, const struct doc *list, const st
     return typed;
 }
 
-static enum err add_document(
-    struct tree *tree, struct doc *objects, const struct doc *doc, struct error *error)
+static enum err add_document(struct tree *tree, struct doc *objects, const struct doc *doc,
+    bool is_loose, struct error *error)
 {
     struct doc stack = doc_array(); /* Lists may contain lists. */
     enum err err = ERR_OK;
@@ -66,7 +69,8 @@ static enum err add_document(
         const struct doc *items = GET(&next, ObjectList.items);
 
         if (!is_list(&next)) {
-            err = next.type == DOC_NULL ? ERR_OK : add_object(tree, objects, &next, error);
+            err =
+                next.type == DOC_NULL ? ERR_OK : add_object(tree, objects, &next, is_loose, error);
             continue;
         }
         for (uint32_t i = tree_count(items); i-- > 0;) {
@@ -144,7 +148,7 @@ enum err manifest_file_read_loose(struct bytes text, struct arena *arena, struct
         err = doc_yaml_read_all(text, arena, &docs, duplicates, error);
     }
     for (uint32_t i = 0; err == ERR_OK && i < docs.count; i++) {
-        err = add_document(&tree, &objects, &docs.elements[i], error);
+        err = add_document(&tree, &objects, &docs.elements[i], duplicates != NULL, error);
     }
     if (err != ERR_OK) {
         return err;

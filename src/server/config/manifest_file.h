@@ -21,7 +21,7 @@ MUST_USE enum err manifest_file_read(
     struct bytes text, struct arena *arena, struct doc *out_objects, struct error *error);
 
 /* Like manifest_file_read(), but duplicate keys are collected in `duplicates` instead of
- * rejected. */
+ * rejected, and generateName may stand in for the name, as in a hook. */
 MUST_USE enum err manifest_file_read_loose(struct bytes text, struct arena *arena,
     struct doc *out_objects, struct doc *duplicates, struct error *error);
 

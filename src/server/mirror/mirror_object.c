@@ -3,8 +3,8 @@
 
 #include "base/auto.h"
 #include "base/base64.h"
-#include "base/sha256.h"
 #include "base/text.h"
+#include "history/mirror/mirror_digest.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/form.h"
@@ -14,7 +14,6 @@
 #include "state/object_custom.h"
 
 enum {
-    SHOWN_SIZE = 8,
     VALUE_MAX = 4 << 20,
     /* Shorter Secret values are not searched for in annotations, where they could match by
      * chance. */
@@ -22,21 +21,7 @@ enum {
     PRUNED_MAX = 8
 };
 
-/* Compute the digest that replaces a Secret's value. Hashing in `key` prevents guessing weak
- * values, and hashing in `uid` hides that two Secrets have the same value. */
-static struct doc digest_of(
-    struct tree *tree, const uint8_t *key, struct bytes uid, const struct doc_member *member)
-{
-    const struct bytes parts[] = {bytes_of(key, MIRROR_OBJECT_KEY_SIZE), uid, doc_key(member),
-        bytes_of_string("\n"),
-        member->value.type == DOC_STRING ? doc_bytes(&member->value) : bytes_of_string("")};
-    uint8_t hash[SHA256_SIZE];
-    char hex[2 * SHOWN_SIZE];
-
-    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
-    text_write_hex(bytes_of(hash, SHOWN_SIZE), hex);
-    return tree_format(tree, MIRROR_OMITTED "%.*s", (int)sizeof hex, hex); /* Valid base64. */
-}
+_Static_assert(MIRROR_OBJECT_KEY_SIZE == MIRROR_DIGEST_KEY_SIZE, "it is the same key");
 
 static bool contains(struct bytes text, struct bytes part)
 {
@@ -88,7 +73,10 @@ static void omit_values(struct tree *tree, const uint8_t *key, struct doc *secre
         }
     }
     for (uint32_t i = 0; i < tree_count(data); i++) {
-        data->members[i].value = digest_of(tree, key, uid, &data->members[i]);
+        struct doc *value = &data->members[i].value;
+
+        *value = mirror_digest_of(tree, key, uid, doc_key(&data->members[i]),
+            value->type == DOC_STRING ? doc_bytes(value) : bytes_of_string(""));
     }
 }
 

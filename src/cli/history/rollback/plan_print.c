@@ -350,6 +350,20 @@ enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, str
     return problem == NULL ? ERR_OK : error_set(error, ERR_CONFLICT, "%s: %s", flag, problem);
 }
 
+struct bytes plan_print_consequence(const struct doc *consequence, struct arena *arena)
+{
+    const struct row row = row_of_consequence(
+        &(struct plan_print){.arena = arena, .has_namespaces = true}, consequence);
+
+    return text_format(arena, "%.*s %.*s%s%.*s", TEXT_OF(row.label), TEXT_OF(row.name),
+        row.text.size > 0 ? ": " : "", TEXT_OF(row.text));
+}
+
+struct bytes plan_print_name(const struct doc *item, struct arena *arena)
+{
+    return name_of(&(struct plan_print){.arena = arena, .has_namespaces = true}, item);
+}
+
 void plan_print_json(const struct doc *answer)
 {
     AUTO(buffer_deinit) struct buffer json = {.size_max = KUBECTL_CALL_RESPONSE_MAX};

@@ -29,6 +29,12 @@ void plan_print_warnings(const struct doc *answer, struct arena *arena);
 MUST_USE enum err plan_print_check_breakage(
     const struct doc *answer, bool is_strict, struct error *error);
 
+/* A consequence as one line of text, which is not escaped. */
+struct bytes plan_print_consequence(const struct doc *consequence, struct arena *arena);
+
+/* The object of a change or finding, as in "configmap/settings -n shop". */
+struct bytes plan_print_name(const struct doc *item, struct arena *arena);
+
 /* Print the whole response as one line of JSON. */
 void plan_print_json(const struct doc *answer);
 

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Recognizes Argo CD and Flux by the labels and annotations with which they track objects.
+ * Recognizes Argo CD and Flux by the labels and annotations with which they track objects, and
+ * knows how they and Helm deploy a release (docs/history/pull-requests.md).
+ *
+ * Thread   any: pure functions.
  */
 #ifndef HISTORY_REPLAY_AUTHORS_GITOPS_TRACKING_H
 #define HISTORY_REPLAY_AUTHORS_GITOPS_TRACKING_H
 
-#include "base/doc.h"
+#include "schema/tree.h"
 #include "state/object_key.h"
 
 /* A kind of object from which a tool applies others. */
@@ -22,5 +25,54 @@ const struct gitops_source *gitops_tracking_find(const struct doc *labels,
 
 /* The source with a key that gitops_tracking_find() has returned. */
 const struct gitops_source *gitops_tracking_source(const struct object_key *key);
+
+/* -- gitops_tracking_release.c ----------------------------------------------------------------- */
+
+enum gitops_tool { GITOPS_NONE, GITOPS_HELM, GITOPS_ARGO_CD, GITOPS_FLUX };
+
+/* A Helm release, an Argo CD Application or a Flux Kustomization. */
+struct gitops_release {
+    enum gitops_tool tool;
+    struct object_key key;    /* Of the Application or Kustomization. Helm has no resource. */
+    struct bytes manager;     /* Overrides the tool's field manager; may be empty. */
+    struct bytes destination; /* The namespace of manifests that name none. */
+    bool prunes, recreates;
+};
+
+/* What the tool does with one manifest. */
+struct gitops_action {
+    bool is_skipped, is_client_side;
+    bool is_foreign; /* The tool refuses to adopt the live object. */
+    bool recreates;  /* It deletes the live object if an immutable field changes. */
+    struct bytes manager;
+};
+
+/* Parse "TOOL/[NAMESPACE/]NAME", into which the result points. False if it is malformed. */
+bool gitops_tracking_parse(
+    struct bytes text, struct bytes destination, struct gitops_release *out_release);
+
+/* Take the settings from the `spec` of the Application or Kustomization. Returns the name of one
+ * that cannot be predicted, or NULL. */
+const char *gitops_tracking_configure(struct gitops_release *release, const struct doc *spec);
+
+/* The events for which `tool` runs the object as a hook; empty if it is none. */
+struct bytes gitops_tracking_hook(enum gitops_tool tool, const struct doc *object);
+
+/* Whether a hook with these events has no part in a successful install, upgrade or sync. */
+bool gitops_tracking_is_idle_hook(struct bytes events);
+
+/* Whether the manifest is a hook that leaves nothing for workloads to use. */
+bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manifest);
+
+/* Whether the tool has deployed `live`, of which only the metadata is read, for this release. */
+bool gitops_tracking_is_member(const struct gitops_release *release, const struct doc *live);
+
+/* Why the tool does not prune this member; NULL if it does. */
+const char *gitops_tracking_why_kept(const struct gitops_release *release, const struct doc *live);
+
+/* Add the tool's labels and annotations to `manifest`, which must have a name and must not be
+ * shared. `live` is NULL for a new object. */
+struct gitops_action gitops_tracking_deploy(const struct gitops_release *release, struct tree *tree,
+    struct doc *manifest, const struct doc *live);
 
 #endif

@@ -56,6 +56,10 @@ TEST_WITH(malformed_requests_are_refused, rollback_rig_setup, rollback_rig_teard
         ITEMS("{\"apiVersion\":\"v1\",\"kind\":\"Status\",\"metadata\":{\"name\":\"a\"}}"),
         ITEMS(MAP("..")), ITEMS(MAP("a")) ",\"sources\":[]", ITEMS(MAP("a")) ",\"dryRun\":\"All\"",
         ITEMS(MAP("a")) ",\"confirmWithinSeconds\":86401",
+        ITEMS(MAP("a")) ",\"release\":\"helm/a\"", ITEMS(MAP("a")) ",\"listErrors\":true",
+        ITEMS(MAP("a")) ",\"dryRun\":true,\"release\":\"\"",
+        ITEMS(MAP("a")) ",\"dryRun\":true,\"release\":\"helm/a\",\"applySet\":\"a\"",
+        ITEMS(MAP("a")) ",\"dryRun\":true,\"release\":\"helm/a\",\"confirmWithinSeconds\":9",
         ITEMS(MAP("a")) ",\"healthyWithinSeconds\":0"};
 
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {

@@ -33,6 +33,22 @@ TEST_WITH(contradicting_flags_are_usage_errors, setup, teardown)
     assert_int_equal(reckon_rig_run(&rig, "apply", "-f", "a", "--confirm-within", "25h", NULL), 2);
 }
 
+TEST_WITH(a_release_and_markdown_need_a_dry_run, setup, teardown)
+{
+    static const char *const cases[][3] = {{"--release=helm/a"}, {"-omarkdown"}, {"-oyaml"},
+        {"--dry-run", "--release=a"}, {"--dry-run", "--release=flux/a/"},
+        {"--dry-run", "--release=flux/a/b/c"}, {"--dry-run", "-omarkdown", "--json"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(
+            reckon_rig_run(&rig, "apply", "-f", "a", cases[i][0], cases[i][1], cases[i][2], NULL),
+            2);
+    }
+    assert_int_equal(
+        reckon_rig_run(&rig, "apply", "-f", "/dev/null", "--dry-run", "-omarkdown", NULL), 1);
+    assert_non_null(strstr(rig.out, "- `the input has no objects`"));
+}
+
 TEST_WITH(an_empty_input_is_an_error, setup, teardown)
 {
     assert_int_equal(reckon_rig_run(&rig, "apply", "-f", "/dev/null", NULL), 1);

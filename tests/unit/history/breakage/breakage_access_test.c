@@ -31,6 +31,7 @@ TEST(only_places_with_a_missing_permission_are_named)
     assert_true(text_is(tree_text(tree_at(&answer, "notChecked.0"), "message"),
         "not checked in the namespace shop, because you may not read them all: secrets"));
     denied = "nodes";
+    answer = doc_object();
     breakage_access_describe(&access, &namespaces, &answer);
     assert_int_equal(tree_count(tree_at(&answer, "notChecked")), 1);
 }

@@ -32,3 +32,34 @@ TEST(each_tracking_method_is_recognized)
     assert_string_equal(find("app.kubernetes.io/instance", "web", "argocd"), "Argo CD /web");
     assert_string_equal(find("app.kubernetes.io/instance", "web", "helm"), "");
 }
+
+static struct gitops_release release_of(const char *text, const char *spec)
+{
+    struct gitops_release release;
+
+    assert_true(gitops_tracking_parse(bytes_of_string(text), bytes_of_string("default"), &release));
+    assert_null(gitops_tracking_configure(&release, yaml_doc("%s", spec)));
+    return release;
+}
+
+TEST(a_release_has_the_settings_of_its_source)
+{
+    assert_false(release_of("flux/a", "prune: false").prunes);
+    assert_true(release_of("flux/a", "prune: true").prunes);
+    assert_true(release_of("flux/a", "force: true").recreates);
+    assert_true(text_is(release_of("flux/b/a", "targetNamespace: c").destination, "c"));
+    assert_true(text_is(release_of("argocd/a", "destination: {namespace: c}").destination, "c"));
+    assert_true(release_of("argocd/a", "syncPolicy: {automated: {enabled: false}}").prunes);
+}
+
+TEST(the_instance_label_counts_only_if_argo_cd_wrote_the_object)
+{
+#define WRITTEN_BY(name)                                                                           \
+    "metadata: {labels: {app.kubernetes.io/instance: a}, managedFields: [{manager: " name "}]}"
+    const struct gitops_release own = release_of("argocd/a", "{}"),
+                                other = release_of("argocd/b/a", "{}");
+
+    assert_true(gitops_tracking_is_member(&own, yaml_doc(WRITTEN_BY("argocd-controller"))));
+    assert_false(gitops_tracking_is_member(&other, yaml_doc(WRITTEN_BY("argocd-controller"))));
+    assert_false(gitops_tracking_is_member(&own, yaml_doc(WRITTEN_BY("helm"))));
+}

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Adapts the documents of a dry run to the tool that would deploy them, and to a user who may only
+ * read (decision 0360). */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "api/encryption/exchange_secret.h"
+#include "api/errors/exchange_errors.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "state/mirror.h"
+#include "state/object_doc.h"
+#include "state/registry/type_registry.h"
+#include "state/view_resource.h"
+
+/* -- The release ------------------------------------------------------------------------------- */
+
+/* Decode the Application or Kustomization. False unless the user may get exactly one of that name.
+ */
+static bool read_source(
+    struct exchange *exchange, const struct object_key *wanted, struct doc *out_source)
+{
+    const struct view *view = exchange->shared->window.view;
+    const struct object *object;
+    struct view_list list;
+    unsigned count = 0;
+
+    if (view_list_resource(&list, view, wanted->group, wanted->resource, wanted->namespace) !=
+        ERR_OK) {
+        return false;
+    }
+    while (count < 2 && (object = view_list_next(&list)) != NULL) {
+        const struct schema_kind *kind = NULL;
+        struct object_key key;
+
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            bytes_are_equal(key.name, wanted->name)) {
+            kind = registry_kind_of(view, &key);
+        }
+        count += kind != NULL && exchange_rollback_may_get(exchange, kind, &key) &&
+                 exchange_open_object(exchange, kind, object, out_source) == ERR_OK;
+    }
+    return count == 1;
+}
+
+bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct gitops_release *release = &batch->release;
+    const char *unknown = NULL;
+    struct doc source;
+
+    if (!gitops_tracking_parse(text, batch->namespace, release)) {
+        return exchange_bad_request(
+            exchange, "release: expected helm/, argocd/ or flux/, and [NAMESPACE/]NAME");
+    }
+    if (release->tool != GITOPS_HELM) {
+        batch->is_forced = true;
+        if (read_source(exchange, &release->key, &source)) {
+            unknown = gitops_tracking_configure(release, tree_at(&source, "spec"));
+        } else {
+            batch->release_warning = text_format(&exchange->arena,
+                "cannot read the settings of %.*s in this cluster, so pruning is assumed",
+                TEXT_OF(text));
+        }
+    }
+    if (unknown != NULL) {
+        batch->release_warning =
+            text_format(&exchange->arena, "the sync option %s is not predicted", unknown);
+    }
+    release->manager = batch->manager;
+    /* The view that holds the source can be gone before the request ends. */
+    release->destination = text_format(&exchange->arena, "%.*s", TEXT_OF(release->destination));
+    batch->namespace = release->destination;
+    batch->enforces_namespace = false;
+    return true;
+}
+
+/* -- Permissions ------------------------------------------------------------------------------- */
+
+bool exchange_batch_may(
+    struct exchange *exchange, const char *verb, const struct rollback_scope *scope)
+{
+    return exchange_may(exchange,
+        &(struct rbac_action){.verb = bytes_of_string(verb),
+            .group = bytes_of_string(scope->kind->group),
+            .resource = bytes_of_string(scope->kind->plural),
+            .namespace = scope->kind->builtin == KIND_NAMESPACE ? scope->name : scope->namespace,
+            .name = scope->name});
+}
+
+/* Whether later documents could make the server call an address that the user has chosen. */
+static bool redirects_conversion(const struct doc *manifest, const struct doc *live)
+{
+    const struct doc *old =
+        GET(live, CustomResourceDefinition.spec.conversion.webhook.clientConfig);
+    const struct doc *wanted =
+        GET(manifest, CustomResourceDefinition.spec.conversion.webhook.clientConfig);
+    static const char *const paths[] = {
+        "url", "service.name", "service.namespace", "service.path", "service.port"};
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        const struct doc *before = tree_at(old, paths[i]), *after = tree_at(wanted, paths[i]);
+
+        if (after != NULL && (before == NULL || !doc_is_equal(before, after))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In the simulation, an admission policy can quote any object as its parameter. */
+static bool could_reveal(struct exchange *exchange, const struct schema_kind *kind)
+{
+    const struct rbac_action everything = {.verb = bytes_of_string("get"),
+        .group = bytes_of_string("*"),
+        .resource = bytes_of_string("*")};
+
+    return strcmp(kind->group, ADMISSION_GROUP) == 0 && strstr(kind->kind, "Policy") != NULL &&
+           !exchange_may(exchange, &everything);
+}
+
+/* -- Documents --------------------------------------------------------------------------------- */
+
+static struct bytes skip(
+    struct exchange *exchange, struct exchange_batch_document *document, const char *why)
+{
+    exchange_batch_omit(exchange, document, why);
+    return bytes_of(NULL, 0);
+}
+
+/* The result must not depend on the live object, not even on whether it exists. */
+static struct bytes adapt_unreadable(
+    struct exchange *exchange, struct exchange_batch_document *document)
+{
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+
+    if (batch->release.tool == GITOPS_NONE &&
+        (!batch->is_check || document->is_pruned ||
+            exchange_batch_may(exchange, "patch", &document->scope))) {
+        return bytes_of(NULL, 0);
+    }
+    return document->scope.kind->builtin == KIND_SECRET
+               ? skip(exchange, document, "you may not get it")
+               : bytes_of_string("cannot be checked, because you may not get it");
+}
+
+static struct bytes adapt_to_tool(struct exchange *exchange,
+    struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
+    const struct doc *live)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+
+    if (tree_at(manifest, "sops.mac") != NULL) {
+        if (document->scope.kind->builtin != KIND_SECRET) {
+            return skip(exchange, document, "SOPS has encrypted it");
+        }
+        (void)doc_object_remove(manifest, bytes_of_string("sops"));
+    }
+    document->action = gitops_tracking_deploy(&batch->release, tree, manifest, live);
+    document->is_skipped = document->action.is_skipped;
+    batch->stage.mode.is_client_side = document->action.is_client_side;
+    batch->stage.mode.keeps_managers = true;
+    return bytes_of_string(
+        document->action.is_foreign && !document->is_skipped && !batch->is_forced
+            ? "exists but does not belong to the release, so Helm would refuse it"
+            : "");
+}
+
+struct bytes exchange_batch_adapt(struct exchange *exchange,
+    struct exchange_batch_document *document, struct exchange *child, struct doc *manifest)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct schema_kind *kind = document->scope.kind;
+    const struct object_key key = rollback_scope_key(&document->scope);
+    const struct object *object = view_get(batch->stage.commands.view, &key);
+    const bool is_definition = kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION;
+    struct tree tree = {.arena = &child->arena};
+    struct doc decoded;
+    const struct doc *live = object != NULL ? &decoded : NULL;
+    struct bytes why = {0};
+
+    batch->stage.mode = (struct exchange_stage_mode){0};
+    if (!exchange_batch_may(exchange, "get", &document->scope)) {
+        return adapt_unreadable(exchange, document);
+    }
+    batch->stage.mode.is_permitted = batch->is_check;
+    if (document->is_pruned) {
+        return why;
+    }
+    if (batch->is_check && could_reveal(exchange, kind)) {
+        batch->stage.mode.is_permitted = false;
+        if (!exchange_batch_may(exchange, "patch", &document->scope)) {
+            return skip(exchange, document, "it could read objects that you may not get");
+        }
+    }
+    tree.err = doc_copy(document->object, tree.arena, manifest);
+    if (tree.err == ERR_OK && object != NULL) {
+        tree.err = kind->builtin == KIND_SECRET || is_definition
+                       ? exchange_open_object(child, kind, object, &decoded)
+                       : object_doc_of(object, registry_kind_of(batch->stage.commands.view, &key),
+                             OBJECT_DOC_METADATA, tree.arena, &decoded);
+    }
+    if (tree.err != ERR_OK) {
+        return bytes_of_string(err_text(tree.err));
+    }
+    if (is_definition && !view_is_mirror(batch->stage.commands.view) &&
+        redirects_conversion(manifest, live)) {
+        batch->stage.mode.is_permitted = false;
+    }
+    if (batch->release.tool != GITOPS_NONE) {
+        why = adapt_to_tool(exchange, document, &tree, manifest, live);
+    }
+    if (kind->builtin == KIND_SECRET && !document->is_skipped) {
+        exchange_batch_adapt_secret(exchange, document, &tree, manifest, live);
+    }
+    return tree.err != ERR_OK ? bytes_of_string(err_text(tree.err)) : why;
+}

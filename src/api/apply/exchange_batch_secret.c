@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares the Secrets of a dry run with a mirror's digests, and replaces values that SOPS has
+ * encrypted. */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/text.h"
+#include "base/text_match.h"
+#include "history/mirror/mirror_digest.h"
+#include "schema/field/field.h"
+#include "state/mirror.h"
+
+#define PLACEHOLDER "e30=" /* "{}", which every type of Secret accepts. */
+
+struct comparison {
+    struct tree *tree;
+    const struct doc *live;
+    const uint8_t *digest_key; /* NULL unless this is a mirror. */
+    bool may_compare;          /* Comparing with a digest confirms a guess of the value. */
+    bool accepts_sops;
+    struct doc data; /* The result. */
+    bool has_digest, has_encrypted, is_malformed;
+};
+
+/* The second form is the mask that `flux build` prints. */
+static bool is_encrypted(struct bytes value)
+{
+    return text_contains(value, "ENC[AES256_GCM,") || text_contains(value, "**SOPS**");
+}
+
+static struct doc choose_value(struct comparison *comparison, struct bytes name, struct bytes plain)
+{
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * (size_t)BATCH_TEXT_MAX};
+    const struct doc *old = doc_get(GET(comparison->live, Secret.data), name);
+    struct tree *tree = comparison->tree;
+    struct doc digest;
+
+    if (comparison->accepts_sops && is_encrypted(plain)) {
+        comparison->has_encrypted = true;
+        return old != NULL ? *old : doc_text(PLACEHOLDER);
+    }
+    if (tree->err == ERR_OK) {
+        tree->err = base64_encode(plain, &encoded);
+    }
+    if (comparison->digest_key == NULL || old == NULL || old->type != DOC_STRING ||
+        !text_begins(doc_bytes(old), MIRROR_OMITTED)) {
+        return tree_copy_text(tree, buffer_bytes(&encoded));
+    }
+    comparison->has_digest = true;
+    if (!comparison->may_compare) {
+        return *old;
+    }
+    digest = mirror_digest_of(tree, comparison->digest_key,
+        GET_TEXT(comparison->live, Object.metadata.uid), name, buffer_bytes(&encoded));
+    return doc_is_equal(&digest, old) ? *old : tree_copy_text(tree, buffer_bytes(&encoded));
+}
+
+static void add_values(struct comparison *comparison, const struct doc *values, bool is_base64)
+{
+    comparison->is_malformed |= values != NULL && values->type != DOC_OBJECT;
+    for (uint32_t i = 0; !comparison->is_malformed && i < tree_count(values); i++) {
+        AUTO(buffer_deinit) struct buffer decoded = {.size_max = BATCH_TEXT_MAX};
+        const struct doc *value = &values->members[i].value;
+        const struct bytes name = doc_key(&values->members[i]);
+        struct bytes plain = value->type == DOC_STRING ? doc_bytes(value) : bytes_of_string("");
+
+        comparison->is_malformed = value->type != DOC_STRING && value->type != DOC_NULL;
+        if (is_base64 && !(comparison->accepts_sops && is_encrypted(plain))) {
+            comparison->is_malformed |= base64_decode(plain, &decoded) != ERR_OK;
+            plain = buffer_bytes(&decoded);
+        }
+        tree_set_bytes(
+            comparison->tree, &comparison->data, name, choose_value(comparison, name, plain));
+    }
+}
+
+/* A mirror has emptied the annotations that may hold values. */
+static void keep_emptied_annotations(struct doc *manifest, const struct doc *live)
+{
+    struct doc *annotations = tree_member(tree_member(manifest, "metadata"), "annotations");
+    const struct doc emptied = doc_text("{}");
+
+    for (uint32_t i = 0; i < tree_count(annotations) && annotations->type == DOC_OBJECT; i++) {
+        const struct doc *old =
+            doc_get(GET(live, Object.metadata.annotations), doc_key(&annotations->members[i]));
+
+        if (old != NULL && doc_is_equal(old, &emptied)) {
+            annotations->members[i].value = emptied;
+        }
+    }
+}
+
+void exchange_batch_adapt_secret(struct exchange *exchange,
+    const struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
+    const struct doc *live)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const bool has_release = batch->release.tool != GITOPS_NONE;
+    struct comparison comparison = {.tree = tree,
+        .live = live,
+        .digest_key = exchange->shared->access.digest_key,
+        .may_compare = exchange_batch_may(exchange, "patch", &document->scope),
+        .accepts_sops = has_release,
+        .data = doc_object()};
+
+    /* A three-way merge leaves a key in `data` when it is removed from `stringData`. */
+    if (document->action.is_client_side && GET(manifest, Secret.data) == NULL &&
+        GET(manifest, Secret.stringData) != NULL) {
+        comparison.data = tree_shallow(tree, GET(live, Secret.data));
+    }
+    add_values(&comparison, GET(manifest, Secret.data), true);
+    add_values(&comparison, GET(manifest, Secret.stringData), false);
+    if (comparison.is_malformed || comparison.data.count == 0 ||
+        !(has_release || comparison.has_digest)) {
+        return;
+    }
+    (void)doc_object_remove(manifest, bytes_of_string("stringData"));
+    SET_FIELD(tree, manifest, Secret.data, comparison.data);
+    batch->stage.mode.keeps_managers = true;
+    if (comparison.has_digest) {
+        keep_emptied_annotations(manifest, live);
+    }
+    if (comparison.has_encrypted || (comparison.has_digest && !comparison.may_compare)) {
+        exchange_batch_warn(exchange, document,
+            text_format(tree->arena, "only its keys are compared, because %s",
+                comparison.has_encrypted ? "SOPS has encrypted its values"
+                                         : "you may not patch it"));
+    }
+}

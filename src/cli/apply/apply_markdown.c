@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/apply/apply_markdown.h"
+
+#include "base/auto.h"
+#include "base/shown_text.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/history/change_print.h"
+#include "cli/history/rollback/plan_print.h"
+#include "schema/field/field.h"
+
+enum {
+    MEMORY_MAX = 1 << 30,
+    TEXT_MAX = 1000,        /* Bytes of one message, or of one line of the diff. */
+    BACKTICKS_MAX = 16,     /* Renderers limit the length of a code span's delimiter. */
+    OBJECT_LINES_MAX = 200, /* So that one object does not displace the others. */
+    /* No item begins after this. The rest is for that item, headings and counts. */
+    CONTENT_MAX = APPLY_MARKDOWN_SIZE_MAX - 6 * TEXT_MAX
+};
+
+struct comment {
+    struct tree tree; /* Temporary data, and the first failure. */
+    struct buffer *out;
+};
+
+__attribute__((format(printf, 2, 3))) static void put(
+    struct comment *comment, const char *format, ...)
+{
+    struct bytes text = {0};
+    va_list arguments;
+
+    va_start(arguments, format);
+    if (comment->tree.err == ERR_OK) {
+        comment->tree.err = text_vformat(comment->tree.arena, &text, format, arguments);
+    }
+    va_end(arguments);
+    if (comment->tree.err == ERR_OK) {
+        comment->tree.err = buffer_append(comment->out, text.base, text.size);
+    }
+}
+
+static bool is_full(const struct comment *comment)
+{
+    return comment->out->size >= CONTENT_MAX;
+}
+
+static void put_start(struct comment *comment, struct bytes text, size_t size)
+{
+    const struct bytes start = bytes_of(
+        text.base, text.size <= size ? text.size : utf8_valid_size(bytes_of(text.base, size)));
+
+    put(comment, "%.*s%s", TEXT_OF(start), start.size < text.size ? "…" : "");
+}
+
+/* Append `prefix` and a code span, whose delimiter is longer than any run of backticks in it. */
+static void put_code(struct comment *comment, const char *prefix, struct bytes raw)
+{
+    static const char backticks[BACKTICKS_MAX + 2] = "`````````````````";
+    const struct bytes text = shown_text_make(comment->tree.arena, raw, false);
+    int run = 0, longest = 0;
+    size_t size = 0;
+
+    if (text.size == 0) {
+        return;
+    }
+    for (; size < text.size && size < TEXT_MAX && longest < BACKTICKS_MAX; size++) {
+        run = text.base[size] == '`' ? run + 1 : 0;
+        longest = run > longest ? run : longest;
+    }
+    put(comment, "%s%.*s%s", prefix, longest + 1, backticks, longest > 0 ? " " : "");
+    put_start(comment, text, size);
+    put(comment, "%s%.*s", longest > 0 ? " " : "", longest + 1, backticks);
+}
+
+/* -- Lists ------------------------------------------------------------------------------------- */
+
+static void put_message(struct comment *comment, const struct doc *item)
+{
+    put_code(comment, "", item->type == DOC_STRING ? doc_bytes(item) : tree_text(item, "message"));
+}
+
+static void put_finding(struct comment *comment, const struct doc *finding)
+{
+    put_code(comment, "", plan_print_name(finding, comment->tree.arena));
+    put_code(comment,
+        text_is(tree_text(finding, "when"), "restart") ? ", at its next restart: " : ": ",
+        tree_text(finding, "why"));
+    put_code(comment, ". ID: ", tree_text(finding, "id"));
+    put_code(comment, ". Reason: ", tree_text(finding, "reason"));
+}
+
+static void put_consequence(struct comment *comment, const struct doc *consequence)
+{
+    put_code(comment, "", plan_print_consequence(consequence, comment->tree.arena));
+}
+
+static void put_list(struct comment *comment, const char *title, const struct doc *items,
+    void (*put_item)(struct comment *comment, const struct doc *item))
+{
+    if (tree_count(items) > 0) {
+        put(comment, "\n### %s (%u)\n\n", title, items->count);
+    }
+    FOR_EACH (item, items) {
+        if (is_full(comment)) {
+            put(comment, "- %u not shown, to fit the size limit\n",
+                items->count - (uint32_t)INDEX_OF(item));
+            break;
+        }
+        put(comment, "- ");
+        put_item(comment, item);
+        put(comment, "\n");
+    }
+}
+
+/* -- The diff ---------------------------------------------------------------------------------- */
+
+/* Each line starts with a sign or four spaces, so none can close the code block. */
+static void put_change(struct comment *comment, const struct doc *change)
+{
+    AUTO(buffer_deinit) struct buffer printed = {.size_max = MEMORY_MAX};
+    const struct bytes action = tree_text(change, "action");
+    struct arena *arena = comment->tree.arena;
+    struct bytes rest, line;
+
+    put(comment, "%s ",
+        text_is(action, "create")   ? "+ create"
+        : text_is(action, "delete") ? "- delete"
+                                    : "! change");
+    put_start(comment, shown_text_make(arena, plan_print_name(change, arena), false), TEXT_MAX);
+    put(comment, "\n");
+    if (comment->tree.err == ERR_OK) {
+        /* With one column, the old and the new value get a line each. */
+        comment->tree.err =
+            change_print_item(&(struct change_print){.columns = 1}, change, &printed);
+    }
+    rest = buffer_bytes(&printed);
+    (void)text_next(&rest, '\n', &line); /* Its heading. */
+    for (unsigned count = 0; text_next(&rest, '\n', &line); count++) {
+        const bool has_sign =
+            text_begins(line, "    +") || text_begins(line, "    -") || text_begins(line, "     ");
+        const size_t skipped = has_sign ? strlen("    +") : text_begins(line, "  ") ? 2 : 0;
+
+        if (count == OBJECT_LINES_MAX || is_full(comment)) {
+            put(comment, "# The rest of this change is not shown.\n");
+            break;
+        }
+        put(comment, "%c   %s", has_sign ? line.base[skipped - 1] : ' ', has_sign ? "  " : "");
+        put_start(comment, bytes_of(line.base + skipped, line.size - skipped), TEXT_MAX);
+        put(comment, "\n");
+    }
+}
+
+static void put_diff(struct comment *comment, const struct doc *changes)
+{
+    if (tree_count(changes) == 0) {
+        return;
+    }
+    put(comment, "\n### Changes (%u)\n\n```diff\n", changes->count);
+    FOR_EACH (change, changes) {
+        if (is_full(comment)) {
+            put(comment, "# %u not shown, to fit the size limit\n",
+                changes->count - (uint32_t)INDEX_OF(change));
+            break;
+        }
+        put_change(comment, change);
+    }
+    put(comment, "```\n");
+}
+
+static const char *headline_of(const struct doc *answer)
+{
+    const struct bytes verdict = tree_text(answer, "verdict");
+
+    if (tree_int(answer, "refused") > 0) {
+        return "this change would be refused";
+    }
+    if (verdict.size == 0) {
+        return "the check did not run; see the job's log";
+    }
+    return text_is(verdict, "breaks") ? "this change would break something"
+           : text_is(verdict, "fine") ? "no breakage found"
+                                      : "could not tell whether this change is safe";
+}
+
+enum err apply_markdown_write(const struct doc *answer, struct bytes release, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = MEMORY_MAX};
+    struct comment comment = {.tree.arena = &arena, .out = out};
+
+    put(&comment, "## reckon");
+    put_code(&comment, " check of ", release);
+    put(&comment, ": %s\n", headline_of(answer));
+    if (tree_int(answer, "dataLoss") > 0) {
+        put(&comment, "\n**This change destroys data.**\n");
+    }
+    if (tree_is_true(answer, "incomplete")) {
+        put(&comment, "\n**The change is too large to check completely.**\n");
+    }
+    put_list(&comment, "Errors", tree_at(answer, "errors"), put_message);
+    put_list(&comment, "Would break", tree_at(answer, "breakage"), put_finding);
+    put_list(&comment, "Could not tell", tree_at(answer, "uncertain"), put_finding);
+    put_list(&comment, "Accepted", tree_at(answer, "accepted"), put_finding);
+    put_list(&comment, "Not checked", tree_at(answer, "notChecked"), put_message);
+    put_list(&comment, "Consequences", tree_at(answer, "consequences"), put_consequence);
+    put_list(&comment, "Warnings", tree_at(answer, "warnings"), put_message);
+    put_diff(&comment, tree_at(answer, "changes"));
+    if (tree_at(answer, "unchanged") != NULL) {
+        put(&comment, "\nUnchanged objects: %lld\n", (long long)tree_int(answer, "unchanged"));
+    }
+    return comment.tree.err;
+}
