@@ -102,6 +102,9 @@ static int count_kept(struct machine *machine, int number)
 
     assert_int_equal(
         env_file_read(machine->file, (uint64_t)number * RECORD, got, RECORD, &size), ERR_OK);
+    if (size > 0 && got[0] == number + 1 && memcmp(got, got + 1, size - 1) == 0) {
+        return (int)size;
+    }
     for (size_t i = 0; i < size; i++) {
         kept += got[i] == number + 1;
         assert_true(got[i] == number + 1 || got[i] == 0);

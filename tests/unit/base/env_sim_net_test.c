@@ -37,9 +37,12 @@ static void on_read(void *data, enum err result, struct bytes chunk)
         net->end_result = result;
         return;
     }
-    for (size_t i = 0; i < chunk.size; i++) {
-        if (chunk.base[i] != net->message[(net->received + i) % MESSAGE]) {
-            fail_msg("wrong byte at %llu", (unsigned long long)(net->received + i));
+    for (size_t i = 0, size; i < chunk.size; i += size) {
+        const size_t at = (net->received + i) % MESSAGE;
+
+        size = chunk.size - i < MESSAGE - at ? chunk.size - i : MESSAGE - at;
+        if (memcmp(chunk.base + i, net->message + at, size) != 0) {
+            fail_msg("wrong bytes after %llu", (unsigned long long)(net->received + i));
         }
     }
     net->received += chunk.size;
