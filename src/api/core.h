@@ -143,6 +143,7 @@ struct core_catchup {
     struct object_key_range range; /* of these objects, the oldest first. */
     /* If set, its pending lookups are answered instead, and `changes` stays empty. */
     struct rollback_history *history;
+    struct breakage_usage *usage; /* Likewise. */
     core_catchup_fn on_done;
     enum err result;            /* ERR_GONE: some of them are no longer kept. */
     struct change_list changes; /* The caller's. A bounded number: */

@@ -27,6 +27,19 @@ def dry_run(user):
     user.expect_restored()
 
 
+@follows("To accept one, annotate its object with ")
+def accepted_finding(user):
+    good = user.mark()
+    user.cluster.patch(user.settings, data={"added": "1"})
+    reader = user.create("Pod", "reader", spec={"containers": [{
+        "name": "app", "image": "app", "env": [{"name": "A", "valueFrom": {
+            "configMapKeyRef": {"name": "settings", "key": "added"}}}]}]})
+    user.reckon("rollback", user.settings, "--to", good, "--dry-run --fail-on-breakage", fails=True)
+    user.cluster.patch(reader, metadata={"annotations": {
+        user.printed(r"its object with (\S+):"): user.printed(r"id: (\S+)") + ": unused"}})
+    user.run(user.command)
+
+
 @follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ")
 def data_loss(user):
     good = user.mark()

@@ -198,6 +198,11 @@ static void find_breakage(struct exchange *exchange)
            breakage_step(rollback->breakage)) {
         uint64_t spent_ns = env_now_ns(exchange->shared->env) - start_ns;
 
+        if (breakage_wanted_usage(rollback->breakage) != NULL) {
+            rollback->simulated_ns += spent_ns;
+            exchange_rollback_read_usage(exchange, find_breakage);
+            return;
+        }
         if (spent_ns >= SLICE_MS * NS_PER_MS) {
             rollback->simulated_ns += spent_ns;
             if (exchange_rollback_check_client(exchange)) {
@@ -241,7 +246,7 @@ static void start_breakage(struct exchange *exchange)
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct breakage_request request = {.now_ms = rollback->writing.source.now_ms,
         .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
-        .lists_uncertain = true,
+        .is_dry_run = true,
         .may_read = exchange_rollback_may_read,
         .data = exchange};
     const enum err err = describe_change(exchange, &request);

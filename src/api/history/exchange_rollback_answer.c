@@ -211,6 +211,9 @@ static void show_breakage(
             breakage_verdict_add(tree, finding, item, response);
         }
     }
+    if (rollback->batch != NULL) {
+        tree_set(tree, response, "images", breakage_images(breakage));
+    }
     if (breakage != NULL && !breakage_is_complete(breakage)) {
         tree_set(tree, response, "incomplete", doc_bool(true));
     }

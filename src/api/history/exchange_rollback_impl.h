@@ -35,6 +35,7 @@ struct exchange_rollback_scan {
     struct rollback_volume_history volumes;
     struct rollback_history history;
     unsigned history_reads;
+    exchange_step_fn on_usage_read;
     bool keeps_view; /* The next attempt plans from the same state as the last. */
 };
 
@@ -213,6 +214,9 @@ void exchange_rollback_fail_memory(struct exchange *exchange);
 /* Start a log search if the plan would rerun Jobs or pods, reattach a volume of unknown history, or
  * has pending lookups. Returns true if a search was started; the attempt restarts when it ends. */
 bool exchange_rollback_scan(struct exchange *exchange);
+
+/* Read what the breakage check wants from the log, then call `on_read`. */
+void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on_read);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */
 

@@ -211,3 +211,32 @@ bool exchange_rollback_scan(struct exchange *exchange)
     scan->exchange = exchange;
     return read_next_range(exchange);
 }
+
+static void on_usage(struct core_catchup *catchup)
+{
+    AUTO(exchange_activity_end) struct exchange_activity activity = {0};
+    struct exchange_rollback_scan *scan =
+        LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
+    struct exchange *exchange = scan->exchange;
+    /* Retention may remove the oldest entries during the read, and not every server has history. */
+    const enum err err = catchup->result == ERR_GONE || catchup->result == ERR_UNSUPPORTED
+                             ? ERR_OK
+                             : catchup->result;
+
+    if (exchange_stop_waiting(exchange) && exchange_check(exchange, err)) {
+        exchange_activity_begin(&activity, exchange);
+        scan->on_usage_read(exchange);
+    }
+}
+
+void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on_read)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    rollback->scan.exchange = exchange;
+    rollback->scan.on_usage_read = on_read;
+    rollback->scan.catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+        .usage = breakage_wanted_usage(rollback->breakage),
+        .on_done = on_usage};
+    exchange_wait(exchange, request_page);
+}

@@ -12,6 +12,7 @@
 #include "cli/access/admin_api.h"
 #include "cli/apply/apply_input.h"
 #include "cli/apply/apply_markdown.h"
+#include "cli/apply/images/image_check.h"
 #include "cli/arguments.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_print.h"
@@ -163,6 +164,9 @@ static enum err read_flags(struct command *command)
     }
     if (arguments->health_timeout != NULL && !arguments->rollback_on_failure) {
         return error_set(&command->error, ERR_INVALID, "--timeout requires --rollback-on-failure");
+    }
+    if (arguments->check_images && !arguments->dry_run) {
+        return error_set(&command->error, ERR_INVALID, "--check-images requires --dry-run");
     }
     if (arguments->fail_on_uncertain && !arguments->dry_run) {
         return error_set(&command->error, ERR_INVALID, "--fail-on-uncertain requires --dry-run");
@@ -432,6 +436,9 @@ static enum err apply(struct command *command)
         command->error = (struct error){0};
         return error_set(&command->error, ERR_UNSUPPORTED,
             "nothing was changed: the server is too old for --reason, which needs version 0.8.0");
+    }
+    if (err == ERR_OK && arguments->check_images && tree_at(&answer, "errors") == NULL) {
+        err = image_check_run(command->env, &command->tree, &answer, &command->error);
     }
     if (err != ERR_OK) {
         return err;

@@ -4,13 +4,14 @@
 #include <stdlib.h>
 
 #include "base/text_match.h"
+#include "history/breakage/breakage_usage.h"
 #include "history/breakage/breakage_verdict.h"
 #include "state/mirror.h"
 
 enum { ARENA_MAX = 256 << 20 };
 
 /* What a change can affect. */
-enum { ASPECT_ANY = 1, ASPECT_TRAFFIC = 2, ASPECT_NEW_PODS = 4, ASPECT_ALL = 7 };
+enum { ASPECT_ANY = 1, ASPECT_TRAFFIC = 2, ASPECT_NEW_PODS = 4, ASPECT_ROLES = 8, ASPECT_ALL = 15 };
 
 /* -- What has changed -------------------------------------------------------------------------- */
 
@@ -31,6 +32,11 @@ static unsigned aspects_of(const struct breakage *breakage, struct bytes key)
     case KIND_MUTATING_ADMISSION_POLICY:
     case KIND_MUTATING_ADMISSION_POLICY_BINDING:
         return ASPECT_ANY | ASPECT_NEW_PODS;
+    case KIND_ROLE:
+    case KIND_ROLE_BINDING:
+    case KIND_CLUSTER_ROLE:
+    case KIND_CLUSTER_ROLE_BINDING:
+        return ASPECT_ANY | ASPECT_TRAFFIC | ASPECT_ROLES;
     case KIND_CONFIG_MAP:
     case KIND_SECRET:
         return ASPECT_ANY;
@@ -100,19 +106,26 @@ static void read_changes(struct breakage *breakage)
     }
 }
 
-static void read_simulation(struct breakage *breakage, const struct rollback *plan)
-{
-    for (uint32_t i = 0; plan != NULL && i < plan->consequences_count; i++) {
-        struct object_key_bytes key;
-
-        if (object_key_encode(&plan->consequences[i].key, &key) == ERR_OK) {
-            breakage_put(breakage, &breakage->stuck,
-                breakage_keep(breakage, object_key_bytes_of(&key)), &plan->consequences[i]);
-        }
-    }
-}
-
 /* -- Subjects ---------------------------------------------------------------------------------- */
+
+static void check_for_dry_run(
+    struct breakage_state *state, const struct breakage_workload *workload, bool is_changed)
+{
+    struct breakage *breakage = state->breakage;
+    const bool has_new_roles = (breakage->aspects & ASPECT_ROLES) != 0;
+
+    if (has_new_roles || is_touched(breakage, ASPECT_ANY)) {
+        breakage_check_api_access(state, workload, has_new_roles);
+    }
+    if (is_changed) {
+        breakage_check_resources(state, workload);
+    }
+    if (is_changed && state == &breakage->after && breakage->wanted == NULL &&
+        breakage->request.may_read(breakage->request.data, breakage->subject)) {
+        breakage_list_images(state, workload);
+    }
+    breakage_check_simulation(state, workload);
+}
 
 static void check_workload(struct breakage_state *state, const struct object *object)
 {
@@ -135,6 +148,9 @@ static void check_workload(struct breakage_state *state, const struct object *ob
     is_changed = breakage_differs(breakage, key, "spec", NULL);
     if (is_touched(breakage, ASPECT_ANY)) {
         breakage_check_references(state, workload);
+    }
+    if (breakage->request.is_dry_run) {
+        check_for_dry_run(state, workload, is_changed);
     }
     if (workload->kind != KIND_POD && (is_changed || is_touched(breakage, ASPECT_NEW_PODS))) {
         breakage_check_next_pod(state, workload);
@@ -164,6 +180,7 @@ static const struct resource {
     {"batch", "cronjobs", check_workload, false},
     {"batch", "jobs", check_workload, false},
     {"", "pods", check_workload, false},
+    {"monitoring.coreos.com", "servicemonitors", breakage_check_monitor, false},
     {"autoscaling", "horizontalpodautoscalers", breakage_check_autoscaler, false},
     {"rbac.authorization.k8s.io", "rolebindings", breakage_check_binding, false},
     {"rbac.authorization.k8s.io", "clusterrolebindings", breakage_check_binding, false},
@@ -224,7 +241,8 @@ static void add_if_new(struct breakage *breakage, const struct breakage_finding 
         .id = make_id(breakage, finding)};
     annotations = breakage_peek(&breakage->after, breakage_get(&breakage->after, finding->subject),
         "metadata", "annotations");
-    kept->accepted = breakage_keep(breakage, breakage_verdict_accepted(&annotations, kept->id));
+    kept->accepted = breakage_keep(breakage,
+        breakage_verdict_accepted(tree_text(&annotations, BREAKAGE_ACCEPT_ANNOTATION), kept->id));
     *(breakage->last != NULL ? &breakage->last->next : &breakage->first) = kept;
     breakage->last = kept;
     breakage->count++;
@@ -244,7 +262,11 @@ static void evaluate(struct breakage_state *state, const struct resource *resour
 static void check_subject(struct breakage *breakage, const struct resource *resource)
 {
     arena_reset(&breakage->scratch);
+    breakage->wanted = NULL;
     evaluate(&breakage->after, resource);
+    if (breakage->wanted != NULL) {
+        return;
+    }
     if (breakage->after.found != NULL && breakage->request.before != NULL) {
         evaluate(&breakage->before, resource);
     }
@@ -283,7 +305,8 @@ static void init_maps(struct breakage *breakage)
     struct map *const maps[] = {&breakage->touched, &breakage->evictions, &breakage->stuck,
         &breakage->pod_labels, &breakage->before.namespaces, &breakage->before.workloads,
         &breakage->before.labels, &breakage->after.namespaces, &breakage->after.workloads,
-        &breakage->after.labels};
+        &breakage->after.labels, &breakage->before.pending, &breakage->after.pending,
+        &breakage->before.bindings, &breakage->after.bindings, &breakage->usages};
     uint8_t seed[SIPHASH_KEY_SIZE];
 
     /* The digest covers random UIDs, so users cannot predict it. */
@@ -305,6 +328,7 @@ struct breakage *breakage_create(const struct breakage_request *request)
         .before = {.breakage = breakage,
             .view = request->before != NULL ? request->before : request->after},
         .after = {.breakage = breakage, .view = request->after},
+        .images = doc_array(),
         .arena.size_max = ARENA_MAX,
         .tree.arena = &breakage->arena,
         .scratch.size_max = ARENA_MAX};
@@ -316,7 +340,9 @@ struct breakage *breakage_create(const struct breakage_request *request)
     } else {
         touch(breakage, BREAKAGE_NO_TEXT, ASPECT_ALL);
     }
-    read_simulation(breakage, request->simulated);
+    if (request->simulated != NULL) {
+        breakage_read_simulation(breakage, request->simulated);
+    }
     return breakage;
 }
 
@@ -325,17 +351,25 @@ static void state_deinit(struct breakage_state *state)
     map_deinit(&state->namespaces);
     map_deinit(&state->workloads);
     map_deinit(&state->labels);
+    map_deinit(&state->pending);
+    map_deinit(&state->bindings);
     rbac_destroy(&state->rbac);
 }
 
 void breakage_destroy(struct breakage **pointer)
 {
     struct breakage *breakage = *pointer;
+    struct bytes user;
+    void *usage;
 
     *pointer = NULL;
     if (breakage == NULL) {
         return;
     }
+    for (uint32_t cursor = 0; map_next(&breakage->usages, &cursor, &user, &usage);) {
+        breakage_usage_deinit(usage);
+    }
+    map_deinit(&breakage->usages);
     state_deinit(&breakage->before);
     state_deinit(&breakage->after);
     map_deinit(&breakage->touched);
@@ -355,6 +389,10 @@ bool breakage_step(struct breakage *breakage)
         breakage->count >= BREAKAGE_FINDINGS_MAX) {
         return false;
     }
+    if (breakage->wanted != NULL) {
+        check_subject(breakage, &resources[breakage->resource - 1]);
+        return true;
+    }
     object = next_subject(breakage);
     if (object == NULL) {
         breakage->is_done = true;
@@ -371,6 +409,16 @@ bool breakage_step(struct breakage *breakage)
         check_subject(breakage, &resources[breakage->resource - 1]);
     }
     return true;
+}
+
+struct breakage_usage *breakage_wanted_usage(const struct breakage *breakage)
+{
+    return breakage->wanted;
+}
+
+struct doc breakage_images(const struct breakage *breakage)
+{
+    return breakage != NULL ? breakage->images : doc_array();
 }
 
 const struct breakage_finding *breakage_findings(const struct breakage *breakage)

@@ -18,6 +18,7 @@
 #define BREAKAGE_FINDINGS_MAX 1000
 
 struct breakage;
+struct breakage_usage;
 
 struct breakage_request {
     /* Without `before`, everything that looks broken is listed, although it may never have worked.
@@ -28,7 +29,7 @@ struct breakage_request {
     struct bytes namespace;           /* Check only the objects in this namespace; empty: all. */
     struct bytes subject;             /* Check only the object with this key; empty: all. */
     bool is_traffic_only;             /* Check only calls, Services and routes. */
-    bool lists_uncertain;             /* Also list what may or may not break. */
+    bool is_dry_run;                  /* Also list what is uncertain, or shows no outage yet. */
     uint64_t now_ms;
     struct secret_decrypter decrypter; /* May be zeroed. */
     bool (*may_read)(void *data, struct bytes key);
@@ -56,6 +57,13 @@ void breakage_destroy(struct breakage **breakage);
 
 /* Check one object. Returns whether there is more to do. */
 bool breakage_step(struct breakage *breakage);
+
+/* What the last step of a dry run needs from the log; or NULL. Pass it to breakage_usage_read()
+ * before the next step. Otherwise the account counts as one that has written nothing. */
+struct breakage_usage *breakage_wanted_usage(const struct breakage *breakage);
+
+/* The array "images" of a dry run's response: what changed containers need from their images. */
+struct doc breakage_images(const struct breakage *breakage);
 
 /* The first of the findings so far; NULL if there is none, or `breakage` is NULL. */
 const struct breakage_finding *breakage_findings(const struct breakage *breakage);

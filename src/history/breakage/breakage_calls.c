@@ -109,6 +109,21 @@ static uint16_t find_port(const struct calls *calls, struct bytes name, struct b
                : 0;
 }
 
+/* The port of a setting that is one HTTP URL without a port; otherwise 0. */
+static uint16_t default_port(struct bytes line, struct bytes host)
+{
+    enum { HTTP_PORT = 80, HTTPS_PORT = 443 };
+    const struct bytes scheme = bytes_of(line.base, (size_t)(host.base - line.base));
+
+    if (scheme.size + host.size < line.size && host.base[host.size] != '/') {
+        return 0;
+    }
+    if (text_is(scheme, "https://")) {
+        return HTTPS_PORT;
+    }
+    return text_is(scheme, "http://") ? HTTP_PORT : 0;
+}
+
 static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
 {
     static const char *const hosts[] = {"host", "hostname", "addr", "address", "server", "servers",
@@ -133,6 +148,11 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
         }
         if (call.service.size > 0 && call.port == 0 && mention.host.size == line.size) {
             call.port = find_port(calls, name, call.service);
+        } else if (call.service.size > 0 && call.port == 0 &&
+                   calls->state->breakage->request.is_dry_run &&
+                   ends_with_any(name, (const char *const[]){"url", "uri", NULL}) &&
+                   !is_backend(&calls->state->breakage->after, call.service)) {
+            call.port = default_port(line, mention.host);
         }
         if (call.service.size > 0 && !has_call(calls, &call)) {
             calls->items[calls->count++] = call;

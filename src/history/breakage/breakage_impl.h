@@ -2,6 +2,8 @@
 /*
  * Shared by the checks of breakage.h. A check examines one object, its subject, in one state. If it
  * reports something in the later state, it runs on the earlier state too.
+ *
+ * Owner    the struct breakage owns all results, in its arena or its scratch arena.
  */
 #ifndef HISTORY_BREAKAGE_BREAKAGE_IMPL_H
 #define HISTORY_BREAKAGE_BREAKAGE_IMPL_H
@@ -29,6 +31,11 @@ struct breakage_list {
     const struct breakage_list *next;
 };
 
+struct breakage_binding {
+    struct bytes key;
+    const struct breakage_binding *next;
+};
+
 struct breakage_namespace {
     struct service_path_namespace network;
     struct bytes address; /* That of any pod in it, for policies with IP blocks. */
@@ -42,8 +49,12 @@ struct breakage_state {
     struct breakage *breakage;
     const struct view *view;
     struct map namespaces, workloads;
-    struct map labels; /* Maps "NAMESPACE KEY=VALUE" to a list of workloads. */
-    struct doc nodes;  /* An array, once loaded. */
+    struct map labels;        /* Maps "NAMESPACE KEY=VALUE" to a list of workloads. */
+    struct doc nodes;         /* An array, once loaded. */
+    struct doc architectures; /* The same nodes by architecture, once loaded. */
+    struct map pending;       /* Maps a workload's key to a pointer to a pod that has no node. */
+    struct map bindings;      /* Maps a service account's key to its bindings, */
+    bool has_bindings;        /* once they are loaded. */
     struct rbac *rbac;
     struct breakage_finding *found; /* For the current subject. */
     uint32_t found_count;
@@ -62,6 +73,10 @@ struct breakage {
     struct map pod_labels; /* The set of "NAMESPACE KEY=VALUE" of the earlier state's pods. */
     bool lacks_secrets;    /* The state is that of a mirror which does not record Secrets. */
     bool is_cut;           /* Some check reached a limit. */
+
+    struct map usages;             /* Maps a user's name to a struct breakage_usage. */
+    struct breakage_usage *wanted; /* The subject is checked again once this has been read. */
+    struct doc images;
 
     uint32_t resource; /* The number of resources whose objects have been listed. */
     struct incident_cursor cursor;
@@ -115,6 +130,12 @@ const struct breakage_list *breakage_workloads(
 const struct breakage_list *breakage_backends(
     struct breakage_state *state, const struct object *service);
 
+/* NULL after an error. */
+const struct rbac *breakage_rbac(struct breakage_state *state);
+
+/* Whether Cilium's or Calico's own policies may allow what NetworkPolicies deny. */
+bool breakage_has_plugin_policies(struct breakage_state *state, struct bytes namespace);
+
 /* Record a finding about the current subject. */
 __attribute__((format(printf, 3, 4))) void breakage_report(
     struct breakage_state *state, struct breakage_finding finding, const char *format, ...);
@@ -125,7 +146,37 @@ void breakage_report_missing(struct breakage_state *state, struct bytes key, boo
 void breakage_check_references(
     struct breakage_state *state, const struct breakage_workload *workload);
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler);
+
+/* -- breakage_bindings.c, breakage_api.c ------------------------------------------------------- */
+
+/* The key of the workload's service account, in the scratch arena. */
+struct bytes breakage_account(
+    struct breakage_state *state, const struct breakage_workload *workload);
+
+/* The bindings that name the account; NULL if there are none. */
+const struct breakage_binding *breakage_bindings(
+    struct breakage_state *state, struct bytes account);
 void breakage_check_binding(struct breakage_state *state, const struct object *binding);
+bool breakage_may_create(struct breakage_state *state, const struct breakage_workload *workload,
+    struct object_key object);
+
+/* `has_new_roles`: some role or binding differs between the states. */
+void breakage_check_api_access(
+    struct breakage_state *state, const struct breakage_workload *workload, bool has_new_roles);
+
+/* -- breakage_containers.c --------------------------------------------------------------------- */
+
+/* The container or init container with this name; NULL if there is none, or no `workload`. */
+const struct doc *breakage_container(const struct breakage_workload *workload, struct bytes name);
+void breakage_list_images(struct breakage_state *state, const struct breakage_workload *workload);
+void breakage_check_resources(
+    struct breakage_state *state, const struct breakage_workload *workload);
+
+/* -- breakage_pending.c ------------------------------------------------------------------------ */
+
+void breakage_read_simulation(struct breakage *breakage, const struct rollback *plan);
+void breakage_check_simulation(
+    struct breakage_state *state, const struct breakage_workload *workload);
 
 /* -- breakage_providers.c ---------------------------------------------------------------------- */
 
@@ -144,6 +195,11 @@ bool breakage_provider_omits(
 
 /* Add the workloads whose pods the new taints of `node` evict to `breakage->evictions`. */
 void breakage_find_evictions(struct breakage *breakage, const struct object *node);
+const struct doc *breakage_nodes(struct breakage_state *state);
+
+/* Those of the Linux nodes that can run the workload; none if the user may not read nodes. */
+struct doc breakage_architectures(
+    struct breakage_state *state, const struct breakage_workload *workload);
 void breakage_check_next_pod(
     struct breakage_state *state, const struct breakage_workload *workload);
 
@@ -171,6 +227,9 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
 void breakage_check_ingress(struct breakage_state *state, const struct object *ingress);
 void breakage_check_route(struct breakage_state *state, const struct object *route);
 void breakage_check_gateway(struct breakage_state *state, const struct object *gateway);
+
+/* breakage_monitors.c */
+void breakage_check_monitor(struct breakage_state *state, const struct object *monitor);
 
 /* For a webhook configuration or an APIService. */
 void breakage_check_extension(struct breakage_state *state, const struct object *object);

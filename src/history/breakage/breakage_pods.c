@@ -283,7 +283,7 @@ static enum fit fit_of(const struct demand *demand, const struct doc *node)
     return FIT_POSSIBLE;
 }
 
-static const struct doc *nodes_of(struct breakage_state *state)
+const struct doc *breakage_nodes(struct breakage_state *state)
 {
     struct tree *tree = &state->breakage->tree;
     struct incident_cursor cursor;
@@ -310,13 +310,13 @@ static void check_placement(
     enum fit best = FIT_NOT_SELECTED;
 
     /* A new DaemonSet may be meant for nodes that the cluster does not have. */
-    if (spec == NULL || nodes_of(state)->count == 0 ||
+    if (spec == NULL || breakage_nodes(state)->count == 0 ||
         (demand.is_daemon && !breakage_existed(state, state->breakage->subject)) ||
         node_match_read(&demand.match, spec, &state->breakage->scratch) != ERR_OK) {
         return;
     }
     footprint_read(spec, &demand.footprint);
-    FOR_EACH (node, nodes_of(state)) {
+    FOR_EACH (node, breakage_nodes(state)) {
         enum fit fit = fit_of(&demand, node);
 
         if (fit == FIT_POSSIBLE) {
@@ -327,49 +327,58 @@ static void check_placement(
     breakage_report(state, unschedulable, "its pods fit on no node: %s", reasons[best]);
 }
 
-static bool has_pending_pod(struct breakage_state *state)
+/* An object that maps each architecture to an array of its Linux nodes. */
+static const struct doc *group_nodes(struct breakage_state *state)
 {
-    struct index_walk pods;
-    const struct object *pod;
+    struct tree *tree = &state->breakage->tree;
 
-    view_find(&pods, state->view, INDEX_BY_NODE, bytes_of_string(""));
-    while ((pod = index_walk_next(&pods)) != NULL) {
-        if (bytes_are_equal(
-                incidents_workload(pod, &state->breakage->scratch), state->breakage->subject)) {
-            return true;
+    if (state->architectures.type == DOC_OBJECT) {
+        return &state->architectures;
+    }
+    state->architectures = doc_object();
+    FOR_EACH (node, breakage_nodes(state)) {
+        const struct bytes name = tree_text(GET(node, Node.metadata.labels), "kubernetes.io/arch");
+        const struct doc *known = doc_get(&state->architectures, name);
+        struct doc nodes = known != NULL ? *known : doc_array();
+
+        if (name.size > 0 &&
+            !text_is(tree_text(GET(node, Node.metadata.labels), "kubernetes.io/os"), "windows")) {
+            tree_append(tree, &nodes, *node);
+            tree_set_bytes(tree, &state->architectures, name, nodes);
         }
     }
-    return false;
+    return &state->architectures;
 }
 
-/* The simulated scheduler and controllers also account for the other pods. */
-static void check_simulation(struct breakage_state *state, const struct breakage_workload *workload)
+struct doc breakage_architectures(
+    struct breakage_state *state, const struct breakage_workload *workload)
 {
     struct breakage *breakage = state->breakage;
-    const struct rollback_consequence *stuck = map_get(&breakage->stuck, breakage->subject);
-    bool is_after = state == &breakage->after;
+    struct demand demand = {
+        .spec = &workload->pod.spec, .is_daemon = workload->kind == KIND_DAEMON_SET};
+    const struct doc *groups = group_nodes(state);
+    struct doc names = doc_array();
 
-    if (stuck == NULL) {
-        return;
+    if (!breakage->request.may_read(breakage->request.data,
+            breakage_key(state, KIND_NODE, BREAKAGE_NO_TEXT, bytes_of_string("-"))) ||
+        node_match_read(&demand.match, demand.spec, &breakage->scratch) != ERR_OK) {
+        return names;
     }
-    if (stuck->effect == ROLLBACK_REFUSES_PODS) {
-        if (is_after ||
-            symptom_read(workload->object, &breakage->scratch).symptom == SYMPTOM_CREATE_FAILED) {
-            breakage_report(state, (struct breakage_finding){.check = refused.check}, "%.*s",
-                TEXT_OF(stuck->why));
+    footprint_read(demand.spec, &demand.footprint);
+    for (uint32_t i = 0; i < groups->count; i++) {
+        FOR_EACH (node, &groups->members[i].value) {
+            if (fit_of(&demand, node) == FIT_POSSIBLE) {
+                tree_append(&breakage->tree, &names, doc_string(doc_key(&groups->members[i])));
+                break;
+            }
         }
-    } else if (nodes_of(state)->count > 0 && !text_contains(stuck->why, "persistentvolumeclaim") &&
-               (is_after || has_pending_pod(state))) {
-        breakage_report(state, (struct breakage_finding){.check = unschedulable.check}, "%.*s",
-            TEXT_OF(stuck->why));
     }
+    return names;
 }
 
 void breakage_check_next_pod(struct breakage_state *state, const struct breakage_workload *workload)
 {
-    struct doc pod;
+    const struct doc pod = check_admission(state, workload);
 
-    check_simulation(state, workload);
-    pod = check_admission(state, workload);
     check_placement(state, workload, GET(&pod, Pod.spec));
 }

@@ -161,28 +161,10 @@ static bool starts_program(struct breakage_state *state, const struct breakage_w
 /* Whether the change installs a program beside the object that has the permission to create it. */
 static bool has_installer(struct breakage_state *state, struct object_key object)
 {
-    struct breakage *breakage = state->breakage;
-    const struct rbac_action action = {.verb = bytes_of_string("create"),
-        .resource = object.resource,
-        .namespace = object.namespace};
-
     for (const struct breakage_list *list = breakage_workloads(state, object.namespace);
          list != NULL; list = list->next) {
-        struct bytes account = GET_TEXT(&list->workload->pod.spec, PodSpec.serviceAccountName);
-        struct rbac_user user = {0};
-
-        if (account.size == 0 || !starts_program(state, list->workload)) {
-            continue;
-        }
-        if (state->rbac == NULL && breakage->tree.err == ERR_OK) {
-            state->rbac = rbac_create();
-            breakage->tree.err =
-                state->rbac == NULL ? ERR_NO_MEMORY
-                                    : view_rbac_compile(state->view, &breakage->arena, state->rbac);
-        }
-        user.name = text_format(&breakage->scratch, "system:serviceaccount:%.*s:%.*s",
-            TEXT_OF(object.namespace), TEXT_OF(account));
-        if (breakage->tree.err != ERR_OK || rbac_allows(state->rbac, &user, &action)) {
+        if (starts_program(state, list->workload) &&
+            breakage_may_create(state, list->workload, object)) {
             return true;
         }
     }

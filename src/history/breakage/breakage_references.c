@@ -164,10 +164,8 @@ static void check_pull_secrets(
     struct breakage_state *state, const struct breakage_workload *workload)
 {
     struct bytes namespace = workload->pod.namespace->name;
-    struct bytes name = GET_TEXT(&workload->pod.spec, PodSpec.serviceAccountName);
     const struct doc *own = GET(&workload->pod.spec, PodSpec.imagePullSecrets);
-    struct bytes account = breakage_key(
-        state, KIND_SERVICE_ACCOUNT, namespace, name.size > 0 ? name : bytes_of_string("default"));
+    struct bytes account = breakage_account(state, workload);
     struct doc inherited =
         breakage_peek(state, breakage_get(state, account), "imagePullSecrets", NULL);
 
@@ -258,12 +256,34 @@ static void check_probes(struct breakage_state *state, const struct doc *contain
     }
 }
 
+/* The pods of a StatefulSet get their DNS names from this Service. Many do not use them. */
+static void check_governing_service(
+    struct breakage_state *state, const struct breakage_workload *workload)
+{
+    const struct bytes key = breakage_key(state, KIND_SERVICE, workload->pod.namespace->name,
+        object_peek_text(workload->object, "spec", "serviceName"));
+    const struct breakage_list *backends = breakage_backends(state, breakage_get(state, key));
+
+    for (const struct breakage_list *list = backends; list != NULL; list = list->next) {
+        if (list->workload == workload) {
+            return;
+        }
+    }
+    if (is_removed(state, key)) {
+        breakage_report_missing(state, key, false);
+    } else if (backends != NULL) {
+        const struct bytes other = object_key_encoded(backends->workload->object);
+
+        breakage_report(state,
+            (struct breakage_finding){.check = "WrongService", .target = key, .evidence = {other}},
+            "its pods get no DNS names: its serviceName is %s, which selects the pods of %s",
+            breakage_name(state, key), breakage_name(state, other));
+    }
+}
+
 void breakage_check_references(
     struct breakage_state *state, const struct breakage_workload *workload)
 {
-    struct bytes peers = breakage_key(state, KIND_SERVICE, workload->pod.namespace->name,
-        object_peek_text(workload->object, "spec", "serviceName"));
-
     check_config(state, workload);
     check_pull_secrets(state, workload);
     check_claims(state, workload);
@@ -273,12 +293,10 @@ void breakage_check_references(
     FOR_EACH (container, GET_LIST(&workload->pod.spec, PodSpec.initContainers)) {
         check_probes(state, container);
     }
-    if (is_removed(state, peers)) {
-        breakage_report_missing(state, peers, false);
-    }
+    check_governing_service(state, workload);
 }
 
-/* -- Autoscalers and role bindings ------------------------------------------------------------- */
+/* -- Autoscalers ------------------------------------------------------------------------------- */
 
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler)
 {
@@ -297,37 +315,5 @@ void breakage_check_autoscaler(struct breakage_state *state, const struct object
     if (key.size > 0 && breakage_get(state, key) == NULL &&
         breakage_existed(state, object_key_encoded(autoscaler))) {
         breakage_report_missing(state, key, false);
-    }
-}
-
-void breakage_check_binding(struct breakage_state *state, const struct object *binding)
-{
-    struct bytes own = incidents_parts(object_key_encoded(binding)).namespace;
-    struct doc role = breakage_peek(state, binding, "roleRef", NULL);
-    struct bytes key =
-        breakage_key(state, TEXT_IS(&role, RoleRef.kind, "Role") ? KIND_ROLE : KIND_CLUSTER_ROLE,
-            own, GET_TEXT(&role, RoleRef.name));
-    struct doc subjects =
-        breakage_peek(state, is_removed(state, key) ? binding : NULL, "subjects", NULL);
-
-    FOR_EACH (subject, &subjects) {
-        struct bytes namespace = GET_TEXT(subject, ObjectReference.namespace);
-        const struct breakage_list *list =
-            TEXT_IS(subject, ObjectReference.kind, "ServiceAccount")
-                ? breakage_workloads(state, namespace.size > 0 ? namespace : own)
-                : NULL;
-
-        for (; list != NULL; list = list->next) {
-            struct bytes user = object_key_encoded(list->workload->object);
-
-            if (bytes_are_equal(GET_TEXT(&list->workload->pod.spec, PodSpec.serviceAccountName),
-                    GET_TEXT(subject, ObjectReference.name))) {
-                breakage_report(state,
-                    (struct breakage_finding){
-                        .check = "MissingObject", .target = key, .evidence = {user}},
-                    "%s does not exist, and %s loses its permissions", breakage_name(state, key),
-                    breakage_name(state, user));
-            }
-        }
     }
 }

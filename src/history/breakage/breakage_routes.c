@@ -310,6 +310,15 @@ static void check_parent(struct breakage_state *state, const struct doc *parent)
     }
 }
 
+/* Manifests often bring routes into clusters that do not use the Gateway API. */
+static bool has_gateways(struct breakage_state *state)
+{
+    struct incident_cursor cursor;
+
+    breakage_seek(&cursor, state->view, object_key_of(BREAKAGE_GATEWAY_GROUP, "gateways", "", ""));
+    return incidents_next(&cursor) != NULL;
+}
+
 void breakage_check_route(struct breakage_state *state, const struct object *route)
 {
     struct doc spec = breakage_peek(state, route, "spec", NULL);
@@ -323,7 +332,7 @@ void breakage_check_route(struct breakage_state *state, const struct object *rou
             }
         }
     }
-    if (breakage_existed(state, object_key_encoded(route))) {
+    if (breakage_existed(state, object_key_encoded(route)) || has_gateways(state)) {
         FOR_EACH (parent, tree_at(&spec, "parentRefs")) {
             check_parent(state, parent);
         }

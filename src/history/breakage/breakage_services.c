@@ -3,6 +3,7 @@
 #include "history/breakage/breakage_impl.h"
 
 #include "base/text_match.h"
+#include "schema/label_selector.h"
 
 enum { LABELS_MAX = 4, ALIASES_MAX = 4, BACKENDS_MAX = 64 };
 
@@ -210,17 +211,21 @@ void breakage_check_call(struct breakage_state *state, struct breakage_call call
         return;
     }
     finding.target = call.service;
-    finding.is_uncertain = doubt[0] != '\0';
     finding.is_latent = call.is_latent;
     finding.detail = text_format(&state->breakage->scratch, ":%u", (unsigned)call.port);
     if (result >= SERVICE_PATH_INGRESS_DENIED) {
+        const struct bytes namespace = incidents_parts(
+            result == SERVICE_PATH_EGRESS_DENIED ? state->breakage->subject : call.service)
+                                           .namespace;
+
         /* No rule that is restricted to names grants this one. */
-        finding.evidence[2] = breakage_key(state, KIND_NETWORK_POLICY,
-            incidents_parts(
-                result == SERVICE_PATH_EGRESS_DENIED ? state->breakage->subject : call.service)
-                .namespace,
-            bytes_of_string("-"));
+        finding.evidence[2] =
+            breakage_key(state, KIND_NETWORK_POLICY, namespace, bytes_of_string("-"));
+        if (state->breakage->request.is_dry_run && breakage_has_plugin_policies(state, namespace)) {
+            doubt = ", but the network plugin's own policies may";
+        }
     }
+    finding.is_uncertain = doubt[0] != '\0';
     breakage_report(state, finding, "requests to %s%.*s fail: %s%s",
         breakage_name(state, call.service),
         TEXT_OF(shows_port
@@ -248,6 +253,55 @@ static void check_selector(struct breakage_state *state, struct bytes key, bool 
     }
 }
 
+/* The key of the Deployment or DaemonSet after which a Service without pods is named. Empty if
+ * there is none, or if the Service selects a workload that is scaled to zero. */
+static struct bytes find_namesake(
+    struct breakage_state *state, const struct label_selector *selector)
+{
+    static const enum builtin kinds[] = {KIND_DEPLOYMENT, KIND_DAEMON_SET, KIND_STATEFUL_SET};
+    const struct object_key own = incidents_parts(state->breakage->subject);
+    struct bytes found = BREAKAGE_NO_TEXT;
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        struct incident_cursor cursor;
+        const struct object *object;
+
+        incidents_seek(&cursor, view_map(state->view), kinds[i], own.namespace);
+        while ((object = incidents_next(&cursor)) != NULL) {
+            const struct bytes key = object_key_encoded(object);
+
+            if (breakage_workload(state, key) == NULL) {
+                const struct doc template = breakage_peek(state, object, "spec", "template");
+
+                if (label_selector_matches(
+                        selector, GET(&template, PodTemplateSpec.metadata.labels))) {
+                    return BREAKAGE_NO_TEXT;
+                }
+            } else if (kinds[i] != KIND_STATEFUL_SET && !breakage_existed(state, key) &&
+                       change_risk_has_word(own.name, incidents_parts(key).name)) {
+                found = key;
+            }
+        }
+    }
+    return found;
+}
+
+/* A new Service may wait for its pods, unless they come in the same change. */
+static void check_new_selector(struct breakage_state *state, const struct doc *labels)
+{
+    struct breakage_finding finding = {.check = "NoBackend"};
+    struct label_selector selector;
+
+    if (label_selector_read_map(labels, &state->breakage->scratch, &selector) == ERR_OK) {
+        finding.evidence[0] = find_namesake(state, &selector);
+    }
+    if (finding.evidence[0].size > 0) {
+        finding.is_uncertain = breakage_provider(state, state->breakage->subject) != NULL;
+        breakage_report(state, finding, "it selects no pod: those of %s have other labels",
+            breakage_name(state, finding.evidence[0]));
+    }
+}
+
 /* A pod without the named port is no endpoint, but one with a wrong number gets requests. */
 static void check_port(
     struct breakage_state *state, const struct doc *port, const struct breakage_list *list)
@@ -258,17 +312,46 @@ static void check_port(
     for (int i = 0; list != NULL && i < BACKENDS_MAX; list = list->next, i++) {
         if (lacks_port(state, state->breakage->subject, port, list->workload)) {
             finding.evidence[0] = object_key_encoded(list->workload->object);
+            finding.is_uncertain = false;
         } else if (is_named(port)) {
             return;
+        } else if (finding.evidence[0].size == 0 && service_path_serves(&list->workload->pod, port,
+                                                        scratch) == SERVICE_PORT_MISSING) {
+            finding.evidence[0] = object_key_encoded(list->workload->object);
+            finding.is_uncertain = true;
         }
     }
     if (finding.evidence[0].size > 0) {
         finding.detail = change_risk_text(GET(port, ServicePort.port), scratch);
-        breakage_report(state, finding, "its port %.*s leads to port %.*s, which %s does not have",
+        breakage_report(state, finding, "its port %.*s leads to port %.*s, which %s does not %s",
             TEXT_OF(finding.detail),
             TEXT_OF(change_risk_text(GET(port, ServicePort.targetPort), scratch)),
-            breakage_name(state, finding.evidence[0]));
+            breakage_name(state, finding.evidence[0]), finding.is_uncertain ? "declare" : "have");
     }
+}
+
+/* Charts often declare ports that their policies keep closed, so a new one is only uncertain. */
+static void check_admitted(
+    struct breakage_state *state, const struct doc *port, const struct breakage_list *list)
+{
+    struct breakage *breakage = state->breakage;
+    const struct bytes namespace = incidents_parts(breakage->subject).namespace;
+    struct breakage_finding finding = {.check = "ClosedPort"};
+    struct doc old;
+
+    for (; list != NULL; list = list->next) {
+        if (service_path_admits_any(&list->workload->pod, port, &breakage->scratch)) {
+            return;
+        }
+        finding.evidence[0] = object_key_encoded(list->workload->object);
+    }
+    old = breakage_peek(state, breakage_get(&breakage->before, breakage->subject), "spec", NULL);
+    finding.detail = change_risk_text(GET(port, ServicePort.port), &breakage->scratch);
+    finding.evidence[1] = breakage_key(state, KIND_NETWORK_POLICY, namespace, bytes_of_string("-"));
+    finding.is_uncertain = find_port(&old, GET_INT(port, ServicePort.port)) == NULL ||
+                           breakage_has_plugin_policies(state, namespace);
+    breakage_report(state, finding, "no network policy admits anybody to its port %.*s",
+        TEXT_OF(finding.detail));
 }
 
 void breakage_check_service(struct breakage_state *state, const struct object *service)
@@ -283,6 +366,10 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
         TEXT_IS(&spec, ServiceSpec.type, "ExternalName")) {
         return;
     }
+    if (backends == NULL && !breakage_existed(state, key)) {
+        check_new_selector(state, GET(&spec, ServiceSpec.selector));
+        return;
+    }
     if (backends == NULL) {
         check_selector(state, key, is_exposed);
         return;
@@ -292,6 +379,8 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
         if (is_exposed && (state->found == NULL || state == &state->breakage->before)) {
             breakage_check_call(state, (struct breakage_call){.service = key,
                                            .port = (uint16_t)GET_INT(port, ServicePort.port)});
+        } else if (!is_exposed && state->breakage->request.is_dry_run) {
+            check_admitted(state, port, backends);
         }
     }
 }

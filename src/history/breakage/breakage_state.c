@@ -144,6 +144,39 @@ void breakage_seek(struct incident_cursor *cursor, const struct view *view, stru
     object_map_seek(&cursor->cursor, view_map(view), object_key_bytes_of(&cursor->range.begin));
 }
 
+const struct rbac *breakage_rbac(struct breakage_state *state)
+{
+    struct breakage *breakage = state->breakage;
+
+    if (state->rbac == NULL && breakage->tree.err == ERR_OK) {
+        state->rbac = rbac_create();
+        breakage->tree.err = state->rbac == NULL
+                                 ? ERR_NO_MEMORY
+                                 : view_rbac_compile(state->view, &breakage->arena, state->rbac);
+    }
+    return breakage->tree.err == ERR_OK ? state->rbac : NULL;
+}
+
+bool breakage_has_plugin_policies(struct breakage_state *state, struct bytes namespace)
+{
+    static const char *const plugins[][3] = {
+        {"cilium.io", "ciliumnetworkpolicies", "ciliumclusterwidenetworkpolicies"},
+        {"crd.projectcalico.org", "networkpolicies", "globalnetworkpolicies"}};
+
+    for (size_t i = 0; i < sizeof plugins / sizeof plugins[0]; i++) {
+        struct object_key where = object_key_of(plugins[i][0], plugins[i][1], "", "");
+        struct incident_cursor local, global;
+
+        where.namespace = namespace;
+        breakage_seek(&local, state->view, where);
+        breakage_seek(&global, state->view, object_key_of(plugins[i][0], plugins[i][2], "", ""));
+        if (incidents_next(&local) != NULL || incidents_next(&global) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* -- Workloads --------------------------------------------------------------------------------- */
 
 static struct breakage_namespace *load_namespace(struct breakage_state *state, struct bytes name)
@@ -421,7 +454,7 @@ void breakage_report(
     va_list arguments;
     enum err err;
 
-    if (finding.is_uncertain && !breakage->request.lists_uncertain) {
+    if (finding.is_uncertain && !breakage->request.is_dry_run) {
         return;
     }
     for (; *link != NULL; link = &(*link)->next) {

@@ -3,13 +3,8 @@
 
 #include "base/text.h"
 
-struct bytes breakage_verdict_accepted(const struct doc *annotations, struct bytes id)
+struct bytes breakage_verdict_accepted(struct bytes lines, struct bytes id)
 {
-    const struct doc *value =
-        annotations == NULL ? NULL
-                            : doc_get(annotations, bytes_of_string(BREAKAGE_ACCEPT_ANNOTATION));
-    struct bytes lines =
-        value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of_string("");
     struct bytes line;
 
     while (text_next(&lines, '\n', &line)) {

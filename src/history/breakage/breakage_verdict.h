@@ -13,8 +13,8 @@
 /* Its value has a line "ID: REASON" for each accepted finding about the annotated object. */
 #define BREAKAGE_ACCEPT_ANNOTATION "reckon.dev/accept-breakage"
 
-/* The reason with which `annotations`, which may be NULL, accept the finding; or empty. */
-struct bytes breakage_verdict_accepted(const struct doc *annotations, struct bytes id);
+/* The reason with which the `lines` of that annotation accept the finding; or empty. */
+struct bytes breakage_verdict_accepted(struct bytes lines, struct bytes id);
 
 /* Complete `item`, which names the subject, and append it to "breakage", "uncertain" or "accepted"
  * in `answer`. The finding's texts are borrowed. */

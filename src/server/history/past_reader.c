@@ -5,6 +5,7 @@
 
 #include "api/watch/watch_memory.h"
 #include "base/auto.h"
+#include "history/breakage/breakage_usage.h"
 #include "history/fork/fork_view.h"
 #include "history/query/last_seen.h"
 #include "history/rollback/scope/rollback_history.h"
@@ -223,6 +224,9 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
         .data = catching_up};
     enum err err;
 
+    if (request->usage != NULL) {
+        return breakage_usage_read(request->usage, log);
+    }
     if (request->history != NULL) {
         return rollback_history_read(request->history, log, request->after, request->revision);
     }
@@ -263,7 +267,8 @@ enum err past_reader_catchup(
     request->revision = revision;
     request->size = 0;
     *catching_up = (struct catching_up){
-        .job = {.name = request->history != NULL ? "rollback-history" : "watch-catch-up",
+        .job = {.name = request->history != NULL || request->usage != NULL ? "rollback-history"
+                                                                           : "watch-catch-up",
             .run = catchup,
             .on_done = on_caught_up,
             .queue = request->queue},

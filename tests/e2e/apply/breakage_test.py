@@ -5,8 +5,10 @@
     breakage_test.py RECKON [CASE...]
 """
 
+import base64
 import copy
 import json
+import os
 import pathlib
 import subprocess
 
@@ -14,6 +16,7 @@ from tests.e2e.apply.apply_cluster import binding, config_map, deployment, has, 
 from tests.e2e.custom.crd_cluster import expect, wait_for
 from tests.e2e.policies.policy_cluster import validating
 from tests.programs.source import Mirror
+from tests.twin.images import registry
 
 NETWORKING = "networking.k8s.io/v1"
 POD = "spec.template.spec."
@@ -24,6 +27,11 @@ STRICT = ("-n", "shop", "--dry-run", "--fail-on-uncertain")
 
 def server(name, **container):
     return deployment(name, "app", ports=[{"name": "http", "containerPort": 8080}], **container)
+
+
+def pod(name, image="app", **spec):
+    return manifest("v1", "Pod", name, spec={"containers": [{"name": "app", "image": image}],
+                                             "tolerations": [{"operator": "Exists"}], **spec})
 
 
 def service(name):
@@ -53,7 +61,7 @@ def secret_key(name, key, **more):
 
 
 def node(**spec):
-    return manifest("v1", "Node", "n1", spec=spec)
+    return manifest("v1", "Node", "n1", labels={"kubernetes.io/arch": "arm64"}, spec=spec)
 
 
 def key_of(item):
@@ -103,6 +111,8 @@ def certificate(cluster, host):
 
 def install(cluster):
     cluster.apply([node(), *(manifest("v1", "Namespace", name) for name in ("shop", "blog"))])
+    cluster.k("patch", "node", "n1", "--subresource=status", "--type=merge", "-p",
+              '{"status": {"allocatable": {"pods": "20"}}}')
     cluster.call("POST", "/record/apply", request([]), code=200)
     wait_for("the pods exist",
              lambda: len(cluster.call("GET", "/api/v1/namespaces/shop/pods")["items"]) == 4)
@@ -129,6 +139,20 @@ def faults_are_named(cluster):
             ("service/idle MissingPort now", edit("deployment/idle", MAIN + "ports.0.name", "web")),
             ("service/idle MissingPort now", edit("service/idle", "spec.ports.0.targetPort", 81)),
             ("service/idle NoBackend now", edit("service/idle", "spec.selector.app", "typo")),
+            ("service/idle ClosedPort now", policy("idle", "Ingress")),
+            ("deployment/idle WrongUnit now",
+             edit("deployment/idle", MAIN + "resources", {"limits": {"cpu": "100Mi"}})),
+            ("deployment/idle WrongUnit now",
+             edit("deployment/idle", MAIN + "resources", {"limits": {"memory": "128m"}})),
+            ("statefulset/db WrongService now",
+             manifest("apps/v1", "StatefulSet", "db",
+                      spec={**server("db")["spec"], "serviceName": "web"})),
+            ("no volume binds to persistentvolumeclaim/data",
+             manifest("v1", "PersistentVolumeClaim", "data", spec={
+                 "accessModes": ["ReadWriteOnce"], "storageClassName": "",
+                 "resources": {"requests": {"storage": "1Gi"}}}),
+             pod("tool", volumes=[{"name": "a", "persistentVolumeClaim": {"claimName": "data"}}])),
+            ("pod/tool PodUnschedulable now", pod("tool", nodeSelector={"disk": "none"})),
             ("ingress/web ClosedPath now", "deployment/web"),
             ("ingress/web ClosedPath now", policy("web", "Ingress")),
             ("ingress/web MissingPort now", edit("service/web", "spec.ports.0.name", "other")),
@@ -160,7 +184,7 @@ def harmless_changes_are_silent(cluster):
             [edit("configmap/web", "data.TRACES_URL", "http://collector:4317")],
             [policy("api", "Ingress",
                     {"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]})],
-            [policy("idle", "Ingress")], [quota(pods="50")], [ingress("cart", "/cart")],
+            [quota(pods="50")], [ingress("cart", "/cart")],
             [SECURE, certificate(cluster, "*.example.org")], [issued],
             [node(taints=[{"key": "batch", "effect": "PreferNoSchedule"}])]):
         found = findings(cluster, *changes)
@@ -192,6 +216,77 @@ def an_annotation_accepts_one_finding(cluster):
     has(cluster.apply([RENAMED_KEY], *CHECK, code=1), "id: MissingKey/secret/login/key")
     has(cluster.apply([RENAMED_KEY, api], *STRICT), "Accepted for deployment/api", "by hand")
     has(findings(cluster, api, RENAMED_KEY, "serviceaccount/api")[0], "deployment/api PodRefused")
+
+
+def a_pod_that_waits_for_another_program_is_uncertain(cluster):
+    has(cluster.apply([pod("a", schedulerName="batch"), pod("b", schedulingGates=[{"name": "x"}])],
+                      *CHECK), 'the scheduler "batch"', "scheduling gates")
+
+
+def lost_api_access_names_the_last_use(cluster):
+    def bound(name="api", **subject):
+        return {**binding(name, name),
+                "subjects": [{"kind": "ServiceAccount", "name": "api", **subject}]}
+
+    cluster.apply([role("api", "create list", "configmaps"), bound()], "-n", "shop")
+    reader = role("api", "list", "configmaps")
+    has(cluster.apply([reader], *CHECK), "Could not tell", "permission to create configmaps")
+    cluster.k("create", "configmap", "written", "-n", "shop",
+              *cluster.login("system:serviceaccount:shop:api"))
+    history = json.loads(cluster.cli("history", "configmap/written", "-n", "shop", "-o", "json"))
+    use = "create configmaps at " + history["items"][0]["who"]["time"]
+    for change, *expected in (
+            (reader, "LostPermission/create/configmaps", use),
+            (edit("deployment/api", POD + "serviceAccountName", "default"), "LostPermission", use),
+            (edit("serviceaccount/api", "automountServiceAccountToken", False),
+             "MissingToken", use),
+            (policy("api", "Egress", {"to": [{"namespaceSelector": {}}]}), "ClosedAPI", use),
+            (bound(namespace="blog"), "deployment/api does not get the role"),
+            (bound("typo"), "role/typo does not exist")):
+        has(cluster.apply([change], *CHECK, "--force-conflicts", code=1), *expected)
+    for changes in ([role("api", "create", "configmaps")],
+                    [reader, edit("deployment/api", MAIN + "image", "app:2")]):
+        has(cluster.apply(changes, *CHECK), "Could not tell")
+    cluster.apply([role("api", "*", "configmaps"),
+                   policy("api", "Egress", {"to": [{"ipBlock": {"cidr": "0.0.0.0/0"}}]}),
+                   edit("deployment/idle", POD + "automountServiceAccountToken", False)], *STRICT)
+    cluster.apply([role("roles", "* escalate", "roles", "rolebindings", "deployments"),
+                   binding("eve", "roles", "eve")], "-n", "shop")
+    has(cluster.apply([reader], *CHECK, *cluster.login("eve")), "No use was found")
+
+
+def the_client_asks_the_registry(cluster):
+    def check(source, *tags, code=1):
+        pods = [pod(tag, source.reference(tag), nodeName="n1",
+                    securityContext={"runAsNonRoot": True}) for tag in tags]
+        text = cluster.apply(pods, *STRICT, "--check-images", "--json", code=code)
+        answer = json.loads(text.splitlines()[0])
+        return answer["verdict"], {one["name"]: one["check"] for one in answer["breakage"]}
+
+    folder, layers = pathlib.Path(cluster.folder), [[registry.file("a")]]
+    os.environ["DOCKER_CONFIG"] = cluster.folder
+    with registry.Registry(folder, "127.0.0.1") as source:
+        arm = source.push("good", layers, {"User": "1000:0"}, architecture="arm64")
+        amd = source.push("amd", layers, architecture="amd64")
+        source.push("root", layers, architecture="arm64")
+        source.push("named", layers, {"User": "app"}, architecture="arm64")
+        source.push_index("both", amd, arm)
+        source.push_index("one", amd)
+        wanted = {"typo": "MissingImage", "amd": "WrongPlatform", "one": "WrongPlatform",
+                  "root": "RunsAsRoot", "named": "RunsAsRoot"}
+        found = check(source, "good", "both", *wanted)
+        expect(found == ("breaks", wanted), found)
+    expect(check(source, "good") == ("uncertain", {}), "an unreachable registry")
+    (folder / "htpasswd").write_text(
+        "user:$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a\n")
+    with registry.Registry(folder, "127.0.0.1", auth={
+            "htpasswd": {"realm": "test", "path": str(folder / "htpasswd")}}) as source:
+        (folder / "config.json").write_text('{"credsStore": "desktop"}')
+        expect(check(source, "good") == ("uncertain", {}), "no credentials")
+        (folder / "config.json").write_text(json.dumps({"auths": {
+            source.address: {"auth": base64.b64encode(b"user:secret").decode()}}}))
+        check(source, "good", code=0)
+    has(cluster.apply([pod("a")], "--check-images", code=2), "requires --dry-run")
 
 
 def findings_name_only_what_the_user_may_get(cluster):
@@ -230,4 +325,5 @@ if __name__ == "__main__":
     main(1, [install, faults_are_named, harmless_changes_are_silent, the_flag_sets_the_exit_code,
              only_the_strict_flag_fails_on_a_generated_secret, an_annotation_accepts_one_finding,
              findings_name_only_what_the_user_may_get, a_mirror_checks_a_change_and_writes_nothing,
-             a_reported_failure_is_undone])
+             a_reported_failure_is_undone, a_pod_that_waits_for_another_program_is_uncertain,
+             lost_api_access_names_the_last_use, the_client_asks_the_registry])

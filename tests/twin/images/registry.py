@@ -70,14 +70,14 @@ def base_layer():
 
 
 class Registry(contextlib.AbstractContextManager):
-    def __init__(self, folder, host):
+    def __init__(self, folder, host, **settings):
         self.host, self.port, self.blobs = host, harness.free_port(), set()
         self.address = "%s:%d" % (host, self.port)
         config = folder / "registry.json"
         config.write_text(json.dumps({
             "version": "0.1", "log": {"level": "error", "accesslog": {"disabled": True}},
             "storage": {"filesystem": {"rootdirectory": str(folder / "registry")}},
-            "http": {"addr": self.address}, "validation": {"disabled": True}}))
+            "http": {"addr": self.address}, "validation": {"disabled": True}, **settings}))
         self.process = subprocess.Popen(["docker-registry", "serve", config],
                                         stderr=subprocess.DEVNULL,
                                         env={**os.environ, "OTEL_TRACES_EXPORTER": "none"})

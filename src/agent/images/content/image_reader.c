@@ -24,17 +24,20 @@ static const char *cpu_variant(void)
 #endif
 }
 
-static unsigned rank_of(const struct manifest_entry *entry)
+static unsigned rank_of(const struct image_reader *reader, const struct manifest_entry *entry)
 {
-    return manifest_rank(entry, PLATFORM_ARCHITECTURE, cpu_variant());
+    return reader->architecture != NULL
+               ? manifest_rank(entry, reader->architecture, "v9")
+               : manifest_rank(entry, PLATFORM_ARCHITECTURE, cpu_variant());
 }
 
-static bool is_for_this_machine(const struct image_config *config)
+bool image_reader_fits(const struct image_reader *reader)
 {
+    const struct image_config *config = &reader->config;
     const struct manifest_entry entry = {
         .os = config->os, .architecture = config->architecture, .variant = ""};
 
-    return rank_of(&entry) < MANIFEST_RANKS;
+    return rank_of(reader, &entry) < MANIFEST_RANKS;
 }
 
 static enum err read_manifest(struct image_reader *reader, const char *name, struct manifest *out)
@@ -57,15 +60,16 @@ static enum err resolve(struct image_reader *reader, const char *name, unsigned 
 /* An archive may lack some entries of an index, and a nested index may be for other platforms. */
 static enum err search(struct image_reader *reader, const struct manifest *index, unsigned depth)
 {
-    struct error failure = {
-        .code = ERR_UNSUPPORTED, .text = "there is no image for linux/" PLATFORM_ARCHITECTURE};
+    struct error failure = {0};
 
+    (void)error_set(&failure, ERR_UNSUPPORTED, IMAGE_READER_NO_PLATFORM "%s",
+        reader->architecture != NULL ? reader->architecture : PLATFORM_ARCHITECTURE);
     for (unsigned rank = 0; rank < MANIFEST_RANKS; rank++) {
         for (size_t i = 0; i < index->entries_count; i++) {
             const struct manifest_entry *entry = &index->entries[i];
             enum err err;
 
-            if (rank_of(entry) != rank) {
+            if (rank_of(reader, entry) != rank) {
                 continue;
             }
             *reader->error = (struct error){0};
@@ -73,7 +77,7 @@ static enum err search(struct image_reader *reader, const struct manifest *index
             if (err == ERR_UNSUPPORTED || err == ERR_NOT_FOUND) {
                 failure = *reader->error;
             } else if (err != ERR_OK || entry->architecture[0] != '\0' ||
-                       is_for_this_machine(&reader->config)) {
+                       image_reader_fits(reader)) {
                 return err;
             }
         }

@@ -12,12 +12,16 @@
 
 #include "agent/images/image_store_linux.h"
 
+/* Begins the error for an index without the architecture. */
+#define IMAGE_READER_NO_PLATFORM "there is no image for linux/"
+
 struct image_reader {
     /* Append a manifest or a configuration, unverified. `name` is a digest or a tag. */
     enum err (*read)(void *data, const char *name, bool is_manifest, struct buffer *out);
     void *data;
     struct arena *arena;
     struct error *error;
+    const char *architecture; /* Of another machine, with any CPU variant; NULL: this machine. */
 
     char root_digest[REFERENCE_DIGEST_SIZE + 1]; /* Of the outermost index or manifest. */
     char manifest_digest[REFERENCE_DIGEST_SIZE + 1];
@@ -33,6 +37,9 @@ MUST_USE enum err image_reader_resolve(struct image_reader *reader, const char *
 
 /* The same for the best entry of an index that has no digest itself. */
 MUST_USE enum err image_reader_select(struct image_reader *reader, const struct manifest *index);
+
+/* Whether the configuration is for the machine. An image without an index may be for any. */
+bool image_reader_fits(const struct image_reader *reader);
 
 /* Verify and decode the configuration of `reader->manifest`. The calls above include this. */
 MUST_USE enum err image_reader_set_config(struct image_reader *reader, struct bytes text);

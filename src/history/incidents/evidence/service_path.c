@@ -8,6 +8,9 @@
 
 enum { DNS_PORT = 53 };
 
+/* Stands for the namespace of a host, which no selector matches. */
+static const struct service_path_namespace outside = {0};
+
 struct connection {
     const struct service_path_pod *from, *to; /* The other end may be NULL: any pod. */
     struct bytes protocol;
@@ -143,7 +146,7 @@ static bool allows_peer(const struct connection *connection, const struct doc *p
 
         if (HAS(peer, NetworkPolicyPeer.ipBlock)
                 ? is_in_block(GET(peer, NetworkPolicyPeer.ipBlock), pod->address)
-                : (is_local || namespaces != NULL) &&
+                : pod->namespace != &outside && (is_local || namespaces != NULL) &&
                       matches(namespaces, &pod->namespace->labels, connection->arena) &&
                       matches(GET(peer, NetworkPolicyPeer.podSelector), &pod->labels,
                           connection->arena)) {
@@ -298,6 +301,14 @@ bool service_path_resolves(const struct service_path_pod *pod, struct arena *are
 {
     return is_allowed(
         &(struct connection){pod, NULL, bytes_of_string("UDP"), DNS_PORT, arena}, true);
+}
+
+bool service_path_reaches_host(
+    const struct service_path_pod *pod, struct bytes address, int64_t port, struct arena *arena)
+{
+    const struct service_path_pod host = {.namespace = &outside, .address = address};
+
+    return is_allowed(&(struct connection){pod, &host, protocol_of(NULL), port, arena}, true);
 }
 
 const char *service_path_text(enum service_path_result result)

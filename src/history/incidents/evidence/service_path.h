@@ -58,6 +58,10 @@ bool service_path_admits_any(
 /* Whether the policies let the pod reach a DNS server. */
 bool service_path_resolves(const struct service_path_pod *pod, struct arena *arena);
 
+/* Whether the policies let the pod reach a TCP port of a host. An empty `address` may be any. */
+bool service_path_reaches_host(
+    const struct service_path_pod *pod, struct bytes address, int64_t port, struct arena *arena);
+
 /* Describe a result, such as "the Service does not exist"; empty for SERVICE_PATH_OPEN. */
 const char *service_path_text(enum service_path_result result);
 

@@ -3,7 +3,10 @@
 #include "history/breakage/breakage.h"
 
 #include "base/auto.h"
+#include "base/base64.h"
 #include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "schema/groups/metrics/measurement.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -56,18 +59,32 @@ static bool may_read(void *data, struct bytes key)
     return key.size > 0;
 }
 
-/* The check of the first finding since begin_change(); "" if there is none. */
-static const char *first_check(void)
+/* The check of the first certain or uncertain finding since begin_change(); "" if there is none. */
+static const char *first_of(bool is_uncertain)
 {
     AUTO(view_release) struct view *after = make_view();
     AUTO(breakage_destroy)
-    struct breakage *breakage = breakage_create(&(struct breakage_request){
-        .before = before, .after = after, .changed = &changed, .may_read = may_read});
+    struct breakage *breakage = breakage_create(&(struct breakage_request){.before = before,
+        .after = after,
+        .changed = &changed,
+        .may_read = may_read,
+        .is_dry_run = true});
 
     while (breakage_step(breakage)) {
     }
     assert_true(breakage_is_complete(breakage));
-    return breakage_findings(breakage) != NULL ? breakage_findings(breakage)->check : "";
+    for (const struct breakage_finding *found = breakage_findings(breakage); found != NULL;
+         found = found->next) {
+        if (found->is_uncertain == is_uncertain) {
+            return found->check;
+        }
+    }
+    return "";
+}
+
+static const char *first_check(void)
+{
+    return first_of(false);
 }
 
 static int setup(void **cmocka_state)
@@ -312,4 +329,120 @@ TEST_WITH(a_variable_overrides_an_address_from_a_config_map, setup, teardown)
     assert_string_equal(first_check(), "");
     put("apps", "deployments", "shop", "web", WITH("name: DB_HOST, value: 192.0.2.1"));
     assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_url_without_a_port_has_that_of_its_scheme, setup, teardown)
+{
+    begin_change();
+    put("", "pods", "shop", "tool",
+        "spec: {containers: [{env: [{name: URL, value: 'http://web/a'}]}]}");
+    assert_string_equal(first_check(), "");
+    put("", "pods", "shop", "tool",
+        "spec: {containers: [{env: [{name: URL, value: 'https://web'}]}]}");
+    assert_string_equal(first_check(), "ClosedPath");
+}
+
+TEST_WITH(an_external_secret_may_add_only_the_keys_that_it_lists, setup, teardown)
+{
+    define("externalsecrets.external-secrets.io");
+    put("", "secrets", "shop", "login", "{metadata: {ownerReferences: [{}]}, data: {a: YQ==}}");
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        MAIN("env: [{name: B, valueFrom: {secretKeyRef: {name: login, key: b}}}]"));
+    put("external-secrets.io", "externalsecrets", "shop", "login",
+        "spec: {data: [{secretKey: c}]}");
+    assert_string_equal(first_check(), "MissingKey");
+    put("external-secrets.io", "externalsecrets", "shop", "login",
+        "spec: {data: [{secretKey: b}]}");
+    assert_string_equal(first_check(), "");
+    assert_string_equal(first_of(true), "MissingKey");
+}
+
+TEST_WITH(an_init_container_with_the_permission_may_create_a_secret, setup, teardown)
+{
+    put("", "serviceaccounts", "shop", "default", "{}");
+    put("rbac.authorization.k8s.io", "roles", "shop", "init",
+        "{metadata: {name: init}, rules: [{apiGroups: [''], resources: [secrets], verbs: "
+        "[create]}]}");
+    begin_change();
+    put("apps", "deployments", "shop", "web",
+        WEB("initContainers: [{name: init, image: app}], containers: [{name: main, image: app, "
+            "envFrom: [{secretRef: {name: login}}]}]"));
+    assert_string_equal(first_check(), "MissingObject");
+    put("rbac.authorization.k8s.io", "rolebindings", "shop", "init",
+        "{roleRef: {kind: Role, name: init}, subjects: [{kind: ServiceAccount, name: default}]}");
+    assert_string_equal(first_check(), "");
+    assert_string_equal(first_of(true), "MissingObject");
+}
+
+TEST_WITH(a_new_service_must_select_the_new_workload_of_its_name, setup, teardown)
+{
+    begin_change();
+    put("", "services", "shop", "cart-http", "spec: {selector: {app: cart}}");
+    assert_string_equal(first_check(), "");
+    put("apps", "deployments", "shop", "cart", MAIN("args: [serve]"));
+    assert_string_equal(first_check(), "NoBackend");
+    put("apps", "deployments", "shop", "idle",
+        "spec: {template: {metadata: {labels: {app: cart}}}}");
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_new_route_needs_its_gateway_if_the_cluster_has_any, setup, teardown)
+{
+    begin_change();
+    put(GATEWAY, "httproutes", "shop", "web", "spec: {parentRefs: [{name: typo}]}");
+    assert_string_equal(first_check(), "");
+    put(GATEWAY, "gateways", "shop", "edge", "{}");
+    assert_string_equal(first_check(), "MissingObject");
+}
+
+TEST_WITH(a_service_monitor_needs_a_service_with_its_port, setup, teardown)
+{
+    begin_change();
+    put("monitoring.coreos.com", "servicemonitors", "shop", "db",
+        "spec: {selector: {matchLabels: {app: db}}, endpoints: [{port: metrics}]}");
+    assert_string_equal(first_of(true), "NoTarget");
+    put("", "services", "shop", "db", "spec: {ports: [{name: metrics}]}");
+    assert_string_equal(first_check(), "NoTarget");
+    put("", "services", "shop", "db",
+        "{metadata: {labels: {app: db}}, spec: {ports: [{name: a}]}}");
+    assert_string_equal(first_check(), "NoTarget");
+    put("", "services", "shop", "db",
+        "{metadata: {labels: {app: db}}, spec: {ports: [{name: metrics}]}}");
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_network_plugins_policy_may_open_a_closed_port, setup, teardown)
+{
+    begin_change();
+    put("networking.k8s.io", "networkpolicies", "shop", "deny", "spec: {policyTypes: [Ingress]}");
+    assert_string_equal(first_check(), "ClosedPort");
+    put("cilium.io", "ciliumnetworkpolicies", "shop", "web", "{}");
+    assert_string_equal(first_of(true), "ClosedPort");
+}
+
+TEST_WITH(a_memory_limit_must_cover_the_working_set, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = 1024};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1024};
+    const struct measurement_container container = {bytes_of_string("main"), {.memory = 100 << 20}};
+    struct pack_writer writer;
+
+    pack_writer_init(&writer, &packed);
+    measurement_write(&writer, 1, &container.use, 1);
+    measurement_write_pod(&writer, (const uint8_t[OBJECT_UID_SIZE]){1}, 1);
+    measurement_write_container(&writer, &container);
+    assert_int_equal(base64_encode(buffer_bytes(&packed), &text), ERR_OK);
+    put("", "nodes", "", "n1", "{}");
+    put("reckon.dev", "measurements", "", "n1",
+        (const char *)text_format(yaml_doc_arena(), "status: {figures: '%.*s'}", TEXT_OF(text))
+            .base);
+    put("", "pods", "shop", "web-1",
+        "{spec: {nodeName: n1}, metadata: {ownerReferences: [{apiVersion: apps/v1, kind: "
+        "Deployment, name: web, controller: true, uid: 01000000-0000-0000-0000-000000000000}]}}");
+    begin_change();
+    put("apps", "deployments", "shop", "web", MAIN("resources: {limits: {memory: 100Mi}}"));
+    assert_string_equal(first_check(), "");
+    put("apps", "deployments", "shop", "web", MAIN("resources: {limits: {memory: 99Mi}}"));
+    assert_string_equal(first_check(), "MemoryLimit");
 }

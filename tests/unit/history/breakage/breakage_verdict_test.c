@@ -7,13 +7,12 @@
 
 static struct bytes reason_in(const char *value)
 {
-    return breakage_verdict_accepted(
-        yaml_doc(BREAKAGE_ACCEPT_ANNOTATION ": \"%s\"", value), bytes_of_string("MissingPort/80"));
+    return breakage_verdict_accepted(bytes_of_string(value), bytes_of_string("MissingPort/80"));
 }
 
 TEST(an_annotation_needs_the_whole_id_and_a_reason)
 {
-    assert_true(text_is(reason_in("NoBackend: a\\n MissingPort/80:  see: b \\n"), "see: b"));
+    assert_true(text_is(reason_in("NoBackend: a\n MissingPort/80:  see: b \n"), "see: b"));
     assert_int_equal(reason_in("MissingPort/80").size, 0);
     assert_int_equal(reason_in("MissingPort/80:  ").size, 0);
     assert_int_equal(reason_in("MissingPort/8080: unused").size, 0);
