@@ -22,8 +22,6 @@
 
 enum {
     ARGS_MAX = 48,
-    LOG_POLL_MS = 20,
-    LOG_POLLS = 500,
     ANSWER_MAX = 64 << 10,
     CREATE_TIMEOUT_MS = 120000,
     START_TIMEOUT_MS = 30000,
@@ -180,20 +178,20 @@ static enum err run_conmon(const struct conmon_container *container, const char 
     return code == 0 ? ERR_OK : error_set(error, ERR_IO, "conmon exited with %d", code);
 }
 
-/* With a terminal, conmon exits without a response, possibly before the runtime has logged why. */
-static void explain(const char *runtime_log, bool may_be_late, struct error *error)
+/* If conmon gets no terminal, it exits, which can kill the runtime before that has logged why. */
+static void explain(const char *runtime_log, bool lacks_terminal, struct error *error)
 {
     char message[RUNTIME_LOG_MESSAGE_SIZE];
-    struct doc text;
 
-    for (int polls = 0; !runtime_log_read_error(runtime_log, message); polls++) {
-        if (!may_be_late || polls == LOG_POLLS) {
-            return;
-        }
-        (void)poll(NULL, 0, LOG_POLL_MS);
+    if (runtime_log_read_error(runtime_log, message)) {
+        const struct doc text = doc_text(message);
+
+        (void)refuse(&text, error);
+    } else if (lacks_terminal) {
+        (void)error_set(error, ERR_IO,
+            "failed to create container: the OCI runtime failed before it opened the terminal, "
+            "possibly at a mount; run the container without tty to see why");
     }
-    text = doc_text(message);
-    (void)refuse(&text, error);
 }
 
 enum err conmon_create(const struct conmon_container *container, int *out_pid, struct error *error)

@@ -109,7 +109,7 @@ static void output_and_exit_code_are_kept(void **cmocka_state)
     struct runtime_rig *rig = *cmocka_state;
 
     assert_int_equal(RUN(rig, "out", "/bin/sh", "-c", "echo one; echo two >&2; exit 3"), ERR_OK);
-    runtime_rig_await_exit(rig);
+    posix_world_run_until(&rig->world, &rig->exits, 1); /* It may have exited already. */
     assert_int_equal(rig->exited.exit_code, 3);
     assert_string_equal(rig->exited.name, "out");
     assert_int_equal(rig->exited.phase, RUNTIME_EXITED);
