@@ -71,7 +71,8 @@ foreach(source ${fuzz_sources})
 endforeach()
 
 # The other test suites have their own CMakeLists.txt.
-foreach(part tidy lint raft sim power nemesis e2e history aged rollback docs twin programs kubeadm)
+foreach(part tidy lint raft sim power nemesis e2e history aged rollback docs twin programs kubeadm
+        vm)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

@@ -23,7 +23,7 @@ def inside(pod, command):
 
 
 def apply(*objects):
-    kubectl("apply", "-f", "-", data=workload.as_list(*objects))
+    kubectl("apply", "--validate=false", "-f", "-", data=workload.as_list(*objects))
 
 
 def wait_ready(*names):

@@ -279,7 +279,8 @@ def check_reboot(guest):
     workload.check_events(guest.run("cat %s; rm %s; sync" % (EVENTS, EVENTS)))
     assert field("pod/once", ".status.reason") == "Terminated"
     assert "Waiting for process" not in pathlib.Path("console.log").read_text(errors="replace")
-    assert inside("low", "cat /proc/1/attr/current") == "reckon-default (enforce)"
+    guest.until(lambda: inside("low", "cat /proc/1/attr/current") == "reckon-default (enforce)",
+                "the AppArmor profile")
 
 
 def check_power_cut(guest):

@@ -8,7 +8,6 @@ The guest gets this machine's kubelet, containerd, CNI plugins and BusyBox.
 """
 
 import os
-import pathlib
 import shlex
 import subprocess
 import sys
@@ -19,10 +18,9 @@ import yaml
 from tests.kubeadm.machines import CONTAINERD, TOP
 from tests.programs import conda, harness
 from tests.twin.pods import lab
-from tests.vm.guest import Guest
+from tests.vm.guest import Guest, build_image
 from tools import sample_images
 
-IMAGE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "vm")
 # systemd would take the controllers that no unit uses away from the root cgroup. It does not
 # manage hugetlb, without which the kubelet exits. The file limit is that of the agent's unit.
 LAUNCH = """cd /opt/reckon; modprobe -a loop fuse overlay
@@ -54,17 +52,14 @@ def main():
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     test, reckon, *options = sys.argv[1:]
-    if "RECKON_INSIDE" not in os.environ:
-        subprocess.run([TOP / "tools/install", "run", "vm"], check=True)
-        if not (IMAGE / "disk").exists():
-            subprocess.run([TOP / "tests/vm/image", IMAGE], check=True)
+    image = build_image("vm-twin", "dbus", "udev", "python3", "e2fsprogs", "iptables")
     lab.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-vm-") as folder:
-        guest = Guest(IMAGE, folder)
+        guest = Guest(image, folder)
         try:
             # The guest's clock counts instructions, so slow emulation causes no timeouts in it.
             guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work),
-                       "-icount", "shift=0", masked=["apparmor.service", "ufw.service"])
+                       "-icount", "shift=0", masked=["apparmor.service"])
             guest.run("mount /dev/vdb /opt; ln -s /opt/cni /usr/lib/cni; "
                       "ln -s /opt/bin/busybox /usr/local/bin/busybox")
             sys.exit(subprocess.call(guest.ssh_command(LAUNCH + shlex.join([
