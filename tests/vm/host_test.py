@@ -62,8 +62,9 @@ def check_sandbox_errors(guest):
 
 
 def check_init(guest):
+    guest.run("ln -s /mnt /var/lib/reckon; mkdir /srv/audit; ln -s /srv/audit /var/log/reckon")
     guest.run("reckon init %s --data /home/reckon --audit-policy-file policy.yaml "
-              "--audit-log-path /srv/audit/log; reckon image import httpd.tar; "
+              "--audit-log-path /var/log/reckon/log; reckon image import httpd.tar; "
               "test ! -e /var/lib/reckon/server -a ! -e /var/lib/reckon/agent" % FLAGS)
     pathlib.Path("kubeconfig").write_text(guest.run("cat /etc/reckon/kubeconfig"))
     wait_ready("node/vm")

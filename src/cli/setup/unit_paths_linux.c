@@ -14,6 +14,7 @@
 #include "cli/syntax/default_data.h"
 #include "server/config/service_sandbox.h"
 
+#define LOGS_DIR "/var/log/reckon"
 #define EDIT "with systemctl edit reckon-server"
 
 /* A path that a service reads, or a directory in which it writes. */
@@ -108,7 +109,7 @@ static enum err allow_reading(const char *path, struct buffer *out)
 /* The unit creates these directories, and the server can write to them. */
 static bool is_packaged(const char *path)
 {
-    return is_below(path, DEFAULT_DATA_ROOT) || is_below(path, "/var/log/reckon");
+    return is_below(path, DEFAULT_DATA_ROOT) || is_below(path, LOGS_DIR);
 }
 
 static enum err check_place(const struct use *use, const char *path, struct error *error)
@@ -180,10 +181,26 @@ static enum err allow(const struct use *use, void *out, struct error *error)
                            : allow_reading(use->path, out);
 }
 
+/* systemd does not start a service if a directory that it manages for it is a symbolic link. */
+static enum err reset_if_link(const char *setting, const char *dir, struct buffer *out)
+{
+    struct stat status;
+
+    return lstat(dir, &status) == 0 && S_ISLNK(status.st_mode)
+               ? append(out, "[Service]\n", setting, "=")
+               : ERR_OK;
+}
+
 enum err unit_paths_prepare(enum subcommand_id service, const struct arguments *settings,
     struct buffer *out, struct error *error)
 {
-    return for_each_use(service, settings, allow, out, error);
+    enum err err = for_each_use(service, settings, allow, out, error);
+
+    if (err != ERR_OK || service != SUBCOMMAND_server) {
+        return err;
+    }
+    err = reset_if_link("StateDirectory", DEFAULT_DATA_ROOT, out);
+    return err == ERR_OK ? reset_if_link("LogsDirectory", LOGS_DIR, out) : err;
 }
 
 /* -- Diagnosis --------------------------------------------------------------------------------- */
