@@ -55,7 +55,9 @@ static bool is_handwritten(const struct rollback_subject *subject, const struct 
     /* From Kubernetes, such a request can lack field managers, but it names its author. */
     if (subject->kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST &&
         !HAS(object, Object.metadata.managedFields)) {
-        return !text_begins(GET_TEXT(object, CertificateSigningRequest.spec.username), "system:");
+        const struct bytes user = GET_TEXT(object, CertificateSigningRequest.spec.username);
+
+        return !text_begins(user, "system:node:") && !text_begins(user, "system:bootstrap:");
     }
     return subject->kind->builtin != KIND_NODE &&
            !text_is(subject->key.namespace, "kube-node-lease") &&
