@@ -218,10 +218,10 @@ static bool was_early(const struct first *first)
     return lived_ms < first->options->early_ms;
 }
 
-/* SIGKILL comes from outside, so it does not show that the agent cannot start. */
+/* SIGKILL and a clean exit are caused from outside, and do not show that the agent cannot start. */
 static bool has_failed_to_start(const struct first *first, int status)
 {
-    return first->starts == 1 && was_early(first) &&
+    return first->starts == 1 && was_early(first) && status != 0 &&
            !(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 }
 

@@ -176,6 +176,8 @@ static void an_agent_that_is_killed_early_is_restarted(void **cmocka_state)
 {
     (void)cmocka_state;
     assert_restart("kill -9 $$", 60000);
+    close(output);
+    assert_restart("exit 0", 60000);
 }
 
 static void a_signal_ends_the_agent_and_then_the_node(void **cmocka_state)
