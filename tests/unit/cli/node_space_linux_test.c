@@ -224,15 +224,15 @@ static void a_registry_of_the_machine_is_on_the_loopback_of_the_node(void **cmoc
     assert_int_equal(listen(listener, 1), 0);
     assert_int_equal(getsockname(listener, (void *)&address, &size), 0);
     registry = ntohs(address.sin_port);
-    snprintf(script, sizeof script, "bash -c 'read -r word </dev/tcp/127.0.0.1/%u; echo $word'",
-        registry);
+    snprintf(script, sizeof script,
+        "bash -c 'read -r word </dev/tcp/127.0.0.1/%u; echo $word; exit 7'", registry);
     start(script, 60000);
     stream = accept(listener, NULL, NULL);
     assert_true(stream >= 0);
     assert_int_equal(write(stream, "word\n", 5), 5);
     read_until("", text, sizeof text);
     assert_string_equal(text, "word\n");
-    assert_int_equal(await(), 0);
+    assert_int_equal(await(), 7);
     registry = 0;
     close(stream);
     close(listener);
