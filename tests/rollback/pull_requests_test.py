@@ -167,6 +167,8 @@ def helm(user, is_client_side=False):
 
     write(user, "chart/Chart.yaml", [CHART])
     compare(user, "helm/shop", deploy, is_client_side)
+    if is_client_side:
+        return
     foreign = [manifest("ConfigMap", "settings")]
     expect("Helm would refuse it" in check(user, foreign, "--release helm/shop", fails=True),
            "a foreign object is refused")
@@ -219,6 +221,46 @@ def argo_cd_hooks(user):
     expect([one["name"] for one in answer["changes"]] == ["early"], "only Jobs are skipped")
 
 
+def argo_cd_options(user):
+    """Argo CD does not run here, so the expectations are written."""
+    def configure(option, namespace=user.namespace.name):
+        user.cluster.patch(application, spec={
+            "destination": {"namespace": namespace}, "syncPolicy": {"syncOptions": [option]}})
+
+    def predict(*objects, name="options"):
+        answer = check(user, objects, "--release argocd/" + name, "")
+        return answer["verdict"], sorted("%(action)s %(name)s" % one for one in answer["changes"])
+
+    definition = user.create("CustomResourceDefinition", "applications.argoproj.io", spec={
+        "group": "argoproj.io", "names": {"kind": "Application", "plural": "applications"},
+        "scope": "Namespaced", "versions": [{
+            "name": "v1alpha1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {
+                "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+    user.cluster.resources["Application"] = clusters.Resource(
+        "argoproj.io/v1alpha1", "applications", True)
+    application = user.create("Application", "options", spec={})
+    web, old = (manifest("ConfigMap", name, {
+        "argocd.argoproj.io/tracking-id": "options:/ConfigMap:%s/%s" % (user.namespace.name, name)})
+        for name in ("web", "old"))
+    configure("CreateNamespace=true", "absent")
+    for objects in [web], [web, manifest("Namespace", "absent")]:
+        expect(predict(*objects) == ("fine", ["create absent", "create web"]), "a new namespace")
+    configure("CreateNamespace=true")
+    write(user, "input.yaml", [web, old])
+    user.run("reckon apply -f input.yaml --field-manager argocd-controller -n "
+             + user.namespace.name)
+    for name in "options", "argocd/options":
+        expect(predict(web, name=name) == ("fine", ["delete old"]), "pruning for " + name)
+    expect(predict(web, name="misspelled") == ("uncertain", []), "unknown members")
+    replaced = manifest("ConfigMap", "web", {"argocd.argoproj.io/sync-options": "Replace=true"})
+    expect(predict(replaced)[0] == "uncertain", "an option of the object")
+    configure("RespectIgnoreDifferences=true")
+    expect(predict(web)[0] == "uncertain", "an option of the Application")
+    expect("in crds/" in str(check(user, [user.cluster.find(definition)], "--release helm/a", "")),
+           "a warning about a CRD that Helm does not own")
+    user.delete(definition)
+
+
 def flux(user):
     objects = [secret("sesame"), job("migrate:1", None), manifest("ConfigMap", "dropped"),
                manifest("ConfigMap", "kept", {FLUX + "prune": "disabled"}), role()]
@@ -235,6 +277,17 @@ def flux(user):
         expect([(one["action"], one["name"]) for one in answer["changes"]]
                == [("delete", "dropped")] and answer["unchanged"] == 2, "one deletion")
         expect(answer["verdict"] == "uncertain", "the recreated Job is not checked")
+
+
+def pruned_claim(user):
+    claim, _ = user.bound_claim("Delete")
+    user.run("kubectl label {0} {1}name=data {1}namespace=flux-system "
+             "--field-manager kustomize-controller".format(claim, FLUX))
+    write(user, "input.yaml", [role()])
+    user.run("reckon apply --dry-run -f input.yaml --release flux/data --fail-on-breakage "
+             "-o markdown", fails=True)
+    expect("this change would destroy data" in user.output, "the headline names the loss")
+    user.repeat_with("(--delete-data) accepts")
 
 
 def grant(user, name, cluster_role):
@@ -307,16 +360,20 @@ def shop(user):
     write(user, "chart/templates/all.yaml", objects)
     user.run("helm install shop chart -n shop")
     snapshot(user)
+    objects[4]["metadata"]["annotations"] = {"copy": "barley"}
+    objects[4]["stringData"]["added"] = "barley"
     write(user, "chart/templates/all.yaml", objects[1:])
     user.run("RUNNER_TEMP=. CREDENTIAL=$(%s)\n%s" % (
         issue.split("|")[0].replace("prod-mirror", "mirror"), step), fails=True)
     user.run("cat comment.md")
     expect(re.search("Would break.*deployment/web.*- delete configmap/web", user.output, re.DOTALL),
            "the finding, then the diff")
+    expect("data.added" in user.output and not re.search("barley|bytes", user.output),
+           "only the names of a Secret's fields")
 
 
-CASES = [helm, helm_client_side, argo_cd_hooks, flux, reader_of_a_mirror, reader_of_a_cluster,
-         shop, argo_cd]
+CASES = [helm, helm_client_side, argo_cd_hooks, argo_cd_options, flux, pruned_claim,
+         reader_of_a_mirror, reader_of_a_cluster, shop, argo_cd]
 
 
 def main():

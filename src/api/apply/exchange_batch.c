@@ -252,6 +252,11 @@ static void on_present(struct exchange *exchange)
         tree_append(
             &back->rollback->writing.tree, &batch->warnings, doc_string(batch->release_warning));
     }
+    if (batch->unpredicted_option != NULL) {
+        exchange_batch_add_unchecked(exchange, "release",
+            text_format(&exchange->arena, "the sync option %s is not predicted",
+                batch->unpredicted_option));
+    }
     for (uint32_t i = 0; i < batch->count; i++) {
         struct exchange_batch_document *document = &batch->documents[i];
 

@@ -78,18 +78,26 @@ void exchange_batch_warn(
     }
 }
 
+void exchange_batch_add_unchecked(
+    struct exchange *exchange, const char *reason, struct bytes message)
+{
+    struct tree *tree = &exchange->past.back.rollback->writing.tree;
+    struct doc omission = doc_object();
+
+    tree_set(tree, &omission, "reason", doc_text(reason));
+    tree_set(tree, &omission, "message", tree_copy_text(tree, message));
+    tree_append(tree, &exchange_batch_of(exchange)->not_checked, omission);
+}
+
 void exchange_batch_omit(
     struct exchange *exchange, struct exchange_batch_document *document, const char *why)
 {
-    struct tree *tree = &exchange->past.back.rollback->writing.tree;
-    const struct bytes name = name_of(tree->arena, document);
-    struct doc omission = doc_object();
+    struct arena *arena = exchange->past.back.rollback->writing.tree.arena;
+    const struct bytes name = name_of(arena, document);
 
     document->is_skipped = true;
-    tree_set(tree, &omission, "reason", doc_text("document"));
-    tree_set(tree, &omission, "message",
-        tree_format(tree, "%.*s is not checked, because %s", TEXT_OF(name), why));
-    tree_append(tree, &exchange_batch_of(exchange)->not_checked, omission);
+    exchange_batch_add_unchecked(exchange, "document",
+        text_format(arena, "%.*s is not checked, because %s", TEXT_OF(name), why));
 }
 
 static void list_errors(
@@ -474,6 +482,13 @@ void exchange_batch_collect(
     if (child->reply.code != 200 && child->reply.code != 201) {
         collect_error(exchange, document, child);
         return;
+    }
+    if (document->action.replaces) {
+        const struct bytes name = name_of(&child->arena, document);
+
+        exchange_batch_add_unchecked(exchange, "document",
+            text_format(&child->arena, "%.*s: the sync option Replace=true is not predicted",
+                TEXT_OF(name)));
     }
     collect_warnings(exchange, &child->arena, document, buffer_bytes(&child->reply.headers));
     /* A request that wrote nothing has put its annotations in the audit log itself. */

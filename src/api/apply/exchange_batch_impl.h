@@ -45,6 +45,7 @@ struct exchange_batch {
     bool enforces_namespace;
     struct gitops_release release; /* The tool that a dry run predicts, if any. */
     struct bytes release_warning;
+    const char *unpredicted_option; /* A sync option of the release, or NULL. */
     struct bytes manager;
     bool is_forced;
     bool is_check;               /* A dry run by a user with the role reckon:check. */
@@ -100,6 +101,10 @@ void exchange_batch_refuse(struct exchange *exchange, struct exchange_batch_docu
 void exchange_batch_warn(
     struct exchange *exchange, const struct exchange_batch_document *document, struct bytes text);
 
+/* Say what a dry run has not checked, which makes its verdict uncertain. `message` is copied. */
+void exchange_batch_add_unchecked(
+    struct exchange *exchange, const char *reason, struct bytes message);
+
 /* Leave the document out of a dry run, which makes its verdict uncertain. */
 void exchange_batch_omit(
     struct exchange *exchange, struct exchange_batch_document *document, const char *why);
@@ -111,6 +116,9 @@ void exchange_batch_fail(struct exchange *exchange);
 
 /* Read "TOOL/[NAMESPACE/]NAME", and the settings of that release. */
 bool exchange_batch_read_release(struct exchange *exchange, struct bytes text);
+
+/* Add the release's Namespace to the items of `request`, if the tool would create it. */
+bool exchange_batch_add_namespace(struct exchange *exchange, struct doc *request);
 
 /* Whether RBAC lets the user do this to the object. Sends no response. */
 bool exchange_batch_may(

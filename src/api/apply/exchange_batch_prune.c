@@ -469,6 +469,24 @@ static bool prune_members(struct pruning *pruning, bool is_namespaced, bool *has
     return check(pruning->exchange, pruning->tree->err);
 }
 
+/* Whether the user can see that a namespaced object of the input already exists. */
+static bool is_deployed(const struct pruning *pruning)
+{
+    for (uint32_t i = 0; i < pruning->batch->sent; i++) {
+        const struct rollback_scope *scope = &pruning->batch->documents[i].scope;
+
+        if (scope->kind != NULL && scope->kind->is_namespaced && scope->name.size > 0) {
+            const struct object_key key = rollback_scope_key(scope);
+
+            if (view_get(pruning->exchange->past.back.then, &key) != NULL &&
+                exchange_batch_may(pruning->exchange, "get", scope)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool prune_release(struct pruning *pruning)
 {
     bool has_members = false;
@@ -477,7 +495,11 @@ static bool prune_release(struct pruning *pruning)
         !prune_members(pruning, false, &has_members)) {
         return false;
     }
-    if (!has_members) {
+    if (!has_members && is_deployed(pruning)) {
+        exchange_batch_add_unchecked(pruning->exchange, "release",
+            bytes_of_string("deletions are not checked, because no object that you may list "
+                            "belongs to the release: check its name, namespace and field manager"));
+    } else if (!has_members) {
         tree_append(pruning->tree, &pruning->batch->warnings,
             doc_text("no object that you may list belongs to the release: check its name and "
                      "namespace, unless it is new"));

@@ -47,7 +47,6 @@ bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct gitops_release *release = &batch->release;
-    const char *unknown = NULL;
     struct doc source;
 
     if (!gitops_tracking_parse(text, batch->namespace, release)) {
@@ -57,16 +56,13 @@ bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
     if (release->tool != GITOPS_HELM) {
         batch->is_forced = true;
         if (read_source(exchange, &release->key, &source)) {
-            unknown = gitops_tracking_configure(release, tree_at(&source, "spec"));
+            batch->unpredicted_option =
+                gitops_tracking_configure(release, tree_at(&source, "spec"));
         } else {
             batch->release_warning = text_format(&exchange->arena,
                 "cannot read the settings of %.*s in this cluster, so pruning is assumed",
                 TEXT_OF(text));
         }
-    }
-    if (unknown != NULL) {
-        batch->release_warning =
-            text_format(&exchange->arena, "the sync option %s is not predicted", unknown);
     }
     release->manager = batch->manager;
     /* The view that holds the source can be gone before the request ends. */
@@ -74,6 +70,39 @@ bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
     batch->namespace = release->destination;
     batch->enforces_namespace = false;
     return true;
+}
+
+bool exchange_batch_add_namespace(struct exchange *exchange, struct doc *request)
+{
+    const struct gitops_release *release = &exchange_batch_of(exchange)->release;
+    const struct rollback_scope scope = {
+        .kind = builtin_kind(KIND_NAMESPACE), .name = release->destination};
+    const struct object_key key = rollback_scope_key(&scope);
+    struct doc *items = tree_member(request, "items"), *sources = tree_member(request, "sources");
+    struct doc manifest = doc_object(), metadata = doc_object();
+    struct tree tree = {.arena = &exchange->arena};
+
+    if (!release->creates_namespace || tree_count(items) == 0 ||
+        view_get(exchange->shared->window.view, &key) != NULL) {
+        return true;
+    }
+    FOR_EACH (item, items) {
+        if (TEXT_IS(item, Object.kind, "Namespace") &&
+            bytes_are_equal(GET_TEXT(item, Object.metadata.name), scope.name)) {
+            return true;
+        }
+    }
+    SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(scope.name));
+    SET_FIELD(&tree, &manifest, Object.apiVersion, doc_text("v1"));
+    SET_FIELD(&tree, &manifest, Object.kind, doc_text("Namespace"));
+    SET_FIELD(&tree, &manifest, Object.metadata, metadata);
+    *items = tree_shallow(&tree, items);
+    tree_append(&tree, items, manifest);
+    if (tree_count(sources) > 0) {
+        *sources = tree_shallow(&tree, sources);
+        tree_append(&tree, sources, doc_text("CreateNamespace=true"));
+    }
+    return exchange_check(exchange, tree.err);
 }
 
 /* -- Permissions ------------------------------------------------------------------------------- */
@@ -159,6 +188,11 @@ static struct bytes adapt_to_tool(struct exchange *exchange,
     }
     document->action = gitops_tracking_deploy(&batch->release, tree, manifest, live);
     document->is_skipped = document->action.is_skipped;
+    if (document->action.is_foreign && document->is_skipped) {
+        exchange_batch_warn(exchange, document,
+            bytes_of_string("does not belong to the release: Helm skips it if it is in crds/, "
+                            "and refuses it if it is a template"));
+    }
     batch->stage.mode.is_client_side = document->action.is_client_side;
     batch->stage.mode.keeps_managers = true;
     return bytes_of_string(

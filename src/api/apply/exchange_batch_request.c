@@ -228,7 +228,8 @@ bool exchange_batch_read_request(struct exchange *exchange)
     batch->enforces_namespace = tree_is_true(&request, "enforceNamespace");
     return read_seconds(exchange, &request, "confirmWithinSeconds", &batch->confirm_s) &&
            read_seconds(exchange, &request, "healthyWithinSeconds", &batch->health_s) &&
-           read_options(exchange, &request) && read_documents(exchange, &request) &&
+           read_options(exchange, &request) && exchange_batch_add_namespace(exchange, &request) &&
+           read_documents(exchange, &request) &&
            (tree_at(&request, "applySet") == NULL ||
                exchange_batch_join_set(
                    exchange, tree_text(&request, "applySet"), tree_member(&request, "items")));

@@ -114,12 +114,37 @@ static void put_list(struct comment *comment, const char *title, const struct do
 
 /* -- The diff ---------------------------------------------------------------------------------- */
 
+/* A comment has more readers than a Secret. Annotations can hold copies or checksums of its values,
+ * and sizes help to guess them. */
+static struct doc hide_values(struct tree *tree, const struct doc *change)
+{
+    struct doc result = tree_shallow(tree, change), fields = doc_array();
+
+    FOR_EACH (field, tree_at(change, "fields")) {
+        struct doc hidden = doc_object();
+
+        tree_set_some(tree, &hidden, "path", tree_text(field, "path"));
+        if (tree_at(field, "before") != NULL) {
+            tree_set(tree, &hidden, "before", doc_text("hidden"));
+        }
+        if (tree_at(field, "after") != NULL) {
+            tree_set(tree, &hidden, "after", doc_text("hidden"));
+        }
+        tree_append(tree, &fields, hidden);
+    }
+    tree_set(tree, &result, "fields", fields);
+    return result;
+}
+
 /* Each line starts with a sign or four spaces, so none can close the code block. */
 static void put_change(struct comment *comment, const struct doc *change)
 {
     AUTO(buffer_deinit) struct buffer printed = {.size_max = MEMORY_MAX};
     const struct bytes action = tree_text(change, "action");
     struct arena *arena = comment->tree.arena;
+    const struct doc shown = text_is(tree_text(change, "kind"), "secret")
+                                 ? hide_values(&comment->tree, change)
+                                 : *change;
     struct bytes rest, line;
 
     put(comment, "%s ",
@@ -131,7 +156,7 @@ static void put_change(struct comment *comment, const struct doc *change)
     if (comment->tree.err == ERR_OK) {
         /* With one column, the old and the new value get a line each. */
         comment->tree.err =
-            change_print_item(&(struct change_print){.columns = 1}, change, &printed);
+            change_print_item(&(struct change_print){.columns = 1}, &shown, &printed);
     }
     rest = buffer_bytes(&printed);
     (void)text_next(&rest, '\n', &line); /* Its heading. */
@@ -176,6 +201,9 @@ static const char *headline_of(const struct doc *answer)
     }
     if (verdict.size == 0) {
         return "the check did not run; see the job's log";
+    }
+    if (text_is(verdict, "fine") && tree_int(answer, "dataLoss") > 0) {
+        return "this change would destroy data";
     }
     return text_is(verdict, "breaks") ? "this change would break something"
            : text_is(verdict, "fine") ? "no breakage found"

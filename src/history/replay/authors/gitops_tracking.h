@@ -36,7 +36,7 @@ struct gitops_release {
     struct object_key key;    /* Of the Application or Kustomization. Helm has no resource. */
     struct bytes manager;     /* Overrides the tool's field manager; may be empty. */
     struct bytes destination; /* The namespace of manifests that name none. */
-    bool prunes, recreates;
+    bool prunes, recreates, creates_namespace;
 };
 
 /* What the tool does with one manifest. */
@@ -44,6 +44,7 @@ struct gitops_action {
     bool is_skipped, is_client_side;
     bool is_foreign; /* The tool refuses to adopt the live object. */
     bool recreates;  /* It deletes the live object if an immutable field changes. */
+    bool replaces;   /* It replaces the live object instead of merging into it. */
     struct bytes manager;
 };
 

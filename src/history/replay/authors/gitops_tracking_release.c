@@ -72,6 +72,8 @@ bool gitops_tracking_parse(
 const char *gitops_tracking_configure(struct gitops_release *release, const struct doc *spec)
 {
     static const char *const unknown[] = {"RespectIgnoreDifferences=true", "Replace=true"};
+    const struct doc *options = tree_at(spec, "syncPolicy.syncOptions");
+    const struct doc create = doc_text("CreateNamespace=true");
     const struct doc *automated = tree_at(spec, "syncPolicy.automated");
     const struct bytes namespace = release->tool == GITOPS_FLUX
                                        ? tree_text(spec, "targetNamespace")
@@ -83,6 +85,7 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
         release->recreates = tree_is_true(spec, "force");
         return NULL;
     }
+    release->creates_namespace = namespace.size > 0 && tree_has(options, &create);
     /* Whoever syncs by hand may prune. */
     release->prunes =
         automated == NULL || tree_is_true(automated, "prune") ||
@@ -90,7 +93,7 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
     for (size_t i = 0; i < sizeof unknown / sizeof unknown[0]; i++) {
         const struct doc option = doc_text(unknown[i]);
 
-        if (tree_has(tree_at(spec, "syncPolicy.syncOptions"), &option)) {
+        if (tree_has(options, &option)) {
             return unknown[i];
         }
     }
@@ -174,6 +177,11 @@ static bool is_labelled(const struct gitops_release *release, const struct doc *
             GET(live, Object.metadata.annotations),
             GET_TEXT(find_entry(release, live), ManagedFieldsEntry.manager), &key) == NULL) {
         return false;
+    }
+    /* Argo CD prints its own namespace in an Application's name, but omits it from its marks. */
+    if (release->tool == GITOPS_ARGO_CD && key.namespace.size == 0 &&
+        text_is(release->key.namespace, "argocd")) {
+        key.namespace = release->key.namespace;
     }
     return bytes_are_equal(key.resource, release->key.resource) &&
            bytes_are_equal(key.name, release->key.name) &&
@@ -285,8 +293,10 @@ struct gitops_action gitops_tracking_deploy(const struct gitops_release *release
         mark(tree, manifest, "labels", FLUX "name", release->key.name);
         mark(tree, manifest, "labels", FLUX "namespace", release->key.namespace);
     } else if (release->tool == GITOPS_ARGO_CD) {
-        action.recreates |=
-            text_contains(annotation_of(manifest, ARGO "sync-options"), "Force=true");
+        const struct bytes options = annotation_of(manifest, ARGO "sync-options");
+
+        action.recreates |= text_contains(options, "Force=true");
+        action.replaces = live != NULL && text_contains(options, "Replace=true");
         mark_for_argo_cd(release, tree, manifest, live);
     } else if (hook.size > 0) {
         action.is_skipped = live != NULL && !text_contains(hook, "-upgrade");
