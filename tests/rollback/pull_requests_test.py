@@ -258,6 +258,13 @@ def argo_cd_options(user):
     expect(predict(web)[0] == "uncertain", "an option of the Application")
     expect("in crds/" in str(check(user, [user.cluster.find(definition)], "--release helm/a", "")),
            "a warning about a CRD that Helm does not own")
+    user.run("kubectl api-versions")
+    groups = {line.rpartition("/")[0] for line in user.output.split()} - {"argoproj.io"}
+    login = reader(user, "cy", user.cluster.source, sorted(groups), ["*"])
+    grant(user, "cy", "reckon:check")
+    answer = check(user, [web], "--release argocd/options", login)
+    expect(answer["verdict"] == "uncertain" and "applications" in str(answer["notChecked"]),
+           "custom resources that the user may not list could be members")
     user.delete(definition)
 
 
@@ -288,6 +295,9 @@ def pruned_claim(user):
              "-o markdown", fails=True)
     expect("this change would destroy data" in user.output, "the headline names the loss")
     user.repeat_with("(--delete-data) accepts")
+    for flags, verdict in ("", "breaks"), ("--delete-data --fail-on-uncertain", "fine"):
+        expect(check(user, [role()], "--release flux/data " + flags, "")["verdict"] == verdict,
+               "the verdict " + verdict)
 
 
 def grant(user, name, cluster_role):
@@ -322,6 +332,12 @@ def reader_of_a_mirror(user):
     grant(user, "ann", "reckon:check")
     expect(check(user, [role()], "", login)["verdict"] == "fine", "a complete check")
     expect_no_guessing(user, login)
+    user.create("Secret", "plain", stringData={"word": "sesame"})
+    snapshot(user)
+    write(user, "input.yaml", [manifest("Secret", "plain", stringData={"word": "oat"})])
+    user.run("reckon apply --dry-run --force-conflicts -f input.yaml --data mirror -n "
+             + user.namespace.name)
+    expect("unknown size" in user.output, "a digest does not tell the size of the value")
     expect("immutable" in check(user, [secret("barley")], "--force-conflicts", fails=True),
            "a user who may patch sees the difference")
 

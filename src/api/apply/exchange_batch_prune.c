@@ -487,6 +487,47 @@ static bool is_deployed(const struct pruning *pruning)
     return false;
 }
 
+static void add_if_unlisted(
+    struct pruning *pruning, const struct schema_kind *kind, struct doc *names)
+{
+    const struct rollback_scope scope = {.kind = kind};
+    const struct doc name = doc_text(kind->plural);
+
+    if (!(exchange_batch_may(pruning->exchange, "list", &scope) &&
+            exchange_batch_may(pruning->exchange, "get", &scope)) &&
+        !tree_has(names, &name)) {
+        tree_append(pruning->tree, names, name);
+    }
+}
+
+/* This depends only on permissions, so that it does not reveal whether such members exist. */
+static void report_unlisted(struct pruning *pruning)
+{
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+    const struct registry_entry *entry;
+    struct doc names = doc_array();
+    struct registry_walk walk;
+
+    registry_walk_init(&walk, pruning->view, bytes_of(NULL, 0));
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        add_if_unlisted(pruning, entry->storage, &names);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (kinds[i].list != NULL && strcmp(kinds[i].group, "reckon.dev") != 0 &&
+            strcmp(kinds[i].group, "metrics.k8s.io") != 0) {
+            add_if_unlisted(pruning, &kinds[i], &names);
+        }
+    }
+    if (names.count > 0) {
+        exchange_batch_add_unchecked(pruning->exchange, "permissions",
+            text_format(pruning->tree->arena,
+                "deletions may be missing, because you may not list and get all %.*s%s",
+                TEXT_OF(doc_bytes(&names.elements[0])),
+                names.count > 1 ? ", among other resources" : ""));
+    }
+}
+
 static bool prune_release(struct pruning *pruning)
 {
     bool has_members = false;
@@ -495,6 +536,7 @@ static bool prune_release(struct pruning *pruning)
         !prune_members(pruning, false, &has_members)) {
         return false;
     }
+    report_unlisted(pruning);
     if (!has_members && is_deployed(pruning)) {
         exchange_batch_add_unchecked(pruning->exchange, "release",
             bytes_of_string("deletions are not checked, because no object that you may list "

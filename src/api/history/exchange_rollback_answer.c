@@ -377,6 +377,9 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     if (exchange->is_dry_run) {
         show_breakage(rollback, &tree, &result);
         show_unchecked(exchange, plan, &tree, &result);
+        if (rollback->deletes_data) {
+            tree_set(&tree, &result, "deleteData", doc_bool(true));
+        }
         breakage_verdict_set(&tree, &result);
     }
     if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {

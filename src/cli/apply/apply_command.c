@@ -410,21 +410,6 @@ static bool is_too_old_for_reason(struct command *command)
            tree_at(&answer, "range") == NULL;
 }
 
-static enum err check_findings(struct command *command, const struct doc *answer)
-{
-    const struct arguments *arguments = command->arguments;
-    const enum err err =
-        plan_print_check_breakage(answer, arguments->fail_on_uncertain, &command->error);
-
-    /* A real apply refuses to destroy data, but the tool of a release does not. */
-    if (err == ERR_OK && arguments->tool_release != NULL && !arguments->delete_data &&
-        tree_int(answer, "dataLoss") > 0) {
-        return error_set(&command->error, ERR_CONFLICT,
-            "the release would destroy data; --delete-data accepts that");
-    }
-    return err;
-}
-
 static enum err apply(struct command *command)
 {
     const struct arguments *arguments = command->arguments;
@@ -477,7 +462,7 @@ static enum err apply(struct command *command)
         plan_print_json(&answer);
     }
     return err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)
-               ? check_findings(command, &answer)
+               ? plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &command->error)
                : err;
 }
 

@@ -202,7 +202,7 @@ static const char *headline_of(const struct doc *answer)
     if (verdict.size == 0) {
         return "the check did not run; see the job's log";
     }
-    if (text_is(verdict, "fine") && tree_int(answer, "dataLoss") > 0) {
+    if (tree_count(tree_at(answer, "breakage")) == 0 && tree_int(answer, "dataLoss") > 0) {
         return "this change would destroy data";
     }
     return text_is(verdict, "breaks") ? "this change would break something"

@@ -40,7 +40,8 @@ void breakage_verdict_set(struct tree *tree, struct doc *answer)
 {
     const char *verdict = "fine";
 
-    if (tree_count(tree_at(answer, "breakage")) > 0) {
+    if (tree_count(tree_at(answer, "breakage")) > 0 ||
+        (tree_int(answer, "dataLoss") > 0 && !tree_is_true(answer, "deleteData"))) {
         verdict = "breaks";
     } else if (tree_count(tree_at(answer, "uncertain")) > 0 ||
                tree_count(tree_at(answer, "notChecked")) > 0 || tree_int(answer, "refused") > 0 ||

@@ -12,6 +12,7 @@
 #include "schema/groups/apps/template_generation.h"
 #include "schema/places.h"
 #include "security/seal.h"
+#include "state/mirror.h"
 
 #define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
 
@@ -139,7 +140,8 @@ static bool is_secret(const struct walk *walk, const struct step *step)
                        is_below(step->above, 1, "annotations"))));
 }
 
-/* Return the plaintext size of a secret value, which may be encrypted, base64-encoded or plain. */
+/* Return the plaintext size of a secret value, which may be encrypted, base64-encoded or plain.
+ * It is -1 if a mirror has only the digest. */
 static struct doc *size_of(struct walk *walk, const struct step *step, const struct doc *value)
 {
     struct bytes text = value->type == DOC_STRING || value->type == DOC_BINARY ? doc_bytes(value)
@@ -159,7 +161,7 @@ static struct doc *size_of(struct walk *walk, const struct step *step, const str
             count--;
         }
     }
-    *size = doc_int((int64_t)count);
+    *size = doc_int(text_begins(text, MIRROR_OMITTED) ? -1 : (int64_t)count);
     return size;
 }
 

@@ -123,6 +123,9 @@ struct bytes diff_value_text(
     if (value == NULL || tree->err != ERR_OK) {
         return bytes_of_string("");
     }
+    if (field->is_hidden && value->integer < 0) {
+        return bytes_of_string("unknown size");
+    }
     if (field->is_hidden) {
         return bytes_of_built(tree_format(
             tree, "%lld byte%s", (long long)value->integer, value->integer == 1 ? "" : "s"));

@@ -129,6 +129,9 @@ export function factTable(facts) {
 
 // Formats a value as one line of YAML.
 export function value(of, field) {
+  if (field?.secret && of?.bytes < 0) {
+    return "unknown size";
+  }
   if (field?.secret) {
     return of?.bytes === 1 ? "1 byte" : `${of?.bytes} bytes`;
   }

@@ -344,6 +344,8 @@ enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, str
         problem = "the server is too old for this check";
     } else if (tree_is_true(answer, "incomplete")) {
         problem = "the change is too large to check completely";
+    } else if (text_is(tree_text(answer, "verdict"), "breaks")) {
+        problem = "the change would destroy data; --delete-data accepts that";
     } else if (is_strict && !text_is(tree_text(answer, "verdict"), "fine")) {
         problem = "not everything could be checked";
     }

@@ -23,6 +23,7 @@ TEST(what_was_not_checked_is_not_fine)
 {
     static const char *const cases[][2] = {{"{accepted: [a]}", "fine"},
         {"{uncertain: [a]}", "uncertain"}, {"{notChecked: [a]}", "uncertain"},
+        {"{dataLoss: 1}", "breaks"}, {"{dataLoss: 1, deleteData: true}", "fine"},
         {"{refused: 1}", "uncertain"}, {"{incomplete: true}", "uncertain"},
         {"{breakage: [a], uncertain: [a]}", "breaks"}};
 
