@@ -180,6 +180,7 @@ static const struct resource {
     {"batch", "cronjobs", check_workload, false},
     {"batch", "jobs", check_workload, false},
     {"", "pods", check_workload, false},
+    {"", "persistentvolumeclaims", breakage_check_claim, false},
     {"monitoring.coreos.com", "servicemonitors", breakage_check_monitor, false},
     {"autoscaling", "horizontalpodautoscalers", breakage_check_autoscaler, false},
     {"rbac.authorization.k8s.io", "rolebindings", breakage_check_binding, false},

@@ -3,6 +3,7 @@
 #include "history/breakage/breakage_impl.h"
 
 #include "base/auto.h"
+#include "base/text_match.h"
 #include "base/timestamp.h"
 #include "history/breakage/breakage_usage.h"
 
@@ -54,9 +55,21 @@ static bool has_token(const struct identity *identity)
     const struct doc *spec = &identity->workload->pod.spec;
     struct doc inherited;
 
+    FOR_EACH (container, GET_LIST(spec, PodSpec.containers)) {
+        FOR_EACH (mount, GET_LIST(container, Container.volumeMounts)) {
+            if (text_contains(
+                    GET_TEXT(mount, VolumeMount.mountPath), "/run/secrets/kubernetes.io")) {
+                return true;
+            }
+        }
+    }
     FOR_EACH (volume, GET_LIST(spec, PodSpec.volumes)) {
         FOR_EACH (source, GET_LIST(volume, Volume.projected.sources)) {
-            if (HAS(source, VolumeProjection.serviceAccountToken)) {
+            const struct bytes audience =
+                GET_TEXT(source, VolumeProjection.serviceAccountToken.audience);
+
+            if (HAS(source, VolumeProjection.serviceAccountToken) &&
+                (audience.size == 0 || text_contains(audience, "kubernetes"))) {
                 return true;
             }
         }
@@ -208,6 +221,7 @@ static void check_permissions(const struct identity *then, const struct identity
     struct breakage_finding finding = {.check = "LostPermission"};
     struct bytes namespace = now->workload->pod.namespace->name;
     struct bytes lost = find_lost_rule(then, now, namespace);
+    const struct breakage_binding *left;
     const struct breakage_use *use;
 
     for (const struct breakage_binding *binding = breakage_bindings(then->state, then->account);
@@ -223,6 +237,16 @@ static void check_permissions(const struct identity *then, const struct identity
     /* No rule that is restricted to names grants these. */
     finding.evidence[0] = breakage_key(state, KIND_ROLE, namespace, bytes_of_string("-"));
     finding.evidence[1] = breakage_key(state, KIND_ROLE_BINDING, namespace, bytes_of_string("-"));
+    left = breakage_api_binding(state, then->account);
+    if (left != NULL && !bytes_are_equal(then->account, now->account) &&
+        breakage_get(state, then->account) == NULL &&
+        breakage_api_binding(state, now->account) == NULL) {
+        finding.target = left->key;
+        finding.evidence[2] = then->account;
+        breakage_report(state, finding, "it loses its role: %s still names the deleted %s",
+            breakage_name(state, left->key), breakage_name(state, then->account));
+        return;
+    }
     use = find_lost_use(then, now);
     finding.is_uncertain = use == NULL || !keeps_images(then, now) ||
                            (!bytes_are_equal(then->account, now->account) && shares_account(then));
@@ -245,7 +269,7 @@ static void report_cut_off(
     const struct identity *identity, struct breakage_finding finding, const char *what)
 {
     struct breakage_state *state = identity->state;
-    const struct breakage_binding *binding = breakage_bindings(state, identity->account);
+    const struct breakage_binding *binding = breakage_api_binding(state, identity->account);
     const struct breakage_use *use =
         binding == NULL || state == &state->breakage->before ? NULL : find_lost_use(identity, NULL);
 

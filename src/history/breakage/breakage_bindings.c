@@ -62,6 +62,43 @@ const struct breakage_binding *breakage_bindings(struct breakage_state *state, s
     return map_get(&state->bindings, account);
 }
 
+static struct bytes role_of(struct breakage_state *state, const struct object *binding)
+{
+    const struct doc reference = breakage_peek(state, binding, "roleRef", NULL);
+
+    return breakage_key(state,
+        TEXT_IS(&reference, RoleRef.kind, "Role") ? KIND_ROLE : KIND_CLUSTER_ROLE,
+        incidents_parts(object_key_encoded(binding)).namespace, GET_TEXT(&reference, RoleRef.name));
+}
+
+/* Only admission checks the verb "use", for PodSecurityPolicies and their OpenShift counterpart. */
+static bool permits_requests(struct breakage_state *state, const struct object *binding)
+{
+    const struct doc rules =
+        breakage_peek(state, breakage_get(state, role_of(state, binding)), "rules", NULL);
+
+    FOR_EACH (rule, &rules) {
+        FOR_EACH (verb, GET_LIST(rule, PolicyRule.verbs)) {
+            if (!text_is(doc_bytes(verb), "use")) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+const struct breakage_binding *breakage_api_binding(
+    struct breakage_state *state, struct bytes account)
+{
+    const struct breakage_binding *binding = breakage_bindings(state, account);
+
+    while (binding != NULL &&
+           !permits_requests(state, object_map_get(view_map(state->view), binding->key))) {
+        binding = binding->next;
+    }
+    return binding;
+}
+
 /* The key of a workload in `namespace` whose service account has this name; or empty. */
 static struct bytes find_user(
     struct breakage_state *state, struct bytes namespace, struct bytes name)
@@ -137,10 +174,7 @@ static void check_subject(
 void breakage_check_binding(struct breakage_state *state, const struct object *binding)
 {
     const struct bytes own = object_key_encoded(binding);
-    const struct doc reference = breakage_peek(state, binding, "roleRef", NULL);
-    const struct bytes role = breakage_key(state,
-        TEXT_IS(&reference, RoleRef.kind, "Role") ? KIND_ROLE : KIND_CLUSTER_ROLE,
-        incidents_parts(own).namespace, GET_TEXT(&reference, RoleRef.name));
+    const struct bytes role = role_of(state, binding);
     const struct bytes user =
         breakage_get(state, role) == NULL ? find_bound(state, binding) : BREAKAGE_NO_TEXT;
     const struct doc subjects = breakage_peek(state,

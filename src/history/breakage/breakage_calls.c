@@ -16,6 +16,7 @@ struct calls {
     struct bytes source;
     bool is_fixed;              /* A container reads the source only when it starts. */
     const struct doc *settings; /* The variables (an array) or keys (an object) being scanned. */
+    bool is_in_text;            /* The value being scanned has several lines. */
     size_t scanned;
     struct breakage_call items[CALLS_MAX];
     uint32_t count;
@@ -55,13 +56,7 @@ static bool is_port_of(struct bytes host, struct bytes port)
 
 static bool is_backend(struct breakage_state *state, struct bytes service)
 {
-    for (const struct breakage_list *list = breakage_backends(state, breakage_get(state, service));
-         list != NULL; list = list->next) {
-        if (bytes_are_equal(object_key_encoded(list->workload->object), state->breakage->subject)) {
-            return true;
-        }
-    }
-    return false;
+    return breakage_selects(state, breakage_get(state, service), state->breakage->subject);
 }
 
 /* The variable in `env` that overrides the key `name` of `envFrom`, or NULL. */
@@ -109,19 +104,14 @@ static uint16_t find_port(const struct calls *calls, struct bytes name, struct b
                : 0;
 }
 
-/* The port of a setting that is one HTTP URL without a port; otherwise 0. */
-static uint16_t default_port(struct bytes line, struct bytes host)
+/* Whether no variable or pattern supplies a part of `host`, which `rest` follows in `line`. */
+static bool is_literal(struct bytes line, struct bytes host, struct bytes rest)
 {
-    enum { HTTP_PORT = 80, HTTPS_PORT = 443 };
-    const struct bytes scheme = bytes_of(line.base, (size_t)(host.base - line.base));
+    const size_t next = text_begins(rest, ".") ? 1 : 0;
 
-    if (scheme.size + host.size < line.size && host.base[host.size] != '/') {
-        return 0;
-    }
-    if (text_is(scheme, "https://")) {
-        return HTTPS_PORT;
-    }
-    return text_is(scheme, "http://") ? HTTP_PORT : 0;
+    return host.base[0] >= 'a' &&
+           (host.base == line.base || strchr("$%*)}>", host.base[-1]) == NULL) &&
+           (rest.size <= next || strchr("$%*{", rest.base[next]) == NULL);
 }
 
 static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
@@ -133,11 +123,16 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
 
     while (calls->count < CALLS_MAX && host_scan_next(&scan, &mention)) {
         struct breakage_call call = {calls->workload, .source = calls->source, .port = mention.port,
-            .is_latent = calls->is_fixed};
+            .is_latent = calls->is_fixed, .is_in_text = calls->is_in_text};
         struct bytes rest = bytes_of(mention.host.base + mention.host.size,
                          line.size - (size_t)(mention.host.base - line.base) - mention.host.size),
                      word = {0};
 
+        if (is_literal(line, mention.host, rest)) {
+            call.host = mention.host;
+        } else if (!text_begins(rest, ":")) {
+            call.port = 0;
+        }
         /* The user name in a URL is followed by "@". */
         (void)text_next(&rest, '/', &word);
         if (!text_contains(word, "@") &&
@@ -146,13 +141,15 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
             call.service =
                 breakage_resolve(calls->state, calls->workload->pod.namespace->name, mention.host);
         }
+        /* No Service can have this key. */
+        if (calls->state->breakage->request.is_dry_run &&
+            (mention.is_address || ends_with_any(name, hosts)) &&
+            breakage_lacks_namespace(calls->state, call.host)) {
+            call.service = breakage_key(
+                calls->state, KIND_SERVICE, calls->workload->pod.namespace->name, call.host);
+        }
         if (call.service.size > 0 && call.port == 0 && mention.host.size == line.size) {
             call.port = find_port(calls, name, call.service);
-        } else if (call.service.size > 0 && call.port == 0 &&
-                   calls->state->breakage->request.is_dry_run &&
-                   ends_with_any(name, (const char *const[]){"url", "uri", NULL}) &&
-                   !is_backend(&calls->state->breakage->after, call.service)) {
-            call.port = default_port(line, mention.host);
         }
         if (call.service.size > 0 && !has_call(calls, &call)) {
             calls->items[calls->count++] = call;
@@ -171,6 +168,7 @@ static void scan(struct calls *calls, struct bytes name, struct bytes text)
         return;
     }
     calls->scanned += text.size;
+    calls->is_in_text = text_contains(text_trim(text), "\n");
     while (text_next(&text, '\n', &line)) {
         if (!text_begins(text_trim(line), "#") && !text_begins(text_trim(line), "//")) {
             scan_line(calls, name, line);
@@ -326,9 +324,11 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
     struct breakage *breakage = state->breakage;
     struct calls calls = {.state = state, .workload = workload},
                  earlier = {.state = &breakage->before};
+    uint32_t configured;
     bool is_readdressed;
 
     find_calls(&calls);
+    configured = calls.count;
     if (breakage->request.before == NULL || state == earlier.state) {
         earlier.count = calls.count;
         memcpy(earlier.items, calls.items, calls.count * sizeof calls.items[0]);
@@ -354,6 +354,9 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
         if (!exists && !breakage_existed(state, call.service) &&
             !(is_new && is_readdressed && !is_secret) &&
             !(state == earlier.state && breakage_get(&breakage->after, call.service) != NULL)) {
+            if (is_new && !is_secret && i < configured && breakage->request.is_dry_run) {
+                breakage_check_address(state, &call);
+            }
             continue;
         }
         breakage_check_call(state, call);
@@ -362,6 +365,9 @@ void breakage_check_calls(struct breakage_state *state, const struct breakage_wo
             breakage_report(state,
                 (struct breakage_finding){.check = "ClosedDNS",
                     .is_inferred = true,
+                    .is_uncertain =
+                        breakage->request.is_dry_run &&
+                        breakage_has_plugin_policies(state, workload->pod.namespace->name),
                     .evidence = {call.source,
                         breakage_key(state, KIND_NETWORK_POLICY, workload->pod.namespace->name,
                             bytes_of_string("-"))}},

@@ -145,6 +145,7 @@ __attribute__((format(printf, 3, 4))) void breakage_report(
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent);
 void breakage_check_references(
     struct breakage_state *state, const struct breakage_workload *workload);
+void breakage_check_claim(struct breakage_state *state, const struct object *claim);
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler);
 
 /* -- breakage_bindings.c, breakage_api.c ------------------------------------------------------- */
@@ -155,6 +156,10 @@ struct bytes breakage_account(
 
 /* The bindings that name the account; NULL if there are none. */
 const struct breakage_binding *breakage_bindings(
+    struct breakage_state *state, struct bytes account);
+
+/* One of them whose role permits requests to the API server; or NULL. */
+const struct breakage_binding *breakage_api_binding(
     struct breakage_state *state, struct bytes account);
 void breakage_check_binding(struct breakage_state *state, const struct object *binding);
 bool breakage_may_create(struct breakage_state *state, const struct breakage_workload *workload,
@@ -212,6 +217,8 @@ struct breakage_call {
     struct bytes source; /* The key of the object that has the address, if not the subject. */
     uint16_t port;       /* 0: any. */
     bool is_latent;      /* Running pods still have another address. */
+    struct bytes host;   /* As written; empty if a variable supplies a part of it. */
+    bool is_in_text; /* It is from a file or script, which may have examples and unused parts. */
 };
 
 void breakage_check_call(struct breakage_state *state, struct breakage_call call);
@@ -220,6 +227,27 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
 /* The key of the Service that `host` would name in `namespace`; empty if it is no such name. */
 struct bytes breakage_resolve(
     struct breakage_state *state, struct bytes namespace, struct bytes host);
+
+/* -- breakage_selectors.c ---------------------------------------------------------------------- */
+
+/* Whether the Service selects a workload that is scaled to zero. */
+bool breakage_selects_stopped(struct breakage_state *state, const struct object *service);
+void breakage_check_no_backend(
+    struct breakage_state *state, const struct object *service, bool is_exposed);
+void breakage_check_backends(
+    struct breakage_state *state, const struct doc *spec, const struct breakage_list *backends);
+
+/* Whether the Service, which may be NULL, selects the workload with this key. */
+bool breakage_selects(
+    struct breakage_state *state, const struct object *service, struct bytes workload);
+
+/* -- breakage_addresses.c ---------------------------------------------------------------------- */
+
+/* Whether `host` has the form NAME.svc.cluster.local, and NAME is not a namespace. */
+bool breakage_lacks_namespace(struct breakage_state *state, struct bytes host);
+
+/* For a new address that names no Service. */
+void breakage_check_address(struct breakage_state *state, const struct breakage_call *call);
 
 /* -- breakage_calls.c, breakage_routes.c ------------------------------------------------------- */
 

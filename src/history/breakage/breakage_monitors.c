@@ -2,6 +2,7 @@
 /* Checks that a ServiceMonitor of the Prometheus Operator finds a port to scrape. */
 #include "history/breakage/breakage_impl.h"
 
+#include "base/text_match.h"
 #include "schema/label_selector.h"
 
 static bool has_target(
@@ -21,13 +22,41 @@ static bool has_target(
     return false;
 }
 
-static bool is_local(const struct doc *spec, struct bytes namespace)
+static bool covers(const struct doc *spec, struct bytes own, struct bytes namespace)
 {
     const struct doc *selector = tree_at(spec, "namespaceSelector");
-    const struct doc *names = tree_at(selector, "matchNames"), own = doc_string(namespace);
+    const struct doc *names = tree_at(selector, "matchNames"), name = doc_string(namespace);
 
-    return !tree_is_true(selector, "any") &&
-           (tree_count(names) == 0 || (names->count == 1 && tree_has(names, &own)));
+    return tree_is_true(selector, "any") ||
+           (tree_count(names) == 0 ? bytes_are_equal(own, namespace) : tree_has(names, &name));
+}
+
+static bool is_affected(const struct breakage *breakage, const struct doc *spec, struct bytes own)
+{
+    struct bytes namespace;
+    void *aspects;
+
+    for (uint32_t cursor = 0; map_next(&breakage->touched, &cursor, &namespace, &aspects);) {
+        if (bytes_are_equal(own, namespace) || covers(spec, own, namespace)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The one namespace in which the monitor looks for Services; empty if there are several. */
+static struct bytes scope_of(const struct doc *spec, struct bytes own)
+{
+    const struct doc *selector = tree_at(spec, "namespaceSelector"),
+                     *names = tree_at(selector, "matchNames");
+
+    if (tree_is_true(selector, "any") || tree_count(names) > 1) {
+        return BREAKAGE_NO_TEXT;
+    }
+    return tree_count(names) == 1 && names->type == DOC_ARRAY &&
+                   names->elements[0].type == DOC_STRING
+               ? doc_bytes(&names->elements[0])
+               : own;
 }
 
 void breakage_check_monitor(struct breakage_state *state, const struct object *monitor)
@@ -35,21 +64,28 @@ void breakage_check_monitor(struct breakage_state *state, const struct object *m
     struct breakage *breakage = state->breakage;
     const struct object_key own = incidents_parts(breakage->subject);
     const struct doc spec = breakage_peek(state, monitor, "spec", NULL);
+    const struct bytes scope = scope_of(&spec, own.namespace);
     struct bytes selected = BREAKAGE_NO_TEXT;
     struct label_selector selector;
     struct incident_cursor cursor;
     const struct object *service;
     bool has_namesake = false;
 
-    if (!breakage->request.is_dry_run || map_get(&breakage->touched, own.namespace) == NULL ||
-        !is_local(&spec, own.namespace) || tree_at(&spec, "selector") == NULL ||
+    if (!breakage->request.is_dry_run || !is_affected(breakage, &spec, own.namespace) ||
+        tree_at(&spec, "selector") == NULL ||
         label_selector_read(tree_at(&spec, "selector"), &breakage->scratch, &selector) != ERR_OK) {
         return;
     }
-    incidents_seek(&cursor, view_map(state->view), KIND_SERVICE, own.namespace);
+    incidents_seek(&cursor, view_map(state->view), KIND_SERVICE, scope);
     while ((service = incidents_next(&cursor)) != NULL) {
+        const struct object_key key = incidents_parts(object_key_encoded(service));
+
+        if (!covers(&spec, own.namespace, key.namespace)) {
+            continue;
+        }
         has_namesake |=
-            change_risk_has_word(incidents_parts(object_key_encoded(service)).name, own.name);
+            change_risk_has_word(key.name, own.name) ||
+            (change_risk_has_word(own.name, key.name) && text_ends_with(own.name, "-metrics"));
         if (label_selector_matches_packed(
                 &selector, object_peek_value(service, "metadata", "labels"))) {
             if (has_target(state, &spec, service)) {
@@ -61,7 +97,7 @@ void breakage_check_monitor(struct breakage_state *state, const struct object *m
     /* An operator may create the Service, unless one with the monitor's name is there. */
     breakage_report(state,
         (struct breakage_finding){.check = "NoTarget",
-            .evidence = {breakage_key(state, KIND_SERVICE, own.namespace, bytes_of_string("-"))},
+            .evidence = {breakage_key(state, KIND_SERVICE, scope, bytes_of_string("-"))},
             .is_uncertain = selected.size == 0 && !has_namesake},
         "it scrapes nothing: %s%s",
         selected.size > 0 ? "none of its ports is in " : "it selects no Service",

@@ -185,6 +185,7 @@ static void check_pull_secrets(
 static void check_class(struct breakage_state *state, struct bytes name, struct bytes claim)
 {
     struct bytes key = breakage_key(state, KIND_STORAGE_CLASS, name, name);
+    const bool is_subject = bytes_are_equal(claim, state->breakage->subject);
     struct incident_cursor cursor;
     const struct object *volume;
 
@@ -199,8 +200,9 @@ static void check_class(struct breakage_state *state, struct bytes name, struct 
     }
     breakage_report(state,
         (struct breakage_finding){
-            .check = "MissingObject", .target = key, .evidence = {claim}, .is_latent = true},
-        "its claim needs %s, which does not exist", breakage_name(state, key));
+            .check = "MissingObject", .target = key, .evidence = {claim}, .is_latent = !is_subject},
+        "%s needs %s, which does not exist", is_subject ? "it" : "its claim",
+        breakage_name(state, key));
 }
 
 static void check_claims(struct breakage_state *state, const struct breakage_workload *workload)
@@ -230,6 +232,47 @@ static void check_claims(struct breakage_state *state, const struct breakage_wor
     }
 }
 
+/* A missing class is reported for the claim only if no workload has that finding. */
+void breakage_check_claim(struct breakage_state *state, const struct object *claim)
+{
+    const struct bytes key = object_key_encoded(claim),
+                       name = object_peek_text(claim, "spec", "storageClassName");
+
+    if (!state->breakage->request.is_dry_run || breakage_existed(state, key) ||
+        object_peek_has(claim, "spec", "volumeName")) {
+        return;
+    }
+    for (const struct breakage_finding *found = state->breakage->first; found != NULL;
+         found = found->next) {
+        if (bytes_are_equal(found->target, breakage_key(state, KIND_STORAGE_CLASS, name, name))) {
+            return;
+        }
+    }
+    check_class(state, name, key);
+}
+
+/* Whether the change gives another number to the container's port with this one. */
+static bool is_renumbered(struct breakage_state *state, const struct doc *container, int64_t number)
+{
+    const struct doc *earlier =
+        breakage_container(breakage_workload(&state->breakage->before, state->breakage->subject),
+            GET_TEXT(container, Container.name));
+    const struct doc *old = NULL;
+    bool has_name = false;
+
+    FOR_EACH (port, GET_LIST(earlier, Container.ports)) {
+        old = GET_INT(port, ContainerPort.containerPort) == number ? port : old;
+    }
+    FOR_EACH (port, GET_LIST(container, Container.ports)) {
+        if (old == NULL || GET_INT(port, ContainerPort.containerPort) == number) {
+            return false;
+        }
+        has_name |=
+            bytes_are_equal(GET_TEXT(port, ContainerPort.name), GET_TEXT(old, ContainerPort.name));
+    }
+    return has_name && GET_COUNT(container, Container.ports) >= GET_COUNT(earlier, Container.ports);
+}
+
 static void check_probes(struct breakage_state *state, const struct doc *container)
 {
     static const field_id probes[] = {FIELD(Container.readinessProbe),
@@ -241,6 +284,14 @@ static void check_probes(struct breakage_state *state, const struct doc *contain
                                                            : GET(probe, Probe.tcpSocket.port);
         bool is_found = false;
 
+        if (name != NULL && name->type == DOC_INT && state->breakage->request.is_dry_run &&
+            is_renumbered(state, container, name->integer)) {
+            breakage_report(state,
+                (struct breakage_finding){.check = "MissingPort",
+                    .detail = change_risk_text(name, &state->breakage->scratch)},
+                "container %.*s still probes its former port %lld",
+                TEXT_OF(GET_TEXT(container, Container.name)), (long long)name->integer);
+        }
         if (name == NULL || name->type != DOC_STRING) {
             continue;
         }
@@ -298,6 +349,17 @@ void breakage_check_references(
 
 /* -- Autoscalers ------------------------------------------------------------------------------- */
 
+/* Whether a Deployment or StatefulSet has the namespace and name in `key`. */
+static bool has_namesake(struct breakage_state *state, struct bytes key)
+{
+    const struct object_key own = incidents_parts(key);
+
+    return breakage_get(state, breakage_key(state, KIND_DEPLOYMENT, own.namespace, own.name)) !=
+               NULL ||
+           breakage_get(state, breakage_key(state, KIND_STATEFUL_SET, own.namespace, own.name)) !=
+               NULL;
+}
+
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler)
 {
     struct doc target = breakage_peek(state, autoscaler, "spec", "scaleTargetRef");
@@ -312,8 +374,16 @@ void breakage_check_autoscaler(struct breakage_state *state, const struct object
     key = breakage_key(state, (enum builtin)kind->builtin,
         incidents_parts(object_key_encoded(autoscaler)).namespace,
         GET_TEXT(&target, CrossVersionObjectReference.name));
-    if (key.size > 0 && breakage_get(state, key) == NULL &&
-        breakage_existed(state, object_key_encoded(autoscaler))) {
+    if (key.size == 0 || breakage_get(state, key) != NULL) {
+        return;
+    }
+    if (breakage_existed(state, object_key_encoded(autoscaler)) || has_namesake(state, key) ||
+        has_namesake(state, object_key_encoded(autoscaler))) {
         breakage_report_missing(state, key, false);
+    } else {
+        breakage_report(state,
+            (struct breakage_finding){
+                .check = "MissingObject", .target = key, .is_uncertain = true},
+            "%s does not exist, but may be created later", breakage_name(state, key));
     }
 }

@@ -3,7 +3,6 @@
 #include "history/breakage/breakage_impl.h"
 
 #include "base/text_match.h"
-#include "schema/label_selector.h"
 
 enum { LABELS_MAX = 4, ALIASES_MAX = 4, BACKENDS_MAX = 64 };
 
@@ -162,6 +161,7 @@ static enum service_path_result follow(struct breakage_state *state,
                              !breakage_existed(state, state->breakage->subject)) ||
                             (GET_COUNT(&spec, ServiceSpec.selector) == 0 &&
                                 (text_is(incidents_parts(call->service).name, "kubernetes") ||
+                                    text_is(incidents_parts(call->service).name, "kube-dns") ||
                                     has_endpoints(state, incidents_parts(call->service)))))) {
         return SERVICE_PATH_OPEN;
     }
@@ -197,6 +197,17 @@ static bool follow_aliases(struct breakage_state *state, struct breakage_call *c
     return false;
 }
 
+/* A Service that already had no pods is not searched again, unless the subject is new. */
+static bool is_stopped(struct breakage_state *state, struct bytes service)
+{
+    struct breakage_state *before = &state->breakage->before;
+
+    return state != before &&
+           (breakage_backends(before, breakage_get(before, service)) != NULL ||
+               !breakage_existed(state, state->breakage->subject)) &&
+           breakage_selects_stopped(state, breakage_get(state, service));
+}
+
 void breakage_check_call(struct breakage_state *state, struct breakage_call call)
 {
     struct breakage_finding finding = {.check = "ClosedPath", .evidence = {call.source}};
@@ -225,6 +236,13 @@ void breakage_check_call(struct breakage_state *state, struct breakage_call call
             doubt = ", but the network plugin's own policies may";
         }
     }
+    /* Users may be done with a route, but the API server still calls its webhooks. */
+    if (result == SERVICE_PATH_NO_PODS && call.caller == NULL &&
+        state->breakage->request.is_dry_run &&
+        incidents_parts(state->breakage->subject).namespace.size > 0 &&
+        is_stopped(state, call.service)) {
+        doubt = ", but its workload may be scaled to zero on purpose";
+    }
     finding.is_uncertain = doubt[0] != '\0';
     breakage_report(state, finding, "requests to %s%.*s fail: %s%s",
         breakage_name(state, call.service),
@@ -236,70 +254,27 @@ void breakage_check_call(struct breakage_state *state, struct breakage_call call
 
 /* -- Services ---------------------------------------------------------------------------------- */
 
-/* A workload that is deleted or scaled to zero breaks only what calls it. */
-static void check_selector(struct breakage_state *state, struct bytes key, bool is_exposed)
+/* Whether any Service leads to a port that the workload declares. */
+static bool is_served(struct breakage_state *state, const struct breakage_workload *workload)
 {
-    struct breakage_state *before = &state->breakage->before;
+    struct arena *scratch = &state->breakage->scratch;
+    struct incident_cursor cursor;
+    const struct object *service;
+    bool is_found = false;
 
-    for (const struct breakage_list *list = breakage_backends(before, breakage_get(before, key));
-         list != NULL; list = list->next) {
-        struct bytes former = object_key_encoded(list->workload->object);
+    incidents_seek(&cursor, view_map(state->view), KIND_SERVICE, workload->pod.namespace->name);
+    while (!is_found && (service = incidents_next(&cursor)) != NULL) {
+        const struct arena_mark mark = arena_mark(scratch);
+        const struct doc ports = breakage_peek(state,
+            breakage_selects(state, service, object_key_encoded(workload->object)) ? service : NULL,
+            "spec", "ports");
 
-        if (is_exposed || breakage_workload(state, former) != NULL) {
-            breakage_report(state,
-                (struct breakage_finding){.check = "NoBackend", .evidence = {former}},
-                "it selects no pod, and selected those of %s before", breakage_name(state, former));
+        FOR_EACH (port, &ports) {
+            is_found |= service_path_serves(&workload->pod, port, scratch) == SERVICE_PORT_DECLARED;
         }
+        arena_release(scratch, mark);
     }
-}
-
-/* The key of the Deployment or DaemonSet after which a Service without pods is named. Empty if
- * there is none, or if the Service selects a workload that is scaled to zero. */
-static struct bytes find_namesake(
-    struct breakage_state *state, const struct label_selector *selector)
-{
-    static const enum builtin kinds[] = {KIND_DEPLOYMENT, KIND_DAEMON_SET, KIND_STATEFUL_SET};
-    const struct object_key own = incidents_parts(state->breakage->subject);
-    struct bytes found = BREAKAGE_NO_TEXT;
-
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        struct incident_cursor cursor;
-        const struct object *object;
-
-        incidents_seek(&cursor, view_map(state->view), kinds[i], own.namespace);
-        while ((object = incidents_next(&cursor)) != NULL) {
-            const struct bytes key = object_key_encoded(object);
-
-            if (breakage_workload(state, key) == NULL) {
-                const struct doc template = breakage_peek(state, object, "spec", "template");
-
-                if (label_selector_matches(
-                        selector, GET(&template, PodTemplateSpec.metadata.labels))) {
-                    return BREAKAGE_NO_TEXT;
-                }
-            } else if (kinds[i] != KIND_STATEFUL_SET && !breakage_existed(state, key) &&
-                       change_risk_has_word(own.name, incidents_parts(key).name)) {
-                found = key;
-            }
-        }
-    }
-    return found;
-}
-
-/* A new Service may wait for its pods, unless they come in the same change. */
-static void check_new_selector(struct breakage_state *state, const struct doc *labels)
-{
-    struct breakage_finding finding = {.check = "NoBackend"};
-    struct label_selector selector;
-
-    if (label_selector_read_map(labels, &state->breakage->scratch, &selector) == ERR_OK) {
-        finding.evidence[0] = find_namesake(state, &selector);
-    }
-    if (finding.evidence[0].size > 0) {
-        finding.is_uncertain = breakage_provider(state, state->breakage->subject) != NULL;
-        breakage_report(state, finding, "it selects no pod: those of %s have other labels",
-            breakage_name(state, finding.evidence[0]));
-    }
+    return is_found;
 }
 
 /* A pod without the named port is no endpoint, but one with a wrong number gets requests. */
@@ -318,7 +293,10 @@ static void check_port(
         } else if (finding.evidence[0].size == 0 && service_path_serves(&list->workload->pod, port,
                                                         scratch) == SERVICE_PORT_MISSING) {
             finding.evidence[0] = object_key_encoded(list->workload->object);
-            finding.is_uncertain = true;
+            finding.is_uncertain = !state->breakage->request.is_dry_run ||
+                                   breakage_existed(state, state->breakage->subject) ||
+                                   list->workload->kind == KIND_JOB ||
+                                   is_served(state, list->workload);
         }
     }
     if (finding.evidence[0].size > 0) {
@@ -366,12 +344,8 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
         TEXT_IS(&spec, ServiceSpec.type, "ExternalName")) {
         return;
     }
-    if (backends == NULL && !breakage_existed(state, key)) {
-        check_new_selector(state, GET(&spec, ServiceSpec.selector));
-        return;
-    }
     if (backends == NULL) {
-        check_selector(state, key, is_exposed);
+        breakage_check_no_backend(state, service, is_exposed);
         return;
     }
     FOR_EACH (port, GET_LIST(&spec, ServiceSpec.ports)) {
@@ -383,4 +357,5 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
             check_admitted(state, port, backends);
         }
     }
+    breakage_check_backends(state, &spec, backends);
 }

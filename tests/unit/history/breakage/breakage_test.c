@@ -446,3 +446,207 @@ TEST_WITH(a_memory_limit_must_cover_the_working_set, setup, teardown)
     put("apps", "deployments", "shop", "web", MAIN("resources: {limits: {memory: 99Mi}}"));
     assert_string_equal(first_check(), "MemoryLimit");
 }
+
+static void expect_uncertain(const char *check)
+{
+    assert_string_equal(first_check(), "");
+    assert_string_equal(first_of(true), check);
+}
+
+#define STOPPED "spec: {replicas: 0, template: {metadata: {labels: {app: web}}}}"
+
+TEST_WITH(a_workload_behind_a_route_may_be_stopped_on_purpose, setup, teardown)
+{
+    put(GATEWAY, "httproutes", "shop", "web", "spec: {rules: [{backendRefs: [{name: web}]}]}");
+    put("", "services", "shop", "public", "spec: {type: NodePort, selector: {app: web}}");
+    begin_change();
+    put("apps", "deployments", "shop", "web", STOPPED);
+    expect_uncertain("NoBackend");
+    put("apiregistration.k8s.io", "apiservices", "", "web",
+        "spec: {service: {namespace: shop, name: web}}");
+    assert_string_equal(first_check(), "ClosedPath");
+}
+
+#define RBAC "rbac.authorization.k8s.io"
+
+static void bind_role(void)
+{
+    put("", "serviceaccounts", "shop", "default", "{}");
+    put(RBAC, "roles", "shop", "web",
+        "{metadata: {name: web}, rules: [{apiGroups: [''], resources: [pods], verbs: [list]}]}");
+    put(RBAC, "rolebindings", "shop", "web",
+        "{roleRef: {kind: Role, name: web}, subjects: [{kind: ServiceAccount, name: default}]}");
+}
+
+TEST_WITH(a_role_that_only_admission_reads_needs_no_token, setup, teardown)
+{
+    bind_role();
+    begin_change();
+    put("", "serviceaccounts", "shop", "default", "automountServiceAccountToken: false");
+    assert_string_equal(first_check(), "MissingToken");
+    put(RBAC, "roles", "shop", "web", "rules: [{resources: [podsecuritypolicies], verbs: [use]}]");
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_token_for_another_audience_gives_no_api_access, setup, teardown)
+{
+    bind_role();
+    begin_change();
+    put("", "serviceaccounts", "shop", "default", "automountServiceAccountToken: false");
+    put("apps", "deployments", "shop", "web",
+        WEB("containers: [{name: main, image: app}], volumes: [{name: a, projected: {sources: "
+            "[{serviceAccountToken: {audience: vault, path: a}}]}}]"));
+    assert_string_equal(first_check(), "MissingToken");
+    put("apps", "deployments", "shop", "web",
+        WEB("volumes: [{name: a, hostPath: {path: /a}}], containers: [{name: main, image: app, "
+            "volumeMounts: [{name: a, mountPath: "
+            "/var/run/secrets/kubernetes.io/serviceaccount}]}]"));
+    assert_string_equal(first_check(), "");
+}
+
+TEST_WITH(a_binding_must_follow_a_renamed_account, setup, teardown)
+{
+    bind_role();
+    begin_change();
+    put("", "serviceaccounts", "shop", "web", "{}");
+    put("apps", "deployments", "shop", "web",
+        WEB("serviceAccountName: web, containers: [{name: main, image: app}]"));
+    expect_uncertain("LostPermission");
+    put("", "serviceaccounts", "shop", "default",
+        "metadata: {deletionTimestamp: '2026-01-02T03:04:05Z'}");
+    assert_string_equal(first_check(), "LostPermission");
+}
+
+#define CALLER(url) "spec: {containers: [{env: [{name: API_URL, value: '" url "'}]}]}"
+
+TEST_WITH(a_network_plugins_policy_may_allow_dns, setup, teardown)
+{
+    put("", "pods", "shop", "tool", CALLER("http://web"));
+    put("", "services", "kube-system", "kube-dns", "spec: {selector: {app: dns}}");
+    put("cilium.io", "ciliumnetworkpolicies", "shop", "dns", "{}");
+    begin_change();
+    put("networking.k8s.io", "networkpolicies", "shop", "local",
+        "spec: {policyTypes: [Egress], egress: [{to: [{podSelector: {}}]}]}");
+    expect_uncertain("ClosedDNS");
+}
+
+TEST_WITH(an_address_with_a_variable_has_no_known_port_or_name, setup, teardown)
+{
+    begin_change();
+    put("", "pods", "shop", "a", CALLER("https://web.$(NAMESPACE).svc:80"));
+    put("", "pods", "shop", "b", CALLER("http://$(RELEASE)-web.shop.svc"));
+    put("", "pods", "shop", "c", CALLER("http://web-${SHARD}"));
+    expect_uncertain("");
+}
+
+TEST_WITH(a_new_address_is_wrong_if_it_resembles_a_service, setup, teardown)
+{
+    static const char *const wrong[] = {
+        CALLER("http://web.blog.svc"), CALLER("http://shop-web"), CALLER("web.svc.cluster.local")};
+
+    begin_change();
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        put("", "pods", "shop", "tool", wrong[i]);
+        assert_string_equal(first_check(), "WrongAddress");
+    }
+    put("", "pods", "shop", "tool", CALLER("http://traces.shop.svc"));
+    expect_uncertain("WrongAddress");
+    put("", "pods", "shop", "tool", CALLER("http://web-traces:4317"));
+    expect_uncertain("");
+    put("", "secrets", "shop", "url", "data: {URL: aHR0cDovL3dlYi5ibG9nLnN2Yw==}");
+    put("", "pods", "shop", "tool", "spec: {containers: [{envFrom: [{secretRef: {name: url}}]}]}");
+    expect_uncertain("");
+}
+
+TEST_WITH(a_service_must_not_select_another_program, setup, teardown)
+{
+    begin_change();
+    put("apps", "deployments", "shop", "next", WEB("containers: [{name: a, image: 'b/app:2'}]"));
+    expect_uncertain("");
+    put("apps", "deployments", "shop", "next", WEB("containers: [{name: a, image: redis}]"));
+    assert_string_equal(first_check(), "WrongBackend");
+    put("", "services", "shop", "web",
+        "spec: {clusterIP: None, selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}");
+    expect_uncertain("");
+}
+
+TEST_WITH(the_only_service_of_a_new_workload_needs_one_of_its_ports, setup, teardown)
+{
+    begin_change();
+    put("", "pods", "shop", "db",
+        "{metadata: {labels: {app: db}}, spec: {containers: [{ports: [{containerPort: 5432}]}]}}");
+    put("", "services", "shop", "db",
+        "spec: {selector: {app: db}, ports: [{port: 9, targetPort: 9}]}");
+    assert_string_equal(first_check(), "MissingPort");
+    put("", "services", "shop", "sql",
+        "spec: {selector: {app: db}, ports: [{port: 5432, targetPort: 5432}]}");
+    expect_uncertain("MissingPort");
+}
+
+TEST_WITH(a_new_service_must_select_the_existing_workload_of_its_name, setup, teardown)
+{
+    begin_change();
+    put("", "services", "shop", "web-canary", "spec: {selector: {app: canary}}");
+    assert_string_equal(first_check(), "");
+    put("", "services", "shop", "web-metrics", "spec: {selector: {name: web}}");
+    assert_string_equal(first_check(), "NoBackend");
+}
+
+TEST_WITH(a_probe_must_follow_a_renumbered_port, setup, teardown)
+{
+#define PROBED(port) MAIN("livenessProbe: {tcpSocket: {port: 8080}}, ports: [{" port "}]")
+    put("apps", "deployments", "shop", "web", PROBED("name: http, containerPort: 8080"));
+    begin_change();
+    put("apps", "deployments", "shop", "web", PROBED("name: proxy, containerPort: 81"));
+    assert_string_equal(first_check(), "");
+    put("apps", "deployments", "shop", "web", PROBED("name: http, containerPort: 81"));
+    assert_string_equal(first_check(), "MissingPort");
+}
+
+TEST_WITH(a_claim_without_a_pod_needs_its_class, setup, teardown)
+{
+    begin_change();
+    put("", "persistentvolumeclaims", "shop", "data", "spec: {storageClassName: fast}");
+    assert_string_equal(first_check(), "MissingObject");
+    put("storage.k8s.io", "storageclasses", "", "fast", "{}");
+    expect_uncertain("");
+}
+
+TEST_WITH(a_new_autoscaler_needs_its_target, setup, teardown)
+{
+#define TARGET "spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: cart}}"
+    begin_change();
+    put("autoscaling", "horizontalpodautoscalers", "shop", "cart", TARGET);
+    expect_uncertain("MissingObject");
+    put("autoscaling", "horizontalpodautoscalers", "shop", "web", TARGET);
+    assert_string_equal(first_check(), "MissingObject");
+}
+
+TEST_WITH(a_service_monitor_may_be_in_another_namespace, setup, teardown)
+{
+    put("", "services", "shop", "db",
+        "{metadata: {labels: {app: db}}, spec: {ports: [{name: a}]}}");
+    put("monitoring.coreos.com", "servicemonitors", "monitoring", "db",
+        "spec: {namespaceSelector: {matchNames: [blog, shop]}, selector: {matchLabels: {app: db}}, "
+        "endpoints: [{port: a}]}");
+    begin_change();
+    put("", "services", "shop", "db",
+        "{metadata: {labels: {app: db}}, spec: {ports: [{name: b}]}}");
+    assert_string_equal(first_check(), "NoTarget");
+}
+
+TEST_WITH(a_service_monitor_may_have_the_name_of_its_service_with_a_suffix, setup, teardown)
+{
+    begin_change();
+    put("monitoring.coreos.com", "servicemonitors", "shop", "web-metrics",
+        "spec: {selector: {matchLabels: {app: typo}}, endpoints: [{port: a}]}");
+    assert_string_equal(first_check(), "NoTarget");
+}
+
+TEST_WITH(the_built_in_dns_server_needs_no_pods, setup, teardown)
+{
+    put("", "services", "kube-system", "kube-dns", "spec: {ports: [{port: 53}]}");
+    begin_change();
+    put("", "pods", "shop", "tool", CALLER("kube-dns.kube-system.svc.cluster.local"));
+    expect_uncertain("");
+}
