@@ -26,7 +26,7 @@ function showView() {
     link.toggleAttribute("aria-current", link.hash.startsWith(`#/${way.view}`));
   }
   // Keep the focus in the filter that the user is typing in.
-  const field = before && place.querySelector(`[name="${before}"]`);
+  const field = before ? place.querySelector(`[name="${before}"]`) : null;
   field?.focus();
   if (field && at !== null && at !== undefined) {
     field.setSelectionRange(at, at);

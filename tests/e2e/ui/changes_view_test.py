@@ -273,6 +273,12 @@ def a_replacement_takes_two_entries(here, view):
     expect_equal(here.kubectl("get", "configmap/frozen", "-o", "jsonpath={.data.colour}"), "blue")
 
 
+def a_view_opens_while_a_link_has_the_focus(view):
+    view.run("document.querySelector('.top nav a').focus()")
+    visit(view, "changes", namespace="default")
+    check_complaints(view)
+
+
 def check(here):
     here.cluster.start(1)
     here.kubectl("create", "namespace", "shop")
@@ -295,7 +301,7 @@ def check(here):
         secrets_stay_hidden(here, view)
         a_partial_revert_says_so(here, view)
         a_replacement_takes_two_entries(here, view)
-        check_complaints(view)
+        a_view_opens_while_a_link_has_the_focus(view)
         unclear_times_are_refused(view)
         missing_permissions_are_named(here, view, created)
     expect_equal(here.cluster.stop(), [0])
