@@ -43,10 +43,12 @@ void unit_register(const char *file, struct CMUnitTest test)
 int unit_run(CMFixtureFunction setup, CMFixtureFunction teardown)
 {
     static struct CMUnitTest selected[TESTS_MAX];
+    const char *only = getenv("RECKON_CASE");
     size_t count = 0;
 
     for (size_t i = 0; i < test_count; i++) {
-        if (strcmp(file_of_test[i], selected_file) == 0) {
+        if (strcmp(file_of_test[i], selected_file) == 0 &&
+            (only == NULL || only[0] == '\0' || strcmp(tests[i].name, only) == 0)) {
             selected[count++] = tests[i];
         }
     }

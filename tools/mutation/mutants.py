@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the mutants of a C file, and writes all of them into one copy of it (mutant schemata).
+
+The scanner relies on the project's layout: a function's braces are in the first column.
+"""
+
+import bisect
+import collections
+import hashlib
+import re
+from typing import Iterator, NamedTuple, Optional
+
+NOT_CODE = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"""
+                      r"|^#(?:\\\n|[^\n])*", re.S | re.M)
+FUNCTION = re.compile(r"^\w[^;{}()]*?(\w+)\([^;{}]*\)\n(\{\n.*?^\})", re.S | re.M)
+STATEMENT = re.compile(r"\b(if|for) \(|\breturn\s|\s=\s")
+# These pass on an earlier error or a failed allocation, and decide nothing.
+NO_GUARD = re.compile(r"(?:[\w.>*-]*err|buffer_(?:append|reserve)\w*\(.*\)) [!=]= ERR_OK", re.S)
+ALLOCATION = re.compile(r"([\w.>-]+) =\s+(?:\w*alloc\w*|arena_copy|buffer_reserve|strdup)\(")
+REFUSAL = re.compile(r"\b(?:return|continue|break|goto)\b|ERR_|error|fail|refuse|forbid|den[yi]")
+CHECK_CALL = re.compile(r"\w*(?:check|verify|authorize|admit|validate|judge|require|refuse)\w*\(")
+
+
+class Mutant(NamedTuple):
+    id: str  # stays the same when other code changes
+    path: str
+    line: int
+    function: str
+    operator: str
+    change: str
+
+    def __str__(self) -> str:
+        return f"{self.path}:{self.line}: {self.function}: {self.change}"
+
+
+class Source:
+    def __init__(self, path: str, text: str) -> None:
+        self.path, self.text = path, text
+        self.code = NOT_CODE.sub(
+            lambda found: re.sub(".", "_" if found[0][0] in "\"'" else " ", found[0]), text)
+        self.newlines = [found.start() for found in re.finditer("\n", text)]
+        self.mutants: list[Mutant] = []
+        self.insertions: list[tuple[int, str]] = []
+        self.repeats: collections.Counter[str] = collections.Counter()
+        for function in FUNCTION.finditer(self.code):
+            self.function = function[1]
+            self.allocation_checks = {f"{name} {test} NULL" for test in ("==", "!=")
+                                      for name in ALLOCATION.findall(function[2])}
+            self.scan(*function.span(2))
+
+    def instrumented(self) -> str:
+        table = ", ".join(f"{{0x{mutant.id}}}" for mutant in self.mutants)
+        parts = ['#include "../tools/mutation/mutant.h"\n'
+                 f"static struct mutant mutants[] = {{{table}}};\n#line 1\n"]
+        done = 0
+        for offset, text in sorted(self.insertions):
+            parts += [self.text[done:offset], text]
+            done = offset
+        return "".join(parts) + self.text[done:] if self.mutants else self.text
+
+    def outermost(self, start: int, end: int) -> Iterator[int]:
+        """The offsets outside of brackets, up to and including an unmatched closing one."""
+        depth = 0
+        for offset in range(start, end):
+            if depth == 0:
+                yield offset
+            depth += (self.code[offset] in "([{") - (self.code[offset] in ")]}")
+            if depth < 0:
+                return
+
+    def find(self, start: int, characters: str) -> int:
+        return next(offset for offset in self.outermost(start, len(self.code))
+                    if self.code[offset] in characters)
+
+    def add(self, start: int, end: int, operator: str, result: str) -> str:
+        change = f"{' '.join(self.text[start:end].split())} => {result}"
+        name = f"{self.path} {self.function} {change}"
+        self.repeats[name] += 1
+        digest = hashlib.sha256(f"{name} {self.repeats[name]}".encode()).hexdigest()
+        self.mutants.append(Mutant(digest[:12], self.path, bisect.bisect(self.newlines, start) + 1,
+                                   self.function, operator, change))
+        return f"&mutants[{len(self.mutants) - 1}]"
+
+    def scan(self, start: int, end: int) -> None:
+        while found := STATEMENT.search(self.code, start, end):
+            first = found.end()
+            if found[1] is None:
+                start = self.find(first, ";,)}")
+                self.scan_value(first, start)
+                continue
+            start = self.find(first, ")")
+            body_end = self.find(self.code.index("{", start) + 1, "}")
+            body = self.code[start:body_end]
+            if found[1] == "if":
+                if "ERR_NO_MEMORY" not in body.split(";")[0] or "?" in body:
+                    self.scan_condition(first, start, not REFUSAL.search(body))
+            elif re.search(r"\breturn\b(?! err;| ERR_NO_MEMORY)", body):
+                mutant = self.add(found.start(), start + 1, "loop", "first item only")
+                self.insertions.append((body_end, f"if (mutant_applies({mutant})) break; "))
+
+    def scan_value(self, start: int, end: int) -> None:
+        question = self.find(start, "?;,)}")
+        choices = self.code[question:end]
+        if "ERR_NO_MEMORY" in choices:
+            return
+        if self.code[:start].endswith("err = ") and CHECK_CALL.match(self.code, start):
+            mutant = self.add(start, end, "check", "ERR_OK")
+            self.insertions += [(start, f"mutant_result({mutant}, "), (end, ")")]
+        else:
+            self.scan_condition(start, question,
+                                choices.startswith("? ERR_OK") if "ERR_OK" in choices else None)
+
+    def scan_condition(self, start: int, end: int, neutral: Optional[bool]) -> None:
+        """`neutral` is the value that takes this condition's effect away, if it is one."""
+        code = self.code[start:end]
+        words = " ".join(code.split())
+        start, end = end - len(code.lstrip()), start + len(code.rstrip())
+        offsets = list(self.outermost(start, end))
+        is_choice = any(self.code[offset] == "?" for offset in offsets)
+        for operator in () if is_choice else ("||", "&&"):
+            if cuts := [offset for offset in offsets if self.code.startswith(operator, offset)]:
+                for first, last in zip([start - 2] + cuts, cuts + [end]):
+                    self.scan_condition(first + 2, last, operator == "&&")
+                return
+        outline = "".join(self.code[offset] for offset in offsets)
+        if outline in ("(", "!(") and re.search(r"&&|\|\|", code):
+            self.scan_condition(start + len(outline), end - 1,
+                                None if neutral is None else neutral == (outline == "("))
+        elif not (neutral is None or NO_GUARD.fullmatch(words) or words in self.allocation_checks):
+            value = str(neutral).lower()
+            pair = self.add(start, end, "drop", value)
+            self.add(start, end, "negate", "negated")
+            self.insertions += [(start, f"mutant_clause({pair}, {value}, ("), (end, "))")]
