@@ -29,13 +29,6 @@ static const struct refused_field *find(const struct schema_struct *object, cons
     return NULL;
 }
 
-const char *refused_field_reason(const struct schema_struct *object, const char *field)
-{
-    const struct refused_field *row = find(object, field);
-
-    return row == NULL ? NULL : row->reason;
-}
-
 /* Whether the value is set to something other than one of the `harmless` values. */
 static bool is_unsupported(const struct doc *value, const char *harmless)
 {

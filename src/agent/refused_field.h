@@ -2,8 +2,8 @@
 /*
  * Pod fields that a node does not support. A pod that sets one is refused with the field's name.
  *
- * refused_field.def lists them. The unit test walks the schema to check that every field of a
- * PodSpec is either listed or implemented.
+ * refused_field.def lists them. The test twin/pods compares the effect of the other fields with the
+ * kubelet's, and fails if a field has neither a case nor a reason in tests/twin/pods/coverage.py.
  *
  * Owner    nobody.
  * Thread   any: pure functions.
@@ -14,9 +14,6 @@
 #include "agent/pod_spec.h"
 #include "base/error.h"
 #include "schema/schema.h"
-
-/* Returns why this field of `object` is refused, or NULL if it is supported. */
-const char *refused_field_reason(const struct schema_struct *object, const char *field);
 
 /* Fails with ERR_UNSUPPORTED, naming the field, if the pod or its container `i` sets a refused
  * field. Other containers are not checked. */

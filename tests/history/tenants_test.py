@@ -7,27 +7,23 @@
 The first owner of a namespace has one object of every namespaced kind, each with a marker. The
 namespace is deleted and recreated for a tenant who has all permissions in it and the history
 roles. Every route that can read a past state is then tried for every kind. The administrator must
-get the marker, which shows that the probe works; the tenant must not. Kinds come from discovery
-and the /record routes from the server's route table, so a new one fails here until it has a probe.
+get the marker, which shows that the probe works; the tenant must not. Kinds come from discovery,
+and tidy/tenant-probes requires a probe for each route below /record.
 """
 
 import base64
 import json
 import os
-import re
 import sys
 import tempfile
 import urllib.parse
 
 from tests.e2e import polling
-from tests.e2e.machine import TOP
 from tests.history.world import TIMEOUT_S, Refused, start
 
 MARKER = "only-for-the-first-owner"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 SHOP = "/api/v1/namespaces/shop"
-# Routes whose responses contain no past state.
-PRESENT_ONLY = {"apply", "confirm", "deadline", "import", "mirror", "server"}
 
 
 def request(api, user, path, body=None):
@@ -45,11 +41,6 @@ def find_kinds(api):
         for resource in api.get(prefix)["resources"]:
             if resource["namespaced"] and {"list", "watch"} <= set(resource["verbs"]):
                 yield prefix, version.split("/")[0], resource["name"]
-
-
-def record_routes():
-    with open(os.path.join(TOP, "src/api/exchange.c"), encoding="utf-8") as file:
-        return set(re.findall(r'\{"([\w-]+)", "(?:GET|POST)", \w+\}', file.read())) - PRESENT_ONLY
 
 
 def grant(api, user):
@@ -213,8 +204,6 @@ def run(cluster, api):
     check(api, probes, MARKER.encode())
     for kind in ("secret", "configmap"):
         routes = record_probes(kind, before, then)
-        if set(routes) != record_routes():
-            raise SystemExit("no probe for /record/%s" % (set(routes) ^ record_routes()))
         check(api, routes.pop("rollback"), b'"marked"')
         check(api, routes.pop("incidents"), b'"failed"')
         check(api, routes.pop("who-can"), b'"first-cluster-admin"')

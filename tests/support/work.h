@@ -2,7 +2,7 @@
 /*
  * Measures work without a clock by counting the calls of memcmp() in our own code.
  *
- * The tests that tests/CMakeLists.txt names for this are linked with --wrap to intercept them.
+ * The tests in schema/ and those named *_growth_test.c are linked with --wrap to intercept them.
  */
 #ifndef SUPPORT_WORK_H
 #define SUPPORT_WORK_H

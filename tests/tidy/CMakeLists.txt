@@ -14,3 +14,10 @@ endforeach()
 set_tests_properties(tidy/headers-alone tidy/format PROPERTIES COST 50)
 add_test(NAME tidy/self COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
 set_tests_properties(tidy/self PROPERTIES LABELS tidy ${computes})
+
+# These compare the sources with the cases of other suites.
+foreach(script advice_cases tenant_probes)
+    string(REPLACE _ - name tidy/${script})
+    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py)
+    set_tests_properties(${name} PROPERTIES LABELS tidy ${computes})
+endforeach()

@@ -18,7 +18,7 @@ string(JOIN "|" full_only "/(apparmor_linux|local_device_linux)$"
     "^log/(replica_image|replica_change_interrupted|archive_lmdb_bundle)$"
     "/(crew_evaluation|cel_regex|snapshot_writer)$")
 # Tests outside schema/ that count comparisons with tests/support/work.h.
-set(counting "/(claims|service_pods|namespace_content|rollback|incidents)$")
+set(counting "_growth$")
 # Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a
 # function.
 string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_linux)$"

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "controllers/roster.h"
 #include "support/crew_rig.h"
-#include "support/work.h"
 
 #define POD_SPEC "containers: [{name: c, image: i}]"
 #define GOING                                                                                      \
@@ -180,39 +179,6 @@ static void however_much_comes_too_late_all_of_it_goes(void **cmocka_state)
     assert_int_equal(rig.failures, 0);
 }
 
-/* The work of one reconcile while `count` objects wait for their finalizers. */
-static uint64_t waiting_work(unsigned count)
-{
-    uint64_t before;
-    char yaml[256];
-
-    for (unsigned i = 0; i < count; i++) {
-        (void)snprintf(yaml, sizeof yaml,
-            "{apiVersion: v1, kind: ConfigMap, metadata: {name: m%u, namespace: going, "
-            "finalizers: [example.com/x]}}",
-            i);
-        crew_rig_put(&rig, yaml);
-    }
-    crew_rig_put(&rig, GOING);
-    crew_rig_settle(&rig);
-    before = work_done();
-    crew_rig_put(&rig, GOING);
-    crew_rig_settle(&rig);
-    (void)snprintf(yaml, sizeof yaml,
-        "Some content in the namespace has finalizers remaining: %s%u resource instances",
-        count <= 100 ? "example.com/x in " : "", count);
-    assert_string_equal(condition("NamespaceFinalizersRemaining", "message"), yaml);
-    return work_done() - before;
-}
-
-static void waiting_objects_are_counted_without_reading_them(void **cmocka_state)
-{
-    uint64_t few = waiting_work(10);
-
-    (void)cmocka_state;
-    assert_in_range(waiting_work(1000), 1, 3 * few / 2);
-}
-
 /* Returns how many seconds a ConfigMap outlives the deletion of its namespace. */
 static unsigned seconds_until_emptied(const char *deleted, const char *metadata)
 {
@@ -255,7 +221,6 @@ int main(void)
         TEST(remaining_resources_are_sorted_by_name),
         TEST(pods_end_before_what_they_use_goes),
         TEST(what_comes_too_late_goes_as_well),
-        TEST(waiting_objects_are_counted_without_reading_them),
         TEST(however_much_comes_too_late_all_of_it_goes),
     };
 

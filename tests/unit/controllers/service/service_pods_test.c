@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/auto.h"
-#include "base/text.h"
 #include "controllers/service/service_pods.h"
 #include "support/crew_rig.h"
-#include "support/work.h"
 #include "unit/unit.h"
 
 static unsigned count(struct crew_rig *rig, const char *name)
@@ -41,30 +39,5 @@ TEST(a_service_finds_the_pods_with_all_its_labels)
     assert_int_equal(count(&rig, "all"), 2);
     assert_int_equal(count(&rig, "hash"), 1);
     assert_int_equal(count(&rig, "none"), 0);
-    crew_rig_deinit(&rig);
-}
-
-TEST(a_label_that_all_pods_share_does_not_slow_the_search)
-{
-    struct crew_rig rig;
-    uint64_t work[2];
-    unsigned pods = 0;
-
-    crew_rig_init(&rig, NULL, 0);
-    crew_rig_put(&rig, "{apiVersion: v1, kind: Service, metadata: {name: one}, spec: {selector: "
-                       "{release: production, app: a0}}}");
-    for (unsigned i = 0; i < 2; i++) {
-        for (; pods < (i == 0 ? 20 : 200); pods++) {
-            crew_rig_put(&rig, (const char *)text_format(&rig.arena,
-                                   "{apiVersion: v1, kind: Pod, metadata: {name: a%u, labels: "
-                                   "{release: production, app: a%u}}}",
-                                   pods, pods)
-                                   .base);
-        }
-        work[i] = work_done();
-        assert_int_equal(count(&rig, "one"), 1);
-        work[i] = work_done() - work[i];
-    }
-    assert_in_range(work[1], 1, 3 * work[0]);
     crew_rig_deinit(&rig);
 }
