@@ -287,6 +287,7 @@ enum err runtime_rig_create(struct runtime_rig *rig, const struct runtime_contai
 
 enum err runtime_rig_start(struct runtime_rig *rig, const char *id)
 {
+    rig->exits_at_start = rig->exits;
     rig->runtime->ops->container_start(rig->runtime, id, on_done, rig);
     return await(rig);
 }
@@ -342,7 +343,7 @@ enum err runtime_rig_run(
 
 void runtime_rig_await_exit(struct runtime_rig *rig)
 {
-    posix_world_run_until(&rig->world, &rig->exits, rig->exits + 1);
+    posix_world_run_until(&rig->world, &rig->exits, rig->exits_at_start + 1);
 }
 
 /* -- What is to be seen ------------------------------------------------------------------------ */

@@ -32,7 +32,7 @@ struct runtime_rig {
     bool was_pulled;
     int pulls_begun;
     int answers;
-    int exits;
+    int exits, exits_at_start;
     struct runtime_status exited; /* The last one; without its texts. */
     struct runtime_status listed[RUNTIME_RIG_LISTED_MAX];
     char listed_message[512]; /* The last one that was not empty. */
@@ -70,7 +70,7 @@ void runtime_rig_list(struct runtime_rig *rig);
 enum err runtime_rig_run(
     struct runtime_rig *rig, const char *pod_uid, const char *name, const char *const *command);
 
-/* Wait for the next end of a container. */
+/* Wait until a container has exited since the last start. It may have done so already. */
 void runtime_rig_await_exit(struct runtime_rig *rig);
 
 /* Wait until the output of the container `name` has `text` in it; gives all of it. */
