@@ -82,6 +82,7 @@ void default_data_find(struct env *env, const struct default_data_variables *var
 {
     const char *parent = is_set(variables->root) ? variables->root : DEFAULT_DATA_ROOT;
     const char *found;
+    const bool uses_settings = arguments->data == NULL && !is_set(variables->root);
     bool needs_server = false, needs_node = false;
     bool uses_server_port = subcommand->has[FLAG_cert];
     bool uses_api = subcommand->has[FLAG_login] && subcommand->has[FLAG_data] &&
@@ -107,7 +108,7 @@ void default_data_find(struct env *env, const struct default_data_variables *var
     if (!needs_server && !needs_node) {
         return;
     }
-    if (arguments->data == NULL && !is_set(variables->root)) {
+    if (uses_settings) {
         arguments->data = find_configured(env, needs_server, arena);
         if (arguments->data != NULL) {
             return;
@@ -117,5 +118,7 @@ void default_data_find(struct env *env, const struct default_data_variables *var
     if (found != NULL) {
         struct bytes path = text_format(arena, "%s/%s", parent, found);
         arguments->data = path.base != NULL ? (const char *)path.base : arguments->data;
+    } else if (uses_settings && subcommand->id == SUBCOMMAND_doctor) {
+        arguments->data = find_configured(env, false, arena);
     }
 }

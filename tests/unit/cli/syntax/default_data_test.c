@@ -120,3 +120,17 @@ TEST_WITH(the_configured_directory_is_found, setup, teardown)
     variables.root = "/r";
     assert_string_equal(data_of("reckon status"), "");
 }
+
+TEST_WITH(doctor_finds_the_configured_node_if_there_is_no_server, setup, teardown)
+{
+    assert_int_equal(data_dir_make(env, "/etc/reckon", NULL), ERR_OK);
+    assert_int_equal(
+        data_dir_write_path(env, "/etc/reckon/agent.yaml", bytes_of_string("data: /disk"), NULL),
+        ERR_OK);
+    variables.root = NULL;
+    create("/disk", DATA_FILE_NODE_CERTIFICATE);
+    assert_string_equal(data_of("reckon doctor"), "/disk");
+    assert_string_equal(data_of("reckon status"), "");
+    create("/var/lib/reckon/server", DATA_FILE_SERVER_CERTIFICATE);
+    assert_string_equal(data_of("reckon doctor"), "/var/lib/reckon/server");
+}
