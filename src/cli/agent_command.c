@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
@@ -174,6 +175,8 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     if (err != ERR_OK) {
         return err;
     }
+    /* Containers that do not run as the host's root must be able to enter their cgroups. */
+    (void)umask(022);
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGUSR1, on_shutdown_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGPWR, on_shutdown_signal, running) != ERR_OK ||

@@ -9,7 +9,9 @@ Exits 77 (ctest: skipped) if crun or kubectl is missing.
 
 import json
 import os
+import pathlib
 import shutil
+import stat
 import subprocess
 import sys
 import tempfile
@@ -74,6 +76,15 @@ def a_container_runs_with_its_settings(here):
     here.k("exec", "shell", "--", "/missing", code=1, expect="/missing")
 
 
+def the_umask_does_not_hide_cgroups(here):
+    """A pod with a user namespace must be able to enter them."""
+    uid = here.k("get", "pod/shell", "-o", "jsonpath={.metadata.uid}").strip()
+    root = pathlib.Path(CGROUPS + "/pids" if os.path.isdir(CGROUPS + "/pids") else CGROUPS)
+    path = next(root.glob("reckon-*/" + uid))
+    if not path.stat().st_mode & path.parent.stat().st_mode & stat.S_IXOTH:
+        raise SystemExit("only root can enter %s" % path)
+
+
 def a_command_answers_while_it_runs(here):
     with subprocess.Popen(here.command(["exec", "-i", "shell", "--", "/bin/busybox", "cat"]),
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as cat:
@@ -112,12 +123,14 @@ def main():
     if not kubectls or shutil.which("crun") is None:
         print("this needs crun and kubectl")
         return 77
+    os.umask(0o077)  # As on a hardened host.
     with tempfile.TemporaryDirectory(prefix="reckon-crun-") as folder, \
             machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
                             registry=int(machine.image()[1])) as here:
         here.kubectl = kubectls[-1]
         here.expect_nodes()
         a_container_runs_with_its_settings(here)
+        the_umask_does_not_hide_cgroups(here)
         a_command_answers_while_it_runs(here)
         an_exit_code_is_reported(here)
         here.k("delete", "pod", "shell", "fails", expect="deleted")

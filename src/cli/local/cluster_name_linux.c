@@ -40,4 +40,5 @@ void cluster_name_reserve(uint16_t name)
 
     cgroup_path(name, path);
     (void)mkdir(path, 0755);
+    (void)chmod(path, 0755); /* Whatever the umask: pods with a user namespace must enter it. */
 }
