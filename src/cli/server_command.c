@@ -46,6 +46,7 @@
 #define RESTARTS_MAX 16              /* For repairs, in the life of one process. */
 #define FILES_MAX ((size_t)64 << 20) /* Memory for the files that flags name. */
 #define NETWORK_WAIT_MS 120000
+#define NETWORK_POLL_MS 2000
 #define HOARD_SIZE ((size_t)256 << 20)
 
 struct running {
@@ -53,6 +54,8 @@ struct running {
     struct server *server;
     struct error error; /* Why it stopped. */
     bool is_signalled;
+    struct env_timer *network_timer; /* Only while the API waits for the machine's address. */
+    char late_address[HOST_TEXT_MAX];
 };
 
 static void on_stopped(void *data, const struct error *error)
@@ -67,7 +70,12 @@ static void on_stopped(void *data, const struct error *error)
 static void on_serving(
     void *data, const char *address, const char *metrics_address, const char *api_address)
 {
-    (void)data;
+    struct running *running = data;
+
+    if (running->network_timer != NULL && api_address != NULL &&
+        strncmp(api_address, "127.", strlen("127.")) == 0) {
+        env_timer_start(running->network_timer, NETWORK_POLL_MS, NETWORK_POLL_MS);
+    }
     printf("serving at %s\n", address);
     if (metrics_address != NULL) {
         printf("metrics at http://%s/metrics\n", metrics_address);
@@ -112,7 +120,40 @@ static enum exit_code finish(const struct arguments *arguments, const struct err
     return server_command_finish(arguments, "server", &whole);
 }
 
-static enum err run_in(struct running *running, const struct server_options *options)
+/* systemd does not restart the server after this exit code. */
+static enum exit_code refuse(const struct arguments *arguments, const struct error *error)
+{
+    (void)finish(arguments, error);
+    return EXIT_CODE_USAGE;
+}
+
+/* At boot, a file can be on a disk that is not mounted yet. */
+static bool may_be_late(const struct error *error)
+{
+    return env_posix_has_journal() && (error->code == ERR_NOT_FOUND || error->code == ERR_IO);
+}
+
+static void check_network(void *data)
+{
+    struct running *running = data;
+
+    host_linux_primary_address(running->late_address);
+    if (running->late_address[0] != '\0') {
+        env_timer_stop(running->network_timer);
+        server_stop(running->server);
+    }
+}
+
+/* A service that starts offline advertises its API on loopback, where pods cannot reach it. */
+static enum err watch_network(struct running *running, const struct server_options *options)
+{
+    return env_posix_has_journal() && options->machine_address != NULL &&
+                   options->machine_address[0] == '\0'
+               ? env_timer_create(running->env, check_network, running, &running->network_timer)
+               : ERR_OK;
+}
+
+static enum err run_in(struct running *running, struct server_options *options)
 {
     struct error error = {0};
     char crashes[PATH_MAX];
@@ -122,11 +163,14 @@ static enum err run_in(struct running *running, const struct server_options *opt
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot catch signals");
     }
+    if (watch_network(running, options) != ERR_OK) {
+        return error_set(&running->error, ERR_NO_MEMORY, "out of memory");
+    }
     snprintf(crashes, sizeof crashes, "%s/%s", options->dir, data_dir_name(DATA_FILE_CRASHES));
     env_crash_catch(crashes);
     archive_fault_catch(); /* The later handler runs first. */
     for (unsigned restarts = 0;; restarts++) {
-        bool must_restart;
+        bool must_restart, has_new_address;
 
         err = server_create(running->env, options, &running->server, &error);
         if (err != ERR_OK) {
@@ -134,12 +178,18 @@ static enum err run_in(struct running *running, const struct server_options *opt
             return err;
         }
         env_posix_run(running->env);
-        must_restart = server_must_restart(running->server);
+        has_new_address = running->network_timer != NULL && running->late_address[0] != '\0';
+        must_restart = has_new_address || server_must_restart(running->server);
         server_destroy(&running->server);
         if (!must_restart || running->is_signalled || restarts == RESTARTS_MAX) {
             return ERR_OK;
         }
-        trace(TRACE_WARNING, "server", "restarting to repair the store");
+        if (has_new_address) {
+            env_timer_destroy(&running->network_timer);
+            options->machine_address = running->late_address;
+        }
+        trace(TRACE_WARNING, "server", "restarting %s",
+            has_new_address ? "because the network is up" : "to repair the store");
         running->error = (struct error){0};
     }
 }
@@ -363,6 +413,7 @@ void server_command_serve(struct env *env, const struct arguments *arguments,
     options.on_serving = on_serving;
     options.data = &running;
     (void)run_in(&running, &options);
+    env_timer_destroy(&running.network_timer);
     env_stderr_flush();
     *error = running.error;
 }
@@ -380,7 +431,7 @@ static enum exit_code load_and_serve(
     return finish(arguments, &error);
 }
 
-/* If the network stays down, the start fails with its own error, and systemd repeats it. */
+/* If the address to listen on stays missing, the start fails, and systemd repeats it. */
 static void prepare_service(struct env *env, const struct arguments *arguments, bool is_rehearsal)
 {
     struct error error = {0};
@@ -439,19 +490,18 @@ static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
     daemon_log_begin(env, arguments);
     prepare_service(env, arguments, is_rehearsal);
     host_linux_primary_address(machine_address);
-    /* systemd does not restart the server after this exit code. */
-    if (removal_marker_check(env, arguments->data, &error) != ERR_OK ||
-        audit_flags_load(&audit, env, arguments, &error) != ERR_OK) {
-        (void)finish(arguments, &error);
-        return EXIT_CODE_USAGE;
+    if (removal_marker_check(env, arguments->data, &error) != ERR_OK) {
+        return refuse(arguments, &error);
+    }
+    if (audit_flags_load(&audit, env, arguments, &error) != ERR_OK) {
+        return may_be_late(&error) ? finish(arguments, &error) : refuse(arguments, &error);
     }
     options.audit = audit.settings.sinks_count > 0 ? &audit.settings : NULL;
     if (enter_world(env, &options, &error) != ERR_OK) {
         return finish(arguments, &error);
     }
     if (read_backup(env, arguments, &backup, &options, &error) != ERR_OK) {
-        (void)finish(arguments, &error);
-        return EXIT_CODE_USAGE;
+        return refuse(arguments, &error);
     }
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
     if (arguments->join != NULL || arguments->token_file != NULL) {

@@ -72,6 +72,7 @@ def check_init(guest):
     for unit in "reckon-server", "reckon-agent":
         shown = guest.run("systemctl show -p StartLimitIntervalUSec,RequiresMountsFor " + unit)
         assert "USec=0\n" in shown and "/home/reckon" in shown, shown
+        assert "/var/lib/" + unit.replace("-", "/") in shown, shown
 
 
 def check_system_oom(guest):
@@ -145,6 +146,23 @@ def check_deletion_without_agent(guest):
     guest.until(lambda: b"low SIGTERM" in guest.ssh("cat " + package_test.EVENTS).stdout, "SIGTERM")
 
 
+def check_late_disk(guest):
+    """The audit log's directory appears after the server has failed to start."""
+    guest.run("systemctl stop reckon-server; mv /srv/audit /srv/away; "
+              "systemctl start reckon-server && exit 1; mv /srv/away /srv/audit")
+    await_agent(guest)
+
+
+def check_server_that_starts_offline(guest):
+    guest.run("systemd-run --unit offline -p Type=notify -p PrivateNetwork=yes "
+              "reckon server --data /srv/offline --api 0.0.0.0:0 --journal-size 16; "
+              "grep ^127 /srv/offline/api-address; "
+              "nsenter --net -t $(systemctl show -P MainPID offline) ip -batch -",
+              b"link add v0 up type veth peer v1\nlink set v1 up\naddr add 192.0.2.1/24 dev v0\n")
+    guest.until(lambda: "192.0.2.1:" in guest.run("cat /srv/offline/api-address"), "the address")
+    guest.run("systemctl stop offline")
+
+
 def check_second_machine(guest):
     os.mkdir("second")
     second = Guest(guest.image, guest.work / "second", is_second=True)
@@ -167,7 +185,8 @@ def check_second_machine(guest):
 CHECKS = [install, check_init, check_system_oom, check_workload, check_limits,
           check_security_contexts, check_restart_by_pattern, check_agent_without_network,
           check_reboot_with_late_network]
-LONG_CHECKS = [check_deletion_without_agent, check_second_machine]
+LONG_CHECKS = [check_deletion_without_agent, check_late_disk, check_server_that_starts_offline,
+               check_second_machine]
 
 
 def run(guest, checks):

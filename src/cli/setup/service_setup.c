@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/auto.h"
@@ -199,6 +200,7 @@ static enum err update_drop_in(
     printf("writing %s for the configured paths\n", file);
     (void)!env_dir_make(setup->env, dir);
     err = data_dir_write_path(setup->env, file, buffer_bytes(&text), error);
+    (void)chmod(file, 0644); /* Otherwise systemd logs a warning at every reload. */
     return err == ERR_OK ? service_setup_run(setup->env, reload, NULL, error) : err;
 }
 
