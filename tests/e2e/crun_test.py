@@ -63,6 +63,8 @@ def a_container_runs_with_its_settings(here):
     create(here, "shell", "trap 'exit 0' TERM; echo started; while sleep 1; do :; done",
            {"readinessProbe": {"exec": {"command": ["/bin/busybox", "true"]}, "periodSeconds": 1},
             "resources": {"limits": {"memory": "64Mi", "cpu": "1"}},
+            "workingDir": "/relative", "env": [{"name": "COLOR", "value": "blue"}],
+            "securityContext": {"allowPrivilegeEscalation": False},
             "volumeMounts": [{"name": "data", "mountPath": "relative"}]},
            securityContext={"runAsUser": 1000, "runAsGroup": 3000,
                             "seccompProfile": {"type": "RuntimeDefault"}},
@@ -72,6 +74,8 @@ def a_container_runs_with_its_settings(here):
     busybox = ["exec", "shell", "--", "/bin/busybox"]
     here.k(*busybox, "cat", "/proc/1/status", expect="Groups:\t3000", tells=False)
     here.k(*busybox, "touch", "/relative/file")
+    here.k(*busybox, "sh", "-c", "pwd; echo $COLOR; grep -E 'Uid|Groups|NoNew' /proc/self/status",
+           expect=r"/relative\nblue\nUid:\s1000\s.*Groups:\s3000\s+NoNewPrivs:\s1")
     here.k(*busybox, "sh", "-c", "exit 7", code=7)
     here.k("exec", "shell", "--", "/missing", code=1, expect="/missing")
 

@@ -8,17 +8,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/runtime/command_linux.h"
+#include "agent/runtime/oci_config.h"
 #include "agent/runtime/runtime_log_linux.h"
 #include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
 
 enum {
-    ARGS_MAX = 1024,
+    ARENA_MAX = 64 << 20,
     READY_TIMEOUT_MS = 60000,
     READY_POLL_MS = 2,
     TERMINAL_PATH_MAX = 64,
@@ -101,29 +104,71 @@ static enum err prepare(
     return err == ERR_OK && exec->has_stderr ? open_pipe(launch, 2, &out->io.err) : err;
 }
 
+/* Encode the process of the container's config.json, with the command in place of its own. */
+static enum err encode_process(
+    struct bytes config_text, const struct runtime_exec *exec, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct doc config, process, args = doc_array();
+    enum err err = doc_json_decode(config_text, &arena, &config, NULL);
+    const struct doc *own = err == ERR_OK ? doc_lookup(&config, "process") : NULL;
+
+    if (own == NULL || own->type != DOC_OBJECT) {
+        return err != ERR_OK ? err : ERR_INVALID;
+    }
+    process = *own;
+    err = doc_object_set(&process, &arena, bytes_of_string("terminal"), doc_bool(exec->has_tty));
+    for (size_t i = 0; err == ERR_OK && exec->command[i] != NULL; i++) {
+        err = doc_array_append(&args, &arena, doc_text(exec->command[i]));
+    }
+    if (err == ERR_OK) {
+        err = doc_object_set(&process, &arena, bytes_of_string("args"), args);
+    }
+    return err == ERR_OK ? doc_json_encode(&process, DOC_JSON_COMPACT, out) : err;
+}
+
+/* Given only a command, crun would not apply all of the container's settings, such as its user
+ * and working directory. The file is in memory, because the environment can hold Secrets. */
+static enum err open_process_file(
+    struct engine *engine, const struct runtime_exec *exec, int *out_file, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer config = {.size_max = OCI_CONFIG_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer process = {.size_max = OCI_CONFIG_SIZE_MAX};
+    char path[FOLDER_PATH_MAX];
+    enum err err = engine_container_path(engine, exec->id, "config.json", path, error);
+
+    if (err == ERR_OK) {
+        err = folder_read(path, &config, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = encode_process(buffer_bytes(&config), exec, &process);
+    if (err != ERR_OK) {
+        return error_set(error, err, "cannot encode the command: %s", err_text(err));
+    }
+    *out_file = memfd_create("process.json", MFD_CLOEXEC);
+    return *out_file >= 0 && folder_write_all(*out_file, buffer_bytes(&process)) == ERR_OK
+               ? ERR_OK
+               : folder_fail(error, "write", "process.json");
+}
+
 static enum err start(struct engine *engine, const char *program, const struct runtime_exec *exec,
     struct launch *launch)
 {
-    const char *args[ARGS_MAX] = {program != NULL ? program : engine->runc, "--root",
+    const char *const args[] = {program != NULL ? program : engine->runc, "--root",
         engine->runc_root, "--log", launch->log, "--log-format", "json", "exec", "--pid-file",
-        launch->pid_file};
-    struct command command = {
-        .args = args, .stdio = {launch->ends[0], launch->ends[1], launch->ends[2]}, .extra = -1};
-    size_t count = 10;
-    enum err err;
+        launch->pid_file, "--process", "/proc/self/fd/3", exec->id, NULL};
+    struct command command = {.args = args,
+        .stdio = {launch->ends[0], launch->ends[1], launch->ends[2]},
+        .terminal = exec->has_tty ? launch->terminal : NULL};
+    AUTO(folder_close) int process_file = -1;
+    enum err err = open_process_file(engine, exec, &process_file, launch->error);
 
-    if (exec->has_tty) {
-        args[count++] = "--tty";
-        command.terminal = launch->terminal;
+    if (err != ERR_OK) {
+        return err;
     }
-    args[count++] = exec->id;
-    for (size_t i = 0; exec->command[i] != NULL; i++) {
-        if (count == ARGS_MAX - 1) {
-            return error_set(
-                launch->error, ERR_TOO_BIG, "the command has more than %d arguments", ARGS_MAX / 2);
-        }
-        args[count++] = exec->command[i];
-    }
+    command.extra = process_file;
     err = command_start(&command, &launch->out->pid, launch->error);
     if (err != ERR_OK) {
         return err;

@@ -147,7 +147,8 @@ static int open_stalling_pod(void)
 {
     static const char script[] = "#!/bin/sh\n"
                                  "PATH=$PATH:/usr/bin:/usr/sbin\n"
-                                 "case $* in *' stall') exec flock --shared \"$0\" false; esac\n"
+                                 "case $* in *--process*) grep -q '\"stall\"' /proc/self/fd/3 &&\n"
+                                 "    exec flock --shared \"$0\" false; esac\n"
                                  "exec runc \"$@\"\n";
     static char handlers[FOLDER_PATH_MAX];
     const char *path = handlers + strlen("slow=");
