@@ -10,6 +10,7 @@ import argparse
 import concurrent.futures
 import itertools
 import json
+import pathlib
 import re
 import sys
 
@@ -27,6 +28,8 @@ def parse_options():
                         help="run the pod templates of ../shared/manifests instead")
     parser.add_argument("--only", default="", metavar="REGEX", help="select cases by name")
     parser.add_argument("--replay", type=json.loads, metavar="JSON", help="run a printed case")
+    parser.add_argument("--save", type=pathlib.Path, metavar="FILE", help="only write the cases")
+    parser.add_argument("--load", type=pathlib.Path, metavar="FILE", help="run saved cases")
     parser.add_argument("--jobs", type=int, default=5, help="pods per node at a time")
     parser.add_argument("--patience", type=float, default=12, metavar="SECONDS",
                         help="how long a difference must last; doubled with each attempt")
@@ -54,6 +57,15 @@ def select_cases(cluster, options):
         options.seed, steps.CHANGES, lambda case: not runner.refusal(cluster, case)), options.pods))
     used = coverage.fields(schemas, [inputs.spec_of(case["parts"]) for case in cases])[1]
     print("seed %d: the pods set %d of %d fields" % (options.seed, len(used), len(known)))
+    return cases
+
+
+def valid_cases(cluster, options):
+    if options.load:
+        return json.loads(options.load.read_text())
+    cases = [one for one in select_cases(cluster, options) if re.search(options.only, one["name"])]
+    refused = {one["name"]: why for one in cases if (why := runner.refusal(cluster, one))}
+    expect(cases and not refused, "there are cases, and all are valid: %s" % refused)
     return cases
 
 
@@ -87,11 +99,11 @@ def main():
     lab.enter()
     with lab.Lab() as cluster:
         cluster.begin(options.reckon)
+        if options.save:
+            options.save.write_text(json.dumps(valid_cases(cluster, options)))
+            return
         nodes = cluster.add(lab.Kubelet, lab.Agent)
-        cases = [one for one in select_cases(cluster, options)
-                 if re.search(options.only, one["name"])]
-        refused = {one["name"]: why for one in cases if (why := runner.refusal(cluster, one))}
-        expect(cases and not refused, "there are cases, and all are valid: %s" % refused)
+        cases = valid_cases(cluster, options)
         pool = concurrent.futures.ThreadPoolExecutor(options.jobs)
         cluster.callback(pool.shutdown, wait=False, cancel_futures=True)
         results = (check_reboots(nodes, cases, options) if options.reboot

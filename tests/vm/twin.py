@@ -4,7 +4,8 @@
 
     tests/vm/twin.py pods|node_faults RECKON [OPTION ...]
 
-The guest gets this machine's kubelet, containerd, CNI plugins and BusyBox.
+The guest gets this machine's kubelet, containerd, CNI plugins and BusyBox. Both nodes use crun,
+which is much faster than runc under emulation.
 """
 
 import os
@@ -16,7 +17,7 @@ import tempfile
 import yaml
 
 from tests.kubeadm.machines import CONTAINERD, TOP
-from tests.programs import conda, harness
+from tests.programs import conda
 from tests.twin.pods import lab
 from tests.vm.guest import Guest, build_image
 from tools import sample_images
@@ -37,8 +38,6 @@ def pack(reckon, folder):
                "reckon/yaml": os.path.dirname(yaml.__file__), "cni": "/usr/lib/cni",
                **{"reckon/" + name: TOP / name
                   for name in ("docs/examples", "packaging", "tests", "tools")}}
-    if (harness.SHARED / "manifests").exists():
-        sources["shared/manifests"] = harness.SHARED / "manifests"
     for name, source in sources.items():
         target = folder / "files" / name
         target.parent.mkdir(parents=True, exist_ok=True)
@@ -46,6 +45,15 @@ def pack(reckon, folder):
     subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", folder / "files", folder / "programs",
                     "2G"], check=True, stdout=subprocess.DEVNULL)
     return folder / "programs"
+
+
+def prepare_pods(guest, reckon, options):
+    """Generate the cases outside the guest. Returns the command that runs them inside."""
+    program, cases = "tests/twin/pods_test.py", guest.work / "cases.json"
+    subprocess.run(["unshare", "--net", program, reckon, *options, "--save", cases], cwd=TOP,
+                   check=True)
+    guest.upload(cases, "/opt/cases.json")
+    return [program, "--load", "/opt/cases.json"]
 
 
 def main():
@@ -61,10 +69,13 @@ def main():
             guest.boot("-drive", "file=%s,format=raw,if=virtio" % pack(reckon, guest.work),
                        "-icount", "shift=0", masked=["apparmor.service"])
             guest.run("mount /dev/vdb /opt; ln -s /opt/cni /usr/lib/cni; "
-                      "ln -s /opt/bin/busybox /usr/local/bin/busybox")
+                      "ln -s /opt/bin/busybox /usr/local/bin/busybox; ln -sf crun /usr/bin/runc; "
+                      "rm -f /usr/sbin/runc; systemctl stop 'systemd-udevd*'")
+            command = (prepare_pods(guest, os.path.abspath(reckon), options) if test == "pods"
+                       else ["tests/twin/%s_test.py" % test])
             sys.exit(subprocess.call(guest.ssh_command(LAUNCH + shlex.join([
-                "env", "TMPDIR=/var/tmp", "PYTHONUNBUFFERED=1", "tests/twin/%s_test.py" % test,
-                "/opt/bin/reckon", *options])), stdin=subprocess.DEVNULL))
+                "env", "TMPDIR=/var/tmp", "PYTHONUNBUFFERED=1", *command, "/opt/bin/reckon",
+                *options])), stdin=subprocess.DEVNULL))
         finally:
             guest.cut_power()
 
