@@ -110,7 +110,8 @@ def check_security_contexts(guest):
     apply(workload.pod("signals", "sleep 86400 & ls /proc/$!/root/ && kill $!; echo code=$?",
                        {"securityContext": {"allowPrivilegeEscalation": False}},
                        restartPolicy="Never"),
-          workload.pod("privileged", "mkdir /sys/fs/cgroup/own; echo code=$?",
+          workload.pod("privileged", "grep cgroup2.*nosuid /proc/mounts && "
+                       "mkdir /sys/fs/cgroup/own; echo code=$?",
                        {"securityContext": {"privileged": True}}, restartPolicy="Never"))
     for pod in "signals", "privileged":
         log = await_log(guest, pod, "code=")

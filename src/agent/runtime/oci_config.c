@@ -342,8 +342,12 @@ static void add_system_mounts(struct writer *writer, struct doc *mounts)
     add_mount(writer, mounts, "/dev/mqueue", "mqueue", "mqueue", proc);
     add_mount(writer, mounts, "/sys", "sysfs", "sysfs", sys);
     if (config->is_cgroup_v2 && config->container->security.is_privileged) {
+        static const char *const bind[] = {"bind", "rprivate", "nosuid", "noexec", "nodev", NULL};
+
         /* A new mount in the host's cgroup namespace would reset options such as nsdelegate. */
-        add_bind(writer, mounts, "/sys/fs/cgroup", "/sys/fs/cgroup");
+        if (!oci_config_has_mount(config->container, "/sys/fs/cgroup")) {
+            add_mount(writer, mounts, "/sys/fs/cgroup", "bind", "/sys/fs/cgroup", bind);
+        }
     } else {
         add_mount(writer, mounts, "/sys/fs/cgroup", "cgroup", "cgroup", cgroup);
     }
