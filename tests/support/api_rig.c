@@ -21,6 +21,7 @@
 #include "state/command.h"
 #include "state/level.h"
 #include "state/object_peek.h"
+#include "support/api_rig_ops.h"
 #include "support/wire_body.h"
 #include "writer/writing.h"
 
@@ -269,7 +270,7 @@ static enum err catchup(void *data, struct core_catchup *asked)
     return ERR_OK;
 }
 
-static const struct core_ops ops = {.propose = propose,
+struct core_ops api_rig_ops = {.propose = propose,
     .read = read_newest,
     .view = view_of,
     .is_alone = is_alone,
@@ -281,7 +282,7 @@ static void start(struct api_rig *rig, struct tls_context *tls)
 {
     struct error error = {0};
 
-    assert_int_equal(core_create(rig->world.env, &ops, rig, &rig->core), ERR_OK);
+    assert_int_equal(core_create(rig->world.env, &api_rig_ops, rig, &rig->core), ERR_OK);
     assert_int_equal(
         front_create(rig->world.env, rig->core, tls, "127.0.0.1:0", &rig->front, &error), ERR_OK);
 }
