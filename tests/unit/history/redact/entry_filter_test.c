@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/redact/entry_filter.h"
 
+#include <stdio.h>
+
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "support/history_rig.h"
@@ -46,5 +48,21 @@ TEST(an_entry_passes_although_it_resembles_one_that_was_ruled_out)
     assert_false(passes(&filter, "b", clean));
     rig.user = "swordfish";
     assert_true(passes(&filter, "b", clean));
+    history_rig_deinit(&rig);
+}
+
+TEST(only_small_entries_are_ruled_out)
+{
+    static char large[5000];
+    AUTO(value_set_deinit) struct value_set values = {0};
+    AUTO(entry_filter_deinit) struct entry_filter filter = {0};
+
+    history_rig_init(&rig);
+    value_set_init(&values, 1 << 20);
+    assert_int_equal(entry_filter_init(&filter, &(struct value_search){.values = &values}), ERR_OK);
+    rig.origin = &(struct origin){.has_request = true};
+    assert_false(passes(&filter, "a", "{}"));
+    (void)snprintf(large, sizeof large, "{'p': '%04100d'}", 0);
+    assert_true(passes(&filter, "a", large));
     history_rig_deinit(&rig);
 }

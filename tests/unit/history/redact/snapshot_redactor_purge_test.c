@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "support/history_rig.h"
+#include "support/packed.h"
 #include "unit/unit.h"
 
 TEST(only_a_snapshot_from_before_the_purge_gets_stubs)
@@ -22,4 +23,40 @@ TEST(only_a_snapshot_from_before_the_purge_gets_stubs)
     assert_int_equal(snapshot_redactor_purge_collect(&rig.log, index, &stubs), ERR_OK);
     assert_int_equal(stubs.count, 1);
     history_rig_deinit(&rig);
+}
+
+TEST(a_complete_log_needs_no_stubs)
+{
+    static struct history_rig rig;
+    AUTO(object_map_deinit) struct object_map stubs = {0};
+
+    history_rig_init(&rig);
+    (void)history_rig_put(&rig, "a", "{'p': 'hidden'}");
+    history_rig_redact(&rig, 1);
+    assert_int_equal(snapshot_redactor_purge_collect(&rig.log, 1, &stubs), ERR_OK);
+    assert_int_equal(stubs.count, 0);
+    history_rig_deinit(&rig);
+}
+
+static void put(struct object_map *map, uint64_t revision, const char *text)
+{
+    static const char key[] = "\0configmaps\0default\0a";
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+    const struct object_parts parts = {
+        bytes_of(key, sizeof key - 1), operations_uid, revision, revision, packed(&body, text)};
+
+    object_unref(object_map_put(map, object_create(&parts)));
+}
+
+TEST(an_object_is_erased_once_if_its_later_edits_are_unknown)
+{
+    AUTO(object_map_deinit) struct object_map stubs = {0};
+    AUTO(object_map_deinit) struct object_map snapshot = {0};
+
+    put(&stubs, 5, "{'p': 'written again'}");
+    for (uint64_t revision = 4; revision <= 6; revision++) {
+        put(&snapshot, revision, "{'p': 'hidden'}");
+        assert_int_equal(snapshot_redactor_purge_apply(&stubs, &snapshot), revision == 6);
+    }
+    assert_false(snapshot_redactor_purge_apply(&stubs, &snapshot));
 }

@@ -145,3 +145,32 @@ TEST_WITH(a_purge_before_the_oldest_snapshot_erases_only_its_own_data, begin, en
     assert_int_equal(snapshot_redactor(), 1);
     assert_false(has(last, "edited", "later"));
 }
+
+TEST_WITH(a_tombstone_covers_an_unchanged_object_in_later_snapshots, begin, end)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'hidden'}");
+    (void)history_rig_put(&rig, "b", "{}");
+    history_rig_snapshot(&rig);
+    tombstone("missing", 1);
+    assert_int_equal(snapshot_redactor(), 0);
+    tombstone("a", 1);
+    assert_int_equal(snapshot_redactor(), 1);
+    assert_false(has(2, "a", "hidden"));
+}
+
+TEST_WITH(a_purge_and_a_tombstone_both_reach_the_oldest_snapshot, begin, end)
+{
+    history_rig_fill(&rig, 10);
+    (void)history_rig_put(&rig, "deleted", "{'p': 'hidden'}");
+    (void)history_rig_put(&rig, "purged", "{'p': 'hidden'}");
+    (void)history_rig_put(&rig, "masked", "{'p': 'hidden'}");
+    (void)history_rig_delete(&rig, "deleted");
+    history_rig_snapshot(&rig);
+    history_rig_trim(&rig, 11);
+    history_rig_redact(&rig, 11);
+    history_rig_redact(&rig, 12);
+    tombstone("masked", 13);
+    assert_int_equal(snapshot_redactor(), 1);
+    assert_false(has(14, "purged", "hidden"));
+    assert_false(has(14, "masked", "hidden"));
+}

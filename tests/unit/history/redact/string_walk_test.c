@@ -52,3 +52,25 @@ TEST(truncated_and_deep_values_are_errors)
     assert_false(string_walk_next(&walk));
     assert_int_equal(pack_reader_result(&walk.reader), ERR_MALFORMED);
 }
+
+TEST(only_plain_keys_follow_a_dot)
+{
+    static const char *const cases[][2] = {{"{'a': {'B-1_c': 'x'}}", "a.B-1_c"},
+        {"{'a': {'b~': 'x'}}", "a[b~]"}, {"{'a': {'b:': 'x'}}", "a[b:]"},
+        {"{'a': {'': 'x'}}", "a."}, {"['x']", "[0]"}, {"[{'name': 1, 'v': 'x'}]", "[0].v"},
+        {"[{'v': 'x'}, 'next']", "[0].v"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+        AUTO(buffer_deinit) struct buffer path = {.size_max = 1000};
+        struct string_walk walk;
+
+        string_walk_init(&walk, packed(&body, cases[i][0]));
+        do {
+            assert_true(string_walk_next(&walk));
+        } while (walk.is_key);
+        assert_int_equal(string_walk_path(&walk, &path), ERR_OK);
+        assert_int_equal(buffer_append(&path, "", 1), ERR_OK);
+        assert_string_equal(path.base, cases[i][1]);
+    }
+}

@@ -68,3 +68,39 @@ TEST(a_mask_erases_its_strings_once)
     assert_int_equal(
         tombstone_apply(masks[0].strings, buffer_bytes(&body), &masked), ERR_NOT_FOUND);
 }
+
+TEST(a_mask_changes_only_a_string_of_its_position_and_size)
+{
+    static const struct {
+        const char *strings, *body;
+        enum err result;
+    } cases[] = {
+        {"\1\2", "\x92\xa1k\xa2pw", ERR_OK},
+        {"\1\3", "\x92\xa1k\xa2pw", ERR_NOT_FOUND},
+        {"\5\2", "\x92\xa1k\xa2pw", ERR_NOT_FOUND},
+        {"\1\20", "\x92\xa1k\xb0RedactedByReckon", ERR_NOT_FOUND},
+        {"\1", "\x92\xa1k\xa2pw", ERR_MALFORMED},
+        {"\1\2", "\x92\xa1k", ERR_MALFORMED},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        AUTO(buffer_deinit) struct buffer masked = {.size_max = 1000};
+
+        assert_int_equal(tombstone_apply(bytes_of_string(cases[i].strings),
+                             bytes_of_string(cases[i].body), &masked),
+            cases[i].result);
+    }
+}
+
+TEST(a_mask_of_a_whole_object_can_precede_others)
+{
+    const struct tombstone_mask both[] = {{.key = masks[0].key, .to = 5}, masks[1]}, *next = both;
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+
+    assert_int_equal(tombstone_encode(both, 2, &body), ERR_OK);
+    assert_int_equal(tombstone_decode(buffer_bytes(&body), compare_mask, &next), ERR_OK);
+    assert_ptr_equal(next, both + 2);
+    buffer_clear(&body);
+    assert_int_equal(marker_encode(&(struct origin){.has_request = true}, &body), ERR_OK);
+    assert_int_equal(tombstone_decode(buffer_bytes(&body), compare_mask, &next), ERR_MALFORMED);
+}

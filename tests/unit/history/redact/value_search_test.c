@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/redact/value_search.h"
 
+#include <stdio.h>
+
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/base64.h"
@@ -133,4 +135,70 @@ TEST(a_stream_past_the_limit_is_reported)
     value_set_init(&set, 1 << 20);
     assert_int_equal(value_set_add(&set, bytes_of_string(VALUE)), ERR_OK);
     assert_int_equal(value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_TOO_BIG);
+}
+
+TEST(only_complete_encodings_are_decoded)
+{
+    static const struct {
+        const char *value, *text;
+        bool is_found;
+    } cases[] = {
+        {"swordfish", "\\u0073wordfish", true},
+        {"swordfish", "\\x0073wordfish", false},
+        {"swordfish", "\\ %u0073wordfish", false},
+        {"swordfish", "\\u0041\\uzz73wordfish", false},
+        {"swordfish", "\\u0073 \\u00zzwordfish", false},
+        {"sword/fish", "\\ sword%/fish", false},
+        {"sword\nfish", "\n sword% fish", false},
+        {"swordfish", "%73wordfish", true},
+        {"swordfish", "%73 %zzwordfish", false},
+        {"keys\xf0\x9f\x94\x91", "keys\\ud83d\\udd11", true},
+        {"keys\xf0\x9f\x94\x91", "keys\\udc3d\\udd11", false},
+        {"keys\xf0\x9f\x94\x91", "keys\\ud83d\\u0111", false},
+        {"swordfish", "\\ud83dswordfis%68", true},
+        {"swordfish",
+            "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4c3dv\r\ncmRmaXNo", true},
+        {"swordfish", "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4c3dv cmRmaXNo",
+            false},
+        {"swordfish", "c3dv\ncmRmaXNo", false},
+        /* A short value counts in text, and as a whole run or path segment. */
+        {"pass", "bXkgcGFzcw==", true},
+        {"pass", "/yBwYXNz", false},
+        {"pass", "Y0dGemN3PT0=", true},
+        {"pass", "xYSBwYXNzIHdvcmQ=", false},
+        {"abc", "/hook/YWJj/status", false},
+        {"pa\xffs", "/hook/cGH/cw==", false},
+        /* Text within binary data is decoded again. */
+        {"swordfish", "/2MzZHZjbVJtYVhOb/8=", true},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        if ((search(cases[i].value, bytes_of_string(cases[i].text)) == ERR_OK) !=
+            cases[i].is_found) {
+            fail_msg("%s", cases[i].text);
+        }
+    }
+}
+
+TEST(a_cached_miss_hides_no_other_text)
+{
+    static struct value_search_cache cache;
+    AUTO(value_set_deinit) struct value_set set = {0};
+    struct value_search search = {.values = &set, .gunzip = gunzip_too_much, .cache = &cache};
+    char text[64];
+
+    value_set_init(&set, 1 << 20);
+    assert_int_equal(value_set_add(&set, bytes_of_string("swordfish")), ERR_OK);
+    for (int i = 0; i < VALUE_SEARCH_CACHE_SLOTS; i++) {
+        (void)snprintf(text, sizeof text, "%d: YmFycmFjdWRh", i);
+        assert_int_equal(value_search_run(&search, bytes_of_string(text)), ERR_NOT_FOUND);
+        (void)snprintf(text, sizeof text, "%d: c3dvcmRmaXNo", i);
+        assert_int_equal(value_search_run(&search, bytes_of_string(text)), ERR_OK);
+    }
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(
+            value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_TOO_BIG);
+    }
+    search.gunzip = gzip_decompress;
+    assert_int_equal(value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_NOT_FOUND);
 }

@@ -87,3 +87,20 @@ TEST_WITH(values_beyond_the_limit_are_refused, set_up, tear_down)
     value_set_init(&set, 1 << 16);
     assert_int_equal(value_set_add(&set, bytes_of(text, sizeof text)), ERR_TOO_BIG);
 }
+
+TEST_WITH(a_word_ends_at_punctuation_or_with_the_text, set_up, tear_down)
+{
+    static const char text[] = "xpass, passx";
+
+    add("pass");
+    add("pass:word");
+    assert_string_equal(find("a pass, b", VALUE_SET_WORD), "pass");
+    assert_string_equal(find("{pass}", VALUE_SET_WORD), "pass");
+    assert_string_equal(find("pass:word", VALUE_SET_WORD), "pass:word");
+    assert_string_equal(find("pass_1", VALUE_SET_WORD), "");
+    assert_string_equal(find("pass\xc3\xa9", VALUE_SET_WORD), "");
+    assert_string_equal(find("pass:wore", VALUE_SET_NEVER), "");
+    assert_int_equal(value_set_find(&set, bytes_of(text + 1, 5), VALUE_SET_WORD).size, 4);
+    assert_int_equal(value_set_find(&set, bytes_of(text + 5, 6), VALUE_SET_WORD).size, 4);
+    assert_int_equal(value_set_find(&set, bytes_of(" pass ", 4), VALUE_SET_WORD).size, 0);
+}

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which copies of a value a redaction finds, and how much around them it erases. */
+#include "unit/history/redact/redaction_rig.h"
+
+#define SALT "0123456789abcdef"
+
+static size_t count_masks(void)
+{
+    return redaction.masks.size / sizeof(struct tombstone_mask);
+}
+
+static void put_and_delete(const char *name, const char *text)
+{
+    (void)history_rig_put(&rig, name, text);
+    (void)history_rig_delete(&rig, name);
+}
+
+TEST_WITH(text_around_a_value_stays_unless_it_is_encoded, set_up, tear_down)
+{
+    put_and_delete("a", "{'a': 'is swordfish', 'b': 'abcswordfish', 'c': 'swordfish c3dvcmRmaXNo', "
+                        "'d': 'swordfish', 'e': 'swordfish', 'f': 'swordfish'}");
+    redact(BY_VALUE("swordfish"));
+    assert_string_equal(copies(REDACTION_VERSION), "a:a, b, c, d, ... ");
+    assert_was(1, "a",
+        "{'a': 'is RedactedByReckon', 'b': 'RedactedByReckon', 'c': 'RedactedByReckon', "
+        "'d': 'RedactedByReckon', 'e': 'RedactedByReckon', 'f': 'RedactedByReckon'}");
+}
+
+TEST_WITH(half_a_character_is_not_left_behind, set_up, tear_down)
+{
+    put_and_delete("a", "{'p': 'is swordfish\xc3\xa9'}");
+    redact(BY_VALUE("swordfish\xc3"));
+    assert_was(1, "a", "{'p': 'RedactedByReckon'}");
+}
+
+TEST_WITH(a_short_value_matches_no_key_and_no_other_object, set_up, tear_down)
+{
+    put_and_delete("a", "{'blue': 'blue'}");
+    put_and_delete("b", "{'p': 'blue'}");
+    assert_int_equal(plan(BY_OBJECT), ERR_OK);
+    assert_string_equal(copies(REDACTION_OUTSIDE), "");
+    redact(BY_VALUE("blue"));
+    assert_was(1, "a", "{'blue': 'RedactedByReckon'}");
+}
+
+TEST_WITH(a_redaction_of_one_object_leaves_other_entries, set_up, tear_down)
+{
+    const struct origin origin = {
+        .has_request = true, .request.reason = bytes_of_string("swordfish")};
+
+    rig.origin = &origin;
+    put_and_delete("a", "{'p': 'swordfish'}");
+    put_and_delete("swordfish", "{}");
+    write_access("{'path': '/swordfish'}");
+    assert_int_equal(plan(BY_OBJECT), ERR_OK);
+    assert_int_equal(redaction.entries_total, 2);
+    assert_string_equal(copies(REDACTION_OUTSIDE), "-: ");
+    assert_string_equal(copies(REDACTION_PERMANENT), "");
+    redact(BY_VALUE("swordfish"));
+    assert_int_equal(redaction.entries_total, 5);
+}
+
+TEST_WITH(the_leak_starts_with_the_first_erased_copy, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "swordfish", "{}");
+    write_access("{'path': '/record/fork'}");
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    put_and_delete("a", "{'p': 'swordfish', 'q': 1}");
+    write_access("{'path': '/version'}");
+    write_access("{'verb': 'get'}");
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_int_equal(redaction.first_index, 3);
+    assert_int_equal(redaction.entries_total, 2);
+    assert_int_equal(count_masks(), 1);
+    assert_string_equal(copies(REDACTION_FORK), "");
+    assert_string_equal(copies(REDACTION_MIRROR), "");
+    write_access("{'path': '/record/fork', 'code': 200}");
+    assert_int_equal(
+        plan((struct redaction_options){.value = bytes_of_string("swordfish"), .round_size = 1}),
+        ERR_OK);
+    assert_string_not_equal(copies(REDACTION_FORK), "");
+}
+
+TEST_WITH(an_unreadable_command_is_erased_only_if_it_has_the_value, set_up, tear_down)
+{
+    (void)history_rig_write_body(&rig, COMMAND_OBJECTS, bytes_of_string(SALT "\x91\xa9swordfish"));
+    (void)history_rig_write_body(&rig, COMMAND_OBJECTS, bytes_of_string(SALT "\x91\xa9something"));
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_string_equal(copies(REDACTION_REFUSED), "-: ");
+}
+
+TEST_WITH(a_refused_write_loses_a_key_too, set_up, tear_down)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+    const struct operation refused =
+        operation_delta("a", 7, packed(&body, "{'swordfish': [1, 2]}"));
+
+    assert_int_not_equal(history_rig_write(&rig, &refused, 1), ERR_OK);
+    redact(BY_VALUE("swordfish"));
+    assert_log_lacks(1, "swordfish");
+}
+
+TEST_WITH(only_the_source_of_a_field_is_masked_last, set_up, tear_down)
+{
+    struct redaction_options options = BY_FIELD("p");
+
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    (void)history_rig_put(&rig, "b", "{'p': 'swordfish'}");
+    history_rig_snapshot(&rig);
+    put_and_delete("a", "{'p': 'swordfish', 'q': 'barracuda'}");
+    (void)history_rig_delete(&rig, "b");
+    history_rig_trim(&rig, 3);
+    options.round_size = 1;
+    assert_int_equal(plan(options), ERR_OK);
+    assert_int_equal(redaction.unlisted, 0);
+    assert_int_equal(redaction.source_mask.from, 1);
+    assert_false(((const struct redaction_entry *)(void *)redaction.entries.base)->is_last);
+    assert_int_equal(plan(BY_FIELD("q")), ERR_OK);
+    assert_int_equal(redaction.source_mask.key.size, 0);
+    assert_int_equal(plan(BY_OBJECT), ERR_OK);
+    assert_int_equal(redaction.source_mask.key.size, 0);
+    has_replacements = false;
+    assert_int_equal(plan(options), ERR_OK);
+    assert_int_equal(redaction.source_mask.key.size, 0);
+}
+
+TEST_WITH(the_replacement_of_a_dropped_entry_is_searched, set_up, tear_down)
+{
+    put_and_delete("a", "{'p': 'swordfish', 'q': 'barracuda'}");
+    redact(BY_VALUE("swordfish"));
+    history_rig_snapshot(&rig);
+    assert_int_equal(plan(BY_VALUE("barracuda")), ERR_OK);
+    assert_string_equal(copies(REDACTION_REFUSED), "");
+    history_rig_trim(&rig, 3);
+    redact(BY_VALUE("barracuda"));
+    assert_log_lacks(3, "barracuda");
+}
+
+static enum err postpone_purge(struct archive *archive, uint64_t index)
+{
+    (void)archive;
+    (void)index;
+    return ERR_OK;
+}
+
+TEST_WITH(an_entry_that_awaits_its_purge_is_not_planned_again, set_up, tear_down)
+{
+    static struct archive_ops ops;
+    static struct purge future = {.indices = {3, 100}, .count = 2, .has_taken = true};
+
+    put_and_delete("a", "{'p': 'swordfish'}");
+    put_and_delete("b", "{'p': 'swordfish'}");
+    ops = *rig.log.ops;
+    ops.purge_body = postpone_purge;
+    rig.log.ops = &ops;
+    future.taken[0] = future.taken[1] = bytes_of_string("\x90");
+    history_rig_purge(&rig, &future); /* The servers reject this one. */
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    history_rig_redact(&rig, 3);
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_BUSY);
+}
+
+TEST_WITH(a_mask_touches_only_the_snapshots_of_its_versions, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'same size'}");
+    (void)history_rig_put(&rig, "b", "{'p': 'swordfish'}");
+    history_rig_snapshot(&rig);
+    put_and_delete("a", "{'p': 'swordfish'}");
+    (void)history_rig_delete(&rig, "b");
+    history_rig_trim(&rig, 3);
+    redact(BY_VALUE("swordfish"));
+    rewrite_snapshots();
+    assert_was(2, "a", "{'p': 'same size'}");
+    assert_was(2, "b", "{'p': 'RedactedByReckon'}");
+}
