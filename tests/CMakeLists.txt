@@ -108,6 +108,10 @@ add_test(NAME tools/host COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/host_test.py)
 set_tests_properties(tools/host PROPERTIES SKIP_RETURN_CODE 77 ${computes})
 
+add_test(NAME tools/mutation COMMAND ${Python3_EXECUTABLE}
+    ${PROJECT_SOURCE_DIR}/tests/tools/mutation_test.py ${CMAKE_C_COMPILER})
+set_tests_properties(tools/mutation PROPERTIES SKIP_RETURN_CODE 77 ${computes})
+
 add_test(NAME schema/releases COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tests/tools/schema_releases_test.py)
 set_tests_properties(schema/releases PROPERTIES LABELS unit

@@ -51,7 +51,7 @@ def measure(case: Case) -> Case:
 
 
 def record(test: str, command: list[str], source: str) -> list[Case]:
-    names = re.findall(r"^TEST(?:_WITH)?\(\s*(\w+)", source, re.M) or [""]
+    names = re.findall(r"^\w*TEST(?:_WITH)?\(\s*(\w+)", source, re.M) or [""]
     return sandbox.run(lambda: [measure(Case(test, name, command)) for name in names])
 
 

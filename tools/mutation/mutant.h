@@ -4,6 +4,8 @@
  *
  * RECKON_MUTANT is the hexadecimal ID of the active mutant. RECKON_MUTANT_LOG names a file that
  * receives the ID of each mutant that would have changed a value in this run.
+ *
+ * Owner    each instrumented file has its own copy of the state.
  */
 #ifndef MUTATION_MUTANT_H
 #define MUTATION_MUTANT_H

@@ -12,7 +12,7 @@ from typing import Iterator, NamedTuple, Optional
 
 NOT_CODE = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"""
                       r"|^#(?:\\\n|[^\n])*", re.S | re.M)
-FUNCTION = re.compile(r"^\w[^;{}()]*?(\w+)\([^;{}]*\)\n(\{\n.*?^\})", re.S | re.M)
+FUNCTION = re.compile(r"^\w[^;{}]*?[ *](\w+)\([^;{}]*\)\n(\{\n.*?^\})", re.S | re.M)
 STATEMENT = re.compile(r"\b(if|for) \(|\breturn\s|\s=\s")
 # These pass on an earlier error or a failed allocation, and decide nothing.
 NO_GUARD = re.compile(r"(?:[\w.>*-]*err|buffer_(?:append|reserve)\w*\(.*\)) [!=]= ERR_OK", re.S)
@@ -93,10 +93,19 @@ class Source:
             body = self.code[start:body_end]
             if found[1] == "if":
                 if "ERR_NO_MEMORY" not in body.split(";")[0] or "?" in body:
-                    self.scan_condition(first, start, not REFUSAL.search(body))
+                    self.scan_if(first, start, bool(REFUSAL.search(body)))
             elif re.search(r"\breturn\b(?! err;| ERR_NO_MEMORY)", body):
                 mutant = self.add(found.start(), start + 1, "loop", "first item only")
                 self.insertions.append((body_end, f"if (mutant_applies({mutant})) break; "))
+
+    def scan_if(self, start: int, end: int, refuses: bool) -> None:
+        before = len(self.mutants)
+        self.scan_condition(start, end, not refuses)
+        outline = "".join(self.code[offset] for offset in self.outermost(start, end))
+        # Dropping a clause of `a && b` refuses more, so the check itself needs a mutant.
+        if refuses and "&&" in outline and len(self.mutants) > before:
+            mutant = self.add(start, end, "check", "false")
+            self.insertions += [(start - 1, "("), (end + 1, f" && !mutant_applies({mutant}))")]
 
     def scan_value(self, start: int, end: int) -> None:
         question = self.find(start, "?;,)}")
