@@ -340,7 +340,8 @@ static void stamp_conditions(struct exchange *exchange, struct tree *tree, const
     }
 }
 
-static bool check_conditions(struct exchange *exchange, const struct doc *old)
+/* Only the approval subresource may add Approved or Denied, because it requires its own verb. */
+static bool check_conditions(struct exchange *exchange, const struct doc *old, bool is_approval)
 {
     static const char *const kept[] = {"Approved", "Denied", "Failed"};
     const struct location *status = PATH_TO(NULL, CertificateSigningRequest.status);
@@ -350,11 +351,14 @@ static bool check_conditions(struct exchange *exchange, const struct doc *old)
 
     issues_init(&issues, &exchange->arena);
     for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        const bool was_set = condition_find(old, kept[i]) != NULL;
+        const bool may_add = is_approval || strcmp(kept[i], "Failed") == 0;
+
         now[i] = condition_find(&exchange->doc, kept[i]);
-        if (now[i] == NULL && condition_find(old, kept[i]) != NULL) {
+        if ((now[i] == NULL && was_set) || (now[i] != NULL && !was_set && !may_add)) {
             char detail[96];
-            snprintf(detail, sizeof detail, "updates may not remove a condition of type \"%s\"",
-                kept[i]);
+            snprintf(detail, sizeof detail, "updates may not %s a condition of type \"%s\"",
+                was_set ? "remove" : "add", kept[i]);
             issues_forbidden(&issues, at, detail);
         }
     }
@@ -401,7 +405,7 @@ bool exchange_check_signing(struct exchange *exchange, const struct doc *old)
     if (!exchange_check(exchange, tree.err)) {
         return false;
     }
-    return check_conditions(exchange, old) &&
+    return check_conditions(exchange, old, is_approval) &&
            may(exchange, is_approval ? "approve" : "sign", old) &&
            (!is_approval || issue_certificate(exchange));
 }

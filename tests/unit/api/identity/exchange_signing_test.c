@@ -193,3 +193,25 @@ TEST_WITH(approval_needs_permission_for_the_signer, setup, teardown)
         200);
     assert_int_equal(just("PATCH", REQUESTS "/a/approval", as_bob, APPROVED), 200);
 }
+
+/* The message is that of kube-apiserver 1.34. */
+TEST_WITH(a_status_update_cannot_approve_or_deny, setup, teardown)
+{
+    struct api_answer answer;
+
+    ask("example.com/signer", "ann", NULL, "", &answer);
+    api_answer_deinit(&answer);
+    assert_int_equal(request("PATCH", REQUESTS "/a/status", MERGE, APPROVED, &answer), 422);
+    assert_true(text_is(api_answer_text(&answer, "details.causes.0.message"),
+        "Forbidden: updates may not add a condition of type \"Approved\""));
+    api_answer_deinit(&answer);
+    assert_int_equal(
+        just("PATCH", REQUESTS "/a/status", MERGE,
+            "{\"status\":{\"conditions\":[{\"type\":\"Denied\",\"status\":\"True\"}]}}"),
+        422);
+    assert_int_equal(just("PATCH", REQUESTS "/a/approval", MERGE, APPROVED), 200);
+    assert_int_equal(just("PATCH", REQUESTS "/a/status", MERGE,
+                         "{\"status\":{\"conditions\":[{\"type\":\"Approved\",\"status\":\"True\","
+                         "\"reason\":\"R\"},{\"type\":\"Failed\",\"status\":\"True\"}]}}"),
+        200);
+}
