@@ -332,7 +332,7 @@ static bool probes_other_hosts(const struct doc *container, struct strings *valu
         const struct doc *handler = field_get(container, handlers[i]);
         for (size_t k = 0; handler != NULL && k < sizeof forms / sizeof forms[0]; k++) {
             struct bytes host = tree_text(tree_at(handler, forms[k]), "host");
-            if (host.size > 0 && !text_is(host, "127.0.0.1") && !text_is(host, "::1")) {
+            if (host.size > 0) {
                 add_string(values, host);
                 is_bad = true;
             }
@@ -351,11 +351,10 @@ static void check_hosts(struct review *review)
     }
     if (names.count > 0) {
         sort_unique(&values);
-        report(review, "hostProbesOrHostLifecycle",
-            text_format(review->tree->arena, "%.*s %s %s %.*s",
+        report(review, "probe or lifecycle host",
+            text_format(review->tree->arena, "%.*s %s probe or lifecycle host%s %.*s",
                 TEXT_OF(format_names(&names, "container")), names.count > 1 ? "use" : "uses",
-                values.count > 1 ? "hostProbesOrHostLifecycles" : "hostProbeOrHostLifecycle",
-                TEXT_OF(join(&values, "\"", ", "))));
+                values.count > 1 ? "s" : "", TEXT_OF(join(&values, "\"", ", "))));
     }
 }
 
@@ -508,7 +507,9 @@ static void check_baseline(struct review *review, bool is_restricted)
         check_capabilities(review);
     }
     check_host_namespaces(review);
-    check_host_paths(review);
+    if (!is_restricted) {
+        check_host_paths(review);
+    }
     check_host_ports(review);
     check_hosts(review);
     check_containers(

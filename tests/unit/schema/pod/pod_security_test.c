@@ -78,7 +78,7 @@ TEST(baseline_forbids_host_access)
         {"securityContext: {sysctls: [{name: kernel.msgmax}, {name: net.ipv4.tcp_rmem}]}",
             "forbidden sysctls (kernel.msgmax)"},
         {"containers: [{name: a, livenessProbe: {httpGet: {host: 192.0.2.1}}}]",
-            "hostProbesOrHostLifecycle (container \"a\" uses hostProbeOrHostLifecycle "
+            "probe or lifecycle host (container \"a\" uses probe or lifecycle host "
             "\"192.0.2.1\")"},
         {"securityContext: {appArmorProfile: {type: Unconfined}}",
             "forbidden AppArmor profile (pod must not set AppArmor profile type to "
@@ -182,4 +182,22 @@ TEST(only_baseline_lets_a_pod_in_a_user_namespace_unmask_proc)
     assert_violations(POD_SECURITY_RESTRICTED, 35, spec,
         "PodSecurity \"restricted:v1.35\": procMount (container \"c\" must not set "
         "securityContext.procMount to \"Unmasked\")");
+}
+
+/* kube-apiserver 1.34 gives these messages. */
+TEST(a_probe_cannot_reach_the_loopback_interface_of_the_node)
+{
+    assert_violations(POD_SECURITY_BASELINE, 34,
+        "containers: [{name: a, livenessProbe: {httpGet: {host: 127.0.0.1}}}, {name: b, lifecycle: "
+        "{preStop: {httpGet: {host: '::1'}}}}]",
+        "PodSecurity \"baseline:v1.34\": probe or lifecycle host (containers \"a\", \"b\" use "
+        "probe or lifecycle hosts \"127.0.0.1\", \"::1\")");
+}
+
+TEST(restricted_reports_a_host_path_once)
+{
+    assert_violations(POD_SECURITY_RESTRICTED, 34,
+        GOOD_POD ", volumes: [{name: v, hostPath: {path: /}}]",
+        "PodSecurity \"restricted:v1.34\": restricted volume types (volume \"v\" uses restricted "
+        "volume type \"hostPath\")");
 }
