@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef"
@@ -111,5 +112,63 @@ TEST(only_requests_that_the_page_needs_are_forwarded)
     }
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         assert_refused(others[i], HOST KNOWN "Origin: http://" HERE "\r\n", 403);
+    }
+}
+
+TEST(custom_resources_can_only_be_read)
+{
+    static const char *const allowed[] = {"GET /apis/a.io/v1", "GET /apis/a.io/v1/things/t",
+        "GET /apis/a.io/v1/namespaces/one/things/t", "GET /apis/networking.k8s.io/v1/things"};
+    static const char *const refused[] = {"GET /apis/a.io", "GET /api/a.io/v1",
+        "GET /apis/a/v1/things", "GET /apis/a.io/v1/watch/things",
+        "GET /apis/a.io/v1/things?watch=true", "GET /apis/a.io/v1/things/t/proxy",
+        "GET /apis/a.io/v1/namespaces/one/things/t/proxy", "DELETE /apis/a.io/v1/things/t",
+        "GET /apis/apps", "GET /at", "GET /at/1/healthz", "POST /at/1/openapi/v3/rollback",
+        "POST /at/1/healthz/rollback"};
+
+    FOR_ROWS (allowed) {
+        ASSERT_ROW(judge(allowed[row], HOST KNOWN).what == UI_API);
+    }
+    FOR_ROWS (refused) {
+        ASSERT_ROW(judge(refused[row], HOST KNOWN "Origin: http://" HERE "\r\n").code == 403);
+    }
+}
+
+TEST(a_single_user_may_type_a_url_but_has_no_login)
+{
+    assert_int_equal(
+        judge("GET /api", "Host: localhost\r\nSec-Fetch-Site: none\r\n" KNOWN).what, UI_API);
+    assert_int_equal(judge("GET /auth/login", HOST).what, UI_FILE);
+    assert_refused("GET /api", HOST KNOWN "Origin: file://" HERE "\r\n", 403);
+}
+
+TEST(for_a_team_only_the_login_may_come_from_another_origin)
+{
+    static const struct ui_guard team = {.team_origin = "https://ui.invalid"};
+    static const struct {
+        const char *line, *origin;
+        enum ui_action action;
+    } rows[] = {
+        {"GET /", "", UI_FILE},
+        {"GET /api", "", UI_TEAM},
+        {"GET /auth/user", "", UI_TEAM},
+        {"GET /api", "http://ui.invalid", UI_REFUSED},
+        {"GET /auth/login", "https://other.invalid", UI_TEAM},
+        {"GET /auth/callback", "https://other.invalid", UI_TEAM},
+        {"POST /auth/login", "https://other.invalid", UI_REFUSED},
+        {"POST /auth/logout", "https://other.invalid", UI_REFUSED},
+        {"POST /auth/logout", "https://ui.invalid", UI_TEAM},
+        {"DELETE /api/v1/nodes/a", "https://ui.invalid", UI_REFUSED},
+    };
+    struct http_head head;
+    struct url url;
+
+    FOR_ROWS (rows) {
+        const char *text = PRINTED("%s HTTP/1.1\r\nHost: ui.invalid\r\nOrigin: %s\r\n\r\n",
+            rows[row].line, rows[row].origin);
+
+        assert_int_equal(http_head_decode(bytes_of_string(text), &head), ERR_OK);
+        assert_int_equal(url_decode(head.target, yaml_doc_arena(), &url), ERR_OK);
+        ASSERT_ROW(ui_guard_check(&team, &head, &url).what == rows[row].action);
     }
 }

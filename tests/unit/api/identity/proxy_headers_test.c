@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/identity/proxy_headers.h"
 
+#include "base/text.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -22,4 +23,17 @@ TEST(the_first_listed_header_names_the_user_and_all_name_groups)
     }
     user = proxy_headers_user(&headers, &head, yaml_doc_tree());
     yaml_doc_assert(&user, "{username: ann, groups: [a, 'b,c'], extra: {a/b: ['1']}}");
+}
+
+TEST(a_uid_header_describes_the_user)
+{
+    assert_true(proxy_headers_has(
+        &(struct proxy_headers){.uid = bytes_of_string("Uid")}, bytes_of_string("uid")));
+}
+
+TEST(only_complete_escapes_of_an_extra_key_are_decoded)
+{
+    assert_true(text_is(
+        proxy_headers_extra_key(yaml_doc_arena(), bytes_of_string("A41-%zz%41")), "a41-%zzA"));
+    assert_true(text_is(proxy_headers_extra_key(yaml_doc_arena(), bytes_of("%41", 2)), "%4"));
 }

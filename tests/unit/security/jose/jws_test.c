@@ -7,6 +7,7 @@
 #include "security/credential.h"
 #include "security/jwt.h"
 #include "security/pki.h"
+#include "support/case_text.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -108,4 +109,64 @@ TEST(the_id_of_a_token_does_not_depend_on_its_signature)
     assert_string_equal(one, other);
     credential_name_bearer(token_of("{\"alg\":\"ES256\"}", "{\"jti\":\"Ab-1\"}", "AAAA"), one);
     assert_string_equal(one, "ab-1");
+}
+
+TEST(a_damaged_or_oversized_token_is_not_parsed)
+{
+    const struct bytes valid = token_of("{\"alg\":\"ES256\"}", "{} ", "AAAA");
+    const struct bytes rows[] = {token_of("[]", "{}", "AAAA"),
+        token_of("{\"alg\":\"ES256\"}", "{}x", "AAAA"),
+        bytes_of_string(PRINTED("%.*s!!!!.AAAA", (int)valid.size - 5, (const char *)valid.base))};
+    struct jws jws;
+
+    FOR_ROWS (rows) {
+        assert_int_equal(jws_parse(valid, yaml_doc_arena(), &jws, NULL), ERR_OK);
+        ASSERT_ROW(jws_parse(rows[row], yaml_doc_arena(), &jws, NULL) == ERR_MALFORMED);
+    }
+    assert_int_equal(jws_parse(token_of("{\"alg\":\"ES256\"}", "{}", REPEAT("<8192*AAAA>")),
+                         yaml_doc_arena(), &jws, NULL),
+        ERR_TOO_BIG);
+}
+
+TEST(a_signature_must_fit_into_the_arena)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 16 << 10};
+    struct jws jws;
+
+    assert_int_equal(
+        jws_parse(token_of("{\"alg\":\"ES256\"}", "{}", REPEAT("<8000*AAAA>")), &arena, &jws, NULL),
+        ERR_TOO_BIG);
+}
+
+/* The modulus has 2,064 bits. */
+#define RSA_KEY(members) "{'keys':[{'kty':'RSA','n':'<86*____>'," members "}]}"
+
+TEST(key_sets_and_rsa_keys_have_limits)
+{
+    static const struct {
+        const char *set;
+        enum err result;
+    } rows[] = {
+        {RSA_KEY("'e':'AQAB'"), ERR_OK},
+        {RSA_KEY("'e':'AQAB','use':'enc'"), ERR_MALFORMED},
+        {RSA_KEY("'e':'AQ'"), ERR_MALFORMED},
+        {RSA_KEY("'e':'AQAAAAE'"), ERR_MALFORMED},
+        {RSA_KEY("'e':'AQAB!!!!'"), ERR_MALFORMED},
+        {RSA_KEY("'e':''"), ERR_MALFORMED},
+        {"{'keys':[{'kty':'RSA','e':'AQAB'}]}", ERR_MALFORMED},
+        {"{'keys':[{'kty':'RSA','e':'AQAB','n':'<341*____>_w'}]}", ERR_OK},
+        {"{'keys':[{'kty':'RSA','e':'AQAB','n':'<342*____>'}]}", ERR_MALFORMED},
+        {"{'keys':[<129:{}>]}", ERR_TOO_MANY},
+        {"<65537*0123456789abcdef>", ERR_TOO_BIG},
+    };
+    struct jws_keys *keys = NULL;
+    struct error error;
+
+    FOR_ROWS (rows) {
+        ASSERT_ROW(jws_keys_parse(bytes_of_string(REPEAT(rows[row].set)), &keys, NULL) ==
+                   rows[row].result);
+        jws_keys_destroy(&keys);
+    }
+    assert_int_equal(jws_keys_parse(bytes_of_string("{"), &keys, &error), ERR_MALFORMED);
+    yaml_doc_assert_text(error.text, "not JSON");
 }

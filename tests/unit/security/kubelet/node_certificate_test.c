@@ -33,3 +33,8 @@ TEST(a_certificate_without_names_or_for_another_address_is_outdated)
     assert_false(is_outdated(NODE_CERTIFICATE_NAME, "192.0.2.1"));
     assert_false(is_outdated(NODE_CERTIFICATE_NAME, NULL));
 }
+
+TEST(an_unreadable_certificate_is_outdated)
+{
+    assert_true(node_certificate_is_outdated(bytes_of_string("text"), "192.0.2.1"));
+}

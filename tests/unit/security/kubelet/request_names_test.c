@@ -2,6 +2,7 @@
 #include "security/kubelet/request_names.h"
 
 #include "base/bytes.h"
+#include "support/foreign_pem.h"
 #include "unit/unit.h"
 
 TEST(dns_names_and_addresses_are_listed)
@@ -36,4 +37,26 @@ TEST(a_uri_is_refused)
     struct request_names names;
 
     assert_int_equal(request_names_decode(bytes_of_string(request), &names, NULL), ERR_INVALID);
+}
+
+TEST(names_must_be_well_formed_and_within_the_limits)
+{
+    static const struct {
+        const char *names;
+        enum err result;
+    } rows[] = {
+        {"<32:DNS:a#>", ERR_OK}, {"<33:DNS:a#>", ERR_TOO_MANY}, {"DNS:<253*a>", ERR_OK},
+        {"DNS:<254*a>", ERR_INVALID}, {"DER:30028200", ERR_INVALID}, /* An empty DNS name. */
+        {"DER:30058203610062", ERR_INVALID},                         /* A DNS name with a NUL. */
+        {"DER:30058703616263", ERR_INVALID}, /* An IP address of three bytes. */
+    };
+    struct request_names names;
+
+    FOR_ROWS (rows) {
+        ASSERT_ROW(request_names_decode(foreign_pem_request("a", REPEAT(rows[row].names)), &names,
+                       NULL) == rows[row].result);
+    }
+    assert_int_equal(
+        request_names_decode(foreign_pem_request("a", "DNS:four"), &names, NULL), ERR_OK);
+    assert_string_equal(names.dns_names[0], "four");
 }
