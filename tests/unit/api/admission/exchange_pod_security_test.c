@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/trace.h"
 #include "support/api_rig.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 
 #define JSON "Content-Type: application/json\r\n"
@@ -77,5 +79,38 @@ TEST(a_violating_pod_template_gets_a_warning)
     assert_true(
         text_begins(api_answer_header(&answer, "Warning"), "299 - \"would violate PodSecurity"));
     api_answer_deinit(&answer);
+    api_rig_deinit(&rig);
+}
+
+static void count_violations(void *count, enum trace_level level, const char *line)
+{
+    (void)level;
+    *(int *)count += strstr(line, "would violate") != NULL;
+}
+
+TEST(only_violating_pods_and_cronjobs_get_a_warning_and_are_audited)
+{
+    static const char *const rows[][2] = {
+        {"/api/v1/namespaces/one/pods", "containers: [{name: c, image: i}]"},
+        {"/api/v1/namespaces/one/pods", "hostPID: true, containers: [{name: c, image: i}]"},
+        {"/apis/batch/v1/namespaces/one/cronjobs",
+            "schedule: '@daily', jobTemplate: {spec: {template: {spec: {hostPID: true, "
+            "restartPolicy: Never, containers: [{name: c, image: i}]}}}}"}};
+    struct api_rig rig;
+
+    api_rig_init(&rig, NULL);
+    make_namespace(&rig, "one", "\"" LABEL "warn\":\"baseline\",\"" LABEL "audit\":\"baseline\"");
+    FOR_ROWS (rows) {
+        AUTO(api_answer_deinit) struct api_answer answer = {0};
+        int audited = 0;
+
+        trace_set_sink(count_violations, &audited);
+        api_rig_request(&rig, "POST", rows[row][0], JSON,
+            case_json(yaml_doc("{metadata: {name: a%zu}, spec: {%s}}", row, rows[row][1])),
+            &answer);
+        trace_set_sink(NULL, NULL);
+        ASSERT_ROW(answer.code == 201 && audited == (row > 0));
+        ASSERT_ROW((api_answer_header(&answer, "Warning").size > 0) == (row > 0));
+    }
     api_rig_deinit(&rig);
 }

@@ -3,7 +3,10 @@
 
 #include <stdio.h>
 
+#include "schema/builtin.h"
+#include "support/admission_rig.h"
 #include "support/api_rig.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 
 #define SERVICES "/api/v1/namespaces/default/services"
@@ -94,4 +97,47 @@ TEST_WITH(a_server_can_deny_all_new_external_ips, set_up, tear_down)
     expect("PATCH", SERVICES "/a", "{\"spec\":{\"externalIPs\":[\"198.51.100.3\"]}}", "denied");
     expect("PATCH", SERVICES "/a", "{\"spec\":{\"selector\":{\"app\":\"a\"}}}", NULL);
     expect("PATCH", SERVICES "/a", "{\"spec\":{\"externalIPs\":null}}", NULL);
+}
+
+static void patch(const char *spec, const char *refusal)
+{
+    expect("PATCH", SERVICES "/a", case_string(case_json(yaml_doc("{spec: {%s}}", spec))), refusal);
+}
+
+TEST_WITH(each_added_address_is_checked, set_up, tear_down)
+{
+    create("a", "10.244.1.7", 10250, NULL);
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    patch("selector: {a: b}", NULL);
+    patch("externalIPs: [10.244.1.7, 10.244.1.8]", "10.244.1.8 is in the pod network");
+    patch("externalIPs: [192.0.2.1]", "port 10250");
+    patch("externalIPs: [192.0.2.1], ports: [{port: 10250, protocol: UDP}]", NULL);
+    patch("type: NodePort, ports: [{port: 30080, nodePort: 30080}]", NULL);
+    front_set_external_ips(rig.front, true, 0);
+    patch("externalIPs: [192.0.2.1, 192.0.2.2]", "denied");
+}
+
+TEST_WITH(a_network_that_cannot_be_read_does_not_allow_its_addresses, admission_rig_setup,
+    admission_rig_teardown)
+{
+    static const enum builtin rows[] = {KIND_SERVICE_CIDR, KIND_NODE};
+    struct admission_rig *writer = *cmocka_state;
+    const struct admission admission = {.writing = &writer->writing,
+        .kind = builtin_kind(KIND_SERVICE),
+        .object = yaml_doc("{spec: {externalIPs: [192.0.2.1]}}")};
+
+    FOR_ROWS (rows) {
+        AUTO(arena_deinit) struct arena small = {.size_max = 16 << 10};
+
+        crew_rig_put_doc(&writer->crew, builtin_kind(rows[row]),
+            *yaml_doc("{metadata: {name: a}, spec: {%s: [%s]}}", row == 0 ? "cidrs" : "podCIDRs",
+                REPEAT("<3000:a>")));
+        admission_rig_begin(writer);
+        writer->writing.source.arena = &small;
+        ASSERT_ROW(admission_external_ips_check(&admission) == ERR_TOO_BIG);
+        crew_rig_drop(&writer->crew, builtin_kind(rows[row])->plural, "a");
+        admission_rig_begin(writer);
+        writer->writing.source.arena = &small;
+        ASSERT_ROW(admission_external_ips_check(&admission) == ERR_OK);
+    }
 }

@@ -154,3 +154,46 @@ TEST_WITH(claim_limits_are_enforced, setup, teardown)
     claim = decode("{spec: {resources: {requests: {storage: 5Gi}}}}");
     assert_told(admission_limits_check_claim(&tree, &limits, &claim), "");
 }
+
+TEST_WITH(an_item_applies_only_to_its_type, setup, teardown)
+{
+    struct doc limits = decode("[{spec: {limits: [{type: Pod, min: {cpu: '1'}, default: {cpu: "
+                               "'1'}}, {type: PersistentVolumeClaim, max: {storage: 5Gi}}]}}]");
+    struct doc claim =
+        decode("{spec: {resources: {requests: {storage: 1Gi}, limits: {storage: 9Gi}}}}");
+    struct doc pod = decode("{spec: {containers: [{name: c}]}}");
+
+    assert_told(admission_limits_check_claim(&tree, &limits, &claim), "");
+    admission_limits_fill(&tree, &limits, &pod);
+    assert_null(tree_at(&pod, "spec.containers.0.resources.limits"));
+    assert_null(tree_at(&pod, "metadata.annotations"));
+}
+
+TEST_WITH(a_ratio_needs_a_request_and_a_limit_above_zero, setup, teardown)
+{
+    static const char no_request[] = "memory max limit to request ratio per Container is 2, but no "
+                                     "request is specified or request is 0";
+
+    limit("a", "{type: Container, min: {cpu: '1'}, max: {memory: '1'}, maxLimitRequestRatio: "
+               "{memory: '2'}}");
+    assert_pod(
+        "{containers: [{resources: {requests: {cpu: '5'}, limits: {memory: '1'}}}]}", no_request);
+    assert_pod(
+        "{containers: [{resources: {requests: {cpu: '5', memory: '0'}, limits: {memory: '1'}}}]}",
+        no_request);
+    assert_pod(
+        "{containers: [{resources: {requests: {cpu: '5', memory: x}, limits: {memory: '1'}}}]}",
+        no_request);
+    assert_pod(
+        "{containers: [{resources: {requests: {cpu: '5', memory: '1'}, limits: {memory: '0'}}}]}",
+        "memory max limit to request ratio per Container is 2, but no limit is specified or limit "
+        "is 0");
+}
+
+TEST_WITH(pod_level_resources_replace_the_sum_of_containers, setup, teardown)
+{
+    limit("a", "{type: Pod, min: {cpu: '2'}, max: {cpu: '3'}}");
+    assert_pod("{resources: {requests: {cpu: '2'}, limits: {cpu: '4'}}, containers: [{resources: "
+               "{requests: {cpu: '1'}, limits: {cpu: '2'}}}]}",
+        "maximum cpu usage per Pod is 3, but limit is 4");
+}

@@ -4,7 +4,10 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "support/api_rig.h"
+#include "support/case_text.h"
+#include "support/crew_rig.h"
 #include "unit/unit.h"
 
 static struct api_rig rig;
@@ -119,4 +122,24 @@ TEST_WITH(system_classes_cannot_be_deleted, setup, teardown)
     ask("GET", CLASSES "/mine", "", 404, "not found");
     ask("GET", CLASSES "/system-node-critical", "", 200, "\"value\":2000001000");
     ask("GET", CLASSES "/system-cluster-critical", "", 200, "\"value\":2000000000");
+}
+
+TEST(the_lowest_of_several_defaults_applies)
+{
+    static const char *const rows[] = {"value: 1, globalDefault: false",
+        "value: 3, globalDefault: true", "value: 2, globalDefault: true",
+        "value: 4, globalDefault: true"};
+    AUTO(crew_rig_deinit) struct crew_rig crew = {0};
+    AUTO(view_release) struct view *view = NULL;
+    struct doc spec = doc_object();
+    struct bytes why;
+
+    crew_rig_init(&crew, NULL, 0);
+    FOR_ROWS (rows) {
+        crew_rig_put_doc(&crew, builtin_kind(KIND_PRIORITY_CLASS),
+            *yaml_doc("{metadata: {name: c%zu}, %s}", row, rows[row]));
+    }
+    view = state_view(crew.state);
+    assert_int_equal(admission_priority_fill(yaml_doc_tree(), view, &spec, &why), ERR_OK);
+    assert_int_equal(tree_int(&spec, "priority"), 2);
 }

@@ -7,6 +7,7 @@
 #include "schema/builtin.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "support/case_text.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"
 #include "writer/writing.h"
@@ -210,4 +211,158 @@ TEST_WITH(nothing_is_counted_in_a_terminating_namespace, setup, teardown)
     begin(&making);
     assert_int_equal(remove_named(&making, KIND_CONFIG_MAP, "a"), ERR_OK);
     assert_int_equal(making.writing.count, 1);
+}
+
+#define CPU(amount) "spec: {containers: [{name: c, resources: {requests: {cpu: '" amount "'}}}]}"
+#define NO_CPU "spec: {containers: [{name: c}]}"
+
+static void put(const char *kind, const char *name, const char *fields)
+{
+    crew_rig_put(
+        &rig, PRINTED("{apiVersion: v1, kind: %s, metadata: {namespace: default, name: %s}, %s}",
+                  kind, name, fields));
+}
+
+/* Recount a quota at second 100. Returns when the next pod stops counting. */
+static int64_t assert_counted(const char *spec, const char *used)
+{
+    const struct object_key key = object_key_of("", "resourcequotas", "default", "q");
+    AUTO(view_release) struct view *view = NULL;
+    struct admission_quota_item quota;
+    bool is_counted;
+    struct doc doc;
+    int64_t end;
+
+    put("ResourceQuota", "q", PRINTED("spec: {%s}", spec));
+    view = state_view(rig.state);
+    assert_true(admission_quota_is_kept(view, key.namespace));
+    assert_false(admission_quota_is_kept(view, bytes_of_string("other")));
+    assert_false(admission_quota_is_kept(view, bytes_of_string("")));
+    assert_int_equal(
+        admission_quota_read(view_get(view, &key), yaml_doc_tree(), &quota, &is_counted), ERR_OK);
+    assert_int_equal(admission_quota_count(view, yaml_doc_tree(), 100, &quota, &end), ERR_OK);
+    doc = admission_quota_doc(yaml_doc_tree(), &quota);
+    yaml_doc_assert(tree_at(&doc, "status.used"), used);
+    return end;
+}
+
+TEST_WITH(a_recount_reads_amounts_and_obeys_scopes, setup, teardown)
+{
+    put("Pod", "a", CPU("3"));
+    put("Service", "a", "spec: {type: ClusterIP}");
+    put("PersistentVolumeClaim", "a", "spec: {resources: {requests: {storage: 2Gi}}}");
+    crew_rig_put(&rig, "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: "
+                       "{name: a, namespace: default}}");
+    assert_counted("hard: {cpu: '9', requests.storage: 9Gi, services.loadbalancers: '9'}",
+        "{cpu: '3', requests.storage: 2Gi, services.loadbalancers: '0'}");
+    assert_counted("hard: {count/horizontalpodautoscalers.autoscaling: '9'}",
+        "{count/horizontalpodautoscalers.autoscaling: '1'}");
+    put("ConfigMap", "a", "");
+    assert_counted("hard: {count/configmaps: '9', pods: '9'}, scopes: [BestEffort]",
+        "{count/configmaps: '0', pods: '0'}");
+    assert_counted("hard: {count/configmaps: '9'}, scopeSelector: {matchExpressions: [{scopeName: "
+                   "BestEffort, operator: Exists}]}",
+        "{count/configmaps: '0'}");
+    assert_counted("", "{}");
+}
+
+TEST_WITH(a_recount_finds_the_next_end_of_a_grace_period, setup, teardown)
+{
+    static const int rows[] = {300, 200, 400, 50};
+
+    FOR_ROWS (rows) {
+        put("Pod",
+            PRINTED(
+                "p%zu, deletionTimestamp: '1970-01-01T00:00:01Z', deletionGracePeriodSeconds: %d",
+                row, rows[row]),
+            NO_CPU);
+    }
+    assert_in_range(assert_counted("hard: {pods: '9'}", "{pods: '3'}"), 201, 202);
+}
+
+static const struct doc *pod_of(const char *fields)
+{
+    return fields == NULL ? NULL
+                          : yaml_doc("{metadata: {name: p, namespace: default}, %s}", fields);
+}
+
+#define OVERDRAWN "spec: {hard: {cpu: '1'}}, status: {used: {cpu: '5'}}"
+
+TEST_WITH(only_requested_growth_and_new_unspecified_pods_are_denied, setup, teardown)
+{
+    static const struct {
+        const char *quota, *old, *now;
+        bool is_asked;
+        enum err result;
+    } rows[] = {
+        {OVERDRAWN, CPU("1"), CPU("2"), true, ERR_FORBIDDEN},
+        {OVERDRAWN, CPU("1"), CPU("2"), false, ERR_OK},
+        {OVERDRAWN, CPU("2"), CPU("1"), true, ERR_OK},
+        {OVERDRAWN, NULL, NO_CPU, true, ERR_FORBIDDEN},
+        {OVERDRAWN, NULL, NO_CPU, false, ERR_OK},
+        {OVERDRAWN, NO_CPU, NO_CPU, true, ERR_OK},
+        {"spec: {hard: {cpu: '1'}, scopes: [Terminating]}", NULL, NO_CPU, true, ERR_OK},
+        /* An incomplete status is recounted. */
+        {"spec: {hard: {cpu: '1', pods: '1'}}, status: {used: {pods: '1'}}", NULL, CPU("1"), true,
+            ERR_OK},
+    };
+
+    FOR_ROWS (rows) {
+        AUTO(making_deinit) struct making making = {0};
+
+        put("ResourceQuota", "q", rows[row].quota);
+        begin(&making);
+        ASSERT_ROW(
+            admission_quota_charge(&making.writing, builtin_kind(KIND_POD), pod_of(rows[row].old),
+                pod_of(rows[row].now), rows[row].is_asked) == rows[row].result);
+    }
+}
+
+TEST_WITH(deleting_one_quota_keeps_the_usage_of_another, setup, teardown)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    limit("{configmaps: '3'}");
+    put("ResourceQuota", "other", "spec: {hard: {pods: '1'}}");
+    begin(&making);
+    assert_int_equal(
+        create(&making, KIND_CONFIG_MAP, "{metadata: {name: a, namespace: default}}"), ERR_OK);
+    assert_int_equal(remove_named(&making, KIND_RESOURCE_QUOTA, "other"), ERR_OK);
+    assert_int_equal(commit(&making), ERR_OK);
+    assert_used("configmaps", "1");
+}
+
+TEST_WITH(a_quota_that_the_command_deletes_no_longer_limits_it, setup, teardown)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    limit("{configmaps: '0'}");
+    begin(&making);
+    assert_int_equal(create(&making, KIND_NODE, "{metadata: {name: a}}"), ERR_OK);
+    assert_int_equal(remove_named(&making, KIND_RESOURCE_QUOTA, "q"), ERR_OK);
+    assert_int_equal(
+        create(&making, KIND_CONFIG_MAP, "{metadata: {name: a, namespace: default}}"), ERR_OK);
+}
+
+TEST_WITH(nothing_is_counted_without_the_namespace, setup, teardown)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    crew_rig_put(&rig, "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: "
+                       "gone}, spec: {hard: {pods: '0'}}}");
+    begin(&making);
+    assert_int_equal(admission_quota_charge(&making.writing, builtin_kind(KIND_POD), NULL,
+                         yaml_doc("{metadata: {namespace: gone}}"), true),
+        ERR_OK);
+}
+
+TEST_WITH(only_pods_must_specify_resources, setup, teardown)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    limit("{cpu: '1', count/podtemplates: '1'}");
+    begin(&making);
+    assert_int_equal(admission_quota_charge(&making.writing, builtin_kind(KIND_POD_TEMPLATE), NULL,
+                         pod_of(NO_CPU), true),
+        ERR_OK);
 }

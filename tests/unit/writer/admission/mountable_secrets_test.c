@@ -66,3 +66,9 @@ TEST(an_update_is_checked_only_for_ephemeral_containers)
     assert_true(allows(ACCOUNT("true"), VOLUME("other") ", " ENV("ephemeralContainers", "listed"),
         VOLUME("other")));
 }
+
+TEST(volumes_and_variables_without_a_secret_are_allowed)
+{
+    assert_true(allows(
+        ACCOUNT("true"), "volumes: [{emptyDir: {}}], containers: [{env: [{value: a}]}]", NULL));
+}

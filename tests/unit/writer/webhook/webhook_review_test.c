@@ -6,7 +6,9 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "security/seal.h"
 #include "support/call_rig.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 
 #define REVIEW(RESPONSE)                                                                           \
@@ -120,4 +122,96 @@ TEST_WITH(a_recorded_result_holds_nothing_copied_from_a_secret, call_rig_setup, 
         assert_false(call_rig_contains(&call->result, SECRET));
         assert_false(call_rig_contains(&call->remarks, SECRET));
     }
+}
+
+TEST_WITH(each_part_of_a_failed_response_has_its_message, call_rig_setup, call_rig_teardown)
+{
+    static const struct {
+        unsigned code;
+        const char *body, *message;
+    } rows[] = {{101, REVIEW("'allowed':true"), "HTTP status 101"},
+        {400, "", "rejected our request"}, {500, "{'message':'a'}", "HTTP status 500"},
+        {500, "{'kind':'Status'}", "HTTP status 500"},
+        {200, "{'response':true}", "response was absent"},
+        {200, "{'apiVersion':'v1','kind':'AdmissionReview','response':{'uid':'u'}}", "got v1,"},
+        {200, "{'apiVersion':'admission.k8s.io/v1','kind':'A','response':{'uid':'u'}}",
+            "expected webhook response"},
+        {200, REVIEW("'allowed':true,'warnings':'a'"), "response.warnings has the wrong"},
+        {200, REVIEW("'patch':'W10='"), "may not return response.patch"},
+        {200, REVIEW("'patchType':'JSONPatch'"), "may not return response.patchType"}};
+
+    assert_outcome(200, with_patch("[]x"), WEBHOOK_FAILED, "undecodable patch");
+    call_rig.target.type = WEBHOOK_VALIDATING;
+    FOR_ROWS (rows) {
+        assert_outcome(rows[row].code, REPEAT(rows[row].body), WEBHOOK_FAILED, rows[row].message);
+    }
+    assert_int_equal(
+        assert_outcome(200, REVIEW("\"allowed\":true"), WEBHOOK_ALLOWED, NULL)->remarks.size, 0);
+}
+
+#define CONVERSION(result)                                                                         \
+    REPEAT("{'apiVersion':'apiextensions.k8s.io/"                                                  \
+           "v1','kind':'ConversionReview','response':{'uid':'u','convertedObjects':[{}],'result':" \
+           "{" result "}}}")
+
+TEST_WITH(a_conversion_must_report_success, call_rig_setup, call_rig_teardown)
+{
+    call_rig.target.type = WEBHOOK_CONVERSION;
+    assert_outcome(200, CONVERSION("'status':'Success'"), WEBHOOK_ALLOWED, "[{}]");
+    assert_outcome(200, CONVERSION("'status':'Failure'"), WEBHOOK_FAILED, "not 'Success'");
+    assert_outcome(200, CONVERSION("'message':'why'"), WEBHOOK_FAILED, "why");
+    assert_outcome(200, "{}", WEBHOOK_FAILED, "response was absent");
+}
+
+TEST_WITH(
+    only_a_recorded_patch_of_a_secret_is_limited_to_metadata, call_rig_setup, call_rig_teardown)
+{
+    const char *allowed =
+        REPEAT("[{'op':'add','path':'/metadata/labels/a','value':'b'},{'op':'replace','path':'/"
+               "metadata/annotations/a'}]");
+
+    call_rig.request.is_secret = true;
+    assert_outcome(200, with_patch(PATCH), WEBHOOK_ALLOWED, PATCH);
+    call_rig.request.is_recorded = true;
+    assert_outcome(200, with_patch(allowed), WEBHOOK_ALLOWED, allowed);
+    assert_outcome(200,
+        with_patch(REPEAT("[{'op':'add','path':'/metadata/annotations/"
+                          "kubectl.kubernetes.io~1last-applied-configuration','value':'a'}]")),
+        WEBHOOK_DENIED, "only its labels");
+    call_rig.request.is_secret = false;
+    assert_outcome(200, with_patch(PATCH), WEBHOOK_ALLOWED, PATCH);
+}
+
+static const struct seal_key *find_key(void *key, const uint8_t id[SEAL_ID_SIZE])
+{
+    (void)id;
+    return key;
+}
+
+TEST_WITH(a_webhook_gets_a_secret_decrypted, call_rig_setup, call_rig_teardown)
+{
+    static const uint8_t id[SEAL_ID_SIZE] = {1}, secret[SEAL_SECRET_SIZE], uid[OBJECT_UID_SIZE];
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
+    AUTO(seal_key_destroy) struct seal_key *key = NULL;
+    struct doc encrypted;
+
+    assert_int_equal(seal_key_create(id, secret, &key), ERR_OK);
+    assert_int_equal(
+        secret_close(key, uid,
+            yaml_doc(
+                "{metadata: {uid: 00000000-0000-0000-0000-000000000000}, data: {a: " SECRET "}}"),
+            yaml_doc_arena(), &encrypted),
+        ERR_OK);
+    tree_set(yaml_doc_tree(), &call_rig.content, "oldObject", encrypted);
+    call_rig.request.is_secret = true;
+    assert_int_equal(webhook_review_encode(call_rig_open(), bytes_of_string("u"),
+                         &(struct secret_keys){find_key, key}, &body),
+        ERR_OK);
+    assert_true(call_rig_contains(&body, SECRET));
+}
+
+TEST(the_first_known_review_version_is_used)
+{
+    assert_true(webhook_review_prefers_v1beta1(yaml_doc("[v2, v1beta1, v1]")));
+    assert_false(webhook_review_prefers_v1beta1(yaml_doc("[v2, v1, v1beta1]")));
 }

@@ -124,3 +124,14 @@ TEST_WITH(changed_paths_are_json_pointers, admission_rig_setup, admission_rig_te
     paths = admission_chain_paths(&rig->writing.tree, &before, &after);
     admission_rig_assert_doc(rig, &paths, "[/a~1b/c~0, /grown/1, /cut, /gone]");
 }
+
+TEST_WITH(a_chain_is_active_only_with_rules_and_reports_a_denial, admission_rig_setup,
+    admission_rig_teardown)
+{
+    struct admission_rig *rig = *cmocka_state;
+
+    assert_false(admission_rig_chain(rig, ADMISSION_RIG_MAP).is_active);
+    admission_rig_validate(rig, "p", NEVER, "");
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_FORBIDDEN);
+    assert_true(rig->report.is_denied);
+}

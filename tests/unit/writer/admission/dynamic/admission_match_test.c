@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "schema/builtin.h"
 #include "support/admission_rig.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 #include "writer/admission/dynamic/admission_match.h"
 
@@ -74,4 +76,58 @@ TEST_WITH(
     crew_rig_put(
         &rig->crew, "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {a: b}}}");
     assert_string_equal(match(rig, by_namespace, ADMISSION_RIG_MAP, ""), "");
+}
+
+#define LABELED "{metadata: {labels: {a: b}}}"
+#define PLAIN "{metadata: {}}"
+
+TEST(selectors_see_the_old_or_the_new_version_of_a_namespace)
+{
+    static const struct {
+        const char *match, *object, *old, *part;
+        bool holds;
+    } rows[] = {
+        {"objectSelector: {matchLabels: {a: b}}", LABELED, PLAIN, "", true},
+        {"objectSelector: {matchLabels: {a: b}}", PLAIN, LABELED, "", true},
+        {"objectSelector: {matchLabels: {a: b}}", PLAIN, PLAIN, "", false},
+        {"objectSelector: {matchExpressions: [{key: a, operator: DoesNotExist}]}", NULL, LABELED,
+            "", false},
+        {"", NULL, "{}", "", true},
+        {"namespaceSelector: {matchLabels: {a: b}}", PLAIN, LABELED, "", false},
+        {"namespaceSelector: {matchLabels: {a: b}}", PLAIN, LABELED, "status", true},
+        {"namespaceSelector: {matchLabels: {a: b}}", NULL, LABELED, "", true},
+    };
+    struct admission_request request = {.resource = builtin_kind(KIND_NAMESPACE)};
+    struct admission_match compiled;
+
+    FOR_ROWS (rows) {
+        request.object = rows[row].object == NULL ? NULL : yaml_doc("%s", rows[row].object);
+        request.old = yaml_doc("%s", rows[row].old);
+        request.subresource =
+            schema_subresource_find(request.resource, bytes_of_string(rows[row].part));
+        ASSERT_ROW(admission_match_read(yaml_doc("{%s}", rows[row].match), false, yaml_doc_arena(),
+                       &compiled) == ERR_OK);
+        ASSERT_ROW(admission_match_holds(&compiled, &request, NULL) == rows[row].holds);
+    }
+    /* Unlike a binding, a webhook without rules matches nothing. */
+    assert_int_equal(
+        admission_match_read(yaml_doc("{}"), true, yaml_doc_arena(), &compiled), ERR_OK);
+    assert_false(admission_match_holds(&compiled, &request, NULL));
+}
+
+#define EVENTS_OF(group)                                                                           \
+    "{apiGroups: ['" group "'], apiVersions: [v1], operations: [CREATE], resources: [events]}"
+
+TEST_WITH(
+    only_an_exact_rule_replaces_an_equivalent_match, admission_rig_setup, admission_rig_teardown)
+{
+    struct admission_rig *rig = *cmocka_state;
+
+    assert_string_equal(
+        match(
+            rig, "{resourceRules: [" EVENTS_OF("") "," EVENTS_OF("events.k8s.io") "]}", EVENT, ""),
+        "events.k8s.io");
+    assert_string_equal(
+        match(rig, "{resourceRules: [" EVENTS_OF("") "," EVENTS_OF("other") "]}", EVENT, ""), "");
+    assert_string_equal(match(rig, "{resourceRules: " RULE("pods, ''", "") "}", EVENT, ""), "-");
 }

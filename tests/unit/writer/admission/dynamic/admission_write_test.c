@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "support/admission_rig.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
+#include "writer/admission/dynamic/admission_write.h"
 
 #define POD(metadata, spec)                                                                        \
     "{apiVersion: v1, kind: Pod, metadata: {namespace: default, " metadata "}, spec: {" spec       \
@@ -138,4 +141,105 @@ TEST_WITH(a_heartbeat_is_exempt, admission_rig_setup, admission_rig_teardown)
     assert_int_equal(admission_rig_write(rig, LEASE("a", "1")), ERR_OK);
     assert_true(rig->writing.is_heartbeat);
     admission_rig_assert_refused(rig, LEASE("b", "1"), "UPDATE - Lease");
+}
+
+TEST(the_subresource_of_a_change_depends_on_kind_field_and_controller)
+{
+    static const struct {
+        enum builtin kind;
+        const char *spec, *controller, *part;
+    } rows[] = {{KIND_POD, "nodeName: a", "other", "binding"},
+        {KIND_POD, "finalizers: [a]", "other", ""},
+        {KIND_NAMESPACE, "finalizers: [a]", "other", "finalize"},
+        {KIND_NAMESPACE, "nodeName: a", "other", ""}, {KIND_DEPLOYMENT, "replicas: 1", "other", ""},
+        {KIND_REPLICA_SET, "replicas: 1", "deployment-controller", ""}};
+    struct writing writing = {.tree.arena = yaml_doc_arena()};
+
+    FOR_ROWS (rows) {
+        const struct admission admission = {.writing = &writing,
+            .kind = builtin_kind(rows[row].kind),
+            .old = yaml_doc("{spec: {}}"),
+            .object = yaml_doc("{spec: {%s}}", rows[row].spec)};
+
+        writing.source.caller.user =
+            bytes_of_string(PRINTED("system:serviceaccount:kube-system:%s", rows[row].controller));
+        ASSERT_ROW(strcmp(admission_write_part(&admission), rows[row].part) == 0);
+    }
+}
+
+#define EMPTY_SCALE "{metadata: {}, spec: {}, status: {replicas: 0}}"
+
+TEST(a_subresource_shows_only_its_own_fields)
+{
+    static const struct {
+        enum builtin kind;
+        const char *part, *object, *shown;
+    } rows[] = {{KIND_DEPLOYMENT, "scale", "{}", EMPTY_SCALE},
+        {KIND_DEPLOYMENT, "scale", "{spec: {replicas: 0}}", EMPTY_SCALE},
+        {KIND_DEPLOYMENT, "scale", "{spec: {replicas: a}}", EMPTY_SCALE},
+        {KIND_POD, "eviction", "{metadata: {name: a}, spec: {nodeName: b}}",
+            "{metadata: {name: a}}"},
+        {KIND_DEPLOYMENT, "eviction", "{spec: {}}", "{spec: {}}"}};
+
+    FOR_ROWS (rows) {
+        struct doc *object = yaml_doc("%s", rows[row].object);
+        struct admission_request request = {
+            .resource = builtin_kind(rows[row].kind), .object = object, .old = object};
+        struct admission_stand_in stand_in;
+
+        admission_write_present(
+            yaml_doc_tree(), &request, bytes_of_string(rows[row].part), &stand_in);
+        ASSERT_ROW(doc_is_equal(request.object, yaml_doc("%s", rows[row].shown)));
+    }
+}
+
+TEST_WITH(a_rule_may_name_an_object_and_change_a_controller_update, admission_rig_setup,
+    admission_rig_teardown)
+{
+    struct admission_rig *rig = *cmocka_state;
+
+    admission_rig_mutate(rig, "p", "Object{metadata: Object.metadata{name: 'chosen'}}", "");
+    assert_int_equal(admission_rig_write(rig, POD("generateName: a-", "")), ERR_OK);
+    assert_string_equal(case_field(&rig->object, "metadata.name"), "chosen");
+    admission_rig_mutate(rig, "p", "[JSONPatch{op: 'remove', path: '/metadata/name'}]", "");
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_INVALID);
+    crew_rig_put(&rig->crew, SET("1", "1"));
+    crew_rig_put(&rig->crew, POD("name: a", ""));
+    admission_rig_mutate(rig, "p", "Object{metadata: Object.metadata{labels: {'c': 'd'}}}", "");
+    assert_int_equal(update(rig, "replicasets", "s", "spec", "replicas", doc_int(2)), ERR_OK);
+    assert_string_equal(case_field(&rig->object, "metadata.labels.c"), "d");
+    yaml_doc_assert(tree_at(&rig->object, "spec.replicas"), "2");
+    assert_int_equal(update(rig, "pods", "a", "spec", "nodeName", doc_text("one")), ERR_OK);
+    assert_null(tree_at(&rig->object, "metadata.annotations"));
+}
+
+#define OLD "{name: s, image: old}"
+#define NEW "{name: s, image: new}"
+
+TEST_WITH(only_a_restored_object_loses_an_item_that_was_injected_again, admission_rig_setup,
+    admission_rig_teardown)
+{
+    static const struct {
+        bool is_restored;
+        uint32_t changes;
+        const char *mutated, *kept;
+    } rows[] = {{true, 1, "[" NEW "," OLD "]", "[" NEW "]"},
+        {true, 1, "[{name: a}, {name: s, image: changed}," NEW "]", "[{name: a}," NEW "]"},
+        {true, 1, "{a: b}, unknown: {a: c}", "{a: b}, unknown: {a: c}"},
+        {true, 0, "[" OLD "," NEW "]", "[" OLD "," NEW "]"},
+        {false, 1, "[" OLD "," NEW "]", "[" OLD "," NEW "]"}};
+    const struct object_key key = object_key_of("", "pods", "default", "a");
+    struct admission_rig *rig = *cmocka_state;
+
+    crew_rig_put(&rig->crew, POD("name: a", ""));
+    FOR_ROWS (rows) {
+        struct admission_chain chain = admission_rig_chain(rig, POD("name: a", ""));
+        struct doc *object = yaml_doc("{spec: {containers: %s}}", rows[row].mutated);
+
+        chain.changes = rows[row].changes;
+        rig->writing.restored = rows[row].is_restored ? view_get(rig->view, &key) : NULL;
+        admission_write_drop_reinjected(
+            &chain, yaml_doc("{spec: {containers: [" OLD "], unknown: {a: b}}}"), object);
+        ASSERT_ROW(doc_is_equal(object, yaml_doc("{spec: {containers: %s}}", rows[row].kept)));
+    }
 }

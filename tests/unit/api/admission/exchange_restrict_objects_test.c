@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "support/identity_rig.h"
+#include "unit/unit.h"
+
+#define MIRROR "annotations: {kubernetes.io/config.mirror: a},"
+#define OWNER "apiVersion: v1, kind: Node, name: n1, controller: true"
+
+TEST_WITH(a_node_creates_only_its_own_mirror_pods, rig_setup, rig_teardown)
+{
+    /* Metadata, owner, the owner's UID unless it is the node's, spec, and a part of the denial. */
+    static const char *const rows[][5] = {
+        {"", OWNER, NULL, "nodeName: n1", "only create mirror pods"},
+        {MIRROR, OWNER, NULL, "nodeName: n2", "set to itself"},
+        {MIRROR, "apiVersion: v2, kind: Node, name: n1, controller: true", NULL, "nodeName: n1",
+            "only owner"},
+        {MIRROR, "apiVersion: v1, kind: Pod, name: n1, controller: true", NULL, "nodeName: n1",
+            "only owner"},
+        {MIRROR, "apiVersion: v1, kind: Node, name: n2, controller: true", NULL, "nodeName: n1",
+            "only owner"},
+        {MIRROR, "apiVersion: v1, kind: Node, name: n1", NULL, "nodeName: n1", "only owner"},
+        {MIRROR, (OWNER ", blockOwnerDeletion: true"), NULL, "nodeName: n1", "only owner"},
+        {MIRROR, OWNER, "other", "nodeName: n1", "only owner"},
+        {MIRROR, OWNER, NULL, "nodeName: n1, imagePullSecrets: [{name: s}]", "reference secrets"},
+        {MIRROR, OWNER, NULL, "nodeName: n1", ""},
+    };
+    const char *uid =
+        case_field(rig_create("/api/v1/nodes", "{metadata: {name: n1}}"), "metadata.uid");
+
+    FOR_ROWS (rows) {
+        const char *const *parts = rows[row];
+        const char *pod =
+            PRINTED("{metadata: {name: p, %s ownerReferences: [{%s, uid: %s}]}, spec: "
+                    "{%s, containers: [{name: c, image: i}]}}",
+                parts[0], parts[1], parts[2] != NULL ? parts[2] : uid, parts[3]);
+
+        yaml_doc_assert_text(
+            case_field(rig_post(parts[4][0] == '\0' ? 201 : 403, ONE "pods", AS_NODE("n1"), pod),
+                "message"),
+            parts[4]);
+    }
+}
+
+TEST_WITH(a_node_cannot_give_its_pod_resource_claims, rig_setup, rig_teardown)
+{
+    rig_create(ONE "pods",
+        "{metadata: {name: p}, spec: {resourceClaims: [{name: a, resourceClaimTemplateName: t}], "
+        "nodeName: n1, containers: [{name: c, image: i}]}}");
+    rig_patch(200, ONE "pods/p/status", AS_NODE("n1"), "{status: {phase: Running}}");
+    rig_patch(403, ONE "pods/p/status", AS_NODE("n1"),
+        "{status: {resourceClaimStatuses: [{name: a, resourceClaimName: b}]}}");
+    rig_patch(403, ONE "pods/p/status", AS_NODE("n1"),
+        "{status: {extendedResourceClaimStatus: {resourceClaimName: b, requestMappings: "
+        "[{containerName: c, resourceName: a.io/b, requestName: r}]}}}");
+}
+
+TEST_WITH(a_node_has_no_owner_and_reports_only_its_own_metrics, rig_setup, rig_teardown)
+{
+    rig_post(403, "/api/v1/nodes", AS_NODE("n1"),
+        "{metadata: {name: n1, ownerReferences: [{" OWNER ", uid: u}]}}");
+    rig_post(201, "/api/v1/nodes", AS_NODE("n1"), "{metadata: {name: n1}}");
+    rig_post(403, "/apis/reckon.dev/v1/measurements", AS_NODE("n1"), "{metadata: {name: n2}}");
+    rig_post(201, "/apis/reckon.dev/v1/measurements", AS_NODE("n1"), "{metadata: {name: n1}}");
+}
+
+TEST_WITH(forbidden_labels_are_named_once_and_in_order, rig_setup, rig_teardown)
+{
+    rig_create("/api/v1/nodes", "{metadata: {name: n1, labels: {k8s.io/a: a, k8s.io/b: a}}}");
+    assert_string_equal(
+        case_field(rig_patch(403, "/api/v1/nodes/n1", AS_NODE("n1"),
+                       "{metadata: {labels: {k8s.io/a: null, k8s.io/b: b, k8s.io/c: c}}}"),
+            "message"),
+        "nodes \"n1\" is forbidden: node \"n1\" is not allowed to modify labels: k8s.io/a, "
+        "k8s.io/b, k8s.io/c");
+}
