@@ -3,6 +3,7 @@
 
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "support/case_text.h"
 #include "unit/unit.h"
 
 #define POLICY(spec)                                                                               \
@@ -173,5 +174,63 @@ TEST_WITH(a_policy_that_cannot_be_read_isolates_and_allows_nothing, set_up, tear
                      "[{\"key\":\"a\",\"operator\":\"Unknown\"}]}}]}]"));
     assert_int_equal(policy_failure(rig->policy), ERR_INVALID);
     assert_true(policy_isolates(rig->policy, POLICY_INGRESS, &web));
+    assert_string_equal(lines(rig, POLICY_INGRESS, &web), "");
+}
+
+TEST(only_an_unfinished_pod_in_the_pod_network_has_an_address)
+{
+    static const char *const rows[] = {"status: {podIPs: [{ip: x}, {ip: 10.244.1.5}]}",
+        "status: {podIPs: [{ip: 10.244.1.x}]}", "status: {podIP: 10.244.1.x}",
+        "status: {podIP: 10.244.1.5, phase: Succeeded}",
+        "status: {podIP: 10.244.1.5, phase: Failed}",
+        "status: {podIP: 10.244.1.5}, spec: {hostNetwork: true}"};
+
+    FOR_ROWS (rows) {
+        ASSERT_ROW(policy_pod_address(yaml_doc("{%s}", rows[row]), service_rules_families).size ==
+                   (row == 0 ? 4 : 0));
+    }
+}
+
+TEST_WITH(a_named_ingress_port_needs_a_protocol_and_a_number_but_no_set, set_up, tear_down)
+{
+    struct rig *rig = *cmocka_state;
+    struct policy_pod web = pod_of(rig, "one", "web");
+
+    web.pod = yaml_doc(
+        "{spec: {containers: [{ports: [{name: http}, {name: http, protocol: X, containerPort: 1}, "
+        "{name: other, containerPort: 2}, {name: http, containerPort: 3}]}]}}");
+    read(rig, REPEAT(POLICY("'policyTypes':['Ingress'],'ingress':[{'ports':[{'port':'http'}]}],'"
+                            "egress':[{'to':[{'podSelector':{}}]}]")));
+    assert_string_equal(lines(rig, POLICY_INGRESS, &web), "tcp dport 3 return\n");
+    assert_int_equal(policy_cost(rig->policy).sets, 0);
+}
+
+TEST_WITH(equal_selectors_in_two_namespaces_do_not_share_a_set, set_up, tear_down)
+{
+    struct rig *rig = *cmocka_state;
+    struct rule_list rules;
+
+    rule_list_init(&rules, &rig->arena);
+    for (int i = 0; i < 2; i++) {
+        read(rig, REPEAT(PRINTED("{'metadata':{'namespace':'n%d'},'spec':{'ingress':[{'from':[{'"
+                                 "podSelector':{}}]}]}}",
+                      i)));
+        policy_add_sets(rig->policy, service_rules_families, &rules);
+    }
+    assert_int_equal(rules.count, 2);
+    assert_false(bytes_are_equal(rules.items[0].key, rules.items[1].key));
+}
+
+TEST_WITH(an_invalid_block_or_selector_allows_nothing, set_up, tear_down)
+{
+    struct rig *rig = *cmocka_state;
+    struct policy_pod web = pod_of(rig, "one", "web");
+
+    read(rig,
+        REPEAT(POLICY(
+            "'ingress':[{'from':[{'ipBlock':{'cidr':'10.0.0.0/99'}},{'ipBlock':{'cidr':[1]}}]}]")));
+    assert_string_equal(lines(rig, POLICY_INGRESS, &web), "");
+    read(rig, REPEAT("{'spec':{'ingress':[{}],'podSelector':{'matchExpressions':[{'key':'a','"
+                     "operator':'Unknown'}]}}}"));
     assert_string_equal(lines(rig, POLICY_INGRESS, &web), "");
 }

@@ -8,10 +8,13 @@
     isolation_rig_doc(rig, "{'metadata':{'namespace':'one','uid':'" uid "','labels':{'app':'" app  \
                            "'}},'status':{'phase':'" phase "'}}")
 
+static int ready_count;
+
 static void on_ready(void *data, struct bytes pod_uid)
 {
     (void)data;
     assert_int_equal(pod_uid.size, 1);
+    ready_count++;
 }
 
 static struct isolation_rig *start(void **cmocka_state, bool has_policy)
@@ -151,4 +154,47 @@ RIG_TEST(a_named_port_may_belong_to_a_sidecar)
     RIG_RUN_UNTIL(rig, is_ready(rig, "a"));
     assert_false(isolation_rig_wrote(rig, "dport 8081"));
     assert_true(isolation_rig_wrote(rig, "dport 8082"));
+}
+
+/* Each wait for another sandbox shows that "a" has had its turn too. */
+RIG_TEST(only_a_new_pending_pod_waits_for_a_read_of_the_policies)
+{
+    struct isolation_rig *rig = start(cmocka_state, false);
+    const struct doc *pending = POD("b", "open", "Pending");
+
+    pod_isolation_begin(rig->isolation);
+    add_sandbox(rig, "b", "10.244.1.6", pending);
+    RIG_RUN_UNTIL(rig, is_ready(rig, "b"));
+    rig->api.read_refusal = ERR_UNAVAILABLE;
+    ready_count = 0;
+    add_sandbox(rig, "a", ADDRESS, POD("a", "open", "Pending"));
+    add_sandbox(rig, "c", "10.244.1.7", POD("c", "open", "Running"));
+    add_sandbox(rig, "d", "10.244.1.x", POD("d", "open", "Running"));
+    RIG_RUN_UNTIL(rig, is_ready(rig, "c"));
+    assert_int_equal(ready_count, 1);
+    assert_non_null(strstr(pod_isolation_wait_reason(rig->isolation, "d"), "no address"));
+    pod_isolation_take_pod(rig->isolation, pending, pending);
+    pod_isolation_reset(rig->isolation, "b");
+    pod_isolation_reset(rig->isolation, "unknown");
+    RIG_RUN_UNTIL(rig, is_ready(rig, "b"));
+    assert_true(waits_for(rig, "reading policies"));
+    rig->api.read_refusal = ERR_OK;
+    RIG_RUN_UNTIL(rig, is_ready(rig, "a"));
+}
+
+RIG_TEST(a_sandbox_waits_only_for_the_tables_of_its_addresses)
+{
+    struct isolation_rig *rig = start(cmocka_state, true);
+
+    pod_isolation_begin(rig->isolation);
+    add_sandbox(rig, "b", ADDRESS, POD("b", "closed", "Running"));
+    RIG_RUN_UNTIL(rig, is_ready(rig, "b"));
+    rig->paper->error = (struct error){.code = ERR_IO, .text = "nft failed"};
+    pod_isolation_take_pod(rig->isolation, NULL, POD("a", "closed", "Running"));
+    pod_isolation_take_addresses(
+        rig->isolation, "a", &(struct network_status){.address = "", .address6 = "fd00::5"});
+    RIG_RUN_UNTIL(rig, waits_for(rig, "nft failed"));
+    pod_isolation_reset(rig->isolation, "b");
+    RIG_RUN_UNTIL(rig, is_ready(rig, "b"));
+    assert_false(is_ready(rig, "a"));
 }

@@ -44,7 +44,7 @@ static void check_change(
     assert_int_equal(policy_barrier_create(&options, &barrier), ERR_OK);
     earlier = policy_barrier_request(barrier, one);
     assert_false(policy_barrier_has_passed(barrier, one, earlier));
-    RIG_RUN_UNTIL(rig, passes == 1);
+    posix_world_run_until(&rig->api.world, &passes, 1);
     isolation_rig_request(rig, method, path, json);
     request = policy_barrier_request(barrier, one);
     for (int i = 0; i < 5; i++) {
@@ -67,4 +67,25 @@ RIG_TEST(a_request_waits_for_a_created_a_changed_and_a_deleted_policy)
     check_change(*cmocka_state, "POST", RIG_POLICIES, "{'metadata':{'name':'a'},'spec':{}}");
     check_change(*cmocka_state, "PATCH", RIG_POLICIES "/a", "{'spec':{'ingress':[{}]}}");
     check_change(*cmocka_state, "DELETE", RIG_POLICIES "/a", "{}");
+}
+
+RIG_TEST(a_current_policy_does_not_hide_a_missing_one)
+{
+    isolation_rig_request(
+        *cmocka_state, "POST", RIG_POLICIES, "{'metadata':{'name':'z'},'spec':{}}");
+    check_change(*cmocka_state, "POST", RIG_POLICIES, "{'metadata':{'name':'a'},'spec':{}}");
+}
+
+RIG_TEST(each_namespace_waits_for_its_own_list)
+{
+    const struct isolation_rig *rig = *cmocka_state;
+    const struct bytes one = bytes_of_string("one"), two = bytes_of_string("two");
+    struct policy_barrier *barrier;
+
+    assert_int_equal(
+        policy_barrier_create(&(struct policy_barrier_options){.env = rig->env}, &barrier), ERR_OK);
+    assert_false(policy_barrier_has_passed(barrier, one, policy_barrier_request(barrier, one)));
+    assert_false(policy_barrier_has_passed(barrier, two, policy_barrier_request(barrier, two)));
+    policy_barrier_destroy(&barrier);
+    policy_barrier_destroy(&barrier);
 }
