@@ -304,6 +304,18 @@ static bool is_overtaken(
     return planner->source->after != NULL && (subject->after == NULL) != (subject->now == NULL);
 }
 
+static enum err leave_overtaken(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    if (rollback_is_same_uid(subject->then, subject->now) &&
+        rollback_is_terminating(subject->now)) {
+        planner->reason = rollback_claim_advice(planner, subject);
+        return planner->tree->err;
+    }
+    return leave(
+        planner, subject->now == NULL ? "that was a later change" : "it was created again later");
+}
+
 /* A recreated owner gets back its revision history, its finished or running Jobs, and its claims,
  * including claims that were created since. */
 static bool comes_with_owner(const struct rollback_planner *planner,
@@ -570,8 +582,7 @@ static enum err choose_step(
         return ERR_OK;
     }
     if (is_overtaken(planner, subject)) {
-        return leave(planner,
-            subject->now == NULL ? "that was a later change" : "it was created again later");
+        return leave_overtaken(planner, subject);
     }
     if (subject->then == NULL) {
         return delete_new(planner, subject);
