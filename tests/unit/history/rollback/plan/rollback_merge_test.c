@@ -5,6 +5,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "schema/builtin.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 static void check(
@@ -125,4 +126,143 @@ TEST(a_moved_bracket_is_no_reordering)
 {
     check(ALERTS("1h", ")\\n", ""), ALERTS("30m", ")\\n", ""), ALERTS("30m", "", ")\\n"),
         ALERTS("1h", "", ")\\n"), false);
+}
+
+static void check_conflict(const char *before, const char *after, const char *now)
+{
+    check(before, after, now, now, true);
+}
+
+TEST(a_value_that_changed_its_type_or_is_new_is_not_merged)
+{
+    check_conflict("{a: 1}", "{a: {b: 1}}", "{a: {b: 1, c: 2}}");
+    check_conflict("{a: {b: 1}}", "{a: 1}", "{a: {b: 1, c: 2}}");
+    check_conflict("{}", "{a: {b: 1}}", "{a: {b: 1, c: 2}}");
+    check_conflict("{spec: {}}", "{spec: {securityContext: {runAsUser: 1}}}",
+        "{spec: {securityContext: {runAsUser: 1, fsGroup: 2}}}");
+    check_conflict("{}", "{data: 1}", "{data: 2}");
+}
+
+TEST(sets_and_maps_are_merged_by_entry)
+{
+    check("{metadata: {finalizers: [a]}}", "{metadata: {finalizers: [a, b]}}",
+        "{metadata: {finalizers: [b, c, a]}}", "{metadata: {finalizers: [c, a]}}", false);
+    check("{}", "{annotations: {a: 1}}", "{annotations: {a: 1, b: 2}}", "{annotations: {b: 2}}",
+        false);
+    check("{data: {}}", "{data: {a: 1}}", "{data: {a: 1}, b: 2}", "{data: {}, b: 2}", false);
+    check("{a: 1, data: {k: 1}}", "{a: 2, data: {k: 1}}", "{a: 2, data: {}}", "{a: 1, data: {}}",
+        false);
+}
+
+#define A SET(A, a)
+#define B SET(B, b)
+#define C SET(C, c)
+
+TEST(a_later_order_stays)
+{
+    check(ENV(A SET(B, 0)), ENV(A B), ENV(B A), ENV(SET(B, 0) A), false);
+    check(ENV(A B), ENV(B A), ENV(A B C), ENV(A B C), false);
+    check(ENV(A B C), ENV(A B), ENV(B A), ENV(B C A), false);
+    check_conflict(ENV(A B C), ENV(B A C), ENV(C B A));
+}
+
+TEST(a_duplicate_key_in_any_version_prevents_matching)
+{
+    check_conflict(ENV(A SET(A, x)), ENV(A), ENV(A B));
+    check_conflict(ENV(A), ENV(A SET(A, x)), ENV(SET(A, z) B));
+    check(ENV(SET(A, x) B), ENV(A B), ENV(A B SET(A, z)), ENV(SET(A, x) B SET(A, z)), false);
+}
+
+#define LINES(first, last) "{a: \"" first "\\nx\\ny\\n" last "\\n\"}"
+
+TEST(only_plain_texts_are_merged_by_lines)
+{
+    const struct rollback_versions versions = {yaml_doc(LINES("old", "old")),
+        yaml_doc(LINES("new", "old")), yaml_doc(LINES("new", "later"))};
+    bool is_partial = false;
+
+    check(LINES("old", "old"), LINES("new", "old"), LINES("new", "later"), LINES("old", "later"),
+        false);
+    check(LINES("a\\nb", "old"), LINES("b\\na", "old"), LINES("b\\na", "later"),
+        LINES("a\\nb", "later"), false);
+    check_conflict(LINES("old", "old"), LINES("\\0", "old"), LINES("\\0", "later"));
+    (void)rollback_merge(yaml_doc_tree(), builtin_kind(KIND_POD), versions, &is_partial);
+    assert_true(is_partial);
+    (void)rollback_merge_by_lines(
+        yaml_doc_tree(), builtin_kind(KIND_SECRET), versions, &is_partial);
+    assert_true(is_partial);
+}
+
+TEST(a_line_that_moves_to_another_item_is_a_conflict)
+{
+    check_conflict("{a: [old, x, {b: {d: 1}, m: 1}, p, q, {c: {e: 1}}]}",
+        "{a: [new, x, {b: {d: 1}, m: 1}, p, q, {c: {e: 1}}]}",
+        "{a: [new, x, {b: {d: 1}}, p, q, {c: {e: 1}, m: 1}]}");
+}
+
+#define CONTAINER_FIELDS(fields)                                                                   \
+    "{'f:spec': {'f:containers': {'k:{\"name\":\"c\"}': {" fields "}}}}"
+#define CONTAINERS(items) "{spec: {containers: [" items "]}}"
+
+TEST(only_the_fields_of_a_set_are_taken)
+{
+    static const struct {
+        const char *set, *from, *into, *result;
+    } cases[] = {
+        {"{'v:a': {}}", "{a: 1}", "{a: 2}", "{a: 2}"},
+        {"{'f:a': {}}", "{a: {b: 1}}", "{}", "{a: {b: 1}}"},
+        {"{'f:a': {'f:b': {}}}", "{}", "{a: {b: 1, c: 2}}", "{a: {c: 2}}"},
+        {"{'f:a': {'f:b': {}}}", "{}", "{a: {b: 1}}", "{}"},
+        {"{'f:a': {'f:b': {}}}", "{a: {c: 1}}", "{}", "{}"},
+        {"{'f:a': {'f:b': {}}}", "{a: {}}", "{a: {b: 1}}", "{a: {}}"},
+        {"{'f:a': {}}", "{a: null}", "{a: null}", "{a: null}"},
+        {"{'f:spec': {}}", "{spec: {a: 1}}", "{spec: {a: 2}}", "{spec: {a: 2}}"},
+        {"{'f:spec': {}}", "{}", "{spec: {a: 2}}", "{}"},
+        {"{'f:spec': {}}", "{spec: {a: 1}}", "{}", "{spec: {a: 1}}"},
+        {"{'f:spec': {}}", "{spec: 1}", "{spec: {a: 2}}", "{spec: 1}"},
+        {"{'f:spec': {}}", "{spec: {a: 1}}", "{spec: 2}", "{spec: {a: 1}}"},
+        {CONTAINER_FIELDS("'f:image': {}"), CONTAINERS("{name: c, image: i}, {name: e}"),
+            CONTAINERS("{name: d}"), CONTAINERS("{name: d}")},
+        {CONTAINER_FIELDS("'f:image': {}"), CONTAINERS(""), CONTAINERS("{name: c, image: i}"),
+            CONTAINERS("{name: c, image: i}")},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct doc result = rollback_merge_fields(yaml_doc_tree(), builtin_kind(KIND_POD),
+            yaml_doc("%s", cases[i].set), yaml_doc("%s", cases[i].from),
+            yaml_doc("%s", cases[i].into));
+
+        if (!doc_is_equal(&result, yaml_doc("%s", cases[i].result))) {
+            fail_msg("case %zu: not %s", i, cases[i].result);
+        }
+    }
+}
+
+TEST(a_binary_version_is_not_merged_even_if_the_result_is_text)
+{
+    check_conflict(
+        LINES("a", "old\\nz\\nold"), LINES("\\0", "new\\nz\\nold"), LINES("a", "new\\nz\\nlater"));
+}
+
+TEST(a_second_revert_finds_nothing_left)
+{
+    static const char *const texts[] = {"a\n", "b\n", "a\na\n", "a\nb\n", "b\na\n", "a\na\na\n",
+        "a\na\nb\n", "a\nb\na\n", "b\na\na\n", "a\nb\nb\n", "b\na\nb\n", "a\nb\na\nb\n"};
+    const size_t count = sizeof texts / sizeof texts[0];
+    const struct schema_kind *kind = builtin_kind(KIND_CONFIG_MAP);
+
+    for (size_t i = 0; i < count * count * count; i++) {
+        const struct doc before = doc_text(texts[i % count]),
+                         after = doc_text(texts[i / count % count]),
+                         now = doc_text(texts[i / count / count]);
+        bool is_partial, is_partial_again;
+        const struct doc first = rollback_merge_by_lines(
+            yaml_doc_tree(), kind, (struct rollback_versions){&before, &after, &now}, &is_partial);
+        const struct doc second = rollback_merge_by_lines(yaml_doc_tree(), kind,
+            (struct rollback_versions){&before, &after, &first}, &is_partial_again);
+
+        if (!doc_is_equal(&first, &second) || is_partial != is_partial_again) {
+            fail_msg("combination %zu", i);
+        }
+    }
 }

@@ -46,6 +46,7 @@ TEST(the_last_version_is_the_one_that_was_deleted)
 
     assert_null(rollback_history_last(&history, first));
     rollback_history_add_change(&history, first, second);
+    assert_null(rollback_history_last(&history, first));
     rollback_history_add_change(&history, second, NULL);
     rollback_history_finish(&history);
     assert_ptr_equal(rollback_history_last(&history, first), second);
@@ -90,4 +91,105 @@ TEST(a_lookup_survives_the_deletion_of_its_snapshot)
     assert_int_equal(
         object_revision(rollback_history_last(&history, view_get(view, &key))), edited);
     history_rig_deinit(&rig);
+}
+
+/* The ConfigMaps "a" and "b" of the target state, which is at revision 2. */
+static struct object *first_map, *second_map;
+static struct rollback_history lookups;
+
+static struct object *create(const char *name)
+{
+    (void)history_rig_put(&rig, name, "{}");
+    return object_ref(rig.changes.items[0].after);
+}
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    lookups = (struct rollback_history){0};
+    history_rig_init(&rig);
+    first_map = create("a");
+    second_map = create("b");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    object_release(&first_map);
+    object_release(&second_map);
+    rollback_history_deinit(&lookups);
+    history_rig_deinit(&rig);
+    return 0;
+}
+
+static void answer(void)
+{
+    assert_true(rollback_history_is_pending(&lookups));
+    lookups.until = rig.revision_next - 1;
+    assert_int_equal(rollback_history_read(&lookups, &rig.log, 2, lookups.until), ERR_OK);
+    rollback_history_finish(&lookups);
+}
+
+TEST_WITH(authors_are_found_for_all_operations_and_namespaces, setup, teardown)
+{
+    struct operation operations[] = {operation_put("a", ANY_REVISION, bytes_of_string("\x80")),
+        operation_put("a", ANY_REVISION, bytes_of_string("\x80"))};
+
+    operations[1].key.namespace = bytes_of_string("shop");
+    assert_int_equal(history_rig_write(&rig, operations, 2), ERR_OK);
+    for (int is_answered = 0; is_answered < 2; is_answered++) {
+        assert_int_equal(rollback_history_authors(&lookups, first_map).has_user, is_answered);
+        assert_int_equal(
+            rollback_history_authors(&lookups, rig.changes.items[1].after).has_user, is_answered);
+        assert_false(rollback_history_authors(&lookups, second_map).has_user);
+        if (!is_answered) {
+            answer();
+        }
+    }
+}
+
+TEST_WITH(only_a_deletion_by_the_same_rollback_counts_as_a_removal, setup, teardown)
+{
+    rig.origin = &(struct origin){.back = 1};
+    (void)history_rig_delete(&rig, "b");
+    rig.origin = &(struct origin){.back = 2};
+    (void)history_rig_put(&rig, "b", "{}");
+    (void)history_rig_put(&rig, "b", "{'data': {}}");
+    rig.origin = NULL;
+    (void)history_rig_delete(&rig, "a");
+    (void)history_rig_put(&rig, "a", "{}");
+    rig.origin = &(struct origin){.back = 2};
+    (void)history_rig_put(&rig, "a", "{'metadata': {'deletionTimestamp': 't'}}");
+    rig.origin = NULL;
+    (void)history_rig_delete(&rig, "a");
+    assert_null(rollback_history_removed(&lookups, object_key_encoded(first_map)));
+    assert_null(rollback_history_removed(&lookups, object_key_encoded(second_map)));
+    answer();
+    assert_non_null(rollback_history_removed(&lookups, object_key_encoded(first_map)));
+    assert_null(rollback_history_removed(&lookups, object_key_encoded(second_map)));
+}
+
+TEST_WITH(the_writes_of_other_users_during_a_session_are_listed, setup, teardown)
+{
+    struct origin origin = {.has_request = true,
+        .request = {.verb = bytes_of_string("update"), .session = bytes_of_string("other")}};
+    uint32_t cursor = 0;
+
+    (void)history_rig_put(&rig, "a", "{'n': 3}");
+    rig.origin = &origin;
+    (void)history_rig_put(&rig, "a", "{'n': 4}");
+    (void)history_rig_delete(&rig, "a");
+    rig.user = "system:node:n";
+    (void)history_rig_put(&rig, "a", "{'n': 6}");
+    assert_null(rollback_history_next_other(&lookups, first_map, &cursor));
+    assert_false(rollback_history_is_pending(&lookups));
+    rig.user = "admin";
+    lookups.session = origin.request.session = bytes_of_string("own");
+    (void)history_rig_put(&rig, "a", "{'n': 7}");
+    assert_null(rollback_history_next_other(&lookups, first_map, &cursor));
+    answer();
+    assert_int_equal(rollback_history_next_other(&lookups, first_map, &cursor)->revision, 3);
+    assert_int_equal(rollback_history_next_other(&lookups, first_map, &cursor)->revision, 4);
+    assert_null(rollback_history_next_other(&lookups, first_map, &cursor));
 }

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "state/object_doc.h"
+#include "support/plan_script.h"
+#include "unit/unit.h"
+
+#define READS                                                                                      \
+    "spec.containers: [{name: c, envFrom: [{configMapRef: {name: a}}, "                            \
+    "{secretRef: {name: a}}]}]"
+#define MOUNTS(mount) "pod/p spec.containers: [{name: c, volumeMounts: [{" mount "}]}]"
+#define STALE(commands, is_stale) assert_int_equal(count_readers(commands), is_stale)
+
+static uint32_t count_readers(const char *commands)
+{
+    uint32_t count = 0;
+
+    script_run(commands);
+    script.source.then_ms = 1767225600000; /* 2026-01-01 */
+    assert_int_equal(script_plan(), ERR_OK);
+    for (uint32_t i = 0; i < script.plan.count; i++) {
+        count += tree_count(&script.plan.steps[i].readers);
+    }
+    return count;
+}
+
+TEST_WITH(a_sub_path_is_stale_if_it_may_hold_the_changed_key, NULL, script_teardown)
+{
+    script_given("cm/a data.k: old; then; cm/a data.k: new; "
+                 "pod/p spec.volumes: [{name: v, configMap: {name: a}}]");
+    STALE(MOUNTS("name: v, subPath: k"), true);
+    STALE(MOUNTS("name: v, subPath: other"), false);
+    STALE(MOUNTS("name: other, subPath: k"), false);
+    STALE(MOUNTS("name: v, subPathExpr: x"), true);
+    STALE(MOUNTS("name: v, subPath: ..data"), true);
+    STALE(MOUNTS("name: v, subPath: k/"), true);
+    STALE(MOUNTS("name: v, subPath: dir") ", spec.volumes: [{name: v, configMap: {name: a, items: "
+                                          "[{key: k, path: dir/k}]}}]",
+        true);
+}
+
+TEST_WITH(a_started_pod_holds_the_last_values_of_a_deleted_object, NULL, script_teardown)
+{
+    script_given(
+        "cm/owner; cm/a data.k: old; owns cm/owner cm/a; pod/p " READS "; then; cm/a data.k: new");
+    STALE("delete cm/a", true);
+    STALE("delete cm/a; pod/p status.phase: Pending", false);
+    STALE("redact cm/a; delete cm/a", false);
+    STALE("recreate cm/a; cm/a data.k: old; delete cm/owner", false);
+    STALE("cm/a immutable: true; --replace", true);
+    STALE("cm/a immutable: true; --replace --recreate", false);
+}
+
+#define STARTED(year) "[{state: {running: {startedAt: '" #year "-01-01T00:00:00Z'}}}]"
+
+TEST_WITH(a_pod_that_has_run_since_the_target_is_not_stale, NULL, script_teardown)
+{
+    script_given("cm/a; pod/p " READS
+                 ", status.containerStatuses: " STARTED(2025) "; then; cm/a data.k: new");
+    STALE("", false);
+    STALE("pod/p status.phase: Running", false);
+    STALE("--fork", true);
+    STALE("recreate pod/p", true);
+    STALE("pod/p status.containerStatuses: null", true);
+    STALE("pod/p status.containerStatuses: [{state: {waiting: {}}}]", true);
+    STALE("pod/p status.initContainerStatuses: " STARTED(2026), true);
+    STALE("pod/p status.containerStatuses: " STARTED(2026) "; then; cm/a data.k: newer", false);
+}
+
+TEST_WITH(readers_are_found_in_each_namespace_of_the_plan, NULL, script_teardown)
+{
+    script_given("m:pod/p " READS "; then");
+    STALE("m:secret/a data.k: eA==", true);
+    STALE("a:cm/a; m:cm/a data.k: new", true);
+    STALE("a:secret/a; m:secret/a data.k: eA==", true);
+    STALE("z:cm/a; z:secret/a; m:secret/a data.k: eA==", true);
+}
+
+#define RESTARTED(time)                                                                            \
+    "spec.template.metadata.annotations: {kubectl.kubernetes.io/restartedAt: '" time "'}"
+
+TEST_WITH(only_workloads_that_can_read_the_restored_value_are_restarted, NULL, script_teardown)
+{
+    script_given("--restart; as cluster; cm/b; deploy/d; sts/s " RESTARTED(
+        "2026-12-21T02:06:04Z") "; pod/p " READS "; controls sts/s pod/p");
+    PLAN("cm/a; then; cm/a data.k: new; delete cm/b; deploy/d spec.replicas: 2",
+        "restore cm/a, undelete cm/b, restore deploy/d, restart sts/s");
+    WANTS("sts/s", RESTARTED("2026-12-21T02:06:05Z"));
+    WANTS("deploy/d", "spec.template.metadata.annotations: null");
+    PLAN("then; cm/a data.k: new", "delete cm/a");
+    PLAN("cm/a; then; cm/a data.k: new; terminate sts/s", "restore cm/a, refuse sts/s");
+    WANTS("sts/s", "spec: null");
+    PLAN("cm/a; then; cm/a data.k: new; recreate sts/s", "restore cm/a");
+    PLAN("cm/a; widget/w; controls widget/w sts/s; then; cm/a data.k: new",
+        "restore cm/a, restart sts/s");
+}
+
+static enum err open_result;
+
+static enum err open_only_target(void *data, const struct schema_kind *kind,
+    const struct object *object, struct arena *arena, struct doc *out_doc)
+{
+    (void)data;
+    return object_revision(object) > view_stat(script.source.then)->revision
+               ? open_result
+               : object_doc_of(object, kind, 0, arena, out_doc);
+}
+
+TEST_WITH(only_a_missing_key_of_the_last_version_is_tolerated, NULL, script_teardown)
+{
+    script_run("secret/a; pod/p " READS "; then; secret/a data.k: eA==; delete secret/a");
+    script.source.open = open_only_target;
+    open_result = ERR_UNAVAILABLE;
+    assert_int_equal(script_plan(), ERR_OK);
+    open_result = ERR_CORRUPT;
+    assert_int_equal(script_plan(), ERR_CORRUPT);
+}
