@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "support/api_rig.h"
 #include "unit/unit.h"
 
 /* A fake node with leftovers of the pods "a" and "b". It completes requests immediately. */
@@ -13,7 +14,10 @@ static struct {
     volumes_listed_fn on_volumes;
     void *data;
     int lists; /* Calls of on_listed. */
-    char removed[64];
+    char removed[128];
+    const struct error *result;
+    runtime_done_fn on_killed; /* The test completes these requests. */
+    void *killed;
 } node;
 
 static void note_removal(const char *part, const char *pod_uid)
@@ -35,7 +39,7 @@ static void remove_sandbox(
 {
     (void)runtime;
     note_removal("sandbox", pod_uid);
-    on_done(data, NULL);
+    on_done(data, node.result);
 }
 
 static void list_networks(struct network *network, network_listed_fn on_listed, void *data)
@@ -50,7 +54,7 @@ static void stop_network(
 {
     (void)network;
     note_removal("network", pod_uid);
-    on_done(data, NULL);
+    on_done(data, node.result);
 }
 
 static void list_volumes(struct volumes *volumes, volumes_listed_fn on_listed, void *data)
@@ -65,7 +69,7 @@ static void remove_volumes(
 {
     (void)volumes;
     note_removal("volumes", pod_uid);
-    on_done(data, NULL);
+    on_done(data, node.result);
 }
 
 static void on_listed(void *data)
@@ -79,20 +83,39 @@ static bool is_known(void *data, const char *pod_uid)
     return strcmp(pod_uid, data) == 0;
 }
 
-TEST(orphans_are_removed_completely)
+static void kill_container(
+    struct runtime *runtime, const char *id, int signal, runtime_done_fn on_done, void *data)
 {
-    static const struct runtime_ops runtime_ops = {
-        .list = list_containers, .sandbox_remove = remove_sandbox};
+    (void)runtime;
+    (void)signal;
+    note_removal("kill", id);
+    node.on_killed = on_done;
+    node.killed = data;
+}
+
+static struct orphans *create(struct env *env)
+{
+    static const struct runtime_ops runtime_ops = {.list = list_containers,
+        .sandbox_remove = remove_sandbox,
+        .container_kill = kill_container};
     static const struct network_ops network_ops = {.list = list_networks, .pod_stop = stop_network};
     static const struct volumes_ops volumes_ops = {.list = list_volumes, .remove = remove_volumes};
-    struct runtime runtime = {.ops = &runtime_ops};
-    struct network network = {.ops = &network_ops};
-    struct volumes volumes = {.ops = &volumes_ops};
-    char known[] = "a";
+    static struct runtime runtime = {.ops = &runtime_ops};
+    static struct network network = {.ops = &network_ops};
+    static struct volumes volumes = {.ops = &volumes_ops};
     struct orphans *orphans;
 
+    memset(&node, 0, sizeof node);
     assert_int_equal(
-        orphans_create(NULL, &runtime, &network, &volumes, on_listed, NULL, &orphans), ERR_OK);
+        orphans_create(env, &runtime, &network, &volumes, on_listed, NULL, &orphans), ERR_OK);
+    return orphans;
+}
+
+TEST(orphans_are_removed_completely)
+{
+    char known[] = "a";
+    struct orphans *orphans = create(NULL);
+
     node.on_container(node.data, &(struct runtime_status){.pod_uid = "a", .id = "1"});
     node.on_container(node.data, NULL);
     node.on_network(node.data, &(struct network_status){.pod_uid = "b"});
@@ -114,4 +137,62 @@ TEST(orphans_are_removed_completely)
     assert_true(orphans_are_gone(orphans));
     assert_int_equal(orphans_failures(orphans), 0);
     orphans_destroy(&orphans);
+}
+
+/* Pod "a" runs the containers 1 to 3, and pod "b" runs 4. Both have an address. */
+static struct orphans *create_running(struct env *env)
+{
+    struct orphans *orphans = create(env);
+
+    for (int i = 1; i <= 4; i++) {
+        node.on_container(node.data,
+            &(struct runtime_status){
+                .pod_uid = {i < 4 ? 'a' : 'b'}, .id = {(char)('0' + i)}, .phase = RUNTIME_RUNNING});
+    }
+    node.on_container(node.data, NULL);
+    node.on_network(node.data, &(struct network_status){.pod_uid = "a"});
+    node.on_network(node.data, &(struct network_status){.pod_uid = "b"});
+    node.on_network(node.data, NULL);
+    orphans_release_addresses(orphans); /* Too early to have an effect. */
+    node.on_volumes(node.data, NULL);
+    return orphans;
+}
+
+TEST(volumes_stay_if_the_sandbox_cannot_be_removed)
+{
+    static const struct error results[] = {{.code = ERR_OK}, {.code = ERR_IO}};
+    char known[] = "b";
+
+    for (unsigned fails = 0; fails < 2; fails++) {
+        struct orphans *orphans = create_running(NULL);
+
+        node.result = &results[fails];
+        orphans_clean(orphans, is_known, known);
+        assert_string_equal(node.removed, fails ? "sandbox a;" : "sandbox a;network a;volumes a;");
+        assert_int_equal(orphans_failures(orphans), fails);
+        orphans_destroy(&orphans);
+        orphans_destroy(&orphans);
+    }
+}
+
+TEST(the_grace_period_follows_the_last_signal_to_a_running_container)
+{
+    static struct api_rig rig;
+    struct orphans *orphans;
+    char known[] = "b";
+
+    api_rig_init_simulated(&rig);
+    orphans = create_running(rig.world.env);
+    orphans_exited(
+        orphans, &(struct runtime_status){.pod_uid = "a", .id = "2", .phase = RUNTIME_EXITED});
+    orphans_clean(orphans, is_known, known);
+    node.on_killed(node.killed, NULL);
+    api_rig_run_for(&rig, 3000);
+    node.on_killed(node.killed, NULL);
+    api_rig_run_for(&rig, 1500);
+    assert_string_equal(node.removed, "kill 1;kill 3;");
+    api_rig_run_for(&rig, 1500);
+    assert_string_equal(node.removed, "kill 1;kill 3;sandbox a;network a;volumes a;");
+    orphans_destroy(&orphans);
+    api_rig_deinit(&rig);
 }

@@ -177,3 +177,18 @@ TEST_WITH(a_writer_does_not_inherit_an_interrupted_read_only_mount, set_up, tear
     assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
     assert_true(shell("touch a/file; [ -e b/file ]; ! touch b/file"));
 }
+
+TEST_WITH(a_failed_mount_and_the_expansion_of_another_device_are_reported, set_up, tear_down)
+{
+    attach();
+    device.options = "nosuchoption";
+    assert_int_equal(local_device_mount(&device, &error), ERR_IO);
+    assert_null(strstr(error.text, "not formatted"));
+    assert_true(shell("mount device a"));
+    target[strlen(target) - 1] = 'c';
+    device.is_read_only = true;
+    assert_int_equal(local_device_mount(&device, &error), ERR_IO);
+    target[strlen(target) - 1] = 'a';
+    (void)snprintf(path, sizeof path, "%s/image", dir);
+    assert_int_equal(local_device_expand(&device, 0, 0, &error), ERR_CONFLICT);
+}

@@ -6,13 +6,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/tree.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
 
-static bool is_due(const char *path, const char *policy, const char *phase)
+static bool is_due(const char *directory, const char *policy, const char *phase)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     struct doc volume = doc_object(), spec = doc_object(), local = doc_object(),
@@ -21,7 +22,7 @@ static bool is_due(const char *path, const char *policy, const char *phase)
 
     arena_init(&arena, 1 << 16);
     tree_init(&tree, &arena);
-    tree_set(&tree, &local, "path", doc_text(path));
+    tree_set(&tree, &local, "path", doc_text(directory));
     tree_set(&tree, &spec, "local", local);
     tree_set(&tree, &spec, "persistentVolumeReclaimPolicy", doc_text(policy));
     tree_set(&tree, &status, "phase", doc_text(phase));
@@ -46,7 +47,9 @@ TEST(only_released_deletable_local_volumes_are_removed)
 
 enum { ROUND_MS = 10000 };
 
-static void create_released_volume(struct api_rig *rig)
+static struct api_rig rig;
+
+static void create_released_volume(void)
 {
     static const char volume[] =
         "{\"metadata\":{\"name\":\"v\"},\"spec\":{\"capacity\":{\"storage\":\"1Gi\"},"
@@ -56,47 +59,49 @@ static void create_released_volume(struct api_rig *rig)
         "\"operator\":\"In\",\"values\":[\"n1\"]}]}]}}}}";
     struct api_answer answer;
 
-    api_rig_request(rig, "POST", VOLUMES, "", bytes_of_string(volume), &answer);
+    api_rig_request(&rig, "POST", VOLUMES, "", bytes_of_string(volume), &answer);
     assert_int_equal(answer.code, 201);
     api_answer_deinit(&answer);
-    api_rig_request(rig, "PATCH", VOLUMES "/v/status",
+    api_rig_request(&rig, "PATCH", VOLUMES "/v/status",
         "Content-Type: " API_CLIENT_MERGE_PATCH "\r\n",
         bytes_of_string("{\"status\":{\"phase\":\"Released\"}}"), &answer);
     assert_int_equal(answer.code, 200);
     api_answer_deinit(&answer);
 }
 
-static bool has_reason(struct api_rig *rig, const char *reason)
+static bool has_reason(const char *reason)
 {
     AUTO(api_answer_deinit) struct api_answer answer = {0};
 
-    api_rig_request(rig, "GET", VOLUMES "/v", "", bytes_of(NULL, 0), &answer);
+    api_rig_request(&rig, "GET", VOLUMES "/v", "", bytes_of(NULL, 0), &answer);
     assert_int_equal(answer.code, 200);
     return text_is(api_answer_text(&answer, "status.reason"), reason);
 }
 
 /* Directories are listed on the simulated disk, but removed from the real one. */
-static void make_on_both_disks(struct env *env, const char *path)
+static void make_on_both_disks(struct env *env, const char *directory)
 {
-    assert_int_equal(env_dir_make(env, path), ERR_OK);
-    assert_int_equal(mkdir(path, 0700), 0);
+    assert_int_equal(env_dir_make(env, directory), ERR_OK);
+    assert_int_equal(mkdir(directory, 0700), 0);
 }
 
-TEST(a_postponed_erasure_and_a_failed_report_are_retried)
+static char dir[32], parent[64], path[80];
+static struct api_client *client;
+static struct reclaim *reclaim;
+
+static int setup(void **cmocka_state)
 {
-    static struct api_rig rig;
-    char dir[] = "/tmp/reckon-reclaim-XXXXXX", parent[64], path[80];
     const char *address;
     struct api_client_options options = {
         .agent = "test", .addresses = &address, .addresses_count = 1};
-    struct api_client *client;
-    struct reclaim *reclaim;
 
+    (void)cmocka_state;
+    (void)snprintf(dir, sizeof dir, "/tmp/reckon-reclaim-XXXXXX");
     api_rig_init_simulated(&rig);
     address = front_address(rig.front);
     options.env = rig.world.env;
     assert_int_equal(api_client_create(&options, &client), ERR_OK);
-    create_released_volume(&rig);
+    create_released_volume();
     assert_non_null(mkdtemp(dir));
     (void)snprintf(parent, sizeof parent, "%s/persistent", dir);
     (void)snprintf(path, sizeof path, "%s/v", parent);
@@ -105,31 +110,79 @@ TEST(a_postponed_erasure_and_a_failed_report_are_retried)
     make_on_both_disks(options.env, parent);
     make_on_both_disks(options.env, path);
     assert_int_equal(reclaim_create(options.env, client, dir, &reclaim), ERR_OK);
+    return 0;
+}
 
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reclaim_destroy(&reclaim);
+    api_client_destroy(&client);
+    api_rig_deinit(&rig);
+    return folder_remove(dir, NULL) == ERR_OK ? 0 : -1;
+}
+
+TEST_WITH(a_postponed_erasure_and_a_failed_report_are_retried, setup, teardown)
+{
     /* The erasure is postponed while the directory is a link to data. */
     assert_int_equal(rmdir(path), 0);
     assert_int_equal(symlink(dir, path), 0);
     api_rig_run_for(&rig, ROUND_MS * 3 / 2);
-    assert_true(has_reason(&rig, "VolumeFailedDelete"));
+    assert_true(has_reason("VolumeFailedDelete"));
     assert_int_equal(unlink(path), 0);
     assert_int_equal(mkdir(path, 0700), 0);
 
     rig.propose_refusal = ERR_FORBIDDEN;
     api_rig_run_for(&rig, ROUND_MS * 3 / 2);
     assert_int_equal(access(path, F_OK), -1);
-    assert_int_equal(env_path_remove(options.env, path), ERR_OK);
-    assert_false(has_reason(&rig, "FolderRemoved"));
+    assert_int_equal(env_path_remove(rig.world.env, path), ERR_OK);
+    assert_false(has_reason("FolderRemoved"));
 
     /* A round that cannot even fetch the volume must not forget the report. */
     rig.read_refusal = ERR_FORBIDDEN;
     api_rig_run_for(&rig, ROUND_MS);
     rig.read_refusal = rig.propose_refusal = ERR_OK;
     api_rig_run_for(&rig, 2 * ROUND_MS);
-    assert_true(has_reason(&rig, "FolderRemoved"));
+    assert_true(has_reason("FolderRemoved"));
+}
 
+static void set_status(const char *patch)
+{
+    AUTO(api_answer_deinit) struct api_answer answer = {0};
+
+    api_rig_request(&rig, "PATCH", VOLUMES "/v/status",
+        "Content-Type: " API_CLIENT_MERGE_PATCH "\r\n", bytes_of_string(patch), &answer);
+    assert_int_equal(answer.code, 200);
+}
+
+TEST_WITH(the_directory_of_a_bound_volume_stays, setup, teardown)
+{
+    set_status("{\"status\":{\"phase\":\"Bound\"}}");
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_true(folder_has(path));
     reclaim_destroy(&reclaim);
-    api_client_destroy(&client);
-    api_rig_deinit(&rig);
-    assert_int_equal(rmdir(parent), 0);
-    assert_int_equal(rmdir(dir), 0);
+}
+
+TEST_WITH(a_directory_is_not_taken_for_the_volume_that_its_url_names, setup, teardown)
+{
+    char other[96];
+
+    (void)snprintf(other, sizeof other, "%s?copy", path);
+    make_on_both_disks(rig.world.env, other);
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_false(folder_has(path));
+    assert_true(folder_has(other));
+}
+
+TEST_WITH(a_failed_report_is_dropped_if_the_volume_is_bound_again, setup, teardown)
+{
+    rig.propose_refusal = ERR_FORBIDDEN;
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_int_equal(env_path_remove(rig.world.env, path), ERR_OK);
+    rig.propose_refusal = ERR_OK;
+    set_status("{\"status\":{\"phase\":\"Bound\"}}");
+    api_rig_run_for(&rig, ROUND_MS);
+    set_status("{\"status\":{\"phase\":\"Released\"}}");
+    api_rig_run_for(&rig, ROUND_MS);
+    assert_false(has_reason("FolderRemoved"));
 }

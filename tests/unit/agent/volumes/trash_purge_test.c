@@ -5,7 +5,7 @@
 #include "server/data_dir.h"
 #include "state/level.h"
 #include "support/rollback_rig.h"
-#include "unit/unit.h"
+#include "unit/agent/tmpfs_rig.h"
 
 #define TEXT(...) ((const char *)text_format(&rollback_rig.arena, __VA_ARGS__).base)
 
@@ -14,10 +14,11 @@ enum { VOLUMES = 4, CHECK_MS = 2000 };
 static struct trash_purge purge;
 static const char *trashed[VOLUMES];
 
-static int setup(void **cmocka_state)
+static int setup_trash(void **cmocka_state)
 {
     const char *address;
 
+    (void)setup(cmocka_state);
     (void)rollback_rig_setup(cmocka_state);
     api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
     rollback_rig_create_set(VOLUMES, "");
@@ -42,12 +43,13 @@ static int setup(void **cmocka_state)
     return 0;
 }
 
-static int teardown(void **cmocka_state)
+static int teardown_trash(void **cmocka_state)
 {
     trash_purge_deinit(&purge);
     reclaim_destroy(&purge.reclaim);
     api_client_destroy(&purge.client);
-    return rollback_rig_teardown(cmocka_state);
+    (void)rollback_rig_teardown(cmocka_state);
+    return teardown(cmocka_state);
 }
 
 static bool step(bool has_pressure)
@@ -66,7 +68,7 @@ static void assert_oldest_are_deleted(int count)
     }
 }
 
-TEST_WITH(the_oldest_volumes_go_until_the_pressure_ends, setup, teardown)
+TEST_WITH(the_oldest_volumes_go_until_the_pressure_ends, setup_trash, teardown_trash)
 {
     assert_false(step(false));
     assert_oldest_are_deleted(0);
@@ -79,7 +81,7 @@ TEST_WITH(the_oldest_volumes_go_until_the_pressure_ends, setup, teardown)
     assert_oldest_are_deleted(3);
 }
 
-TEST_WITH(evictions_do_not_wait_for_the_trash_of_another_node, setup, teardown)
+TEST_WITH(evictions_do_not_wait_for_the_trash_of_another_node, setup_trash, teardown_trash)
 {
     purge.node = "other";
     assert_true(step(true));
@@ -87,14 +89,14 @@ TEST_WITH(evictions_do_not_wait_for_the_trash_of_another_node, setup, teardown)
     assert_oldest_are_deleted(0);
 }
 
-TEST_WITH(evictions_do_not_wait_for_a_server_that_refuses, setup, teardown)
+TEST_WITH(evictions_do_not_wait_for_a_server_that_refuses, setup_trash, teardown_trash)
 {
     rollback_rig.api.read_refusal = ERR_FORBIDDEN;
     assert_true(step(true));
     assert_false(step(true));
 }
 
-TEST_WITH(volumes_that_a_restore_brought_back_are_kept, setup, teardown)
+TEST_WITH(volumes_that_a_restore_brought_back_are_kept, setup_trash, teardown_trash)
 {
     const char *number = TEXT("%lld\n", (long long)env_wall_ms(purge.env));
 
@@ -105,4 +107,62 @@ TEST_WITH(volumes_that_a_restore_brought_back_are_kept, setup, teardown)
     assert_true(step(true));
     assert_false(step(true));
     assert_oldest_are_deleted(0);
+}
+
+TEST_WITH(evictions_wait_for_a_minute_at_most, setup_trash, teardown_trash)
+{
+    assert_true(trash_purge_step(&purge, true));
+    assert_true(step(true)); /* The first request is still in flight. */
+    assert_oldest_are_deleted(1);
+    api_rig_run_for(&rollback_rig.api, 60000);
+    assert_false(step(true));
+}
+
+TEST_WITH(an_empty_trash_is_not_listed_again_at_once, setup_trash, teardown_trash)
+{
+    purge.node = "other";
+    assert_true(step(true));
+    purge.node = "n";
+    assert_false(step(true));
+    assert_oldest_are_deleted(0);
+    api_rig_run_for(&rollback_rig.api, 10000);
+    (void)step(true);
+    assert_oldest_are_deleted(1);
+}
+
+/* Put data into the oldest volume, and measure the trash. */
+static uint64_t measure(void)
+{
+    const char *volume = TEXT("persistent%s", strchr(trashed[0], '/'));
+    uint64_t bytes = 0;
+
+    purge.data_dir = tmpfs_root;
+    assert_int_equal(folder_make(at(volume), &error), ERR_OK);
+    make_file(TEXT("%s/file", volume));
+    if (!trash_purge_measure(&purge, &bytes)) {
+        api_rig_run_for(&rollback_rig.api, CHECK_MS);
+        assert_true(trash_purge_measure(&purge, &bytes));
+    }
+    return bytes;
+}
+
+TEST_WITH(a_trash_on_its_own_disk_frees_nothing, setup_trash, teardown_trash)
+{
+    assert_true(measure() > 0);
+    make_tmpfs("persistent");
+    assert_int_equal(measure(), 0);
+    assert_false(step(true));
+    assert_oldest_are_deleted(0);
+}
+
+TEST_WITH(restored_volumes_do_not_count_as_free_space, setup_trash, teardown_trash)
+{
+    const char *number = TEXT("%lld\n", (long long)env_wall_ms(purge.env));
+
+    assert_int_equal(env_dir_make(purge.env, "/tmp"), ERR_OK);
+    assert_int_equal(data_dir_make(purge.env, tmpfs_root, NULL), ERR_OK);
+    assert_int_equal(
+        data_dir_write(purge.env, tmpfs_root, DATA_FILE_INCARNATION, bytes_of_string(number), NULL),
+        ERR_OK);
+    assert_int_equal(measure(), 0);
 }

@@ -5,6 +5,7 @@
 
 #include "support/restore_entry.h"
 #include "support/volume_rig.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 #define HOUR_MS UINT64_C(3600000)
@@ -145,4 +146,38 @@ TEST_WITH(a_volume_deleted_after_a_restore_expires, setup, teardown)
     put_volume("Delete", "Bound");
     crew_rig_wait(&rig, 4 * HOUR_MS);
     assert_false(is_in_trash());
+}
+
+TEST_WITH(a_local_volume_uses_only_its_own_directory, setup, teardown)
+{
+    AUTO(view_release) struct view *view = NULL;
+
+    put_volume("Retain", "Bound");
+    view = state_view(rig.state);
+    assert_true(volume_trash_is_directory_used(view, bytes_of_string("persistent/v"), NULL));
+    assert_false(volume_trash_is_directory_used(view, bytes_of_string("persistent/w"), NULL));
+}
+
+TEST_WITH(an_undeleted_volume_is_not_marked_without_a_restore, setup, teardown)
+{
+    AUTO(view_release) struct view *view = state_view(rig.state);
+    struct doc *volume = yaml_doc("{metadata: {}}");
+
+    volume_trash_mark_undeleted(view, yaml_doc_tree(), volume);
+    yaml_doc_assert(volume, "{metadata: {}}");
+}
+
+#define DELETED_RECORD(name, finalizer)                                                            \
+    "{apiVersion: reckon.dev/v1, kind: TrashedVolume, metadata: {name: " name                      \
+    ", deletionTimestamp: '2023-01-01T00:00:00Z', finalizers: [" finalizer                         \
+    "]}, spec: {volume: {local: {path: persistent/w}}}}"
+
+TEST_WITH(a_record_erases_nothing_without_its_finalizer_or_with_a_new_volume, setup, teardown)
+{
+    put_second_volume();
+    crew_rig_put(&rig, DELETED_RECORD("w", "example.com/other"));
+    crew_rig_put(&rig, DELETED_RECORD("saved", VOLUME_TRASH_FINALIZER));
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "trashedvolumes"), 1);
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 1);
 }

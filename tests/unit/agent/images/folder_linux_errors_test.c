@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/images/folder_linux.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "base/auto.h"
+#include "unit/agent/tmpfs_rig.h"
+
+TEST(a_path_is_never_truncated)
+{
+    char path[FOLDER_PATH_MAX];
+
+    assert_int_equal(folder_path(path, &error, "%s", long_name() + 1), ERR_OK);
+    assert_int_equal(folder_path(path, &error, "%s", long_name()), ERR_TOO_BIG);
+}
+
+TEST_WITH(only_regular_files_are_read, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+
+    assert_int_equal(folder_read(at("dir"), &text, &error), err_from_errno(EISDIR));
+    assert_int_equal(folder_read_inside(at(""), "dir", &text, &error), ERR_NOT_FOUND);
+    assert_int_equal(folder_read_inside(at("missing"), "file", &text, &error), ERR_NOT_FOUND);
+    assert_non_null(strstr(error.text, "missing"));
+    assert_int_equal(folder_read_inside(at("dir"), "file", &text, &error), ERR_OK);
+}
+
+TEST_WITH(a_failed_write_keeps_the_old_content, setup, teardown)
+{
+    static const uint8_t large[1 << 18];
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+    const struct bytes small = bytes_of(large, 1);
+
+    assert_int_equal(folder_write(at("missing/file"), small, 0600, true, &error), ERR_NOT_FOUND);
+    assert_int_not_equal(folder_write(at("dir"), small, 0600, true, &error), ERR_OK);
+    assert_int_equal(
+        folder_write(at("dir/file"), bytes_of(large, sizeof large), 0600, true, &error),
+        ERR_NO_SPACE);
+    assert_int_equal(folder_read(at("dir/file"), &text, &error), ERR_OK);
+    assert_int_equal(text.size, 4);
+}
+
+TEST_WITH(relative_paths_work_and_a_stale_errno_is_ignored, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+    AUTO(folder_close) int previous = open(".", O_PATH | O_CLOEXEC);
+
+    assert_int_equal(chdir(at("")), 0);
+    errno = EINTR;
+    assert_int_equal(folder_make("a/b", &error), ERR_OK);
+    assert_int_equal(folder_write("file", bytes_of("x", 1), 0600, true, &error), ERR_OK);
+    assert_int_equal(folder_read("file", &text, &error), ERR_OK);
+    assert_int_equal(text.size, 1);
+    assert_int_equal(fchdir(previous), 0);
+}
+
+TEST_WITH(a_removal_stops_at_a_mount, setup, teardown)
+{
+    assert_int_equal(folder_remove(at("dir/file/below"), &error), ERR_OK);
+    make_tmpfs("dir/mount");
+    make_file("dir/mount/file");
+    assert_int_not_equal(folder_remove(at("dir"), NULL), ERR_OK);
+    assert_int_not_equal(folder_remove(at("dir/mount"), &error), ERR_OK);
+    assert_true(folder_has(at("dir/mount/file")));
+}
+
+static void on_name(void *count, const char *name)
+{
+    (void)name;
+    ++*(unsigned *)count;
+}
+
+TEST_WITH(too_many_names_are_not_listed, setup, teardown)
+{
+    AUTO(folder_close) int dir = open(at("dir"), O_PATH | O_CLOEXEC);
+    unsigned count = 0;
+
+    for (int i = 0; i < FOLDER_NAMES_MAX; i++) {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "%d", i);
+        assert_int_equal(linkat(dir, "file", dir, name, 0), 0);
+    }
+    assert_int_equal(folder_list(at("dir"), on_name, &count, &error), ERR_TOO_MANY);
+    assert_int_equal(count, 0);
+}
+
+static bool is_durable;
+
+static enum err write_file(void)
+{
+    return folder_write(at("file"), bytes_of_string("data"), 0600, is_durable, &error);
+}
+
+TEST_WITH(only_a_durable_write_needs_to_sync, setup, teardown)
+{
+    is_durable = true;
+    assert_int_equal(with_failing(SYS_fsync, write_file), ERR_IO);
+    assert_int_equal(with_failing(SYS_fchmod, write_file), ERR_IO);
+    assert_false(folder_has(at("file")));
+    assert_needs_descriptors(write_file);
+    is_durable = false;
+    assert_int_equal(with_failing(SYS_fsync, write_file), ERR_OK);
+}
+
+static enum err remove_dir(void)
+{
+    return folder_remove(at("dir"), &error);
+}
+
+TEST_WITH(a_removal_reports_a_shortage_of_descriptors, setup, teardown)
+{
+    assert_int_equal(folder_make(at("dir/a/b"), &error), ERR_OK);
+    assert_needs_descriptors(remove_dir);
+    assert_false(folder_has(at("dir")));
+}
