@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <ifaddrs.h>
 #include <limits.h>
@@ -255,10 +256,24 @@ static void find_default_link(char out_name[IF_NAMESIZE])
     }
 }
 
+/* Docker names the bridge of a user-defined network after 12 digits of its ID. */
+static bool is_container_bridge(const char *name)
+{
+    static const char *const patterns[] = {
+        "reckon*", "docker*", "br-[0-9a-f][0-9a-f][0-9a-f][0-9a-f]????????", "podman*", "cni*"};
+
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        if (fnmatch(patterns[i], name, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_uplink(const struct ifaddrs *one)
 {
     return (one->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) == IFF_RUNNING &&
-           strncmp(one->ifa_name, "reckon", 6) != 0 && strncmp(one->ifa_name, "docker", 6) != 0;
+           !is_container_bridge(one->ifa_name);
 }
 
 void host_linux_primary_address(char out_address[HOST_TEXT_MAX])
