@@ -112,6 +112,17 @@ static bool is_packaged(const char *path)
     return is_below(path, DEFAULT_DATA_ROOT) || is_below(path, LOGS_DIR);
 }
 
+/* The units wait only for the disks of the default data directories. */
+static enum err require_mount(const struct use *use, const char *path, struct buffer *out)
+{
+    bool is_default =
+        is_below(DEFAULT_DATA_ROOT "/server", path) || is_below(DEFAULT_DATA_ROOT "/agent", path);
+
+    return use->flag == FLAG_data && !is_default
+               ? append(out, "[Unit]\nRequiresMountsFor=\"", path, "\"")
+               : ERR_OK;
+}
+
 static enum err check_place(const struct use *use, const char *path, struct error *error)
 {
     if (strpbrk(path, "\"\\%\n") != NULL) {
@@ -127,17 +138,21 @@ static enum err allow_writing(
     const struct use *use, const char *path, struct buffer *out, struct error *error)
 {
     char real[PATH_MAX];
+    const char *resolved = realpath(path, real) != NULL ? real : path;
     enum err err = check_place(use, path, error);
 
-    if (err != ERR_OK || is_packaged(realpath(path, real) != NULL ? real : path)) {
+    if (err != ERR_OK) {
         return err;
+    }
+    if (is_packaged(resolved)) {
+        return require_mount(use, resolved, out);
     }
     if ((mkdir(path, 0700) != 0 && errno != EEXIST) || realpath(path, real) == NULL) {
         return folder_fail(error, "create", path);
     }
     err = check_place(use, real, error);
-    if (err == ERR_OK && use->flag == FLAG_data) {
-        err = append(out, "[Unit]\nRequiresMountsFor=\"", real, "\"");
+    if (err == ERR_OK) {
+        err = require_mount(use, real, out);
     }
     if (err != ERR_OK || use->service != SUBCOMMAND_server) {
         return err;

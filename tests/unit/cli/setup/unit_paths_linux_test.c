@@ -47,6 +47,12 @@ TEST(each_path_gets_what_it_needs)
         "[Service]\nProtectHome=read-only\n");
 }
 
+TEST(a_disk_below_the_packaged_directory_is_awaited)
+{
+    assert_string_equal(drop_in(SUBCOMMAND_server, "data: /var/lib/reckon/ssd/server"),
+        "[Unit]\nRequiresMountsFor=\"/var/lib/reckon/ssd\"\n");
+}
+
 TEST(unusable_paths_are_refused)
 {
     assert_non_null(strstr(drop_in(SUBCOMMAND_server, "data: /tmp/a"), "--data: systemd hides"));
