@@ -99,6 +99,17 @@ def a_command_answers_while_it_runs(here):
         raise SystemExit("kubectl exec -i exited with %d" % cat.returncode)
 
 
+def a_command_has_the_containers_oom_score_and_open_pipes(here):
+    """Only the pipes' mode lets a user namespace open /dev/stderr."""
+    script = "read _; cat /proc/1/oom_score_adj /proc/$$/oom_score_adj; ls -Ll /dev/stderr"
+    words = ["exec", "-i", "shell", "--", "/bin/busybox", "sh", "-c", script]
+    output = subprocess.check_output(here.command(words), input="\n", text=True,
+                                     timeout=machine.TIMEOUT_S)
+    container_score, command_score, mode = output.split()[:3]
+    if command_score != container_score or mode != "prw-rw-rw-":
+        raise SystemExit("unexpected OOM score or mode:\n" + output)
+
+
 def an_exit_code_is_reported(here):
     create(here, "fails", "exit 3")
     here.k("wait", "--for=jsonpath={.status.containerStatuses[0].state.terminated.exitCode}=3",
@@ -136,6 +147,7 @@ def main():
         a_container_runs_with_its_settings(here)
         the_umask_does_not_hide_cgroups(here)
         a_command_answers_while_it_runs(here)
+        a_command_has_the_containers_oom_score_and_open_pipes(here)
         an_exit_code_is_reported(here)
         here.k("delete", "pod", "shell", "fails", expect="deleted")
         pods_get_sigterm_when_the_cluster_stops(here)

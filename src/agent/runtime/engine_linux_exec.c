@@ -34,6 +34,7 @@ struct launch {
     char terminal[TERMINAL_PATH_MAX]; /* "" without one. */
     char log[FOLDER_PATH_MAX];
     char pid_file[FOLDER_PATH_MAX];
+    int oom_score_adj; /* The container's. */
     struct error *error;
 };
 
@@ -71,6 +72,8 @@ static enum err open_pipe(struct launch *launch, int number, int *out_ours)
     }
     *out_ours = ends[is_input ? 1 : 0];
     launch->ends[number] = ends[is_input ? 0 : 1];
+    /* crun does not give the pipe to a user namespace, which then could not open /dev/stderr. */
+    (void)fchmod(*out_ours, 0666);
     return fcntl(*out_ours, F_SETFL, O_NONBLOCK) == 0
                ? ERR_OK
                : folder_fail(launch->error, "set up", "a pipe");
@@ -104,20 +107,44 @@ static enum err prepare(
     return err == ERR_OK && exec->has_stderr ? open_pipe(launch, 2, &out->io.err) : err;
 }
 
+/* As with containerd, this replaces the container's own TERM. */
+static enum err set_terminal_type(struct doc *process, struct arena *arena)
+{
+    const struct doc *own = doc_lookup(process, "env");
+    const uint32_t count = own != NULL && own->type == DOC_ARRAY ? own->count : 0;
+    struct doc env = doc_array();
+    enum err err = doc_array_append(&env, arena, doc_text("TERM=xterm"));
+
+    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
+        const struct doc *variable = &own->elements[i];
+
+        if (variable->type == DOC_STRING && !text_begins(doc_bytes(variable), "TERM=")) {
+            err = doc_array_append(&env, arena, *variable);
+        }
+    }
+    return err == ERR_OK ? doc_object_set(process, arena, bytes_of_string("env"), env) : err;
+}
+
 /* Encode the process of the container's config.json, with the command in place of its own. */
-static enum err encode_process(
-    struct bytes config_text, const struct runtime_exec *exec, struct buffer *out)
+static enum err encode_process(struct bytes config_text, const struct runtime_exec *exec,
+    struct buffer *out, int *out_oom_score_adj)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc config, process, args = doc_array();
     enum err err = doc_json_decode(config_text, &arena, &config, NULL);
     const struct doc *own = err == ERR_OK ? doc_lookup(&config, "process") : NULL;
+    const struct doc *score;
 
     if (own == NULL || own->type != DOC_OBJECT) {
         return err != ERR_OK ? err : ERR_INVALID;
     }
     process = *own;
+    score = doc_lookup(own, "oomScoreAdj");
+    *out_oom_score_adj = score != NULL && score->type == DOC_INT ? (int)score->integer : 0;
     err = doc_object_set(&process, &arena, bytes_of_string("terminal"), doc_bool(exec->has_tty));
+    if (err == ERR_OK && exec->has_tty) {
+        err = set_terminal_type(&process, &arena);
+    }
     for (size_t i = 0; err == ERR_OK && exec->command[i] != NULL; i++) {
         err = doc_array_append(&args, &arena, doc_text(exec->command[i]));
     }
@@ -130,8 +157,9 @@ static enum err encode_process(
 /* Given only a command, crun would not apply all of the container's settings, such as its user
  * and working directory. The file is in memory, because the environment can hold Secrets. */
 static enum err open_process_file(
-    struct engine *engine, const struct runtime_exec *exec, int *out_file, struct error *error)
+    struct engine *engine, const struct runtime_exec *exec, struct launch *launch, int *out_file)
 {
+    struct error *error = launch->error;
     AUTO(buffer_deinit) struct buffer config = {.size_max = OCI_CONFIG_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer process = {.size_max = OCI_CONFIG_SIZE_MAX};
     char path[FOLDER_PATH_MAX];
@@ -143,7 +171,7 @@ static enum err open_process_file(
     if (err != ERR_OK) {
         return err;
     }
-    err = encode_process(buffer_bytes(&config), exec, &process);
+    err = encode_process(buffer_bytes(&config), exec, &process, &launch->oom_score_adj);
     if (err != ERR_OK) {
         return error_set(error, err, "cannot encode the command: %s", err_text(err));
     }
@@ -151,6 +179,20 @@ static enum err open_process_file(
     return *out_file >= 0 && folder_write_all(*out_file, buffer_bytes(&process)) == ERR_OK
                ? ERR_OK
                : folder_fail(error, "write", "process.json");
+}
+
+/* crun 1.8 ignores oomScoreAdj in exec, so the command would inherit the agent's protection from
+ * the OOM killer. Errors are ignored: the process may have exited. */
+static void set_oom_score(const struct launch *launch, int pid)
+{
+    char path[48];
+    AUTO(folder_close) int file = -1;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/oom_score_adj", pid);
+    file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file >= 0) {
+        (void)dprintf(file, "%d", launch->oom_score_adj);
+    }
 }
 
 static enum err start(struct engine *engine, const char *program, const struct runtime_exec *exec,
@@ -163,7 +205,7 @@ static enum err start(struct engine *engine, const char *program, const struct r
         .stdio = {launch->ends[0], launch->ends[1], launch->ends[2]},
         .terminal = exec->has_tty ? launch->terminal : NULL};
     AUTO(folder_close) int process_file = -1;
-    enum err err = open_process_file(engine, exec, &process_file, launch->error);
+    enum err err = open_process_file(engine, exec, launch, &process_file);
 
     if (err != ERR_OK) {
         return err;
@@ -173,6 +215,7 @@ static enum err start(struct engine *engine, const char *program, const struct r
     if (err != ERR_OK) {
         return err;
     }
+    set_oom_score(launch, launch->out->pid);
     for (int i = 0; i < 3; i++) {
         folder_close(&launch->ends[i]);
     }
@@ -224,6 +267,8 @@ static void find_leader(const struct launch *launch, struct engine_exec *exec)
         text_read_uint(text_trim(buffer_bytes(&text)), &pid) && pid > 1 && pid <= INT32_MAX) {
         exec->leader = (int)pid;
         exec->leader_ticks = conmon_start_ticks(exec->leader);
+        set_oom_score(
+            launch, exec->leader); /* The runtime may have forked before it got its own. */
     }
 }
 

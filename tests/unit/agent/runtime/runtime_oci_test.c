@@ -351,8 +351,9 @@ static void a_command_has_a_terminal(void **cmocka_state)
     exec.id = rig->id;
     assert_int_equal(runtime_rig_exec(rig, &exec), ERR_OK);
     assert_true(rig->io.terminal >= 0);
-    assert_int_equal(write(rig->io.terminal, "echo a-$((40+2)); exit 9\n", 25), 25);
-    read_all(rig->io.terminal, "a-42\r\n", &text);
+    assert_int_equal(write(rig->io.terminal, "echo $TERM-$FROM_IMAGE; exit 9\n", 31), 31);
+    read_all(rig->io.terminal, "xterm-yes\r\n", &text);
+    assert_non_null(memmem(text.base, text.size, "xterm-yes", 9));
     posix_world_run_until(&rig->world, &rig->exec_ends, ends + 1);
     assert_int_equal(rig->exec_code, 9);
     close(rig->io.terminal);
