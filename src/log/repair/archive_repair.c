@@ -193,14 +193,10 @@ static enum err find_map(struct archive *archive, MDB_txn *txn, struct map *out_
     if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
     }
-    *out_map = (struct map){.base = lmdb_check_find_map(stat.ms_psize, state),
+    *out_map = (struct map){.base = lmdb_check_find_map(stat.ms_psize, info.me_last_pgno, state),
         .page_size = stat.ms_psize,
         .last_page = info.me_last_pgno};
-    /* The base comes from a page number, which has no checksum. Page 0 holds its own. */
-    return (size_t)(state.base - out_map->base) / stat.ms_psize <= info.me_last_pgno &&
-                   bytes_get_u32(out_map->base) == 0
-               ? ERR_OK
-               : ERR_CORRUPT;
+    return out_map->base != NULL ? ERR_OK : ERR_CORRUPT;
 }
 
 static enum err unmap(struct archive *archive, MDB_txn *txn, void *data)

@@ -464,11 +464,19 @@ bool lmdb_check_value(const uint8_t *map, size_t page_size, size_t last_page, st
            header.overflow_pages <= last_page - number + 1;
 }
 
-const uint8_t *lmdb_check_find_map(size_t page_size, struct bytes value)
+const uint8_t *lmdb_check_find_map(size_t page_size, size_t last_page, struct bytes value)
 {
     const uint8_t *page = value.base - (uintptr_t)value.base % page_size;
+    size_t number = get_word(page);
+    struct meta_page meta;
 
-    return page - get_word(page) * page_size;
+    /* The page number has no checksum. */
+    if (number > last_page) {
+        return NULL;
+    }
+    page -= number * page_size;
+    memcpy(&meta, page, sizeof meta);
+    return meta.header.number == 0 && meta.magic == MAGIC ? page : NULL;
 }
 
 /* -- Erasing ----------------------------------------------------------------------------------- */
