@@ -90,6 +90,7 @@ void replica_rig_init(struct replica_rig *rig, size_t wholes, size_t puppets)
         server->is_voting = server->is_puppet;
         server->is_acking = server->is_puppet;
         server->journal_size = 4u << 20;
+        server->archive_ops = archive_memory_ops;
         snprintf(server->address, sizeof server->address, "%s:%d", name, RIG_PORT);
         server->options = (struct replica_options){.id = server->id, .address = server->address};
         list_init(&server->guests);
@@ -222,7 +223,7 @@ static enum err open_whole(struct rig_server *server, struct env *env, size_t vo
     struct store_start start = {0};
     struct error error = {0};
     struct store_options options = {.dir = RIG_DIR,
-        .archive_ops = &archive_memory_ops,
+        .archive_ops = &server->archive_ops,
         .journal_size = server->journal_size,
         .retention_ms = UINT64_MAX,
         .retention_bytes = server->retention_bytes,

@@ -39,6 +39,7 @@ struct rig_server {
     uint64_t journal_size;
     uint64_t retention_bytes;
     struct archive_faults faults;
+    struct archive_ops archive_ops; /* Those of archive_memory.h; a test may replace some. */
     struct store *store;
     struct peers *peers;
     struct replica *replica; /* NULL for a puppet. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/repair/read_error.h"
 
+#include <limits.h>
+
 #include "base/auto.h"
 #include "base/env_ops.h"
 #include "base/env_sim.h"
@@ -38,13 +40,12 @@ static enum err open_path(struct env *env, const char *path, unsigned flags)
     return env_file_open(env, path, flags, &file, NULL);
 }
 
-TEST(after_a_fault_only_a_lasting_read_error_is_damage)
+static struct env *create_archive(struct env_sim **out_sim)
 {
-    AUTO(env_sim_destroy) struct env_sim *sim = NULL;
     struct env *env;
 
-    assert_int_equal(env_sim_create(1, &sim), ERR_OK);
-    env = env_sim_host_env(env_sim_host_create(sim, "a"));
+    assert_int_equal(env_sim_create(1, out_sim), ERR_OK);
+    env = env_sim_host_env(env_sim_host_create(*out_sim, "a"));
     real = env->ops;
     failing = *real;
     failing.file_open = file_open;
@@ -52,6 +53,14 @@ TEST(after_a_fault_only_a_lasting_read_error_is_damage)
     env->ops = &failing;
     assert_int_equal(env_dir_make(env, "data"), ERR_OK);
     assert_int_equal(open_path(env, "data/archive", ENV_FILE_CREATE), ERR_OK);
+    return env;
+}
+
+TEST(after_a_fault_only_a_lasting_read_error_is_damage)
+{
+    AUTO(env_sim_destroy) struct env_sim *sim = NULL;
+    struct env *env = create_archive(&sim);
+
     failures = 100;
     assert_int_equal(read_error_check_archive(env, "data", NULL), ERR_OK);
     assert_int_equal(open_path(env, "data/archive.fault", ENV_FILE_CREATE), ERR_OK);
@@ -59,4 +68,38 @@ TEST(after_a_fault_only_a_lasting_read_error_is_damage)
     failures = 1;
     assert_int_equal(read_error_check_archive(env, "data", NULL), ERR_OK);
     assert_int_equal(open_path(env, "data/archive.fault", 0), ERR_NOT_FOUND);
+}
+
+static enum err late_error;
+
+static enum err read_until_error(
+    struct env_file *file, uint64_t offset, void *base, size_t size, size_t *out_size)
+{
+    (void)file, (void)base;
+    *out_size = size;
+    return offset < 1048576 ? ERR_OK : late_error;
+}
+
+TEST(an_error_late_in_the_archive_is_found)
+{
+    AUTO(env_sim_destroy) struct env_sim *sim = NULL;
+    struct env *env = create_archive(&sim);
+    struct error error = {0};
+
+    failing.file_read = read_until_error;
+    assert_int_equal(open_path(env, "data/archive.fault", ENV_FILE_CREATE), ERR_OK);
+    late_error = ERR_NO_MEMORY;
+    assert_int_equal(read_error_check_archive(env, "data", NULL), ERR_NO_MEMORY);
+    late_error = ERR_IO;
+    assert_int_equal(read_error_check_archive(env, "data", &error), ERR_CORRUPT);
+    assert_non_null(strstr(error.text, "after byte 1048576"));
+}
+
+/* Truncated, the marker's path would be that of the archive, which would then be deleted. */
+TEST(a_path_that_is_too_long_is_not_accessed)
+{
+    char dir[PATH_MAX] = {0};
+
+    memset(dir, 'a', PATH_MAX - sizeof "/archive");
+    assert_int_equal(read_error_check_archive(NULL, dir, NULL), ERR_OK);
 }

@@ -54,3 +54,29 @@ TEST(the_votes_of_another_election_are_forgotten)
     vote_guard_add(&guard, 3, true, (struct vote_grant){.id = 2, .weight = VOTE_FULL});
     assert_int_equal(add(&guard, 3, VOTE_CONDITIONAL), VOTE_REFUSED);
 }
+
+TEST(the_votes_of_an_earlier_term_are_forgotten)
+{
+    struct vote_guard guard = {0};
+
+    vote_guard_add(&guard, 2, false, (struct vote_grant){.id = 2, .weight = VOTE_FULL});
+    assert_int_equal(add(&guard, 3, VOTE_CONDITIONAL), VOTE_REFUSED);
+}
+
+TEST(a_candidate_that_lacks_committed_entries_never_wins)
+{
+    struct vote_guard guard = {.commit = 11};
+
+    assert_int_equal(add(&guard, 2, VOTE_FULL), VOTE_REFUSED);
+    assert_int_equal(add(&guard, 3, VOTE_FULL), VOTE_REFUSED);
+}
+
+TEST(votes_beyond_the_limit_are_dropped)
+{
+    struct vote_guard guard = {0};
+
+    for (uint64_t i = 0; i <= PEERS_MAX; i++) {
+        assert_int_equal(add(&guard, 100 + i, VOTE_FULL), VOTE_REFUSED);
+    }
+    assert_int_equal(guard.count, PEERS_MAX);
+}

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/repair/watermark.h"
 
+#include <limits.h>
+#include <xxhash.h>
+
 #include "base/auto.h"
+#include "base/env_sim.h"
 #include "support/golden_file.h"
 #include "unit/unit.h"
 
@@ -45,4 +49,49 @@ TEST(every_flipped_bit_and_every_truncation_is_detected)
         assert_int_equal(watermark_decode(bytes_of(bytes, sizeof bytes), &decoded), ERR_CORRUPT);
         bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
+}
+
+static enum err decode_with(size_t offset, uint8_t value)
+{
+    uint8_t bytes[WATERMARK_SIZE];
+    struct watermark decoded;
+
+    watermark_encode(&sample, bytes);
+    bytes[offset] = value;
+    bytes_put_u64(bytes + 504, XXH3_64bits(bytes, 504));
+    return watermark_decode(bytes_of(bytes, sizeof bytes), &decoded);
+}
+
+TEST(an_unknown_magic_format_or_scope_is_refused_despite_its_checksum)
+{
+    assert_int_equal(decode_with(0, 'X'), ERR_CORRUPT);
+    assert_int_equal(decode_with(4, 2), ERR_CORRUPT);
+    assert_int_equal(decode_with(117, 3), ERR_CORRUPT);
+    assert_int_equal(decode_with(117, 1), ERR_OK);
+}
+
+TEST(a_path_that_is_too_long_is_refused_before_any_access)
+{
+    char dir[PATH_MAX - 4] = {0};
+
+    memset(dir, 'a', sizeof dir - 1);
+    assert_int_equal(watermark_read(NULL, dir, &(struct watermark){0}), ERR_INVALID);
+}
+
+TEST(only_a_durable_write_is_flushed)
+{
+    AUTO(env_sim_destroy) struct env_sim *sim = NULL;
+    AUTO(env_file_close) struct env_file *file = NULL;
+    struct env_sim_host *host;
+    uint64_t syncs;
+
+    assert_int_equal(env_sim_create(1, &sim), ERR_OK);
+    host = env_sim_host_create(sim, "a");
+    assert_int_equal(env_dir_make(env_sim_host_env(host), "data"), ERR_OK);
+    assert_int_equal(watermark_open(env_sim_host_env(host), "data", &file, NULL), ERR_OK);
+    syncs = env_sim_host_disk_syncs(host);
+    assert_int_equal(watermark_write(file, &sample, false), ERR_OK);
+    assert_int_equal(env_sim_host_disk_syncs(host), syncs);
+    assert_int_equal(watermark_write(file, &sample, true), ERR_OK);
+    assert_int_equal(env_sim_host_disk_syncs(host), syncs + 1);
 }

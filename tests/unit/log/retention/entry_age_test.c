@@ -43,3 +43,50 @@ TEST(a_wrong_timestamp_neither_causes_nor_stops_expiry)
         assert_true(is_expired(150, 49));
     }
 }
+
+/* One letter per entry: old, new, members, damaged header or I/O error. */
+static const char *letters;
+
+static enum err read_letters(struct archive *archive, uint64_t index, uint64_t entries_max,
+    archive_entry_fn on_entry, void *data)
+{
+    enum err err = ERR_OK;
+
+    (void)archive;
+    for (; err == ERR_OK && index <= strlen(letters) && entries_max > 0; index++, entries_max--) {
+        const char letter = letters[index - 1];
+        AUTO(run_unref)
+        struct run *run = store_rig_run_at(index, 1, 1, 1, (letter == 'n' ? 99 : 1) * HOUR);
+        struct archive_entry entry = {.index = index};
+
+        run_entry(run, 0, &entry.entry);
+        if (letter == 'm') {
+            entry.entry = (struct entry){.type = ENTRY_CONFIGURATION};
+        }
+        entry.entry.header.size -= letter == 'd';
+        err = letter == 'e' ? ERR_IO : on_entry(data, &entry);
+    }
+    return err;
+}
+
+TEST(entries_without_a_usable_timestamp_are_judged_by_later_ones)
+{
+    static const struct {
+        const char *letters;
+        enum err expected;
+        bool is_expired;
+    } rows[] = {{"ooo", ERR_OK, true}, {"oommmo", ERR_OK, true}, {"oodo", ERR_OK, true},
+        {"oodn", ERR_OK, false}, {"noo", ERR_OK, false}, {"ooe", ERR_IO, false}};
+    const struct archive_ops ops = {.read = read_letters};
+    const struct entry_age_query query = {1, 3, 100 * HOUR, 10 * HOUR};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        bool result = false;
+
+        letters = rows[i].letters;
+        if (entry_age_is_expired(&ops, NULL, &query, &result) != rows[i].expected ||
+            result != rows[i].is_expired) {
+            fail_msg("%s", letters);
+        }
+    }
+}

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/retention/running_time.h"
 
+#include <xxhash.h>
+
 #include "unit/unit.h"
 
 #define MINUTE INT64_C(60000)
@@ -101,5 +103,56 @@ TEST_WITH(a_damaged_file_is_refused, setup, NULL)
         file[i] ^= 1;
         assert_int_equal(running_time_decode(bytes_of(file, size), 0, &record), ERR_CORRUPT);
         file[i] ^= 1;
+    }
+}
+
+TEST_WITH(only_a_caller_without_a_record_trusts_the_wall_clock, setup, NULL)
+{
+    assert_int_equal(running_time_cutoff(NULL, 0, AGE + 7, AGE), 7);
+    assert_int_equal(running_time_cutoff(NULL, 0, AGE - 7, AGE), 0);
+    assert_int_equal(running_time_cutoff(&record, 2 * AGE, true_ms, AGE), 0);
+}
+
+TEST(invalid_fields_are_refused_despite_their_checksum)
+{
+    const int64_t limit = INT64_C(1) << 60;
+    const struct {
+        enum err expected;
+        size_t size;      /* Without the checksum. */
+        int64_t words[6]; /* Format, running time, and each period's start and offset. */
+    } rows[] = {
+        {ERR_OK, 48, {1, limit, 5, -limit, limit, limit}},
+        {ERR_OK, RUNNING_TIME_SIZE_MAX - 8, {1}},
+        {ERR_CORRUPT, RUNNING_TIME_SIZE_MAX + 8, {1}},
+        {ERR_CORRUPT, 0, {0}},
+        {ERR_CORRUPT, 16, {2}},
+        {ERR_CORRUPT, 16, {1, limit + 1}},
+        {ERR_CORRUPT, 48, {1, 9, 5, 0, 4, 0}},
+        {ERR_CORRUPT, 32, {1, 9, 10, 0}},
+        {ERR_CORRUPT, 32, {1, 9, 5, -limit - 1}},
+        {ERR_CORRUPT, 32, {1, 9, 5, limit + 1}},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        uint8_t file[RUNNING_TIME_SIZE_MAX + 16] = {0};
+
+        for (size_t k = 0; k < 6; k++) {
+            bytes_put_u64(file + 8 * k, (uint64_t)rows[i].words[k]);
+        }
+        bytes_put_u64(file + rows[i].size, XXH3_64bits(file, rows[i].size));
+        if (running_time_decode(bytes_of(file, rows[i].size + 8), 0, &record) != rows[i].expected) {
+            fail_msg("row %zu", i);
+        }
+    }
+}
+
+/* Some of these checksums would pass as the missing offset. */
+TEST(half_a_period_is_refused)
+{
+    for (uint8_t running_ms = 0; running_ms < 64; running_ms++) {
+        uint8_t file[32] = {[0] = 1, [8] = running_ms};
+
+        bytes_put_u64(file + 24, XXH3_64bits(file, 24));
+        assert_int_equal(running_time_decode(bytes_of(file, sizeof file), 0, &record), ERR_CORRUPT);
     }
 }
