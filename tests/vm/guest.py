@@ -44,8 +44,9 @@ class Guest:
                   "systemd.show_status=no systemd.hostname=" + self.name,
                   "net.ifnames=0 systemd.setenv=ADDRESS=" + self.address,
                   *("systemd.mask=" + unit for unit in masked)]
+        # The guest's clock runs on while other tests have the CPU, so its timeouts would expire.
         self.qemu = subprocess.Popen([
-            "setpriv", "--pdeathsig", "KILL",
+            "nice", "-n", "-10", "setpriv", "--pdeathsig", "KILL",
             "qemu-system-x86_64", "-accel", "tcg", "-m", "2048", "-nodefaults", "-no-reboot",
             "-display", "none", "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
             "-append", " ".join(kernel), "-device", "virtio-rng-pci",
