@@ -62,3 +62,12 @@ def first_failure(mutant: str, cases: list[Case]) -> Optional[Case]:
             case, 5 + 4 * case.seconds, 1.5 + 3 * case.cpu_seconds, RECKON_MUTANT=mutant)), None)
 
     return sandbox.run(search) if cases else None
+
+
+def catches(mutant: str, cases: list[Case]) -> bool:
+    """A failure counts only if the case still passes without a mutant."""
+    while failed := first_failure(mutant, cases):
+        if first_failure("0", [failed]) is None:
+            return True
+        cases = cases[cases.index(failed) + 1:]
+    return False

@@ -77,6 +77,8 @@ def build(sources: dict[str, Source]) -> None:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(data)
             shutil.copymode(source, copy)
+    if not (WORK / "shared").is_symlink():
+        (WORK / "shared").symlink_to(ROOT.parent / "shared")  # the optional public test data
     if not (BUILD / "build.ninja").exists():
         print("building in build/mutation; the first time takes several minutes", flush=True)
         output_of("cmake", "-S", COPY, "-B", BUILD, "--preset", "release", "-DRECKON_QUICK=ON",
@@ -127,12 +129,12 @@ def try_mutants(pool: Executor, mutants: list[Mutant], records: Records, seconds
             small = case._replace(reaches="")
             for reached in reaching.keys() & (case.reaches or "").split():
                 reaching[reached].append(small)
-    jobs = [(mutant, pool.submit(cases.first_failure, mutant.id, within_budget(mutant, [
+    jobs = [(mutant, pool.submit(cases.catches, mutant.id, within_budget(mutant, [
         case for case in reaching[mutant.id]
         if records[case.test][0] not in tried.get(mutant.id, ())], seconds)))
         for mutant in mutants if mutant.id in reaching]
     for mutant, job in jobs:
-        if job.result() is not None:
+        if job.result():
             caught.add(mutant.id)
         else:
             tried[mutant.id] = {records[case.test][0] for case in reaching[mutant.id]}
