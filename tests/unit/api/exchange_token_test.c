@@ -85,6 +85,7 @@ TEST_WITH(a_token_names_the_pod_of_its_account_and_the_node, setup, rig_teardown
         case_field(doc_get(&claims, bytes_of_string("kubernetes.io")), "node.name"), "n1");
     rig_create(ONE "serviceaccounts", "{metadata: {name: other}}");
     rig_post(400, ONE "serviceaccounts/other/token", "", "{spec: {" BOUND("Pod", "p1") "}}");
+    request(409, "", BOUND("Pod", "p1, uid: former"));
     request(400, "", BOUND("Service", "p1"));
     request(400, "", "boundObjectRef: {apiVersion: v2, kind: Pod, name: p1}");
 }

@@ -10,6 +10,7 @@
 static struct core_read_past last_read;
 static enum err read_result;
 static uint64_t other_revision;
+static struct view *second_view; /* The rig itself keeps only one past state. */
 
 static enum err (*read_from_rig)(void *data, struct core_read_past *asked);
 
@@ -17,6 +18,12 @@ static enum err read_past(void *data, struct core_read_past *asked)
 {
     last_read = *asked;
     asked->other_revision = other_revision;
+    if (second_view != NULL && asked->when.revision == view_stat(second_view)->revision) {
+        asked->revision = asked->when.revision;
+        asked->view = view_ref(second_view);
+        core_past_read_done(asked, ERR_OK);
+        return ERR_OK;
+    }
     return read_result != ERR_OK ? read_result : read_from_rig(data, asked);
 }
 
@@ -28,6 +35,7 @@ static int setup(void **cmocka_state)
     }
     read_result = ERR_OK;
     other_revision = 0;
+    second_view = NULL;
     (void)access_setup(cmocka_state);
     rollback_rig_create("secrets/db", "");
     rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
@@ -146,4 +154,30 @@ TEST_WITH(only_readers_of_all_secrets_get_the_keys_with_a_fork, setup, access_te
     get(ANN, FORMAT("/record/fork?cluster=%0254d", 0), 400);
     (void)grant_everywhere(RULE("list", "secrets"));
     assert_true(fork_keys_size("secrets=true") > 0);
+}
+
+TEST_WITH(a_rollback_refuses_an_ambiguous_time, setup, access_teardown)
+{
+    other_revision = 3;
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 409);
+    assert_says("give a revision instead", true);
+}
+
+TEST_WITH(a_revert_cannot_end_in_a_former_namespace, setup, access_teardown)
+{
+    AUTO(view_release) struct view *former = NULL;
+    const char *members;
+
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_mark();
+    api_rig_make_namespace(&rollback_rig.api, "shop");
+    second_view = former = state_view(rollback_rig.api.state);
+    recreate_shop();
+    rollback_rig_add_tenant(RULE("'*'", "secrets"));
+    members = FORMAT("\"until\":%llu,\"objects\":[{\"type\":\"secret\",\"namespace\":\"shop\","
+                     "\"name\":\"db\"}]",
+        (unsigned long long)view_stat(former)->revision);
+    rollback_rig_ask(members, 403);
+    (void)grant_to("tenant", true, RULE("get", "secrets"));
+    rollback_rig_ask(members, 404);
 }

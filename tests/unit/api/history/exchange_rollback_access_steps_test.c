@@ -145,3 +145,18 @@ TEST_WITH(breakage_names_only_objects_that_the_user_may_get, setup, access_teard
     rollback_rig_ask(members, 200);
     assert_says("payroll", true);
 }
+
+TEST_WITH(node_restriction_applies_to_a_rollback, setup, access_teardown)
+{
+    (void)grant_to("system:node:n", true, PATH_RULE("/record/rollback"));
+    rollback_rig_patch(
+        "nodes/n", "{\"metadata\":{\"labels\":{\"node-restriction.kubernetes.io/a\":\"b\"}}}");
+    rollback_rig_mark();
+    rollback_rig_patch(
+        "nodes/n", "{\"metadata\":{\"labels\":{\"node-restriction.kubernetes.io/a\":null}}}");
+    request(AS("system:node:n") IN("system:nodes"), "POST", "/record/rollback",
+        FORMAT("{\"to\":%llu," OBJECTS(OBJECT("node", "n")) "}",
+            (unsigned long long)view_stat(rollback_rig.api.past)->revision),
+        403);
+    assert_says("node-restriction.kubernetes.io/a", true);
+}

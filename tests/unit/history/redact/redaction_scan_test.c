@@ -173,3 +173,14 @@ TEST_WITH(a_mask_touches_only_the_snapshots_of_its_versions, set_up, tear_down)
     assert_was(2, "a", "{'p': 'same size'}");
     assert_was(2, "b", "{'p': 'RedactedByReckon'}");
 }
+
+TEST_WITH(a_round_lists_only_its_own_copies_and_an_object_keeps_its_keys, set_up, tear_down)
+{
+    put_and_delete("a", "{'swordfish': 'swordfish'}");
+    put_and_delete("a", "{'later': 'swordfish'}");
+    assert_int_equal(plan((struct redaction_options){.round_size = 1}), ERR_OK);
+    assert_string_equal(copies(REDACTION_VERSION), "a:swordfish ");
+    assert_int_equal(count_masks(), 1);
+    assert_false(commit(SIZE_MAX));
+    assert_was(1, "a", "{'swordfish': 'RedactedByReckon'}");
+}

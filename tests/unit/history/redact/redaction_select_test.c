@@ -185,3 +185,17 @@ TEST_WITH(a_backup_adds_its_former_values, set_up, tear_down)
     assert_int_equal(redaction.source_mask.key.size, 0);
     history_rig_deinit(&backup);
 }
+
+TEST_WITH(an_object_may_be_known_only_from_a_backup, set_up, tear_down)
+{
+    static struct history_rig backup;
+
+    history_rig_init(&backup);
+    (void)history_rig_put(&backup, "a", "{'p': 'swordfish'}");
+    (void)history_rig_put(&rig, "b", "{'p': 'swordfish'}");
+    assert_int_equal(plan(BY_FIELD("p")), ERR_NOT_FOUND);
+    assert_int_equal(redaction_select_backup(&redaction, &backup.log), ERR_OK);
+    assert_int_equal(redaction_plan(&redaction, &error), ERR_OK);
+    assert_string_equal(copies(REDACTION_LIVE), "b:p ");
+    history_rig_deinit(&backup);
+}

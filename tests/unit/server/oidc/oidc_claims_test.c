@@ -122,6 +122,7 @@ TEST(mappings_and_rules_accept_or_reject_claims)
         {EMAIL, "", "email: a, email_verified: true", "'username':'a'"},
         {EMAIL, "", "email: a, email_verified: false", "not verified"},
         {SUBJECT "uid: {claim: u}", "", "sub: a, u: b", "'uid':'b'"},
+        {SUBJECT "uid: {claim: u}", "", "sub: a, u: [b]", "a valid uid"},
         {GROUPS, "", "sub: a", "'groups':[]"},
         {GROUPS, "", "sub: a, g: ['', b], _claim_names: {g: s}", "'groups':['b']"},
         {SUBJECT, "", "sub: a, _claim_names: {'': s}", "'groups':[]"},
