@@ -8,6 +8,7 @@
 #define UNIT_AGENT_TMPFS_RIG_H
 
 #include <errno.h>
+#include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sched.h>
@@ -81,6 +82,23 @@ static inline enum err with_failing(unsigned number, enum err (*action)(void))
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     return (enum err)WEXITSTATUS(status);
+}
+
+/* Run `action` without root's exemption from file permissions. */
+static inline enum err without_capabilities(enum err (*action)(void))
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct normal[2], none[2];
+    enum err err;
+
+    assert_int_equal(syscall(SYS_capget, &header, normal), 0);
+    memcpy(none, normal, sizeof none);
+    none[0].effective = none[1].effective = 0;
+    error = (struct error){0};
+    assert_int_equal(syscall(SYS_capset, &header, none), 0);
+    err = action();
+    assert_int_equal(syscall(SYS_capset, &header, normal), 0);
+    return err;
 }
 
 /* Allow one more descriptor at a time. Until `action` succeeds, it must name their shortage. */

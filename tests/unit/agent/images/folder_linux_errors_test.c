@@ -115,3 +115,47 @@ TEST_WITH(a_removal_reports_a_shortage_of_descriptors, setup, teardown)
     assert_needs_descriptors(remove_dir);
     assert_false(folder_has(at("dir")));
 }
+
+TEST_WITH(a_read_only_file_system_is_named_as_the_cause, setup, teardown)
+{
+    make_read_only("");
+    assert_int_equal(folder_make(at("dir"), &error), ERR_OK);
+    assert_int_equal(folder_make(at("dir/new"), &error), err_from_errno(EROFS));
+    assert_int_equal(folder_remove(at("dir"), &error), err_from_errno(EROFS));
+}
+
+static enum err remove_file(void)
+{
+    return folder_remove(at("dir/file"), &error);
+}
+
+static void assert_denied(enum err (*action)(void), const char *what)
+{
+    assert_int_equal(without_capabilities(action), err_from_errno(EACCES));
+    assert_non_null(strstr(error.text, what));
+    assert_non_null(strstr(error.text, strerror(EACCES)));
+}
+
+TEST_WITH(a_directory_that_cannot_be_opened_is_named_as_the_cause, setup, teardown)
+{
+    assert_int_equal(folder_make(at("dir/private/below"), &error), ERR_OK);
+    assert_int_equal(chmod(at(""), 0333), 0);
+    assert_int_equal(chmod(at("dir"), 0), 0);
+    assert_int_equal(chmod(at("dir/private"), 0), 0);
+    is_durable = true;
+    assert_denied(write_file, "sync");
+    assert_denied(remove_file, "remove");
+    assert_denied(remove_dir, "/dir");
+    assert_int_equal(chmod(at("dir"), 0444), 0);
+    assert_denied(remove_dir, "a directory to remove");
+    assert_int_equal(chmod(at("dir"), 0777), 0);
+    assert_denied(remove_dir, "private");
+    assert_int_equal(chmod(at("dir/private"), 0444), 0);
+    assert_denied(remove_dir, "a directory to remove");
+}
+
+TEST_WITH(a_removal_fails_if_the_directory_cannot_be_listed, setup, teardown)
+{
+    assert_int_not_equal(with_failing(SYS_getdents64, remove_dir), ERR_OK);
+    assert_true(folder_has(at("dir/file")));
+}

@@ -3,8 +3,12 @@
 
 #include <stdio.h>
 
+#include "base/env_ops.h"
 #include "base/text.h"
+#include "support/alloc_fault.h"
 #include "support/api_rig.h"
+#include "support/trace_record.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 /* A fake node with leftovers of the pods "a" and "b". It completes requests immediately. */
@@ -193,6 +197,104 @@ TEST(the_grace_period_follows_the_last_signal_to_a_running_container)
     assert_string_equal(node.removed, "kill 1;kill 3;");
     api_rig_run_for(&rig, 1500);
     assert_string_equal(node.removed, "kill 1;kill 3;sandbox a;network a;volumes a;");
+    orphans_destroy(&orphans);
+    api_rig_deinit(&rig);
+}
+
+TEST(only_a_signal_that_fails_for_an_existing_container_is_reported)
+{
+    static const struct error results[] = {
+        {.code = ERR_OK}, {.code = ERR_NOT_FOUND}, {.code = ERR_IO}};
+    static struct api_rig rig;
+    struct orphans *orphans;
+    struct buffer lines;
+    char known[] = "b";
+
+    api_rig_init_simulated(&rig);
+    trace_record_start(&lines);
+    orphans = create_running(rig.world.env);
+    orphans_clean(orphans, is_known, known);
+    for (size_t i = 0; i < 3; i++) {
+        node.on_killed(node.killed, &results[i]);
+        assert_int_equal(trace_record_count(&lines, "cannot signal"), results[i].code == ERR_IO);
+    }
+    trace_record_stop(&lines);
+    orphans_destroy(&orphans);
+    api_rig_deinit(&rig);
+}
+
+static enum err refuse_timer(
+    struct env *env, env_timer_fn on_time, void *data, struct env_timer **out_timer)
+{
+    (void)env;
+    (void)on_time;
+    (void)data;
+    (void)out_timer;
+    return ERR_NO_MEMORY;
+}
+
+TEST(a_release_without_a_timer_has_no_grace_period_and_does_not_overlap_another)
+{
+    static const struct env_ops ops = {.timer_create = refuse_timer};
+    struct env env = {.ops = &ops};
+    struct orphans *orphans = create_running(&env);
+
+    orphans_release_addresses(orphans);
+    node.on_killed(node.killed, NULL);
+    orphans_release_addresses(orphans); /* Pod "a" is still stopping. */
+    assert_string_equal(node.removed, "kill 1;kill 2;kill 3;kill 4;sandbox b;network b;");
+    orphans_destroy(&orphans);
+}
+
+TEST(a_pod_that_cannot_be_recorded_does_not_stop_the_listing)
+{
+    struct orphans *orphans = create(NULL);
+
+    alloc_fault_after(0);
+    node.on_network(node.data, &(struct network_status){.pod_uid = "a"});
+    assert_true(alloc_fault_end());
+    node.on_network(node.data, &(struct network_status){.pod_uid = "b"});
+    assert_true(orphans_has(orphans, bytes_of_string("b")));
+    orphans_destroy(&orphans);
+}
+
+TEST(a_worker_gets_the_first_exit_of_its_own_containers)
+{
+    static struct api_rig rig;
+    const struct runtime_status statuses[] = {{.pod_uid = "a",
+                                                  .id = "1",
+                                                  .name = "c",
+                                                  .phase = RUNTIME_EXITED,
+                                                  .image_id = "sha256:1",
+                                                  .message = "last words"},
+        {.pod_uid = "a", .id = "2", .name = "d", .phase = RUNTIME_EXITED},
+        {.pod_uid = "b", .id = "3", .name = "e", .phase = RUNTIME_EXITED}};
+    struct runtime_status repeated = statuses[0];
+    const struct pod_life_container *containers;
+    struct orphans *orphans = create(NULL);
+    struct pod_worker *worker;
+
+    api_rig_init_simulated(&rig);
+    for (size_t i = 0; i < 3; i++) {
+        node.on_container(node.data, &statuses[i]);
+    }
+    repeated.message = "again";
+    orphans_exited(orphans, &repeated);
+    assert_int_equal(
+        pod_worker_create(&(struct pod_worker_shared){.env = rig.world.env, .data_dir = "/data"},
+            yaml_doc(
+                "{metadata: {uid: a, name: p, namespace: shop}, spec: {restartPolicy: Never, "
+                "containers: [{name: c, image: i}, {name: d, image: i}, {name: e, image: i}]}}"),
+            &worker),
+        ERR_OK);
+    orphans_hand_over(orphans, worker);
+    containers = pod_worker_life(worker)->containers;
+    assert_string_equal(containers[0].image_id, "sha256:1");
+    assert_string_equal(containers[0].end.message, "last words");
+    assert_string_equal(containers[1].image_id, "");
+    assert_string_equal(containers[1].end.message, "");
+    assert_string_equal(containers[2].id, "");
+    pod_worker_destroy(&worker);
     orphans_destroy(&orphans);
     api_rig_deinit(&rig);
 }

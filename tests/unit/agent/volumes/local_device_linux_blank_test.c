@@ -90,3 +90,10 @@ TEST_WITH(only_a_mounted_device_is_expanded, setup, teardown)
     err = local_device_expand(&device, 0, 0, &error);
     assert_true(err == ERR_CONFLICT || err == ERR_UNSUPPORTED); /* By the file system of /tmp. */
 }
+
+TEST_WITH(only_ext4_and_xfs_are_expanded, setup, teardown)
+{
+    assert_int_equal(folder_write(path, bytes_of(content, 1), 0600, false, &error), ERR_OK);
+    device.target = "/proc";
+    assert_int_equal(local_device_expand(&device, 0, 0, &error), ERR_UNSUPPORTED);
+}

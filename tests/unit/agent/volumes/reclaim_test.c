@@ -8,9 +8,11 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
+#include "base/env_ops.h"
 #include "base/text.h"
 #include "schema/tree.h"
 #include "support/api_rig.h"
+#include "support/trace_record.h"
 #include "unit/unit.h"
 
 static bool is_due(const char *directory, const char *policy, const char *phase)
@@ -185,4 +187,142 @@ TEST_WITH(a_failed_report_is_dropped_if_the_volume_is_bound_again, setup, teardo
     set_status("{\"status\":{\"phase\":\"Released\"}}");
     api_rig_run_for(&rig, ROUND_MS);
     assert_false(has_reason("FolderRemoved"));
+}
+
+TEST_WITH(a_failed_report_is_dropped_if_the_volume_is_deleted, setup, teardown)
+{
+    AUTO(api_answer_deinit) struct api_answer patched = {0};
+    AUTO(api_answer_deinit) struct api_answer deleted = {0};
+
+    rig.propose_refusal = ERR_FORBIDDEN;
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_int_equal(env_path_remove(rig.world.env, path), ERR_OK);
+    rig.propose_refusal = ERR_OK;
+    api_rig_request(&rig, "DELETE", VOLUMES "/v", "", bytes_of(NULL, 0), &deleted);
+    api_rig_request(&rig, "PATCH", VOLUMES "/v", "Content-Type: " API_CLIENT_MERGE_PATCH "\r\n",
+        bytes_of_string("{\"metadata\":{\"finalizers\":null}}"), &patched);
+    api_rig_run_for(&rig, ROUND_MS);
+    create_released_volume();
+    api_rig_run_for(&rig, ROUND_MS);
+    assert_false(has_reason("FolderRemoved"));
+}
+
+TEST_WITH(a_round_ends_although_its_report_cannot_be_sent, setup, teardown)
+{
+    const char *address = front_address(rig.front);
+    const struct api_client_options options = {.env = rig.world.env,
+        .agent = "test",
+        .addresses = &address,
+        .addresses_count = 1,
+        .is_read_only = true};
+
+    reclaim_destroy(&reclaim);
+    api_client_destroy(&client);
+    assert_int_equal(api_client_create(&options, &client), ERR_OK);
+    assert_int_equal(reclaim_create(options.env, client, dir, &reclaim), ERR_OK);
+    api_rig_run_for(&rig, ROUND_MS * 3 / 2);
+    assert_false(folder_has(path));
+    assert_true(reclaim_is_idle(reclaim));
+}
+
+/* -- A fake directory listing ------------------------------------------------------------------ */
+
+static struct {
+    const char *prefix; /* Of the names before "v". */
+    unsigned others, listings, syncs;
+    enum err sync_result;
+} disk;
+
+static enum err list_dir(
+    struct env *env, const char *directory, void (*on_name)(void *, const char *), void *data)
+{
+    (void)env;
+    (void)directory;
+    disk.listings++;
+    for (unsigned i = 0; i < disk.others; i++) {
+        char name[512];
+
+        (void)snprintf(name, sizeof name, "%s%04u", disk.prefix, i);
+        on_name(data, name);
+    }
+    on_name(data, "v");
+    return ERR_OK;
+}
+
+static enum err sync_dir(struct env *env, const char *directory)
+{
+    (void)env;
+    assert_string_equal(directory, parent);
+    disk.syncs++;
+    return disk.sync_result;
+}
+
+static int setup_listing(void **cmocka_state)
+{
+    static struct env_ops ops;
+
+    (void)setup(cmocka_state);
+    memset(&disk, 0, sizeof disk);
+    ops = *rig.world.env->ops;
+    ops.dir_list = list_dir;
+    ops.dir_sync = sync_dir;
+    rig.world.env->ops = &ops;
+    return 0;
+}
+
+/* Further requests to start have no effect on a round in progress. */
+static void run_round(void)
+{
+    const unsigned listings = disk.listings;
+
+    reclaim_start_round(reclaim);
+    while (disk.listings == listings) {
+        assert_true(env_sim_step(rig.sim));
+    }
+    assert_false(reclaim_is_idle(reclaim));
+    reclaim_start_round(reclaim);
+    while (!reclaim_is_idle(reclaim)) {
+        assert_true(env_sim_step(rig.sim));
+    }
+    assert_int_equal(disk.listings, listings + 1);
+}
+
+TEST_WITH(a_removal_is_flushed_or_else_a_warning_is_logged, setup_listing, teardown)
+{
+    AUTO(trace_record_stop) struct buffer lines = {0};
+
+    trace_record_start(&lines);
+    assert_int_equal(rmdir(path), 0);
+    assert_int_equal(symlink(dir, path), 0);
+    run_round();
+    assert_int_equal(disk.syncs, 0);
+    assert_int_equal(unlink(path), 0);
+    run_round();
+    assert_int_equal(trace_record_count(&lines, "cannot flush"), 0);
+    disk.sync_result = ERR_IO;
+    run_round();
+    assert_int_equal(trace_record_count(&lines, "cannot flush"), 1);
+}
+
+TEST_WITH(a_round_continues_where_a_full_one_ended, setup_listing, teardown)
+{
+    disk.prefix = "a";
+    disk.others = RECLAIM_DIRECTORIES_MAX;
+    run_round();
+    assert_true(folder_has(path));
+    run_round();
+    assert_false(folder_has(path));
+}
+
+TEST_WITH(names_that_no_volume_can_have_do_not_fill_a_round, setup_listing, teardown)
+{
+    static char too_long[251];
+
+    disk.others = RECLAIM_DIRECTORIES_MAX;
+    disk.prefix = ".";
+    run_round();
+    assert_int_equal(mkdir(path, 0700), 0);
+    disk.prefix = memset(too_long, 'a', sizeof too_long - 1);
+    run_round();
+    assert_false(folder_has(path));
 }

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/trash_purge.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "server/data_dir.h"
 #include "state/level.h"
+#include "support/alloc_fault.h"
 #include "support/rollback_rig.h"
+#include "support/trace_record.h"
 #include "unit/agent/tmpfs_rig.h"
 
 #define TEXT(...) ((const char *)text_format(&rollback_rig.arena, __VA_ARGS__).base)
@@ -165,4 +168,58 @@ TEST_WITH(restored_volumes_do_not_count_as_free_space, setup_trash, teardown_tra
         data_dir_write(purge.env, tmpfs_root, DATA_FILE_INCARNATION, bytes_of_string(number), NULL),
         ERR_OK);
     assert_int_equal(measure(), 0);
+}
+
+TEST_WITH(only_failures_are_logged_and_a_failed_listing_only_once, setup_trash, teardown_trash)
+{
+    AUTO(trace_record_stop) struct buffer lines = {0};
+
+    trace_record_start(&lines);
+    assert_true(step(true));
+    assert_int_equal(trace_record_count(&lines, "cannot"), 0);
+    assert_false(step(false));
+    rollback_rig.api.propose_refusal = ERR_FORBIDDEN;
+    assert_true(step(true));
+    assert_int_equal(trace_record_count(&lines, "cannot delete"), 1);
+    rollback_rig.api.read_refusal = ERR_FORBIDDEN;
+    for (int i = 0; i < 10; i++) {
+        (void)step(true);
+    }
+    assert_int_equal(trace_record_count(&lines, "cannot list"), 1);
+}
+
+TEST_WITH(a_measurement_that_cannot_start_ends_at_once, setup_trash, teardown_trash)
+{
+    /* The first allocation, of the measurement itself, must succeed. */
+    for (long count = 1; count <= 2; count++) {
+        uint64_t bytes = 1;
+
+        alloc_fault_after(count);
+        assert_true(trash_purge_measure(&purge, &bytes));
+        assert_true(alloc_fault_end());
+        assert_int_equal(bytes, 0);
+    }
+}
+
+static void begin_reclaim_round(void)
+{
+    reclaim_start_round(purge.reclaim);
+    while (reclaim_is_idle(purge.reclaim)) {
+        assert_true(env_sim_step(rollback_rig.api.sim));
+    }
+}
+
+TEST_WITH(a_reclaim_round_delays_no_first_pass_and_no_offline_eviction, setup_trash, teardown_trash)
+{
+    assert_int_equal(env_dir_make(purge.env, "/data"), ERR_OK);
+    assert_int_equal(env_dir_make(purge.env, "/data/persistent"), ERR_OK);
+    assert_int_equal(env_dir_make(purge.env, "/data/persistent/unknown"), ERR_OK);
+    begin_reclaim_round();
+    assert_true(step(true));
+    assert_oldest_are_deleted(1);
+    assert_false(step(false));
+    rollback_rig.api.read_refusal = ERR_FORBIDDEN;
+    assert_true(step(true));
+    begin_reclaim_round();
+    assert_false(step(true));
 }

@@ -143,3 +143,65 @@ TEST_WITH(nothing_is_erased_if_the_mounts_cannot_be_read, setup, teardown)
     assert_int_equal(with_failing(SYS_read, remove_dir), ERR_CONFLICT);
     assert_true(folder_has(at("dir/mounted")));
 }
+
+static enum err make_memory_volume(void)
+{
+    return volume_disk_memory(at("dir"), 4096, 0700, VOLUME_NO_GROUP, &error);
+}
+
+TEST_WITH(a_memory_volume_needs_a_tmpfs_of_its_own, setup, teardown)
+{
+    struct statfs about;
+
+    assert_int_equal(with_failing(SYS_mount, make_memory_volume), ERR_IO);
+    assert_int_equal(mount("ramfs", at("dir"), "ramfs", 0, NULL), 0);
+    assert_int_equal(make_memory_volume(), ERR_OK);
+    assert_int_equal(statfs(at("dir"), &about), 0);
+    assert_int_equal(about.f_blocks, 1);
+}
+
+TEST_WITH(a_host_directory_is_created_with_its_parents_or_names_the_cause, setup, teardown)
+{
+    assert_int_equal(volume_disk_host_path(at("a/b"), "DirectoryOrCreate", &error), ERR_OK);
+    make_read_only("");
+    assert_fails(volume_disk_host_path(at("a/c"), "DirectoryOrCreate", &error), EROFS);
+}
+
+TEST_WITH(a_sub_path_may_exist_in_part, setup, teardown)
+{
+    assert_int_equal(mkdir(at("dir/a"), 0700), 0);
+    assert_int_equal(sub_path("a/b/c", "target"), ERR_OK);
+    assert_true(folder_has(at("dir/a/b/c")));
+    assert_int_equal(sub_path("new/../../outside", "other"), ERR_FORBIDDEN);
+    assert_false(folder_has(at("outside")));
+}
+
+TEST_WITH(a_truncated_path_is_not_taken_for_a_mount, setup, teardown)
+{
+    char name[FOLDER_PATH_MAX + 16] = "dir";
+
+    make_tmpfs("dir");
+    make_tmpfs("dir/mount");
+    memset(name + 3, '/', FOLDER_PATH_MAX);
+    memcpy(name + 3 + FOLDER_PATH_MAX, "x/mount", sizeof "x/mount");
+    assert_false(volume_disk_is_separate(tmpfs_root, name));
+    assert_false(volume_disk_is_mount(at(name)));
+}
+
+TEST_WITH(a_removal_names_a_missing_permission, setup, teardown)
+{
+    assert_int_equal(chmod(at("dir"), 0), 0);
+    assert_fails(without_capabilities(remove_dir), EACCES);
+    error = (struct error){0};
+    assert_int_equal(remove_dir(), ERR_OK);
+    assert_string_equal(error.text, "");
+}
+
+TEST_WITH(a_volume_that_cannot_be_opened_names_the_cause, setup, teardown)
+{
+    const mode_t mask = umask(0777);
+    const enum err err = without_capabilities(make_volume);
+
+    (void)umask(mask);
+    assert_fails(err, EACCES);
+}

@@ -242,3 +242,45 @@ TEST_WITH(the_service_that_gives_up_a_port_is_deleted, setup, rollback_rig_teard
     assert_true(exists("services/old"));
     assert_false(exists("services/new") || exists("secrets/new"));
 }
+
+TEST_WITH(a_dry_run_predicts_later_entries_unless_a_step_is_refused, setup, rollback_rig_teardown)
+{
+    rollback_rig_create("secrets/s", "metadata: {name: s, finalizers: [example.com/hold]}");
+    api_rig_keep_past(&rollback_rig.api, 0);
+    rollback_rig_patch("configmaps/b", "{\"immutable\":true}");
+    rollback_rig_ask(SEQUENCE ",\"dryRun\":true", 200);
+    assert_string_equal(
+        rollback_rig_listed("changes"), "replace configmap/b, undelete configmap/b");
+    rollback_rig_delete("secrets/s");
+    rollback_rig_ask(SEQUENCE ",\"dryRun\":true", 200);
+    assert_string_equal(rollback_rig_listed("changes"), "replace configmap/b, refuse secret/s");
+}
+
+TEST_WITH(a_mirror_does_not_postpone_a_denied_step, setup, rollback_rig_teardown)
+{
+    deny_config_maps();
+    rollback_rig_ask("\"ifTooLarge\":\"preview\"", 200);
+    become_mirror();
+    rollback_rig_ask("\"ifTooLarge\":\"preview\"", 422);
+}
+
+TEST_WITH(a_mirror_does_not_count_on_a_restored_quota, setup, rollback_rig_teardown)
+{
+    rollback_rig_create("resourcequotas/q", "spec: {hard: {configmaps: '9'}}");
+    rollback_rig_mark();
+    rollback_rig_delete("configmaps/b");
+    rollback_rig_patch("resourcequotas/q", "{\"spec\":{\"hard\":{\"configmaps\":\"0\"}}}");
+    become_mirror();
+    rollback_rig_ask(SHOP, 403);
+}
+
+TEST_WITH(a_step_that_a_quota_refuses_is_not_postponed, setup, rollback_rig_teardown)
+{
+    rollback_rig_create("secrets/s", "");
+    rollback_rig_create("resourcequotas/q", "spec: {hard: {secrets: '0'}}");
+    rollback_rig_mark();
+    rollback_rig_delete("secrets/s");
+    deny_config_maps();
+    rollback_rig_ask("\"ifTooLarge\":\"preview\"", 403);
+    assert_true(rollback_rig_says("quota"));
+}

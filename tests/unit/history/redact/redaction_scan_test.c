@@ -184,3 +184,133 @@ TEST_WITH(a_round_lists_only_its_own_copies_and_an_object_keeps_its_keys, set_up
     assert_false(commit(SIZE_MAX));
     assert_was(1, "a", "{'swordfish': 'RedactedByReckon'}");
 }
+
+/* The bytes that the plan refers to. Fails if any are missing. */
+static size_t size_of_plan(void)
+{
+    const struct redaction_copy *all = (const void *)redaction.copies.base;
+    const struct redaction_entry *entries = (const void *)redaction.entries.base;
+    size_t size = count_masks();
+
+    for (size_t i = 0; i < redaction.copies.size / sizeof *all; i++) {
+        assert_true(all[i].key.size == 0 || all[i].key.base != NULL);
+        assert_true(all[i].fields.size == 0 || all[i].fields.base != NULL);
+        size += all[i].key.size + all[i].fields.size;
+    }
+    for (size_t i = 0; i < redaction.entries.size / sizeof *entries; i++) {
+        assert_non_null(entries[i].remains.base);
+        size += entries[i].remains.size;
+    }
+    return size;
+}
+
+static void assert_is_complete_or_too_big(void)
+{
+    enum err err = ERR_TOO_BIG;
+    size_t whole;
+
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    whole = size_of_plan();
+    for (size_t limit = 16; err == ERR_TOO_BIG; limit += 16) {
+        arena_deinit(&redaction.arena);
+        arena_init(&redaction.arena, limit);
+        error = (struct error){0};
+        err = redaction_plan_again(&redaction, &error);
+    }
+    assert_int_equal(err, ERR_OK);
+    assert_int_equal(size_of_plan(), whole);
+}
+
+TEST_WITH(a_plan_that_exceeds_its_limit_is_not_cut_short, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "swordfish", "{}");
+    assert_is_complete_or_too_big();
+    put_and_delete("a", "{'p': 'swordfish'}");
+    assert_is_complete_or_too_big();
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    assert_is_complete_or_too_big();
+}
+
+TEST_WITH(a_malformed_purge_blocks_nothing, set_up, tear_down)
+{
+    put_and_delete("b", "{'p': 'swordfish'}");
+    (void)history_rig_write_body(&rig, COMMAND_PURGE, bytes_of_string(SALT "\x90"));
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+}
+
+TEST_WITH(a_dropped_entry_with_an_unreadable_replacement_blocks_nothing, set_up, tear_down)
+{
+    static struct purge purge = {.indices = {1}, .count = 1, .has_taken = true};
+    AUTO(buffer_deinit) struct buffer remains = {.size_max = 1000};
+
+    put_and_delete("a", "{}");
+    assert_int_equal(command_body_make_replacement(bytes_of_string("\x91\x01"), &remains), ERR_OK);
+    purge.taken[0] = buffer_bytes(&remains);
+    history_rig_purge(&rig, &purge);
+    history_rig_snapshot(&rig);
+    history_rig_trim(&rig, 3);
+    put_and_delete("a", "{'p': 'swordfish'}");
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_int_equal(redaction.entries_total, 1);
+}
+
+TEST_WITH(an_erased_access_record_is_not_erased_again, set_up, tear_down)
+{
+    write_access("{'path': '/swordfish'}");
+    redact(BY_VALUE("swordfish"));
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_int_equal(redaction.entries_total, 0);
+}
+
+static enum err live_result;
+
+static enum err read_nothing(void *data, struct bytes key, struct object **out_object)
+{
+    (void)data;
+    (void)key;
+    *out_object = NULL;
+    return live_result;
+}
+
+TEST_WITH(a_purged_object_may_be_deleted_during_the_search, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    history_rig_redact(&rig, 1);
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_string_equal(copies(REDACTION_LIVE), "a:p ");
+    redaction.options.read_live = read_nothing;
+    live_result = ERR_OK;
+    assert_int_equal(redaction_plan_again(&redaction, &error), ERR_OK);
+    assert_string_equal(copies(REDACTION_LIVE), "");
+}
+
+TEST_WITH(values_from_a_backup_do_not_hide_a_failed_selection, set_up, tear_down)
+{
+    put_and_delete("a", "{'p': 'swordfish'}");
+    assert_int_equal(plan(BY_FIELD("p")), ERR_OK);
+    redaction.options.read_live = read_nothing;
+    live_result = ERR_UNAVAILABLE;
+    assert_int_equal(redaction_select_backup(&redaction, &rig.log), ERR_UNAVAILABLE);
+    assert_int_equal(redaction_plan(&redaction, &error), ERR_UNAVAILABLE);
+}
+
+TEST_WITH(a_replacement_does_not_copy_the_rest_of_an_edited_object, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'other': 'barracuda'}");
+    (void)history_rig_edit(&rig, "a", "{'p': [1, 'swordfish']}");
+    (void)history_rig_delete(&rig, "a");
+    redact(BY_VALUE("swordfish"));
+    assert_log_lacks(2, "barracuda");
+}
+
+TEST_WITH(a_purge_in_the_first_format_is_awaited_too, set_up, tear_down)
+{
+    static const struct purge purge = {.indices = {1}, .count = 1};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+
+    put_and_delete("a", "{'p': 'swordfish'}");
+    assert_int_equal(buffer_append(&body, SALT, ENTRY_SALT_SIZE), ERR_OK);
+    assert_int_equal(purge_encode(&purge, &body), ERR_OK);
+    (void)history_rig_write_body(&rig, COMMAND_PURGE, buffer_bytes(&body));
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_BUSY);
+}

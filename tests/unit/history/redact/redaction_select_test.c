@@ -199,3 +199,64 @@ TEST_WITH(an_object_may_be_known_only_from_a_backup, set_up, tear_down)
     assert_string_equal(copies(REDACTION_LIVE), "b:p ");
     history_rig_deinit(&backup);
 }
+
+TEST_WITH(a_map_key_is_no_value_of_its_object, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish'}");
+    (void)history_rig_put(&rig, "a", "{'swordfish': 1}");
+    redact(BY_OBJECT);
+    assert_was(1, "a", "{'p': 'RedactedByReckon'}");
+}
+
+TEST_WITH(plain_binary_data_counts_as_searched, set_up, tear_down)
+{
+    struct doc *doc = yaml_doc("{}");
+
+    tree_set(yaml_doc_tree(), doc, "p", doc_binary(KEY("swordfish")));
+    put_doc(SECRET, doc);
+    assert_int_equal(plan(BY_VALUE("swordfish")), ERR_OK);
+    assert_string_equal(copies(REDACTION_UNSEARCHED), "");
+}
+
+TEST_WITH(a_field_is_found_in_the_replacement_of_an_earlier_redaction, set_up, tear_down)
+{
+    (void)history_rig_put(&rig, "a", "{'p': 'swordfish', 'q': 'barracuda'}");
+    (void)history_rig_delete(&rig, "a");
+    redact(BY_FIELD("p"));
+    redact(BY_FIELD("q"));
+    assert_log_lacks(1, "barracuda");
+}
+
+/* The key exists once the ConfigMap "key" does. */
+static const struct seal_key *find_stored_key(
+    void *data, const struct view *view, const uint8_t *id)
+{
+    const struct object_key key = object_key_of("", "configmaps", "default", "key");
+
+    return view_get(view, &key) != NULL ? find_key(data, view, id) : NULL;
+}
+
+TEST_WITH(a_secret_is_decrypted_with_the_keys_of_its_revision, set_up, tear_down)
+{
+    static const uint8_t id[SEAL_ID_SIZE] = {1}, secret[SEAL_SECRET_SIZE] = {2};
+    const struct object_key key = object_key_of("", "secrets", "default", "s");
+    AUTO(buffer_deinit) struct buffer expected = {.size_max = 1000};
+    AUTO(view_release) struct view *view = NULL;
+    struct past_point point;
+    struct doc encrypted;
+
+    assert_int_equal(seal_key_create(id, secret, &encryption_key), ERR_OK);
+    assert_int_equal(secret_close(encryption_key, operations_uid,
+                         yaml_doc("{data: {p: c3dvcmRmaXNo}}"), yaml_doc_arena(), &encrypted),
+        ERR_OK);
+    (void)history_rig_put(&rig, "key", "{}");
+    put_doc(SECRET, &encrypted);
+    put_doc(SECRET, yaml_doc("{}"));
+    redact((struct redaction_options){.value = KEY("swordfish"), .find_key = find_stored_key});
+    seal_key_destroy(&encryption_key);
+    assert_int_equal(
+        past_view(&rig.log, &(struct when){.revision = 2}, &(struct past_scope){0}, &view, &point),
+        ERR_OK);
+    assert_true(bytes_are_equal(object_body(view_get(view, &key)),
+        packed(&expected, "{'data': {'p': 'RedactedByReckon'}}")));
+}

@@ -60,3 +60,22 @@ TEST(an_object_is_erased_once_if_its_later_edits_are_unknown)
     }
     assert_false(snapshot_redactor_purge_apply(&stubs, &snapshot));
 }
+
+TEST(a_rejected_edit_does_not_change_a_stub)
+{
+    static const char key[] = "\0configmaps\0default\0a";
+    static struct history_rig rig;
+    AUTO(object_map_deinit) struct object_map stubs = {0};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+    const struct operation stale = operation_delta("a", 1, packed(&body, "{'q': [1, 2]}"));
+
+    history_rig_init(&rig);
+    history_rig_fill(&rig, 2);
+    (void)history_rig_put(&rig, "a", "{'p': 'hidden'}");
+    assert_int_not_equal(history_rig_write(&rig, &stale, 1), ERR_OK);
+    history_rig_trim(&rig, 3);
+    history_rig_redact(&rig, 3);
+    assert_int_equal(snapshot_redactor_purge_collect(&rig.log, 4, &stubs), ERR_OK);
+    assert_int_equal(object_revision(object_map_get(&stubs, bytes_of(key, sizeof key - 1))), 3);
+    history_rig_deinit(&rig);
+}

@@ -174,3 +174,37 @@ TEST_WITH(a_purge_and_a_tombstone_both_reach_the_oldest_snapshot, begin, end)
     assert_false(has(14, "purged", "hidden"));
     assert_false(has(14, "masked", "hidden"));
 }
+
+TEST_WITH(a_tombstone_does_not_apply_to_a_later_snapshot, begin, end)
+{
+    (void)history_rig_put(&rig, "b", "{}");
+    history_rig_snapshot(&rig);
+    tombstone("a", 100);
+    (void)history_rig_put(&rig, "a", "{'data': {'password': 'later'}}");
+    history_rig_snapshot(&rig);
+    tombstone("c", 1);
+    assert_int_equal(snapshot_redactor(), 0);
+}
+
+static enum err fail_floor(struct archive *archive, struct archive_floor *out_floor)
+{
+    (void)archive;
+    (void)out_floor;
+    return ERR_IO;
+}
+
+TEST_WITH(an_unreadable_archive_does_not_count_as_erased, begin, end)
+{
+    AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
+    struct archive_ops ops = *rig.log.ops;
+    struct past_log log;
+    uint64_t seen = 0;
+
+    (void)history_rig_put(&rig, "a", "{'data': {'password': 'hidden'}}");
+    history_rig_snapshot(&rig);
+    history_rig_redact(&rig, 1);
+    ops.get_floor = fail_floor;
+    log = rig.log;
+    log.ops = &ops;
+    assert_int_equal(snapshot_redactor_draft(&draft, &log, &seen), ERR_IO);
+}

@@ -74,3 +74,14 @@ TEST(only_plain_keys_follow_a_dot)
         assert_string_equal(path.base, cases[i][1]);
     }
 }
+
+TEST(a_binary_key_is_not_used_as_a_name)
+{
+    struct string_walk walk;
+
+    string_walk_init(&walk, bytes_of_string("\x81\xa1p\x81\xc4\x01q\xa1v"));
+    for (int i = 0; i < 3; i++) {
+        assert_true(string_walk_next(&walk));
+    }
+    assert_true(text_is(string_walk_key(&walk), "p"));
+}

@@ -6,6 +6,7 @@
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/base64.h"
+#include "support/alloc_fault.h"
 #include "unit/unit.h"
 
 #define VALUE "p<a\"ss w\xf0\x9f\x94\x91rd"
@@ -201,4 +202,114 @@ TEST(a_cached_miss_hides_no_other_text)
     }
     search.gunzip = gzip_decompress;
     assert_int_equal(value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_NOT_FOUND);
+}
+
+TEST(an_escape_does_not_extend_beyond_the_text)
+{
+    /* Decoding in place leaves the end of the longer text behind the shorter one. */
+    assert_int_equal(search("swordfis3", bytes_of_string("\\/swordfis\\u003")), ERR_NOT_FOUND);
+    assert_int_equal(search("swordfis3", bytes_of_string("\\/swordfis%3")), ERR_NOT_FOUND);
+    assert_found("sword/fish\\u003", "sword\\\\/fish\\u003");
+}
+
+TEST(a_malformed_escape_stays_as_it_is)
+{
+    assert_found("sword/\\u00zz", "sword\\/\\u00zz");
+    assert_found("sword/%zz", "sword%2F%zz");
+    assert_found("\xf0\x9f\x94\x91\\ud83d-plain-", "\\ud83d\\udd11\\ud83d-plain-");
+}
+
+#define DIGITS_60 "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4"
+
+TEST(only_long_lines_of_whole_groups_are_joined)
+{
+    assert_found("swordfish", DIGITS_60 "c3dv\r  cmRmaXNo");
+    assert_found("swordfish", DIGITS_60 "eHh4\neHh4eHh4eHh4 c3dvcmRmaXNo");
+    assert_found("pass", DIGITS_60 "eHh4e\ncGFzcw==");
+    assert_found("pass", "eHh4\ncGFzcw==");
+}
+
+TEST(runs_with_the_same_beginning_are_searched_separately)
+{
+    char text[200];
+
+    (void)snprintf(text, sizeof text, "%064d. %064dc3dvcmRmaXNo", 0, 0);
+    assert_found("swordfish", text);
+    (void)snprintf(text, sizeof text, "%060dc3dv. %060dc3dvcmRmaXNo", 0, 0);
+    assert_found("swordfish", text);
+}
+
+TEST(a_short_value_does_not_match_by_chance)
+{
+    assert_int_equal(search("pass", bytes_of_string("/hook/b3RoZXI/status")), ERR_NOT_FOUND);
+    assert_int_equal(search("pas\xe9", bytes_of_string("/hook/cGFz6Q==")), ERR_NOT_FOUND);
+    assert_int_equal(search("pass", bytes_of_string("/yBjR0Z6Y3c9PQ==")), ERR_NOT_FOUND);
+    assert_int_equal(search("pass", bytes_of_string("xY0dGemN3PT0=")), ERR_NOT_FOUND);
+}
+
+static enum err search_compressed(const char *value, const char *prefix, const char *plain)
+{
+    AUTO(buffer_deinit) struct buffer stream = {.size_max = 1 << 20};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+
+    for (int i = 0; i < 8; i++) { /* Short data would be stored without compression. */
+        assert_int_equal(buffer_append(&stream, plain, strlen(plain)), ERR_OK);
+    }
+    assert_int_equal(gzip_compress(&stream), ERR_OK);
+    assert_int_equal(buffer_append(&text, prefix, strlen(prefix)), ERR_OK);
+    assert_int_equal(buffer_append(&text, stream.base, stream.size), ERR_OK);
+    encode(&text);
+    return search(value, buffer_bytes(&text));
+}
+
+TEST(every_gzip_stream_is_searched_but_only_text_is_decoded_again)
+{
+    assert_int_equal(search_compressed("swordfish", "", "\xff swordfish"), ERR_OK);
+    assert_int_equal(search_compressed("swordfish", "\x1f\x8b\x08\xff", "swordfish"), ERR_OK);
+    assert_int_equal(search_compressed("pass", "", " cGFzcw=="), ERR_OK);
+    assert_int_equal(search_compressed("pass", "", "\xff cGFzcw=="), ERR_NOT_FOUND);
+}
+
+static unsigned decompressions;
+
+static enum err count_gunzip(struct bytes compressed, struct buffer *out)
+{
+    decompressions++;
+    return gzip_decompress(compressed, out);
+}
+
+TEST(a_miss_is_decoded_only_once)
+{
+    static const char *const texts[] = {
+        "a: H4sIAAAAAAAAAAAA", "b: H4sIAAAAAAAAAAAA", "H4sIAAAA" DIGITS_60, "H4sIAAAA" DIGITS_60};
+    static struct value_search_cache cache;
+    AUTO(value_set_deinit) struct value_set set = {0};
+    const struct value_search search = {
+        .values = &set, .mode = VALUE_SET_NEVER, .gunzip = count_gunzip, .cache = &cache};
+
+    value_set_init(&set, 1 << 20);
+    assert_int_equal(value_set_add(&set, bytes_of_string("pa\xffs")), ERR_OK);
+    assert_int_equal(value_search_run(&search, bytes_of_string("pa\xffs")), ERR_NOT_FOUND);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(value_search_run(&search, bytes_of_string(texts[i])), ERR_NOT_FOUND);
+        assert_int_equal(decompressions, i / 2 + 1);
+    }
+}
+
+TEST(a_failed_allocation_is_never_reported_as_a_miss)
+{
+    AUTO(value_set_deinit) struct value_set set = {0};
+    const struct value_search search = {.values = &set, .gunzip = gzip_decompress};
+    bool has_failed = true;
+
+    value_set_init(&set, 1 << 20);
+    assert_int_equal(value_set_add(&set, bytes_of_string("swordfish")), ERR_OK);
+    for (long count = 0; has_failed; count++) {
+        enum err err;
+
+        alloc_fault_after(count);
+        err = value_search_run(&search, bytes_of_string("c3dvcmRmaXNo"));
+        has_failed = alloc_fault_end();
+        assert_int_equal(err, has_failed ? ERR_TOO_BIG : ERR_OK);
+    }
 }

@@ -191,3 +191,44 @@ TEST_WITH(a_remaining_object_of_a_terminating_namespace_is_reverted, NULL, scrip
          "after; name shop:cm/a",
         "restore shop:cm/a");
 }
+
+TEST_WITH(an_object_that_is_named_besides_its_namespace_is_planned_once, NULL, script_teardown)
+{
+    PLAN("then; pvc/c; name ns/default pvc/c", "delete pvc/c");
+    script_given("crd/widgets; widget/w; cm/a; controls widget/w cm/a; then");
+    PLAN("terminate widget/w; after; delete widget/w cm/a; name widget/w cm/a",
+        "undelete widget/w, undelete cm/a");
+    PLAN("terminate crd/widgets; after; delete widget/w crd/widgets; name crd/widgets widget/w",
+        "undelete crd/widgets, undelete widget/w, undelete cm/a");
+}
+
+TEST_WITH(a_later_undelete_is_not_taken_for_an_unfinished_deletion, NULL, script_teardown)
+{
+    PLAN("cm/a data.k: old; then; terminate cm/a; after; "
+         "cm/a metadata.deletionTimestamp: null, data.k: later",
+        "keep cm/a [created again later]");
+}
+
+TEST_WITH(a_revert_leaves_a_cluster_scoped_object_that_was_deleted_later, NULL, script_teardown)
+{
+    PLAN("clusterrole/r; then; after; delete clusterrole/r", "");
+}
+
+TEST_WITH(the_replicas_of_a_replica_set_without_an_owner_are_restored, NULL, script_teardown)
+{
+    PLAN("rs/r; then; rs/r spec.replicas: 5", "restore rs/r []");
+    WANTS("rs/r", "spec.replicas: 1");
+}
+
+TEST_WITH(a_named_object_that_cannot_return_is_refused, NULL, script_teardown)
+{
+    PLAN("lease/l; then; delete lease/l; name lease/l", "refuse lease/l [never rolled back]");
+    PLAN("node/a; then; delete node/a", "keep node/a [joins again]");
+}
+
+TEST_WITH(a_created_object_that_others_changed_in_a_session_stays, NULL, script_teardown)
+{
+    PLAN("then; cm/c; as other; cm/c immutable: true; after", "keep cm/c [the same fields]");
+    PLAN(
+        "then; cm/c data.k: mine; as other; cm/c data: null; after", "keep cm/c [the same fields]");
+}

@@ -2,6 +2,7 @@
 #include "log/erasure/archive_erasure.h"
 
 #include "base/auto.h"
+#include "base/env_ops.h"
 #include "log/archive_lmdb.h"
 #include "log/repair/lmdb_check.h"
 #include "support/tome_rig.h"
@@ -124,4 +125,52 @@ TEST_WITH(a_damaged_file_is_not_overwritten, tome_rig_setup, tome_rig_teardown)
         ERR_CORRUPT);
     store_rig_flip(&rig->rig, "archive", 16);
     assert_intact(rig, TOME_RIG_ENTRIES);
+}
+
+TEST_WITH(
+    a_backup_that_begins_between_two_steps_delays_the_erasure, tome_rig_setup, tome_rig_teardown)
+{
+    struct archive_rig *rig = *cmocka_state;
+    struct archive_erasure erasure = {0};
+
+    while (!erasure.is_done) {
+        struct archive_export *export = NULL;
+        enum err err;
+
+        assert_int_equal(ops->export_begin(rig->archive, &export), ERR_OK);
+        err = archive_erasure_step(rig->archive, &erasure);
+        ops->export_end(&export);
+        assert_false(erasure.is_done);
+        if (err != ERR_OK) {
+            assert_int_equal(err, ERR_BUSY);
+            assert_int_equal(archive_erasure_step(rig->archive, &erasure), ERR_OK);
+        }
+    }
+    assert_int_equal(tome_rig_count_files(rig, "volume-"), 0);
+}
+
+static enum err fail_dir_sync(struct env *env, const char *path)
+{
+    (void)env;
+    (void)path;
+    return ERR_IO;
+}
+
+TEST_WITH(a_repeated_erasure_also_waits_for_backups_and_flushes, tome_rig_setup, tome_rig_teardown)
+{
+    struct archive_rig *rig = *cmocka_state;
+    const struct env_ops *real = rig->rig.env->ops;
+    struct env_ops failing = *real;
+    struct archive_export *export = NULL;
+    enum err err;
+
+    assert_int_equal(archive_erasure_run(rig->archive), ERR_OK);
+    assert_int_equal(ops->export_begin(rig->archive, &export), ERR_OK);
+    assert_int_equal(archive_erasure_run(rig->archive), ERR_BUSY);
+    ops->export_end(&export);
+    failing.dir_sync = fail_dir_sync;
+    rig->rig.env->ops = &failing;
+    err = archive_erasure_run(rig->archive);
+    rig->rig.env->ops = real;
+    assert_int_equal(err, ERR_IO);
 }

@@ -270,3 +270,103 @@ TEST_WITH(a_redaction_object_is_replaced_only_if_all_were_read, setup, teardown)
     copy(&backup.files, last(BACKUP_REDACTION), first);
     assert_int_equal(erase(false, ERR_CONFLICT), 0);
 }
+
+TEST_WITH(redactions_are_saved_from_the_first_retained_entry_on, setup, teardown)
+{
+    AUTO(backup_redactions_deinit) struct backup_redactions saved = {0};
+    const uint64_t first = last(BACKUP_LOG).number;
+
+    for (size_t i = 0; i < backup.catalog.count; i++) {
+        if (backup.catalog.names[i].kind == BACKUP_LOG && backup.catalog.names[i].number < first) {
+            remove_object(backup.catalog.names[i]);
+        }
+    }
+    reload();
+    add_value(first - 1);
+    add_value(first);
+    assert_int_equal(erase(false, ERR_OK), 1);
+    backup_redactions_init(&saved);
+    assert_int_equal(
+        backup_redactions_load(&saved, &backup.files, BACKUP_TIMELINE_FIRST, 0), ERR_OK);
+    assert_null(backup_redactions_find(&saved, first - 1));
+    assert_non_null(backup_redactions_find(&saved, first));
+}
+
+TEST_WITH(a_new_redaction_object_has_the_highest_number, setup, teardown)
+{
+    struct backup_name name = {.kind = BACKUP_REDACTION, .timeline = BACKUP_TIMELINE_FIRST};
+
+    for (name.index = 1; name.index <= 3; name.index++) {
+        name.number = name.index == 2 ? 7 : 1;
+        put_junk(name);
+    }
+    add_value(4);
+    assert_int_equal(erase(false, ERR_OK), 1);
+    assert_int_equal(last(BACKUP_REDACTION).number, 8);
+}
+
+/* -- Other destinations ------------------------------------------------------------------------ */
+
+static struct backup_store_ops *replace_ops(void)
+{
+    static struct backup_store_ops ops;
+
+    ops = *backup.files.store->ops;
+    backup.files.store->ops = &ops;
+    return &ops;
+}
+
+/* As for an object behind a delete marker, which can still be listed and read. */
+static enum err probe_deleted(struct backup_store *store, const char *name, struct error *error)
+{
+    (void)store;
+    return error_set(error, ERR_NOT_FOUND, "%s is deleted", name);
+}
+
+TEST_WITH(the_replacements_of_deleted_objects_are_deleted_too, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+
+    add_mask();
+    add_value(5);
+    replace_ops()->probe = probe_deleted;
+    assert_int_equal(erase(false, ERR_OK), 2);
+    assert_false(has(segment) || has(snapshot) || has(later(snapshot, 1)));
+}
+
+TEST_WITH(the_replacements_of_an_earlier_erasure_are_not_deleted, setup, teardown)
+{
+    AUTO(golden_backup_close) struct golden_backup golden = {0};
+    const struct backup_name segment = last(BACKUP_LOG);
+
+    GOLDEN_BACKUP_OPEN(&golden);
+    add_mask();
+    add_value(5);
+    assert_int_equal(erase(false, ERR_OK), 2);
+    copy(&golden.files, part, part);
+    copy(&golden.files, snapshot, snapshot);
+    reload();
+    replace_ops()->probe = probe_deleted;
+    assert_int_equal(erase(false, ERR_OK), 1);
+    assert_true(has(segment) && has(later(snapshot, 1)));
+}
+
+static unsigned downloads;
+
+static enum err refuse_download(
+    struct backup_store *store, const char *name, struct buffer *out, struct error *error)
+{
+    (void)store;
+    (void)out;
+    downloads++;
+    return error_set(error, ERR_UNAVAILABLE, "cannot download %s", name);
+}
+
+TEST_WITH(an_unavailable_destination_ends_the_erasure_at_once, setup, teardown)
+{
+    add_mask();
+    add_value(5);
+    replace_ops()->get = refuse_download;
+    assert_int_equal(erase(false, ERR_UNAVAILABLE), 0);
+    assert_int_equal(downloads, 1);
+}

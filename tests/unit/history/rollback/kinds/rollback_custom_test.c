@@ -163,3 +163,66 @@ TEST_WITH(a_dependent_keeps_an_owner_that_was_already_terminating, NULL, script_
         "undelete cm/a");
     WANTS("cm/a", "metadata.ownerReferences.0.name: w");
 }
+
+TEST_WITH(indirect_dependents_follow_a_recreated_custom_resource, NULL, script_teardown)
+{
+    script_given(
+        "as cluster; crd/widgets; widget/top; widget/mid; widget/low; cm/a; pvc/c; "
+        "controls widget/top widget/mid; controls widget/mid widget/low; "
+        "controls widget/low cm/a pvc/c; then; delete widget/top widget/mid widget/low cm/a");
+    PLAN("terminate pvc/c; name widget/top",
+        "undelete widget/top, undelete widget/mid, "
+        "undelete widget/low, undelete cm/a, undelete pvc/c [canceled]");
+}
+
+TEST_WITH(an_owner_returns_only_with_its_crd, NULL, script_teardown)
+{
+    script_given(
+        "crd/widgets; widget/w; cm/a; owns widget/w cm/a; then; delete cm/a widget/w crd/widgets");
+    PLAN("name ns/default", "keep widget/w, undelete cm/a, keep cm/a [owner stays deleted]");
+    WANTS("cm/a", "metadata.ownerReferences: null");
+    PLAN("name crd/widgets", "undelete crd/widgets, undelete widget/w, undelete cm/a");
+    WANTS("cm/a", "metadata.ownerReferences.0.name: w");
+}
+
+TEST_WITH(an_owner_of_an_unknown_kind_is_not_taken_for_a_replaced_one, NULL, script_teardown)
+{
+    PLAN("gadget/g; cm/a; owns gadget/g cm/a; delete gadget/g; then; delete cm/a; --replace",
+        "undelete cm/a []");
+}
+
+TEST_WITH(cluster_scoped_custom_resources_are_reviewed_too, NULL, script_teardown)
+{
+    PLAN("crd/widgets spec.scope: Cluster; :widget/w; then; " ADD_V2 "; :" AS_V2,
+        "restore crd/widgets, restore :widget/w [stored as v1 again]");
+    PLAN("crd/widgets spec.scope: Cluster; :" FINALIZED "; then; pod/p; role/r " RULES,
+        "delete pod/p, delete role/r");
+}
+
+TEST_WITH(custom_resources_are_ordered_by_resource_after_built_in_kinds, NULL, script_teardown)
+{
+    PLAN("crd/widgets; crd/gadgets; then; widget/a; gadget/a; gadget/b; role/r; "
+         "name widget/a gadget/b role/r gadget/a",
+        "delete widget/a, delete gadget/a, delete gadget/b, delete role/r");
+    assert_true(script_step("role/r") < script_step("gadget/a"));
+    assert_true(script_step("gadget/a") < script_step("gadget/b"));
+    assert_true(script_step("gadget/b") < script_step("widget/a"));
+}
+
+TEST_WITH(a_role_is_reviewed_wherever_it_is_in_the_plan, NULL, script_teardown)
+{
+    script_given("crd/widgets; then; pod/p; " FINALIZED "; name pod/p widget/w");
+    PLAN("role/r " RULES "; name role/r",
+        "delete pod/p, delete role/r, delete widget/w [needs an operator]");
+    PLAN("role/r; widget/w " RULES "; name role/r",
+        "delete pod/p, delete role/r, delete widget/w []");
+}
+
+TEST_WITH(a_canceled_deletion_of_a_crd_restores_its_storage_version, NULL, script_teardown)
+{
+    PLAN("crd/widgets; widget/w; then; " ADD_V2
+         "; terminate crd/widgets; delete widget/w; widget/new; "
+         "name crd/widgets widget/new",
+        "undelete crd/widgets, undelete widget/w, delete widget/new");
+    assert_string_equal(script_step("widget/new")->kind->version, "v1");
+}

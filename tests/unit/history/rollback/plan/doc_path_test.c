@@ -26,5 +26,7 @@ TEST(setting_a_path_does_not_modify_shared_values)
     assert_null(doc_path_get(&copy, "a b.c d"));
     doc_path_set(&tree, &copy, "x y z", NULL);
     assert_null(doc_path_get(&copy, "x"));
+    doc_path_set(&tree, &copy, "e f g", NULL);
+    assert_true(doc_is_equal(doc_path_get(&copy, "e f"), &one));
     assert_int_equal(tree.err, ERR_OK);
 }

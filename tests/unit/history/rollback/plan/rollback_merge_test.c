@@ -266,3 +266,31 @@ TEST(a_second_revert_finds_nothing_left)
         }
     }
 }
+
+TEST(lines_that_merge_into_no_valid_list_are_a_conflict)
+{
+    check_conflict("{a: [{b: [p, q, r]}]}", "{a: [{b: \"p\\nq\\nr\\n\"}]}",
+        "{a: [{b: \"p\\nq\\nr\\ns\\n\"}]}");
+    check_conflict(
+        "{a: [{b: 1}, x, z]}", "{a: [{b: 2}, x, z]}", "{a: [{b: 2}, x, z, \" x\\n y\"]}");
+    check_conflict(LINES("old", "old"), LINES("new", "old"), LINES("new", "\\0"));
+    check_conflict("{a: [p]}", "{a: []}", "{a: [q]}");
+    check_conflict("{a: [1, x, z]}", "{a: [\" x\\n y\", x, z]}", "{a: [\" x\\n y\", x, later]}");
+    check_conflict("{a: [\" x\\n y\", x, z]}", "{a: [1, x, z]}", "{a: [1, x, later]}");
+}
+
+TEST(a_malformed_field_set_takes_the_whole_field)
+{
+    static const char *const cases[][3] = {
+        {"{'f:a': [1]}", "{a: {b: 1}}", "{a: {c: 2}}"},
+        {"{'f:spec': {'f:nodeName': {'f:b': {}}}}", "{spec: {nodeName: {b: 1}}}",
+            "{spec: {nodeName: {c: 2}}}"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct doc result = rollback_merge_fields(yaml_doc_tree(), builtin_kind(KIND_POD),
+            yaml_doc("%s", cases[i][0]), yaml_doc("%s", cases[i][1]), yaml_doc("%s", cases[i][2]));
+
+        yaml_doc_assert(&result, cases[i][1]);
+    }
+}

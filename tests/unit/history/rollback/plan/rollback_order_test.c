@@ -61,3 +61,11 @@ TEST(an_empty_rollback_stays_empty)
     rollback_order(&rollback);
     assert_int_equal(rollback.count, 0);
 }
+
+TEST(a_full_plan_takes_no_further_step)
+{
+    const struct rollback_step step = step_of(KIND_CONFIG_MAP, "a", "x");
+    struct rollback rollback = {.count = ROLLBACK_STEPS_MAX, .capacity = ROLLBACK_STEPS_MAX};
+
+    assert_int_equal(rollback_add(&rollback, &step), ERR_TOO_MANY);
+}

@@ -193,3 +193,38 @@ TEST_WITH(the_writes_of_other_users_during_a_session_are_listed, setup, teardown
     assert_int_equal(rollback_history_next_other(&lookups, first_map, &cursor)->revision, 4);
     assert_null(rollback_history_next_other(&lookups, first_map, &cursor));
 }
+
+TEST(a_predicted_last_version_needs_no_lookup)
+{
+    AUTO(rollback_history_deinit) struct rollback_history history = {0};
+    AUTO(object_release) struct object *first = version(1);
+    AUTO(object_release) struct object *second = version(2);
+
+    rollback_history_assume_last(&history, second);
+    assert_ptr_equal(rollback_history_last(&history, first), second);
+    assert_false(rollback_history_is_pending(&history));
+}
+
+static struct object *service(const char *group, uint8_t revision)
+{
+    const uint8_t uid[OBJECT_UID_SIZE] = {revision};
+    const struct object_key key = object_key_of(group, "services", "shop", "a");
+    struct object_key_bytes encoded;
+
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    return object_create(&(struct object_parts){
+        object_key_bytes_of(&encoded), uid, revision, revision, bytes_of_string("\x80")});
+}
+
+TEST(only_a_built_in_service_takes_the_last_version_of_a_namesake)
+{
+    for (int is_custom = 0; is_custom < 2; is_custom++) {
+        const char *group = is_custom ? "serving.knative.dev" : "";
+        AUTO(rollback_history_deinit) struct rollback_history history = {0};
+        AUTO(object_release) struct object *first = service(group, 1);
+        AUTO(object_release) struct object *second = service(group, 2);
+
+        rollback_history_assume_last(&history, second);
+        assert_ptr_equal(rollback_history_last(&history, first), is_custom ? NULL : second);
+    }
+}
