@@ -11,38 +11,43 @@
 #define MUTATION_MUTANT_H
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct mutant {
     uint64_t id;
     bool is_logged;
 };
 
-static uint64_t mutant_active;
-static const char *mutant_log;
+enum { MUTANT_LOG_FD = 1000 };
 
+static uint64_t mutant_active;
+static bool mutant_has_log;
+
+/* The log is opened at the start, because a test may use up its descriptors or drop privileges. */
 __attribute__((constructor)) static void mutant_init(void)
 {
-    const char *id = getenv("RECKON_MUTANT");
+    const char *id = getenv("RECKON_MUTANT"), *path = getenv("RECKON_MUTANT_LOG");
+    int file = path != NULL ? open(path, O_WRONLY | O_APPEND | O_CREAT, 0600) : -1;
 
     mutant_active = id != NULL ? strtoull(id, NULL, 16) : 0;
-    mutant_log = getenv("RECKON_MUTANT_LOG");
+    if (file >= 0) {
+        mutant_has_log = dup2(file, MUTANT_LOG_FD) >= 0;
+        (void)close(file);
+    }
 }
 
 /* Call this where `mutant` would make a difference. Returns whether it is active. */
 static inline bool mutant_applies(struct mutant *mutant)
 {
-    if (mutant_log != NULL && !mutant->is_logged) {
+    if (mutant_has_log && !mutant->is_logged) {
         int saved = errno;
-        FILE *file = fopen(mutant_log, "ae");
 
-        if (file != NULL) {
-            (void)fprintf(file, "%012llx\n", (unsigned long long)mutant->id);
-            mutant->is_logged = fclose(file) == 0;
-        }
+        mutant->is_logged = dprintf(MUTANT_LOG_FD, "%012llx\n", (unsigned long long)mutant->id) > 0;
         errno = saved;
     }
     return mutant_active == mutant->id;
