@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/account_token.h"
+#include "support/alloc_fault.h"
 #include "support/identity_rig.h"
 #include "unit/unit.h"
 
@@ -179,4 +180,35 @@ TEST_WITH(malformed_stored_keys_leave_no_key_and_foreign_ones_the_derived_key, s
     assert_true(follow());
     assert_true(keys.is_foreign);
     assert_ptr_equal(keys.items[0].key, rig_key);
+}
+
+TEST_WITH(keys_are_read_again_after_a_lack_of_memory, setup, teardown)
+{
+    const char *valid = bound_token(ISSUER "exp: 2, aud: [b]", "");
+    bool has_failed = true;
+
+    for (size_t row = 0; has_failed; row++) {
+        account_keys_deinit(&keys);
+        alloc_fault_after((long)row);
+        (void)account_keys_follow(&keys, view);
+        has_failed = alloc_fault_end();
+        ASSERT_ROW(follow() == has_failed);
+        ASSERT_ROW(accepts(valid, "b"));
+    }
+    yaml_doc_assert(&keys.accepted, "['" ACCOUNT_TOKEN_ISSUER "']");
+}
+
+TEST_WITH(a_key_is_added_only_with_its_encrypted_form, setup, teardown)
+{
+    api_rig_seal(&rig.api, 1);
+    keys.root = rig.api.roots.keys[0];
+    for (size_t row = 0; keys.count == 1; row++) {
+        enum err err;
+
+        alloc_fault_after((long)row);
+        err = account_keys_add(&keys, JWS_ES256, 1, NULL);
+        ASSERT_ROW(err == (alloc_fault_end() ? ERR_NO_MEMORY : ERR_OK));
+    }
+    assert_true(keys.items[1].sealed.size > 0);
+    keys.root = NULL;
 }

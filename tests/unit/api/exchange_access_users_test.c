@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Impersonation, and the attributes that a request is authorized with. */
 #include "api/exchange.h"
+#include "base/base64.h"
 #include "state/mirror.h"
 #include "unit/api/access_rig.h"
 
@@ -115,4 +116,35 @@ ACCESS_TEST(refusing_anonymous_requests_spares_known_users)
     front_set_access(
         rollback_rig.api.front, &(struct exchange_access_settings){.refuses_anonymous = true});
     get(ANN, "/version", 200);
+}
+
+ACCESS_TEST(a_token_is_valid_only_in_a_secret_of_its_type)
+{
+    AUTO(buffer_deinit) struct buffer token = {.size_max = JWT_TEXT_MAX};
+    const char *encoded, *header;
+
+    create_token_key();
+    rollback_rig_create("serviceaccounts/bot", "");
+    rollback_rig_create("secrets/s",
+        "metadata: {name: s, annotations: {kubernetes.io/service-account.name: bot}}, "
+        "type: kubernetes.io/service-account-token");
+    encoded = rollback_rig_field("secrets/s", "data.token");
+    assert_int_equal(base64_decode(bytes_of_string(encoded), &token), ERR_OK);
+    header = FORMAT("Authorization: Bearer %.*s\r\n", TEXT_OF(buffer_bytes(&token)));
+    get(header, "/version", 200);
+    rollback_rig_delete("secrets/s");
+    rollback_rig_create("secrets/s", FORMAT("data: {token: '%s'}", encoded));
+    get(header, "/version", 401);
+}
+
+ACCESS_TEST(the_verb_of_a_path_is_its_method_in_lower_case)
+{
+    request(ANN, "A-b_Z", "/metrics", "", 403);
+    assert_says("cannot a-b_z path", true);
+}
+
+ACCESS_TEST(impersonated_attributes_must_be_utf8)
+{
+    get(AS("bob") EXTRA("%c3%a4", "a"), "/version", 200);
+    get(AS("bob") EXTRA("%ff", "a"), "/version", 400);
 }
