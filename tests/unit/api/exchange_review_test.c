@@ -2,6 +2,7 @@
 /* The review APIs, and requests that the authentication and authorization webhooks decide. */
 #include "api/exchange.h"
 #include "api/identity/review_client.h"
+#include "support/case_text.h"
 #include "unit/api/access_rig.h"
 
 #define TOKENS "/apis/authentication.k8s.io/v1/tokenreviews"
@@ -55,6 +56,7 @@ ACCESS_TEST(a_malformed_review_is_refused)
         request(ADMIN, "POST", paths[i], "{", 400);
         request(ADMIN, "POST", paths[i], "metadata: 1", 400);
     }
+    request(ADMIN, "POST", WHO_AM_I "?fieldManager=%01", "{}", 422);
     request(ADMIN, "POST", TOKENS, "spec: {}", 400);
     request(ADMIN, "POST", RULES, "spec: {}", 400);
 }
@@ -191,4 +193,33 @@ ACCESS_TEST(a_content_review_lists_only_changed_objects)
     }
     request(ADMIN, "POST", CONTENTS,
         FORMAT("spec: {objects: [%.*s]}", TEXT_OF(buffer_bytes(&many))), 400);
+}
+
+ACCESS_TEST(the_authorizer_may_allow_a_rollback_but_not_its_steps)
+{
+    static const char members[] =
+        ROLLBACK_RIG_SHOP ",\"sequence\":true,\"replace\":true,\"dryRun\":true";
+
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"w\"},\"immutable\":true}");
+    use_webhook(REVIEW_ACCESS, "allowed: true");
+    rollback_rig.user = "ann";
+    rollback_rig_ask(members, 403);
+    (void)grant_everywhere(RULE("'*'", "configmaps"));
+    rollback_rig_ask(members, 200);
+    assert_says("\"entries\":2", true);
+}
+
+ACCESS_TEST(the_authorizer_is_not_asked_about_the_objects_of_an_apply)
+{
+    use_webhook(REVIEW_ACCESS, "allowed: true");
+    (void)grant_in_shop(RULE("get, create, patch", "roles"));
+    request(ANN, "POST", "/record/apply",
+        FORMAT("{\"items\":[%s]}",
+            case_string(case_json(yaml_doc(
+                "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: r, "
+                "namespace: shop}, rules: [" RULE("get", "secrets") "]}")))),
+        403);
+    assert_int_equal(webhook.calls, 0);
 }

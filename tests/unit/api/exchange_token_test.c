@@ -129,3 +129,17 @@ TEST_WITH(a_mutated_expiry_is_validated_again, setup, rig_teardown)
     request(201, "", "expirationSeconds: 601");
     request(422, "", "expirationSeconds: 600");
 }
+
+TEST_WITH(an_invalid_field_manager_gets_no_token, setup, rig_teardown)
+{
+    rig_post(201, TOKEN "?fieldManager=a", "", "{spec: {}}");
+    rig_post(422, TOKEN "?fieldManager=%01", "", "{spec: {}}");
+}
+
+TEST_WITH(a_pod_token_with_its_own_lifetime_is_not_extended, setup, rig_teardown)
+{
+    const struct doc claims = rig_claims(case_field(
+        request(201, "", "expirationSeconds: 3600, " BOUND("Pod", "p1")), "status.token"));
+
+    assert_int_equal(tree_int(&claims, "exp") - tree_int(&claims, "iat"), 3600);
+}

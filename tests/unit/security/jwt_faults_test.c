@@ -3,6 +3,7 @@
 #include <openssl/param_build.h>
 
 #include "security/jwt.h"
+#include "support/alloc_fault.h"
 #include "support/foreign_pem.h"
 #include "unit/unit.h"
 
@@ -77,6 +78,7 @@ STEP(OSSL_PARAM_BLD_push_octet_string, (OSSL_PARAM_BLD * a, const char *b, const
     a, b, c, d)
 STEP(OSSL_PARAM_BLD_push_utf8_string, (OSSL_PARAM_BLD * a, const char *b, const char *c, size_t d),
     a, b, c, d)
+STEP(EVP_PKEY_get_bn_param, (const EVP_PKEY *a, const char *b, BIGNUM **c), a, b, c)
 STEP(i2d_PUBKEY, (const EVP_PKEY *a, uint8_t **b), a, b)
 
 static struct bytes pem;
@@ -172,4 +174,39 @@ TEST_WITH(a_failure_of_openssl_gives_no_key_set, setup, teardown)
     assert_int_equal(jwt_key_publish(key, &jwk), ERR_OK);
     fail_each_call(parse_set, buffer_bytes(&jwk));
     fail_each_call(parse_set, bytes_of_string(REPEAT("{'kty':'RSA','n':'<86*____>','e':'AQAB'}")));
+}
+
+TEST_WITH(a_failure_of_openssl_gives_no_rsa_key_or_signature, setup, teardown)
+{
+    EVP_PKEY *generated = EVP_RSA_gen(2048);
+
+    pem = foreign_pem_key(generated, true);
+    EVP_PKEY_free(generated);
+    fail_each_call(adopt, pem);
+    fail_each_call(sign, bytes_of_string("{}"));
+}
+
+/* Returns the result of the run in which the last allocation failed. */
+static enum err fail_each_allocation(enum err (*operation)(struct bytes input), struct bytes input)
+{
+    enum err last = ERR_OK;
+
+    for (size_t row = 0;; row++) {
+        enum err err;
+
+        alloc_fault_after((long)row);
+        err = operation(input);
+        ASSERT_ROW(alloc_fault_end() == (err != ERR_OK));
+        if (err == ERR_OK) {
+            return last;
+        }
+        last = err;
+    }
+}
+
+TEST_WITH(a_lack_of_memory_gives_no_key_and_no_claims, setup, teardown)
+{
+    assert_int_equal(fail_each_allocation(adopt, pem), ERR_NO_MEMORY);
+    assert_int_equal(sign(bytes_of_string("{}")), ERR_OK);
+    assert_int_equal(fail_each_allocation(verify, token), ERR_NO_MEMORY);
 }

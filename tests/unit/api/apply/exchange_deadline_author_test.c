@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An automatic rollback runs only while its author could still make the request. */
 #include "api/exchange.h"
+#include "api/identity/account_keys.h"
 #include "api/identity/authenticator.h"
+#include "api/identity/review_client.h"
 #include "base/base64.h"
 #include "support/api_rig_ops.h"
+#include "support/case_text.h"
 #include "unit/api/access_rig.h"
 
 #define BOT "system:serviceaccount:shop:bot"
@@ -231,4 +234,76 @@ TEST_WITH(the_identity_provider_must_still_be_configured, setup, teardown)
     apply(token);
     front_set_authenticator(rollback_rig.api.front, NULL);
     expect("identity provider");
+}
+
+static void accept_token(struct review_client *client, struct review_request *review)
+{
+    (void)client;
+    review->status =
+        *yaml_doc("{authenticated: true, user: {username: ann, groups: [], extra: {}}}");
+    review->job.on_done = review->on_done;
+    env_post(review->home, &review->job);
+}
+
+TEST_WITH(a_user_of_the_authentication_webhook_can_be_the_author, setup, teardown)
+{
+    static struct review_client client = {.has_webhook[REVIEW_TOKEN] = true, .send = accept_token};
+
+    front_set_access(
+        rollback_rig.api.front, &(struct exchange_access_settings){.reviews = &client});
+    apply("Authorization: Bearer external\r\n");
+    expect(ROLLED_BACK);
+}
+
+#define LEGACY "kubernetes.io/serviceaccount/"
+
+TEST_WITH(a_legacy_token_needs_its_secret, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer token = {.size_max = JWT_TEXT_MAX};
+    const struct doc *claims = yaml_doc(
+        "{iss: kubernetes/serviceaccount, " LEGACY "namespace: shop, " LEGACY
+        "secret.name: s, " LEGACY "service-account.name: bot, " LEGACY "service-account.uid: %s}",
+        rollback_rig_field("serviceaccounts/bot", "metadata.uid"));
+    const char *header;
+
+    assert_int_equal(jwt_sign(token_key, case_json(claims), &token), ERR_OK);
+    header = FORMAT("Authorization: Bearer %.*s\r\n", TEXT_OF(buffer_bytes(&token)));
+    store(object_key_of("", "secrets", "shop", "s"),
+        yaml_doc("{type: kubernetes.io/service-account-token, data: {token: '%s'}}",
+            case_base64(buffer_bytes(&token))));
+    apply(header);
+    expect(ROLLED_BACK);
+    apply(header);
+    rollback_rig_delete("secrets/s");
+    expect("deleted or replaced");
+}
+
+TEST_WITH(a_token_may_be_signed_with_a_rotated_key, setup, teardown)
+{
+    AUTO(account_keys_deinit) struct account_keys keys = {.derived = token_key};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ACCOUNT_KEYS_BODY_MAX};
+
+    api_rig_seal(&rollback_rig.api, 1);
+    keys.root = rollback_rig.api.roots.keys[0];
+    assert_int_equal(account_keys_decode(&keys, bytes_of(NULL, 0)), ERR_OK);
+    assert_int_equal(account_keys_add(&keys, JWS_ES256, 1, NULL), ERR_OK);
+    assert_int_equal(account_keys_encode(&keys, &body), ERR_OK);
+    store_body(account_keys_object_key(), buffer_bytes(&body));
+    apply(bot_token(""));
+    assert_string_equal(
+        rollback_rig_field(deadline, "spec.token.signingKey"), jwt_key_id(keys.items[1].key));
+    expect(ROLLED_BACK);
+}
+
+TEST_WITH(a_denial_does_not_advise_leaving_the_object_out, setup, teardown)
+{
+    apply(ANN);
+    rollback_rig_create("validatingadmissionpolicies/p",
+        "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
+        "operations: [DELETE], resources: [configmaps]}]}, validations: [{expression: 'false'}]}");
+    rollback_rig_create(
+        "validatingadmissionpolicybindings/p", "spec: {policyName: p, validationActions: [Deny]}");
+    expect("denied request");
+    (void)rollback_rig_field(deadline, "status.phase");
+    assert_says("leave out", false);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who may read a past state, through /at, a resource version or a fork. */
 #include "history/fork/fork_stream.h"
+#include "state/view_config.h"
 #include "support/api_rig_ops.h"
 #include "support/custom_rig.h"
 #include "unit/api/access_rig.h"
@@ -126,6 +127,9 @@ TEST_WITH(a_past_read_names_its_revision_or_its_failure, setup, access_teardown)
     read_result = ERR_TOO_MANY;
     get(ADMIN, at(SHOP "/pods"), 429);
     assert_says("history", true);
+    read_result = ERR_TOO_BIG;
+    get(ADMIN, at(SHOP "/pods"), 413);
+    assert_says("ask for fewer objects", true);
     read_result = ERR_IO;
     get(ADMIN, at(SHOP "/pods"), 500);
 }
@@ -180,4 +184,32 @@ TEST_WITH(a_revert_cannot_end_in_a_former_namespace, setup, access_teardown)
     rollback_rig_ask(members, 403);
     (void)grant_to("tenant", true, RULE("get", "secrets"));
     rollback_rig_ask(members, 404);
+}
+
+TEST_WITH(a_failed_read_is_not_reported_as_missing_history, setup, access_teardown)
+{
+    read_result = ERR_IO;
+    rollback_rig_post("rollback",
+        "\"onlyGone\":true,\"objects\":[{\"type\":\"secret\","
+        "\"namespace\":\"shop\",\"name\":\"gone\"}]",
+        500);
+    api_rig_restart(&rollback_rig.api, NULL);
+    get(ADMIN, exact_list(SHOP "/pods"), 410);
+    read_result = ERR_NO_MEMORY;
+    get(ADMIN, exact_list(SHOP "/pods"), 500);
+}
+
+TEST_WITH(an_exact_list_from_the_history_has_no_warning, setup, access_teardown)
+{
+    api_rig_restart(&rollback_rig.api, NULL);
+    get(ADMIN, exact_list(SHOP "/pods"), 200);
+    assert_says("as of revision", false);
+}
+
+TEST_WITH(a_fork_without_secrets_gets_a_new_key_for_encrypted_resources, setup, access_teardown)
+{
+    store(view_config_key(), yaml_doc("{}"));
+    rollback_rig_mark();
+    (void)grant_everywhere(PATH_RULE("/record/fork"));
+    assert_int_equal(fork_keys_size("secrets=false"), SEAL_ID_SIZE + SEAL_SECRET_SIZE);
 }

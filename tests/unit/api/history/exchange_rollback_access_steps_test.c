@@ -160,3 +160,42 @@ TEST_WITH(node_restriction_applies_to_a_rollback, setup, access_teardown)
         403);
     assert_says("node-restriction.kubernetes.io/a", true);
 }
+
+TEST_WITH(advice_names_at_most_256_objects, setup, access_teardown)
+{
+    (void)grant_in_shop(RULE("get, delete", "configmaps"));
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", LABEL);
+    for (int i = 0; i < 256; i++) {
+        rollback_rig_create(FORMAT("configmaps/m%d", i), "");
+    }
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 403);
+    assert_says("instead", true);
+    rollback_rig_create("configmaps/last", "");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 403);
+    assert_says("instead", false);
+}
+
+TEST_WITH(advice_does_not_name_a_workload_that_would_only_restart, setup, access_teardown)
+{
+    (void)grant_in_shop(RULE("get", "'*'") "," RULE("update", "deployments"));
+    rollback_rig_create("deployments/web",
+        "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, "
+        "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}}}");
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"w\"}}");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"restart\":true", 403);
+    assert_says("instead", false);
+}
+
+TEST_WITH(a_plan_that_names_a_namespace_needs_get_on_it, setup, access_teardown)
+{
+    (void)grant_in_shop(RULE("get", "configmaps"));
+    rollback_rig_mark();
+    rollback_rig_post("rollback",
+        FORMAT("\"changes\":{\"from\":%llu,\"items\":[{\"object\":{\"resource\":\"namespaces\","
+               "\"name\":\"shop\"},\"document\":null}]}",
+            (unsigned long long)view_stat(rollback_rig.api.past)->revision),
+        403);
+    assert_says("cannot get resource \\\"namespaces", true);
+}

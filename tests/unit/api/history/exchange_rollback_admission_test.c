@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A rollback that a webhook refuses goes on only if it repairs that webhook first. */
+#include "support/case_text.h"
 #include "support/fake_webhook.h"
 #include "unit/api/access_rig.h"
 
@@ -7,6 +8,7 @@
 #define URL "url: 'https://webhook:8443/'"
 #define SERVICE(namespace) "service: {namespace: " namespace ", name: hook}"
 #define LABEL "{\"metadata\":{\"labels\":{\"a\":\"b\"}}}"
+#define FREEZE "{\"data\":{\"k\":\"w\"},\"immutable\":true}"
 #define DEPLOYMENT                                                                                 \
     "spec: {replicas: 0, selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: "      \
     "b}}, " ROLLBACK_RIG_POD "}}"
@@ -108,18 +110,23 @@ TEST_WITH(a_webhook_that_blocks_its_own_server_stops_the_rollback, setup, teardo
     rollback_rig_ask("\"ifTooLarge\":\"split\"", 500);
 }
 
-TEST_WITH(a_policy_with_a_similar_name_repairs_nothing, setup, teardown)
-{
-    static const char policy[] =
-        "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
-        "operations: [CREATE], resources: [configmaps]}]}, validations: [{expression: 'false'}]}";
+static const char never[] =
+    "spec: {matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], "
+    "operations: [CREATE], resources: [configmaps]}]}, validations: [{expression: 'false'}]}";
 
-    rollback_rig_create("validatingadmissionpolicies/never", policy);
+static void add_policy(void)
+{
+    rollback_rig_create("validatingadmissionpolicies/never", never);
     rollback_rig_create("validatingadmissionpolicybindings/never",
         "spec: {policyName: never, validationActions: [Deny]}");
+}
+
+TEST_WITH(a_policy_with_a_similar_name_repairs_nothing, setup, teardown)
+{
+    add_policy();
     delete_maps();
-    rollback_rig_create("validatingadmissionpolicies/nev", policy);
-    rollback_rig_create("validatingadmissionpolicies/other", policy);
+    rollback_rig_create("validatingadmissionpolicies/nev", never);
+    rollback_rig_create("validatingadmissionpolicies/other", never);
     rollback_rig_ask("\"ifTooLarge\":\"split\"", 422);
 }
 
@@ -135,4 +142,113 @@ TEST_WITH(a_built_in_refusal_advises_leaving_the_object_out, setup, teardown)
     rollback_rig_settle();
     rollback_rig_ask(ROLLBACK_RIG_SHOP, 403);
     assert_says("; leave out pod/p", true);
+}
+
+TEST_WITH(restoring_another_webhook_repairs_nothing, setup, teardown)
+{
+    add_webhook("w", URL, "configmaps", "Fail");
+    add_webhook("other", URL, "secrets", "Fail");
+    delete_maps();
+    rollback_rig_delete("validatingwebhookconfigurations/other");
+    rollback_rig_ask("\"ifTooLarge\":\"split\"", 404);
+}
+
+TEST_WITH(an_invalid_object_can_be_left_out, setup, teardown)
+{
+    store(object_key_of("", "configmaps", "shop", "c"), yaml_doc("data: {'a b': c}"));
+    rollback_rig_mark();
+    rollback_rig_delete("configmaps/c");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 422);
+    assert_says("; leave out configmap/c", true);
+}
+
+static void apply_plan(const char *key, unsigned code)
+{
+    const struct doc *changes = yaml_doc(
+        "{from: %llu, items: [{object: {resource: configmaps, namespace: shop, name: c}, document: "
+        "{metadata: {name: c, namespace: shop, uid: 11111111-2222-4333-8444-555555555555}, "
+        "data: {'%s': v}}}]}",
+        (unsigned long long)view_stat(rollback_rig.api.past)->revision, key);
+
+    rollback_rig_post("rollback", FORMAT("\"changes\":%s", case_string(case_json(changes))), code);
+}
+
+TEST_WITH(nothing_can_be_left_out_of_a_plan_from_a_fork, setup, teardown)
+{
+    rollback_rig_mark();
+    apply_plan("a b", 422);
+    assert_says("leave out", false);
+    add_policy();
+    apply_plan("a", 422);
+    assert_says("denied request", true);
+    assert_says("leave out", false);
+}
+
+static const char *next_request(void)
+{
+    const struct doc *next = tree_at(&rollback_rig.answer.doc, "next");
+
+    assert_non_null(next);
+    return case_string(case_json(next));
+}
+
+/* Commit the entry that deletes the ConfigMap "a". Returns the request that creates it again. */
+static const char *begin_replacement(void)
+{
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", FREEZE);
+    rollback_rig_ask("\"sequence\":true,\"replace\":true,\"objects\":[{\"type\":\"cm\","
+                     "\"namespace\":\"shop\",\"name\":\"a\"}]",
+        200);
+    request(ADMIN, "POST", "/record/rollback", next_request(), 200);
+    return next_request();
+}
+
+TEST_WITH(a_later_entry_waits_for_a_webhook_but_not_for_a_policy, setup, teardown)
+{
+    const char *next = begin_replacement();
+
+    add_webhook("w", SERVICE("shop"), "configmaps", "Fail");
+    request(ADMIN, "POST", "/record/rollback", next, 200);
+    assert_says("\"waiting\":\"configmap/a", true);
+    rollback_rig_delete("validatingwebhookconfigurations/w");
+    add_policy();
+    request(ADMIN, "POST", "/record/rollback", next, 422);
+}
+
+TEST_WITH(a_later_entry_waits_for_quota, setup, teardown)
+{
+    const char *next = begin_replacement();
+
+    rollback_rig_create("resourcequotas/q", "spec: {hard: {configmaps: '0'}}");
+    request(ADMIN, "POST", "/record/rollback", next, 200);
+    assert_says("\"waiting\":\"configmap/a", true);
+    rollback_rig_delete("resourcequotas/q");
+    request(ADMIN, "POST", "/record/rollback", next, 200);
+    assert_string_equal(rollback_rig_field("configmaps/a", "kind"), "ConfigMap");
+}
+
+TEST_WITH(a_later_entry_does_not_wait_when_its_object_is_invalid, setup, teardown)
+{
+    const char *next = begin_replacement();
+
+    rollback_rig_create("mutatingadmissionpolicies/p",
+        "spec: {reinvocationPolicy: Never, matchConstraints: {resourceRules: [{apiGroups: [''], "
+        "apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}, mutations: "
+        "[{patchType: ApplyConfiguration, applyConfiguration: "
+        "{expression: \"Object{data: {'a b': 'c'}}\"}}]}");
+    rollback_rig_create("mutatingadmissionpolicybindings/p", "spec: {policyName: p}");
+    request(ADMIN, "POST", "/record/rollback", next, 422);
+}
+
+TEST_WITH(a_webhook_whose_service_is_deleted_is_predicted_to_fail, setup, teardown)
+{
+    rollback_rig_delete("services/hook");
+    add_webhook("w", SERVICE("shop"), "configmaps", "Fail");
+    rollback_rig_mark();
+    rollback_rig_delete("validatingwebhookconfigurations/w");
+    rollback_rig_create("services/hook", "spec: {ports: [{port: 443}]}");
+    rollback_rig_patch("configmaps/a", FREEZE);
+    rollback_rig_ask(SEQUENCE ",\"replace\":true", 500);
+    assert_says("an earlier entry deletes its server", true);
 }

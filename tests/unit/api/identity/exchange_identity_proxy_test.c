@@ -152,3 +152,16 @@ TEST_WITH(anonymous_requests_can_be_limited_to_paths_or_refused, setup, teardown
     front_set_access(rig.api.front, &(struct exchange_access_settings){.refuses_anonymous = true});
     ask(401, "GET /version", "");
 }
+
+TEST_WITH(a_token_is_ignored_beside_a_proxy_user_or_a_client_certificate, setup, teardown)
+{
+    AUTO(credentials_deinit) struct credentials ann = {0};
+
+    ask(200, "GET /version", "User: a\r\nAuthorization: Bearer unknown\r\n");
+    credentials_make(&ann, &cluster_ca, "ann", NULL, NULL, PKI_USAGE_CLIENT);
+    use_certificate(&ann);
+    ask(200, "GET /version", "Authorization: Bearer unknown\r\n");
+    use_certificate(&(struct credentials){0});
+    ask(401, "GET /version", "Authorization: Bearer unknown\r\n");
+    ask(200, "GET /version", "");
+}

@@ -70,6 +70,7 @@ TEST_WITH(each_signer_signs_only_its_own_kind_of_certificate, setup, teardown)
         {{CLIENT, "ann,a,reckon:admins", "client auth", NULL}, false},
         {{CLIENT, "front-proxy-client", "client auth", NULL}, false},
         {{KUBELET, NODE, "client auth", NULL}, true},
+        {{KUBELET, "ann,system:nodes", "client auth", NULL}, false},
         {{KUBELET, NODE ",a", "client auth", NULL}, false},
         {{SERVING, NODE, "server auth", "DNS:n1"}, true},
         {{SERVING, "ann", "server auth", "DNS:n1"}, false},
@@ -184,4 +185,28 @@ TEST_WITH(other_kinds_are_not_treated_as_signing_requests, setup, teardown)
             "status.phase"),
         "Running");
     rig_patch(200, "/api/v1/nodes/n1/status", AS_NODE("n1"), "{status: {phase: Pending}}");
+}
+
+TEST_WITH(an_administrator_and_another_signer_need_an_approval, setup, teardown)
+{
+    assert_false(is_approved_at_once("", (struct request){KUBELET, NODE, "client auth", NULL}));
+    assert_false(is_approved_at_once(AS_NODE("n1"), ann));
+}
+
+static enum err lack_memory(struct signer *signer, struct env *env, const struct signing *signing,
+    struct buffer *out_certificate, struct error *error)
+{
+    (void)signer, (void)env, (void)signing, (void)out_certificate;
+    return error_set(error, ERR_NO_MEMORY, "out of memory");
+}
+
+TEST_WITH(an_approval_can_be_repeated_after_a_lack_of_memory, setup, teardown)
+{
+    static struct signer failing = {.sign = lack_memory};
+
+    submit(201, "", ann);
+    front_set_signer(rig.api.front, &failing);
+    set_conditions(500, "approval", "", CONDITION("Approved"));
+    front_set_signer(rig.api.front, &paper.signer);
+    assert_true(is_issued(CONDITION("Approved")));
 }

@@ -22,7 +22,22 @@ TEST_WITH(a_revocation_is_found_among_other_changes, rig_setup, rig_teardown)
     rig.api.has_log = true;
     rig_create("/api/v1/nodes", "{metadata: {name: a}}");
     rig_create("/apis/reckon.dev/v1/measurements", "{metadata: {name: a}}");
+    rig_store(object_key_of("reckon.dev.example.com", "revocations", "", "a"), "{}");
     assert_false(revocation_is_among(&rig.api.log));
     rig_create("/apis/reckon.dev/v1/revocations", "{metadata: {name: a}}");
     assert_true(revocation_is_among(&rig.api.log));
+}
+
+TEST(an_empty_reason_is_not_stored)
+{
+    static const char *const rows[] = {"", "lost"};
+
+    FOR_ROWS (rows) {
+        AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
+        struct doc doc;
+
+        ASSERT_ROW(revocation_encode(0, rows[row], &body) == ERR_OK);
+        ASSERT_ROW(doc_msgpack_decode(buffer_bytes(&body), yaml_doc_arena(), &doc, NULL) == ERR_OK);
+        ASSERT_ROW((tree_at(&doc, "reason") != NULL) == (row == 1));
+    }
 }

@@ -80,5 +80,6 @@ TEST(each_mode_has_its_own_defaults_and_labels)
 
     assert_true(text_is(pod_security_name(yaml_doc_arena(), &level), "baseline:v1.30"));
     assert_null(pod_security_label_error(key, bytes_of_string("latest")));
+    assert_non_null(pod_security_label_error(key, bytes_of_string("v2.30")));
     assert_non_null(pod_security_label_error(key, bytes_of_string("v1.4294967296")));
 }

@@ -49,6 +49,7 @@ TEST(names_must_be_well_formed_and_within_the_limits)
         {"DNS:<254*a>", ERR_INVALID}, {"DER:30028200", ERR_INVALID}, /* An empty DNS name. */
         {"DER:30058203610062", ERR_INVALID},                         /* A DNS name with a NUL. */
         {"DER:30058703616263", ERR_INVALID}, /* An IP address of three bytes. */
+        {"DER:0500", ERR_MALFORMED},         /* Not a list of names. */
     };
     struct request_names names;
 

@@ -197,3 +197,9 @@ TEST_WITH(pod_level_resources_replace_the_sum_of_containers, setup, teardown)
                "{requests: {cpu: '1'}, limits: {cpu: '2'}}}]}",
         "maximum cpu usage per Pod is 3, but limit is 4");
 }
+
+TEST_WITH(limits_of_claims_do_not_apply_to_pods, setup, teardown)
+{
+    limit("a", "{type: PersistentVolumeClaim, min: {storage: 1Gi}}");
+    assert_pod("{containers: [{name: c}]}", "");
+}

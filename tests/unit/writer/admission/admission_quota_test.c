@@ -366,3 +366,15 @@ TEST_WITH(only_pods_must_specify_resources, setup, teardown)
                          pod_of(NO_CPU), true),
         ERR_OK);
 }
+
+TEST_WITH(usage_is_stored_when_only_a_later_resource_changes, setup, teardown)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    limit("{configmaps: '1', secrets: '1'}");
+    begin(&making);
+    assert_int_equal(
+        create(&making, KIND_SECRET, "{metadata: {name: a, namespace: default}}"), ERR_OK);
+    assert_int_equal(commit(&making), ERR_OK);
+    assert_used("secrets", "1");
+}

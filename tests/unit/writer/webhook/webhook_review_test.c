@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "security/seal.h"
+#include "support/alloc_fault.h"
 #include "support/call_rig.h"
 #include "support/case_text.h"
 #include "unit/unit.h"
@@ -214,4 +215,21 @@ TEST(the_first_known_review_version_is_used)
 {
     assert_true(webhook_review_prefers_v1beta1(yaml_doc("[v2, v1beta1, v1]")));
     assert_false(webhook_review_prefers_v1beta1(yaml_doc("[v2, v1, v1beta1]")));
+}
+
+TEST_WITH(a_response_that_cannot_be_kept_is_a_failure, call_rig_setup, call_rig_teardown)
+{
+    const struct bytes body = bytes_of_string(REVIEW("\"allowed\":true,\"warnings\":[\"w\"]"));
+    bool has_failed = true;
+
+    for (size_t row = 0; has_failed; row++) {
+        struct webhook_call *call;
+
+        webhook_cache_deinit(&call_rig.cache);
+        call = call_rig_open();
+        alloc_fault_after((long)row);
+        webhook_review_decode(&call_rig.cache, call, bytes_of_string("u"), 200, body);
+        has_failed = alloc_fault_end();
+        ASSERT_ROW(call->outcome == (has_failed ? WEBHOOK_FAILED : WEBHOOK_ALLOWED));
+    }
 }

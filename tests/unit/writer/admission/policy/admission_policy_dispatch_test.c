@@ -28,6 +28,7 @@ TEST_WITH(parameters_messages_and_failure_policies_decide_the_result, admission_
         {KIND("Pod") DENY, "", "denied"},
         {KIND("Secret") DENY, "", ADMISSION_WITHHELD},
         {KIND("Namespace") DENY, REFERENCE("name: default"), "denied"},
+        {KIND("Pod") PASS, REFERENCE("name: none, namespace: a"), "parameterNotFoundAction"},
         {KIND("Namespace") PASS, REFERENCE("selector: {}"), NULL},
         {KIND("Namespace") PASS, REFERENCE("name: default, namespace: a"),
             "cluster-scoped `paramKind`"},
@@ -163,4 +164,11 @@ TEST_WITH(a_parameter_that_cannot_be_decrypted_denies_the_write, admission_rig_s
     chain = admission_rig_chain(rig, ADMISSION_RIG_MAP);
     rig->writing.source.decrypter.open = fail_to_decrypt;
     assert_int_equal(admission_chain_validate(&chain), ERR_FORBIDDEN);
+}
+
+TEST_WITH(
+    a_message_that_is_not_recorded_is_not_withheld, admission_rig_setup, admission_rig_teardown)
+{
+    admission_rig_validate(*cmocka_state, "p", KIND("Secret") MESSAGE("\"shown\""), "");
+    admission_rig_assert_refused(*cmocka_state, ADMISSION_RIG_MAP, "shown");
 }
