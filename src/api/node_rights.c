@@ -397,9 +397,11 @@ static bool allows_volume(const struct view *view, struct bytes node,
     const struct doc *holder;
     struct doc volume;
 
-    if (object == NULL ||
-        object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &volume) != ERR_OK) {
+    if (object == NULL) {
         return text_is(action->verb, "get") && action->name.size > 0; /* The answer is 404. */
+    }
+    if (object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &volume) != ERR_OK) {
+        return false;
     }
     if (is_only_here(&volume, node)) {
         return text_is(action->verb, "get") ||
@@ -486,8 +488,9 @@ static bool allows_pod(const struct view *view, struct bytes node, const struct 
     }
     if (text_is(action->verb, "get") && action->subresource.size == 0) {
         /* A pod that is gone may be asked for: the answer is that it is gone. */
-        return !find_pod(view, action->namespace, action->name, arena, &pod, &object) ||
-               is_on_node(&pod, node);
+        return find_pod(view, action->namespace, action->name, arena, &pod, &object)
+                   ? is_on_node(&pod, node)
+                   : object == NULL;
     }
     return find_pod(view, action->namespace, action->name, arena, &pod, &object) &&
            is_on_node(&pod, node) &&

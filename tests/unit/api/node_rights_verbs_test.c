@@ -302,3 +302,21 @@ TEST_WITH(a_pod_has_the_audiences_of_all_its_drivers, setup, teardown)
     assert_true(node_rights_has_driver_token(view, pod, bytes_of_string("b"), yaml_doc_arena()));
     assert_false(node_rights_has_driver_token(view, pod, bytes_of_string("c"), yaml_doc_arena()));
 }
+
+TEST_WITH(an_object_that_cannot_be_decoded_does_not_count_as_gone, setup, teardown)
+{
+    AUTO(view_release) struct view *view = NULL;
+    AUTO(arena_deinit) struct arena full = {.size_max = 1};
+    const struct bytes node = bytes_of_string("n1"), none = {0};
+    struct rbac_action action = {.verb = bytes_of_string("get"),
+        .resource = bytes_of_string("persistentvolumes"),
+        .name = bytes_of_string("theirs")};
+
+    put_pod("theirs", "n2", "");
+    put_volume("theirs", "default", "theirs");
+    view = state_view(rig.state);
+    assert_false(node_rights_allow(view, node, &action, none, &full));
+    action.resource = bytes_of_string("pods");
+    action.namespace = bytes_of_string("default");
+    assert_false(node_rights_allow(view, node, &action, none, &full));
+}
