@@ -220,6 +220,7 @@ ACCESS_TEST(the_authorizer_is_not_asked_about_the_objects_of_an_apply)
             case_string(case_json(yaml_doc(
                 "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: r, "
                 "namespace: shop}, rules: [" RULE("get", "secrets") "]}")))),
-        403);
+        400);
+    assert_says("attempting to grant", true);
     assert_int_equal(webhook.calls, 0);
 }

@@ -153,13 +153,13 @@ TEST_WITH(restoring_another_webhook_repairs_nothing, setup, teardown)
     rollback_rig_ask("\"ifTooLarge\":\"split\"", 404);
 }
 
-TEST_WITH(an_invalid_object_can_be_left_out, setup, teardown)
+TEST_WITH(a_stored_object_is_restored_under_the_rules_of_its_time, setup, teardown)
 {
     store(object_key_of("", "configmaps", "shop", "c"), yaml_doc("data: {'a b': c}"));
     rollback_rig_mark();
     rollback_rig_delete("configmaps/c");
-    rollback_rig_ask(ROLLBACK_RIG_SHOP, 422);
-    assert_says("; leave out configmap/c", true);
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 200);
+    assert_string_equal(rollback_rig_listed("changes"), "undelete configmap/c");
 }
 
 static void apply_plan(const char *key, unsigned code)
@@ -182,6 +182,14 @@ TEST_WITH(nothing_can_be_left_out_of_a_plan_from_a_fork, setup, teardown)
     apply_plan("a", 422);
     assert_says("denied request", true);
     assert_says("leave out", false);
+}
+
+TEST_WITH(a_plan_from_a_fork_cannot_make_an_object_invalid, setup, teardown)
+{
+    rollback_rig_create("configmaps/c", "");
+    rollback_rig_mark();
+    apply_plan("../a", 422);
+    apply_plan("a", 200);
 }
 
 static const char *next_request(void)
