@@ -78,7 +78,8 @@ STEP(OSSL_PARAM_BLD_push_octet_string, (OSSL_PARAM_BLD * a, const char *b, const
     a, b, c, d)
 STEP(OSSL_PARAM_BLD_push_utf8_string, (OSSL_PARAM_BLD * a, const char *b, const char *c, size_t d),
     a, b, c, d)
-STEP(EVP_PKEY_get_bn_param, (const EVP_PKEY *a, const char *b, BIGNUM **c), a, b, c)
+REPLACE(
+    int, EVP_PKEY_get_bn_param, -1, false, (const EVP_PKEY *a, const char *b, BIGNUM **c), a, b, c)
 STEP(i2d_PUBKEY, (const EVP_PKEY *a, uint8_t **b), a, b)
 
 static struct bytes pem;
