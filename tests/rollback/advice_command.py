@@ -40,12 +40,15 @@ def accepted_finding(user):
     user.run(user.command)
 
 
-@follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ")
+@follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ",
+         "--delete-data accepts that")
 def data_loss(user):
     good = user.mark()
     first, second = (user.bound_claim("Delete", name)[0] for name in ("first", "second"))
     user.reckon("rollback", first, "--to", good, fails=True)
     user.repeat_with(r"to confirm, use (\S+)")
+    user.reckon("rollback", second, "--to", good, "--dry-run --fail-on-breakage", fails=True)
+    user.repeat_with(r"(\S+) accepts that")
     user.reckon("rollback", second, "--to", good, "--dry-run")
     user.run(user.printed("To apply it anyway: (.*)"))
     user.wait(user.key(first.kind, ""), lambda claims: not claims["items"])
