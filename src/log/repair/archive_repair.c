@@ -179,11 +179,16 @@ struct map {
 
 static enum err find_map(struct archive *archive, MDB_txn *txn, struct map *out_map)
 {
-    struct bytes state = {0};
+    const MDB_dbi main_table = 1; /* LMDB's list of the named tables. */
+    char name[] = "meta";
+    struct bytes state = {0}, table = {0};
     MDB_envinfo info = {0};
     MDB_stat stat = {0};
     enum err err = archive_meta_get(archive, txn, ARCHIVE_META_STATE, &state);
 
+    if (err == ERR_OK) {
+        err = archive_lmdb_get(txn, main_table, (MDB_val){sizeof name - 1, name}, &table);
+    }
     if (err == ERR_OK) {
         err = archive_lmdb_err(mdb_env_info(archive->mdb, &info));
     }
@@ -193,9 +198,10 @@ static enum err find_map(struct archive *archive, MDB_txn *txn, struct map *out_
     if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
     }
-    *out_map = (struct map){.base = lmdb_check_find_map(stat.ms_psize, info.me_last_pgno, state),
-        .page_size = stat.ms_psize,
-        .last_page = info.me_last_pgno};
+    *out_map =
+        (struct map){.base = lmdb_check_find_map(stat.ms_psize, info.me_last_pgno, state, table),
+            .page_size = stat.ms_psize,
+            .last_page = info.me_last_pgno};
     return out_map->base != NULL ? ERR_OK : ERR_CORRUPT;
 }
 

@@ -464,14 +464,17 @@ bool lmdb_check_value(const uint8_t *map, size_t page_size, size_t last_page, st
            header.overflow_pages <= last_page - number + 1;
 }
 
-const uint8_t *lmdb_check_find_map(size_t page_size, size_t last_page, struct bytes value)
+const uint8_t *lmdb_check_find_map(
+    size_t page_size, size_t last_page, struct bytes value, struct bytes other)
 {
     const uint8_t *page = value.base - (uintptr_t)value.base % page_size;
+    const uint8_t *other_page = other.base - (uintptr_t)other.base % page_size;
     size_t number = get_word(page);
     struct meta_page meta;
 
-    /* The page number has no checksum. */
-    if (number > last_page) {
+    /* Page numbers have no checksum, and one that is too high leads to memory before the map. */
+    if (number > last_page || (uintptr_t)page / page_size - number !=
+                                  (uintptr_t)other_page / page_size - get_word(other_page)) {
         return NULL;
     }
     page -= number * page_size;

@@ -21,9 +21,10 @@ MUST_USE enum err lmdb_check_file(struct env *env, const char *path, struct erro
  * frees as many pages as it names. `map` is the address of page 0. */
 bool lmdb_check_value(const uint8_t *map, size_t page_size, size_t last_page, struct bytes value);
 
-/* The address of page 0, from a small value that LMDB has returned. NULL if the number of the
- * value's page does not lead there. */
-const uint8_t *lmdb_check_find_map(size_t page_size, size_t last_page, struct bytes value);
+/* The address of page 0, from two small values that LMDB has returned from different pages. NULL
+ * unless the numbers of both pages lead there. */
+const uint8_t *lmdb_check_find_map(
+    size_t page_size, size_t last_page, struct bytes value, struct bytes other);
 
 #define LMDB_USAGE_PAGES 8192
 #define LMDB_PAGE_SIZE_MAX 32768

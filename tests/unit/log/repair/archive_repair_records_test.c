@@ -2,6 +2,8 @@
 /* Repair, retention and purges in a small archive with single damaged or unusual records. */
 #include "log/repair/archive_repair.h"
 
+#include <sys/mman.h>
+
 #include "base/auto.h"
 #include "log/archive_lmdb_purge.h"
 #include "log/repair/lmdb_check.h"
@@ -94,7 +96,8 @@ static uint64_t locate(MDB_dbi table, uint64_t number)
     struct record record = {.table = table, .number = number};
 
     assert_int_equal(archive_lmdb_read(rig.archive, get_record, &record), ERR_OK);
-    return (uint64_t)(record.value.base - lmdb_check_find_map(PAGE, SIZE_MAX, record.value));
+    return (uint64_t)(record.value.base -
+                      lmdb_check_find_map(PAGE, SIZE_MAX, record.value, record.value));
 }
 
 /* Expect the first finding of a scrub, or "" for none. */
@@ -210,10 +213,48 @@ TEST_WITH(a_zero_word_is_not_taken_for_the_start_of_the_map, setup, teardown)
     const uint64_t page = locate(rig.archive->meta, ARCHIVE_META_STATE) / PAGE;
 
     assert_true(page > 2);
-    set_page_number(2, 0);
     assert_int_equal(archive_repair_unmap(rig.archive), ERR_OK);
+    set_page_number(2, 0);
     set_page_number(page, page - 2);
     assert_int_equal(archive_repair_unmap(rig.archive), ERR_CORRUPT);
+}
+
+TEST_WITH(every_wrong_page_number_is_reported, setup, teardown)
+{
+    const uint64_t page = locate(rig.archive->meta, ARCHIVE_META_STATE) / PAGE;
+    MDB_envinfo info;
+
+    assert_int_equal(mdb_env_info(rig.archive->mdb, &info), 0);
+    for (size_t number = 0; number <= info.me_last_pgno + 1; number++) {
+        set_page_number(page, number);
+        assert_int_equal(scrub_once(), number == page ? ERR_OK : ERR_CORRUPT);
+    }
+}
+
+TEST(no_page_number_causes_a_read_before_the_map)
+{
+    const size_t size = 65536; /* A multiple of the machine's page size. */
+    uint8_t *guard = mmap(NULL, 2 * size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    const uint32_t magic = 0xBEEFC0DE;
+    uint8_t *map, *first, *second;
+
+    assert_ptr_not_equal(guard, MAP_FAILED);
+    map = guard + size;
+    first = map + (size_t)2 * PAGE;
+    second = first + PAGE;
+    assert_int_equal(mprotect(map, size, PROT_READ | PROT_WRITE), 0);
+    memcpy(map + sizeof(size_t) + 8, &magic, sizeof magic);
+    for (size_t number = 0; number < 10; number++) {
+        /* Below 2, both pages have the same error, which only the magic number reveals. */
+        const size_t other = number < 2 ? number + 1 : 3;
+
+        memcpy(first, &number, sizeof number);
+        memcpy(second, &other, sizeof other);
+        assert_ptr_equal(
+            lmdb_check_find_map(PAGE, 9, bytes_of(first + 99, 1), bytes_of(second + 99, 1)),
+            number == 2 ? map : NULL);
+    }
+    assert_int_equal(munmap(guard, 2 * size), 0);
 }
 
 TEST_WITH(damage_to_the_structure_needs_a_new_archive, setup, teardown)
