@@ -192,54 +192,55 @@ static enum err seal_roles(struct rbac *rbac)
 }
 
 /* An account without a namespace is one of the binding's, if that has any. */
-static struct bytes subject_key(
-    struct arena *arena, const struct binding *binding, const struct doc *subject)
+static enum err subject_key(struct arena *arena, const struct binding *binding,
+    const struct doc *subject, struct bytes *out_key)
 {
     struct bytes kind = tree_text(subject, "kind");
     struct bytes name = tree_text(subject, "name");
     struct bytes namespace = tree_text(subject, "namespace");
 
-    if (text_is(kind, "User") || text_is(kind, "Group")) {
-        return join(arena, bytes_of(NULL, 0), (char)kind.base[0], name);
-    }
     if (namespace.size == 0) {
         namespace = binding->namespace;
     }
-    if (text_is(kind, "ServiceAccount") && namespace.size > 0) {
-        return text_format(
+    if (text_is(kind, "User") || text_is(kind, "Group")) {
+        *out_key = join(arena, bytes_of(NULL, 0), (char)kind.base[0], name);
+    } else if (text_is(kind, "ServiceAccount") && namespace.size > 0) {
+        *out_key = text_format(
             arena, "Usystem:serviceaccount:%.*s:%.*s", TEXT_OF(namespace), TEXT_OF(name));
+    } else {
+        *out_key = bytes_of(NULL, 0);
+        return ERR_OK;
     }
-    return bytes_of(NULL, 0);
+    return out_key->size > 0 ? ERR_OK : ERR_NO_MEMORY;
 }
 
-static const struct role *role_of(const struct rbac *rbac, const struct binding *binding)
+/* `out_role` is NULL if the role does not exist. */
+static enum err role_of(
+    const struct rbac *rbac, const struct binding *binding, const struct role **out_role)
 {
     const struct doc *ref = doc_get(binding->doc, bytes_of_string("roleRef"));
     bool is_cluster_role = text_is(tree_text(ref, "kind"), "ClusterRole");
-    struct arena scratch;
-    struct bytes key;
-    const struct role *role;
+    AUTO(arena_deinit) struct arena scratch = {.size_max = MEMORY_MAX};
+    struct bytes key = join(&scratch, is_cluster_role ? bytes_of(NULL, 0) : binding->namespace,
+        '\0', tree_text(ref, "name"));
 
-    arena_init(&scratch, 4096);
-    key = join(&scratch, is_cluster_role ? bytes_of(NULL, 0) : binding->namespace, '\0',
-        tree_text(ref, "name"));
-    role = key.size == 0 ? NULL : map_get(&rbac->by_name, key);
-    arena_deinit(&scratch);
-    return role;
+    *out_role = key.size > 0 ? map_get(&rbac->by_name, key) : NULL;
+    return key.size > 0 ? ERR_OK : ERR_NO_MEMORY;
 }
 
 static enum err seal_binding(struct rbac *rbac, const struct binding *binding)
 {
     const struct doc *subjects = tree_at(binding->doc, "subjects");
-    const struct role *role = role_of(rbac, binding);
-    enum err err = ERR_OK;
+    const struct role *role;
+    enum err err = role_of(rbac, binding, &role);
 
     for (uint32_t i = 0; role != NULL && err == ERR_OK && i < tree_count(subjects); i++) {
-        struct bytes key = subject_key(&rbac->arena, binding, &subjects->elements[i]);
+        struct bytes key;
         struct grant *grant = arena_alloc(&rbac->arena, sizeof *grant);
         if (grant == NULL) {
             return ERR_NO_MEMORY;
         }
+        err = subject_key(&rbac->arena, binding, &subjects->elements[i], &key);
         if (key.size > 0) {
             *grant = (struct grant){.namespace = binding->namespace,
                 .role = role,

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "support/alloc_fault.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -146,4 +147,38 @@ TEST(the_number_of_bindings_is_limited)
         assert_int_equal(rbac_add_binding(rbac, bytes_of(NULL, 0), &binding), ERR_OK);
     }
     assert_int_equal(rbac_add_binding(rbac, bytes_of(NULL, 0), &binding), ERR_TOO_MANY);
+}
+
+TEST(a_failed_allocation_never_drops_a_binding)
+{
+    /* The long name needs an allocation of its own. */
+    const char *subject =
+        (const char *)text_format(yaml_doc_arena(), "kind: User, name: u%05000d", 0).base;
+    bool has_failed = true;
+
+    for (long count = 0; has_failed; count++) {
+        AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
+        enum err err;
+
+        add_role(rbac, "", "metadata: {name: r}, rules: [" GET("pods") "]");
+        add_binding(rbac, "", "kind: ClusterRole, name: r", subject);
+        alloc_fault_after(count);
+        err = rbac_seal(rbac);
+        has_failed = alloc_fault_end();
+        assert_int_equal(err, has_failed ? ERR_NO_MEMORY : ERR_OK);
+    }
+}
+
+TEST(a_binding_to_an_overlong_role_name_affects_no_other)
+{
+    AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
+
+    add_role(rbac, "", "metadata: {name: r}, rules: [" GET("pods") "]");
+    add_binding(rbac, "", "kind: ClusterRole, name: r", "kind: User, name: ann");
+    add_binding(rbac, "a",
+        (const char *)text_format(yaml_doc_arena(), "kind: Role, name: r%05000d", 0).base,
+        "kind: User, name: bob");
+    assert_int_equal(rbac_seal(rbac), ERR_OK);
+    assert_true(allows(rbac, "ann", "", "resource: pods"));
+    assert_false(allows(rbac, "bob", "", "resource: pods, namespace: a"));
 }
