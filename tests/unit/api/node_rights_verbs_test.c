@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "state/object_doc.h"
 #include "support/crew_rig.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
@@ -319,4 +320,28 @@ TEST_WITH(an_object_that_cannot_be_decoded_does_not_count_as_gone, setup, teardo
     action.resource = bytes_of_string("pods");
     action.namespace = bytes_of_string("default");
     assert_false(node_rights_allow(view, node, &action, none, &full));
+}
+
+TEST_WITH(a_local_volume_is_refused_unless_all_of_it_is_decoded, setup, teardown)
+{
+    AUTO(view_release) struct view *view = NULL;
+    const struct object_key key = object_key_of("", "persistentvolumes", "", "v");
+    const struct rbac_action action = {
+        .verb = bytes_of_string("get"), .resource = key.resource, .name = key.name};
+    bool is_decoded = false;
+
+    put("v1", "PersistentVolume", "v", "nodeAffinity: {required: {nodeSelectorTerms: [" HERE "]}}");
+    view = state_view(rig.state);
+    for (size_t size = 1; !is_decoded && size < 65536; size += 16) {
+        AUTO(arena_deinit) struct arena first = {.size_max = size};
+        AUTO(arena_deinit) struct arena second = {.size_max = size};
+        struct doc volume;
+
+        is_decoded = object_doc_of(
+                         view_get(view, &key), object_doc_kind(&key), 0, &first, &volume) == ERR_OK;
+        assert_int_equal(
+            node_rights_allow(view, bytes_of_string("n1"), &action, bytes_of(NULL, 0), &second),
+            is_decoded);
+    }
+    assert_true(is_decoded);
 }

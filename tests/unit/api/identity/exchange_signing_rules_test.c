@@ -110,6 +110,15 @@ TEST_WITH(a_node_renews_only_its_client_certificate_without_approval, setup, tea
     submit(403, AS_NODE("n2"), serving);
 }
 
+TEST_WITH(only_the_kubelet_signers_limit_a_node_to_its_own_name, setup, teardown)
+{
+    rig_create("/api/v1/nodes", "{metadata: {name: n2}}");
+    submit(403, AS_NODE("n2"), (struct request){KUBELET, NODE, "client auth", NULL});
+    assert_false(is_approved_at_once(AS_NODE("n2"), ann));
+    assert_false(is_approved_at_once(
+        AS_NODE("n2"), (struct request){"example.com/s", NODE, "client auth", NULL}));
+}
+
 TEST_WITH(a_request_is_signed_once_and_not_after_a_failure, setup, teardown)
 {
     assert_null(tree_at(submit(201, "", ann), "spec.uid"));
