@@ -293,8 +293,7 @@ static void on_marked(struct exchange *exchange)
     }
 }
 
-/* Why nobody may delete it: the cluster itself needs it. NULL where anybody may. */
-static const char *protection_of(const struct schema_kind *kind, struct bytes name)
+const char *exchange_delete_protection(const struct schema_kind *kind, struct bytes name)
 {
     if (kind->builtin == KIND_NAMESPACE &&
         (text_is(name, "default") || text_is(name, "kube-system") ||
@@ -412,7 +411,7 @@ static void on_object_read(struct exchange *exchange)
 
 void exchange_delete_object(struct exchange *exchange)
 {
-    const char *protection = protection_of(exchange->route.kind, exchange->route.name);
+    const char *protection = exchange_delete_protection(exchange->route.kind, exchange->route.name);
 
     if (!exchange_choose_media(exchange, MEDIA_CAN_TABLE | MEDIA_CAN_METADATA | MEDIA_CAN_CODES) ||
         !read_options(exchange, &exchange->options)) {
@@ -566,7 +565,8 @@ static enum err delete_matching(struct exchange *exchange, struct writing *writi
             err = exchange_unseal(exchange, object, &exchange->arena, &doc);
         }
         if (err == ERR_OK && exchange_selects(&exchange->list.selector, &doc) &&
-            protection_of(exchange->route.kind, answer_text_at(&doc, "metadata", "name")) == NULL) {
+            exchange_delete_protection(
+                exchange->route.kind, answer_text_at(&doc, "metadata", "name")) == NULL) {
             enum removal_outcome outcome;
             err = writing_remove(
                 writing, exchange->route.kind, object, &exchange->removal, &doc, &outcome);

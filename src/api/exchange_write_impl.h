@@ -161,6 +161,9 @@ void exchange_apply_new(struct exchange *exchange);
 /* DeleteOptions as a document, to exchange->removal and is_dry_run. exchange_delete.c. */
 bool exchange_take_delete_options(struct exchange *exchange, const struct doc *options);
 
+/* Why nobody may delete this system object; NULL for any other object. exchange_delete.c. */
+const char *exchange_delete_protection(const struct schema_kind *kind, struct bytes name);
+
 /* Apply the patch in the body to `old`, to exchange->doc. exchange_patch.c. */
 bool exchange_apply_patch(struct exchange *exchange, const struct doc *old);
 

@@ -297,7 +297,7 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
         return err;
     }
     /* A restored object was prepared before, but a namespace may have lost its finalizer since. */
-    if (writing->restored == NULL || kind->builtin == KIND_NAMESPACE) {
+    if (ratchet_restored_version(writing) == NULL || kind->builtin == KIND_NAMESPACE) {
         (void)admission_prepare(&writing->tree, writing->source.view, kind, NULL, NULL, object);
     }
     err = admission_rules_apply(&admission);

@@ -381,6 +381,22 @@ static bool is_other_cluster(const struct exchange *exchange, const struct doc *
                                    memcmp(uid, object_uid(existing), sizeof uid) != 0);
 }
 
+/* Refuse a step that no ordinary request could make. */
+static bool check_step(struct exchange *exchange, const struct rollback_step *step)
+{
+    const char *protection = exchange_delete_protection(step->kind, step->key.name);
+
+    if (step->verb == ROLLBACK_DELETE && protection != NULL) {
+        return exchange_fail_with(exchange, failure_forbidden(&exchange->arena, step->kind,
+                                                step->key.name, bytes_of_string(protection)));
+    }
+    /* Canceling a deletion overwrites the whole object, and needs only the permission to create it.
+     */
+    return !step->cancels_deletion ||
+           fail_item(exchange, &(struct rollback_scope){.kind = step->kind, .name = step->key.name},
+               "is being deleted");
+}
+
 bool exchange_plan_check(
     struct exchange *exchange, const struct doc *plan, const struct rollback *rollback)
 {
@@ -389,6 +405,11 @@ bool exchange_plan_check(
     if (is_other_cluster(exchange, plan)) {
         return exchange_reject(
             exchange, 409, "Conflict", "nothing was changed: the plan is for another cluster");
+    }
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        if (!check_step(exchange, &rollback->steps[i])) {
+            return false;
+        }
     }
     FOR_EACH (item, items) {
         const struct doc *object = tree_at(item, "object");

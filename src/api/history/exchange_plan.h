@@ -25,7 +25,8 @@ bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
     struct rollback_scope **scopes, struct view **out_view);
 
 /* Check that `rollback` applies the whole plan to exchange->view and reverts no change made in this
- * cluster since the fork. False: a 409 naming the conflict was sent. */
+ * cluster since the fork. False: a 409 naming the conflict was sent, or a 403 for the deletion of a
+ * system object. */
 bool exchange_plan_check(
     struct exchange *exchange, const struct doc *plan, const struct rollback *rollback);
 

@@ -147,9 +147,7 @@ static enum err excuse_owners(struct writing *writing, const struct doc *object)
     return err;
 }
 
-/* NULL unless the cluster once stored the version that a rollback writes. A plan from a fork is
- * the client's own text, and its objects have revisions that no entry has. */
-static const struct object *restored_version(const struct writing *writing)
+const struct object *ratchet_restored_version(const struct writing *writing)
 {
     const struct object *restored = writing->restored;
 
@@ -165,7 +163,7 @@ enum err ratchet_validate_new(
     enum err err;
 
     find_issues(kind, object, NULL, false, &writing->issues);
-    err = excuse_stored(writing, kind, restored_version(writing));
+    err = excuse_stored(writing, kind, ratchet_restored_version(writing));
     if (err != ERR_OK) {
         return err;
     }
@@ -182,7 +180,7 @@ enum err ratchet_validate_new(
  * correct in place when a driver registers again. */
 static bool is_client(const struct writing *writing, const struct writing_change *change)
 {
-    return !change->is_whole && restored_version(writing) == NULL &&
+    return !change->is_whole && ratchet_restored_version(writing) == NULL &&
            !(change->kind->builtin == KIND_CSI_NODE &&
                text_begins(writing->source.caller.user, "system:node:"));
 }
@@ -260,6 +258,6 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
         find_issues(kind, &stored, &stored, is_of_client, &known);
         excuse(&writing->issues, &known, change->is_whole ? SAME_FIELD : SAME_MESSAGE);
     }
-    err = excuse_stored(writing, kind, restored_version(writing));
+    err = excuse_stored(writing, kind, ratchet_restored_version(writing));
     return err == ERR_OK ? outcome(&writing->issues) : err;
 }

@@ -11,6 +11,10 @@
 
 #include "writer/writing.h"
 
+/* NULL unless the cluster once stored the version that a rollback writes. A plan from a fork is
+ * the client's own text, and its objects have revisions that no entry has. */
+const struct object *ratchet_restored_version(const struct writing *writing);
+
 /* Validate a new object. Errors are tolerated if the version that a rollback restores has them or,
  * for a controller, if the owner's template does. ERR_INVALID with writing->issues; ERR_TOO_BIG,
  * ERR_NO_MEMORY, ERR_CORRUPT. */

@@ -19,7 +19,7 @@
     "ReplicaSet, name: r, uid: u, controller: true}]}, " SPEC(containers) "}"
 #define STORED CONTAINER("c", "i")
 
-enum writer { CLIENT, CONTROLLER, ROLLBACK };
+enum writer { CLIENT, CONTROLLER, ROLLBACK, PLAN };
 
 static void fill_chance(void *data, void *base, size_t size)
 {
@@ -40,6 +40,7 @@ static enum err write_object(
         .caller.is_controller = writer == CONTROLLER};
     struct writing writing;
     struct doc old, object;
+    struct object *stored, *planned;
     struct view *view;
     enum err err;
 
@@ -48,7 +49,13 @@ static enum err write_object(
     crew_rig_put(&rig, SET(STORED));
     source.view = view = state_view(rig.state);
     writing_init(&writing, &source);
-    writing.restored = writer == ROLLBACK ? view_get(view, &key) : NULL;
+    stored = view_get(view, &key);
+    planned = object_create(&(struct object_parts){.key = object_key_encoded(stored),
+        .uid = object_uid(stored),
+        .created_revision = UINT64_MAX,
+        .revision = UINT64_MAX,
+        .body = object_body(stored)});
+    writing.restored = writer == ROLLBACK ? stored : writer == PLAN ? planned : NULL;
     object = validation_case_object(&arena, kind, yaml);
     if (before == NULL) {
         err = ratchet_validate_new(&writing, kind, &object);
@@ -58,6 +65,7 @@ static enum err write_object(
             &(struct writing_change){.kind = kind, .old = &old, .is_whole = writer == CONTROLLER},
             &old, &object);
     }
+    object_unref(planned);
     view_release(&view);
     crew_rig_deinit(&rig);
     return err;
@@ -100,4 +108,14 @@ TEST(an_invalid_version_can_be_restored)
     assert_int_equal(write_object(ROLLBACK, KIND_REPLICA_SET, NULL, SET(STORED)), ERR_OK);
     assert_int_equal(write_object(ROLLBACK, KIND_REPLICA_SET, FIXED, SET(STORED)), ERR_OK);
     assert_int_equal(write_object(CLIENT, KIND_REPLICA_SET, FIXED, SET(STORED)), ERR_INVALID);
+}
+
+TEST(a_plan_obeys_the_transition_rules_for_clients)
+{
+    const char *before = "{metadata: {name: n1}, spec: {providerID: a}}";
+    const char *after = "{metadata: {name: n1}, spec: {providerID: b}}";
+
+    assert_int_equal(write_object(PLAN, KIND_NODE, before, before), ERR_OK);
+    assert_int_equal(write_object(PLAN, KIND_NODE, before, after), ERR_INVALID);
+    assert_int_equal(write_object(ROLLBACK, KIND_NODE, before, after), ERR_OK);
 }
