@@ -270,6 +270,24 @@ static void fail_as_peer(struct exchange *exchange)
     exchange_fail(exchange, failure);
 }
 
+/* A client follows a redirect with its own credentials, so a node or an extension server could make
+ * it act on any object. Only plain requests to a proxy subresource may be redirected. */
+static bool is_forbidden_redirect(
+    const struct exchange_relay *relay, const struct http_reply *reply, struct bytes head)
+{
+    struct bytes name, value;
+
+    if (reply->code / 100 != 3 || (relay->peer.prefix != NULL && !relay->is_upgrade)) {
+        return false;
+    }
+    while (http_reply_next_field(&head, &name, &value)) {
+        if (text_is_alike(name, "location")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_begun(void *data, struct http_reply *reply, struct bytes head)
 {
     struct exchange *exchange = data;
@@ -278,6 +296,12 @@ static void on_begun(void *data, struct http_reply *reply, struct bytes head)
     stop_reaching(exchange);
     if (reply->code == 101 && !exchange->relay.is_upgrade) {
         fail(exchange, "the backend switched protocols without an upgrade request");
+        return;
+    }
+    if (is_forbidden_redirect(&exchange->relay, reply, head)) {
+        exchange_relay_deinit(exchange);
+        exchange_refuse(exchange, 502, "InternalError",
+            "the backend responded with a redirect, which is not forwarded");
         return;
     }
     if (reply->code >= 400 && exchange->relay.peer.has_plain_errors) {

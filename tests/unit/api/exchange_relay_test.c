@@ -413,6 +413,26 @@ static void the_server_stops_while_streams_are_open(void **cmocka_state)
     posix_world_run_until(&place->rig.world, &place->heard_size, 1);
 }
 
+/* CVE-2020-8559 */
+static void a_node_cannot_redirect_logs_or_upgrades(void **cmocka_state)
+{
+    static const char upgrade[] = "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n";
+    static const char *const requests[][3] = {{"GET", POD "/log", ""},
+        {"POST", POD "/exec?command=cat", upgrade},
+        {"POST", "/api/v1/nodes/n/proxy/exec/one/p/c", upgrade}};
+    struct place *place = *cmocka_state;
+    struct api_answer answer;
+
+    place->node.answer = bytes_of_string(
+        "HTTP/1.1 307 Temporary Redirect\r\nContent-Length: 0\r\nLocation: /api\r\n\r\n");
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+        api_rig_request(&place->rig, requests[i][0], requests[i][1], requests[i][2],
+            bytes_of_string(""), &answer);
+        assert_int_equal(answer.code, 502);
+        api_answer_deinit(&answer);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -429,6 +449,7 @@ int main(void)
             an_answer_that_breaks_off_does_so_for_the_client, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_node_that_is_not_there_is_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(failures_of_the_node_are_handed_on, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_node_cannot_redirect_logs_or_upgrades, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_body_goes_on_while_it_comes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             an_answer_may_come_before_the_body_is_whole, set_up, tear_down),

@@ -71,6 +71,27 @@ TEST_WITH(the_user_is_forwarded_to_the_extension_server, setup, teardown)
     assert_true(is_heard("\r\n\r\n{}"));
 }
 
+/* CVE-2022-3172 */
+TEST_WITH(an_extension_server_cannot_redirect_the_client, setup, teardown)
+{
+    static const struct {
+        const char *response;
+        unsigned code;
+    } rows[] = {
+        {"HTTP/1.1 307 Temporary Redirect\r\nlocation: /api\r\nContent-Length: 2\r\n\r\n{}", 502},
+        {"HTTP/1.1 304 Not Modified\r\nETag: a\r\nContent-Length: 0\r\n\r\n", 304},
+        {"HTTP/1.1 201 Created\r\nLocation: /a\r\nContent-Length: 0\r\n\r\n", 201},
+        {"HTTP/1.1 409 Conflict\r\nLocation: /a\r\nContent-Length: 0\r\n\r\n", 409},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        adapter.answer = bytes_of_string(rows[i].response);
+        request("GET", GROUP "/v1beta1/things", "", "");
+        assert_int_equal(answer.code, rows[i].code);
+        api_answer_deinit(&answer);
+    }
+}
+
 TEST_WITH(requests_are_authorized_by_resource, setup, teardown)
 {
     static const char alice[] = "Impersonate-User: alice\r\n";
