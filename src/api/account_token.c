@@ -6,7 +6,9 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "schema/moment.h"
 #include "security/credential.h"
+#include "state/object_peek.h"
 
 enum { CLAIMS_MAX = 12 << 10, CLOCK_SLACK_S = 60 };
 
@@ -174,13 +176,25 @@ static bool has_audience(
     return false;
 }
 
-/* Whether the object that a token names is there, the very same. */
+/* Whether the object that a token names exists with this UID, and has no deletionTimestamp before
+ * `cutoff`. Otherwise a finalizer would keep the tokens of a deleted object valid. */
 static bool is_there(const struct view *view, const char *resource, struct bytes namespace,
-    struct bytes name, struct bytes uid, struct arena *arena)
+    struct bytes name, struct bytes uid, int64_t cutoff)
 {
-    struct bytes found = account_token_uid_of(view, resource, namespace, name, arena);
+    const struct object_key key = {
+        .resource = bytes_of_string(resource), .namespace = namespace, .name = name};
+    const struct object *object = name.size == 0 ? NULL : view_get(view, &key);
+    char text[UUID_TEXT_SIZE + 1];
+    struct bytes deleted;
+    struct moment moment;
 
-    return uid.size > 0 && bytes_are_equal(found, uid);
+    if (object == NULL) {
+        return false;
+    }
+    uuid_write(object_uid(object), text);
+    deleted = object_peek_text(object, "metadata", "deletionTimestamp");
+    return text_is(uid, text) && (deleted.size == 0 || (moment_parse(deleted, &moment) == ERR_OK &&
+                                                           moment.seconds >= cutoff));
 }
 
 /* A token without an end stands in a Secret, which it knows by name alone. */
@@ -191,8 +205,8 @@ static bool read_keeper(struct account_token *token, const struct doc *claims)
     return token->bound_name.size > 0;
 }
 
-static bool read_bound(struct account_token *token, const struct doc *claims,
-    const struct view *view, struct arena *arena)
+static bool read_bound(
+    struct account_token *token, const struct doc *claims, const struct view *view, int64_t cutoff)
 {
     for (size_t i = 0; i < BOUNDS_COUNT; i++) {
         const struct doc *reference_of = doc_get(claims, bytes_of_string(bounds[i].claim));
@@ -210,7 +224,7 @@ static bool read_bound(struct account_token *token, const struct doc *claims,
         token->bound_uid = tree_text(reference_of, "uid");
         if (!is_there(view, bounds[i].resource,
                 bounds[i].is_namespaced ? token->namespace : bytes_of(NULL, 0), token->bound_name,
-                token->bound_uid, arena)) {
+                token->bound_uid, cutoff)) {
             return false;
         }
     }
@@ -240,7 +254,7 @@ static enum err read_legacy(const struct doc *claims, struct bytes text, const s
         .bound_name = tree_text(claims, ACCOUNT_TOKEN_LEGACY_CLAIM "secret.name")};
 
     if (token.bound_name.size == 0 ||
-        !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, arena)) {
+        !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, INT64_MAX)) {
         return ERR_UNAUTHORIZED;
     }
     *out_token = token;
@@ -258,6 +272,7 @@ enum err account_token_read(const struct account_keys *keys, struct account_toke
     struct doc claims;
     enum err err = find_claims(keys, cache, text, &json);
     bool is_secret_for_api;
+    int64_t cutoff;
 
     if (err == ERR_OK) {
         err = doc_json_decode(json, arena, &claims, NULL);
@@ -282,13 +297,14 @@ enum err account_token_read(const struct account_keys *keys, struct account_toke
     }
     /* A Secret's token is never renewed, so it has to survive a change of the API's audiences. */
     is_secret_for_api = token.expires == 0 && account_keys_has_audience(keys, audience);
+    cutoff = token.expires == 0 ? INT64_MAX : now - CLOCK_SLACK_S;
     if (!account_keys_accepts(keys, tree_text(&claims, "iss")) ||
         (token.expires != 0 && token.expires <= now) ||
         tree_int(&claims, "nbf") > now + CLOCK_SLACK_S ||
         !(has_audience(keys, &token.audiences, audience) || is_secret_for_api) ||
-        !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, arena) ||
+        !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, cutoff) ||
         !(token.expires == 0 ? read_keeper(&token, private)
-                             : read_bound(&token, private, view, arena))) {
+                             : read_bound(&token, private, view, cutoff))) {
         return ERR_UNAUTHORIZED;
     }
     *out_token = token;

@@ -22,6 +22,8 @@
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
+#include "state/object_peek.h"
+#include "state/view_resource.h"
 
 #define ACCOUNT_PREFIX "system:serviceaccount:"
 
@@ -225,6 +227,11 @@ bool exchange_deadline_become_author(struct exchange_deadline_job *job)
 
 /* -- The checks -------------------------------------------------------------------------------- */
 
+static bool is_terminating(const struct object *object)
+{
+    return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
 static bool is_deleted_account(struct exchange *exchange, const struct doc *user)
 {
     struct bytes name = GET_TEXT(user, RollbackAuthor.username),
@@ -235,8 +242,10 @@ static bool is_deleted_account(struct exchange *exchange, const struct doc *user
     }
     name = bytes_of(name.base + strlen(ACCOUNT_PREFIX), name.size - strlen(ACCOUNT_PREFIX));
     return text_next(&name, ':', &namespace) &&
-           !bytes_are_equal(uid, account_token_uid_of(exchange->view, "serviceaccounts", namespace,
-                                     name, &exchange->arena));
+           (!bytes_are_equal(uid, account_token_uid_of(exchange->view, "serviceaccounts", namespace,
+                                      name, &exchange->arena)) ||
+               is_terminating(
+                   view_get_named(exchange->view, "", "serviceaccounts", namespace, name)));
 }
 
 static bool has_signing_key(struct exchange *exchange, struct bytes id)
@@ -270,6 +279,9 @@ static bool has_bound_object(struct exchange *exchange, const struct doc *token)
     const struct object_key key = rollback_deadline_read_key(GET(token, RollbackToken.boundObject));
     struct bytes uid = GET_TEXT(token, RollbackToken.boundUID);
 
+    if (is_terminating(view_get(exchange->view, &key))) {
+        return false;
+    }
     if (uid.size == 0) {
         return holds_token(exchange, view_get(exchange->view, &key));
     }

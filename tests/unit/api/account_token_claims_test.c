@@ -12,6 +12,7 @@ static struct account_keys keys;
 static struct account_token_cache cache;
 static struct account_token token;
 static struct view *view;
+static int64_t now_s;
 static const char *uid; /* Of the ServiceAccount, the Pod and the Secret "a". */
 
 static bool follow(void)
@@ -24,6 +25,7 @@ static bool follow(void)
 static int setup(void **cmocka_state)
 {
     rig_setup(cmocka_state);
+    now_s = 1;
     rig_store(object_key_of("", "serviceaccounts", "one", "a"), "{}");
     rig_store(object_key_of("", "pods", "one", "a"), "{}");
     rig_store(object_key_of("", "secrets", "one", "a"), "{}");
@@ -45,7 +47,7 @@ static int teardown(void **cmocka_state)
 static bool accepts(const char *text, const char *audience)
 {
     return account_token_read(&keys, &cache, bytes_of_string(text), bytes_of_string(audience), view,
-               1, yaml_doc_arena(), &token) == ERR_OK;
+               now_s, yaml_doc_arena(), &token) == ERR_OK;
 }
 
 static const char *bound_token(const char *claims, const char *bound)
@@ -62,6 +64,8 @@ TEST_WITH(issuer_audience_and_bound_objects_must_all_fit, setup, teardown)
         bool is_valid;
     } rows[] = {
         {ISSUER "exp: 2, aud: [a, b]", "", "b", true},
+        {ISSUER "exp: 2, aud: [b.example]", "", "b", false},
+        {ISSUER "exp: 2, aud: [b]", "", "b.example", false},
         {"iss: other, exp: 2, aud: [b]", "", "b", false},
         {ISSUER "exp: 2", "", "b", false},
         {ISSUER "exp: 2, aud: [b]", "", "", false},
@@ -98,6 +102,46 @@ TEST_WITH(a_legacy_token_needs_its_account_and_a_secret_and_is_for_the_api, setu
 
         ASSERT_ROW(accepts(rig_sign(rig_key, claims), rows[row][3]) == (row == 0));
     }
+}
+
+static void store_terminating(const char *resource, const char *time)
+{
+    rig_store(object_key_of("", resource, "one", "a"),
+        PRINTED("{metadata: {deletionTimestamp: '1970-01-01T%sZ', finalizers: [a/b]}}", time));
+    (void)follow();
+}
+
+TEST_WITH(a_token_ends_a_minute_after_the_deletion_time_despite_finalizers, setup, teardown)
+{
+    static const char *const rows[] = {"serviceaccounts", "pods", "secrets"};
+    const char *text = bound_token(ISSUER "exp: 600, aud: [b]",
+        PRINTED("pod: {name: a, uid: %s}, secret: {name: a, uid: %s}", uid, uid));
+
+    now_s = 120;
+    FOR_ROWS (rows) {
+        store_terminating(rows[row], "00:05:00");
+        ASSERT_ROW(accepts(text, "b"));
+        store_terminating(rows[row], "00:00:59");
+        ASSERT_ROW(!accepts(text, "b"));
+        store_terminating(rows[row], "00:01:00");
+        ASSERT_ROW(accepts(text, "b"));
+    }
+}
+
+TEST_WITH(the_token_of_a_secret_ends_as_soon_as_its_account_is_terminating, setup, teardown)
+{
+    const char *current = bound_token(ISSUER "aud: [b]", "secret: {name: a}");
+    const char *legacy =
+        rig_sign(rig_key, yaml_doc("{" LEGACY_ISSUER LEGACY "namespace: one, " LEGACY
+                                   "service-account.name: a, " LEGACY
+                                   "service-account.uid: %s, " LEGACY "secret.name: a}",
+                              uid));
+
+    assert_true(accepts(current, ""));
+    assert_true(accepts(legacy, ""));
+    store_terminating("serviceaccounts", "00:00:01");
+    assert_false(accepts(current, ""));
+    assert_false(accepts(legacy, ""));
 }
 
 TEST_WITH(a_cached_token_does_not_authenticate_others_in_its_slot, setup, teardown)

@@ -115,6 +115,19 @@ TEST_WITH(a_revoked_token_or_deleted_account_stops_the_rollback, setup, teardown
     expect(ROLLED_BACK);
 }
 
+TEST_WITH(a_finalizer_does_not_keep_a_deleted_credential_valid, setup, teardown)
+{
+    static const char *const deleted[][2] = {{"nodes/n", "deleted or replaced"},
+        {"serviceaccounts/bot", "author's ServiceAccount was deleted"}};
+
+    for (size_t i = 0; i < sizeof deleted / sizeof deleted[0]; i++) {
+        rollback_rig_patch(deleted[i][0], "{\"metadata\":{\"finalizers\":[\"example.com/a\"]}}");
+        apply(bot_token(i == 0 ? "boundObjectRef: {apiVersion: v1, kind: Node, name: 'n'}" : ""));
+        rollback_rig_delete(deleted[i][0]);
+        expect(deleted[i][1]);
+    }
+}
+
 TEST_WITH(a_removed_signing_key_stops_the_rollback, setup, teardown)
 {
     struct jwt_key *former = token_key;
