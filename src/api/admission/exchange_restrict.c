@@ -143,7 +143,8 @@ static bool check_claim(struct exchange *exchange, struct bytes node, const stru
     if (!exchange_check(exchange, tree.err)) {
         return false;
     }
-    return doc_is_equal(&before, &now) ||
+    return (doc_is_equal(&before, &now) && is_same(GET(old, Object.metadata.annotations),
+                                               GET(&exchange->doc, Object.metadata.annotations))) ||
            forbid(exchange, name,
                text_format(&exchange->arena,
                    "node \"%.*s\" is not allowed to update fields other than status.quantity and "

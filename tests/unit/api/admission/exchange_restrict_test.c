@@ -125,4 +125,5 @@ TEST_WITH(a_node_updates_only_the_capacity_of_a_claim, setup, teardown)
         "\"allocatedResourceStatuses\":null}}",
         200);
     (void)ask("PATCH", path, NODE MERGE, "{\"status\":{\"phase\":\"Lost\"}}", 403);
+    (void)ask("PATCH", path, NODE MERGE, "{\"metadata\":{\"annotations\":{\"a\":\"b\"}}}", 403);
 }
