@@ -177,6 +177,7 @@ TEST_WITH(a_node_handles_only_its_own_pods_and_trash, setup, teardown)
     expect("pods/status", "default/theirs", NONE);
     expect("pods", "default/theirs?a=b,spec.nodeName==n1", "list watch create");
     expect("pods", "default/theirs?spec.nodeName!=n1", "create");
+    expect("pods", "default/theirs?spec.nodeName=n10", "create");
     put("networking.k8s.io/v1", "NetworkPolicy", "p", "podSelector: {}");
     expect("pods", "default/theirs", "list watch create");
 

@@ -83,6 +83,17 @@ TEST(a_held_rule_covers_only_narrower_rules)
     }
 }
 
+TEST(every_resource_name_of_a_granted_rule_must_be_held)
+{
+    struct doc missing = doc_array();
+
+    assert_int_equal(
+        rbac_missing(yaml_doc("[" PODS ", resourceNames: [a]}]"),
+            yaml_doc("[" PODS ", resourceNames: [a, b]}]"), yaml_doc_arena(), &missing),
+        ERR_OK);
+    yaml_doc_assert(&missing, "[" PODS ", resourceNames: [b]}]");
+}
+
 static void add_role(struct rbac *rbac, const char *namespace, const char *yaml)
 {
     assert_int_equal(
@@ -119,6 +130,7 @@ TEST(every_binding_and_group_counts_within_its_scope)
     assert_true(allows(rbac, "ann", "staff", "resource: pods, namespace: b"));
     assert_false(allows(rbac, "ann", "staff", "path: /metrics, namespace: a"));
     assert_true(allows(rbac, "ann", "system:masters", "path: /metrics"));
+    assert_false(allows(rbac, "ann", "system:masters-eu", "path: /metrics"));
     assert_false(allows(rbac, "system:serviceaccount:a:bot", "", "resource: pods, namespace: a"));
 }
 

@@ -87,6 +87,25 @@ TEST_WITH(old_secrets_need_the_history_permission, setup, teardown)
     expect("secrets", then, true);
 }
 
+TEST_WITH(a_tenant_watches_only_from_the_creation_of_its_namespace, setup, teardown)
+{
+    const struct object_key key = object_key_of("", "namespaces", "", "one");
+    const uint64_t created = object_created_revision(state_get(rig.state, &key));
+
+    for (uint64_t revision = created - 1; revision <= created; revision++) {
+        struct api_answer answer;
+        char path[160];
+
+        snprintf(path, sizeof path,
+            ONE "configmaps?watch=true&timeoutSeconds=1&resourceVersion=%llu",
+            (unsigned long long)revision);
+        api_rig_request(&rig, "GET", path, ALICE, bytes_of_string(""), &answer);
+        assert_int_equal(memmem(answer.text.base, answer.text.size, "\"code\":410", 10) != NULL,
+            revision < created);
+        api_answer_deinit(&answer);
+    }
+}
+
 TEST_WITH(a_watch_by_name_delivers_no_other_object, setup, teardown)
 {
     struct api_answer answer;

@@ -58,3 +58,15 @@ TEST(the_client_of_kubelets_may_do_nothing_else)
     kubelet_rig_ask(&rig, 403, "GET", "/api/v1/nodes/n1/status", CLIENT GROUP, "");
     kubelet_rig_ask(&rig, 403, "GET", "/api/v1/secrets", CLIENT GROUP, "");
 }
+
+TEST(the_name_of_the_kubelet_client_must_match_exactly)
+{
+    const struct bytes group = bytes_of_string(KUBELET_CLIENT_GROUP);
+    const struct rbac_action action = {
+        .resource = bytes_of_string("nodes"), .subresource = bytes_of_string("proxy")};
+    struct rbac_user user = {bytes_of_string(KUBELET_CLIENT_NAME), &group, 1};
+
+    assert_true(kubelet_endpoint_allows(&user, &action));
+    user.name = bytes_of_string(KUBELET_CLIENT_NAME "-2");
+    assert_false(kubelet_endpoint_allows(&user, &action));
+}

@@ -44,6 +44,9 @@ TEST(a_node_creates_only_its_own_mirror_pods_without_references)
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         create(&rig, 403, MIRROR, "Node", refused[i]);
     }
+    create(&rig, 403, MIRROR, "Node",
+        "nodeName: n1, volumes: [{name: u}, {name: v, projected: {sources: [{secret: {name: "
+        "s}}]}}]");
     create(&rig, 403, "other", "Node", "nodeName: n1");
     create(&rig, 403, MIRROR, "ReplicationController", "nodeName: n1");
     create(&rig, 422, MIRROR, "Node", "nodeName: ''");
