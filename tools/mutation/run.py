@@ -158,6 +158,22 @@ def parse_arguments(areas: dict[str, list[str]]) -> argparse.Namespace:
     arguments = parser.parse_args()
     if bool(arguments.targets) == bool(arguments.diff):
         parser.error("give either targets or --diff")
+    for target in arguments.targets:
+        path = Path(target).resolve()
+        is_source = path.suffix == ".c" and path.is_file() and path.is_relative_to(ROOT / "src")
+        if target not in areas and not is_source:
+            parser.error(f"{target} is neither a .c file in src nor one of: " + ", ".join(areas))
+    for name in ("count", "budget", "jobs"):
+        if (value := getattr(arguments, name)) is not None and value <= 0:
+            parser.error(f"--{name} must be positive")
+    folder = ROOT / "tests/unit"
+    tests = (str(path.relative_to(folder)).removesuffix("_test.c")
+             for path in folder.rglob("*_test.c"))
+    try:
+        if not any(re.search(arguments.tests, test) for test in tests):
+            parser.error("--tests matches no unit test; their names are like security/rbac")
+    except re.error as error:
+        parser.error(f"--tests: {error}")
     return arguments
 
 
@@ -174,6 +190,9 @@ def main() -> int:
     mutants = [one for path in sorted(paths) for one in sources[path].mutants
                if one.operator in arguments.operators and (not lines or one.line in lines[path])]
     total = len(mutants)
+    if total == 0:
+        print("the selected lines have no mutants")
+        return 0
     if arguments.count is not None and arguments.count < total:
         sample = random.Random(arguments.seed).sample(range(total), arguments.count)
         mutants = [mutants[index] for index in sorted(sample)]
@@ -215,3 +234,5 @@ if __name__ == "__main__":
     except OSError as error:
         print(f"mutation: {error}", file=sys.stderr)
         sys.exit(2)
+    except KeyboardInterrupt:
+        sys.exit(130)
