@@ -57,12 +57,15 @@ static enum err find_snapshot(
         return snapshot_store_as_of(log, when->time_ms, out_head);
     }
     err = log->ops->find_revision(log->archive, when->revision, &index);
-    if (err == ERR_NOT_FOUND) {
-        /* The revision may not be archived yet, so use the latest snapshot. */
-        index = UINT64_MAX - 1;
-        err = ERR_OK;
+    if (err != ERR_NOT_FOUND) {
+        return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;
     }
-    return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;
+    /* The revision is not archived yet, but a snapshot of a later state may already be stored. */
+    err = snapshot_store_last(log, UINT64_MAX - 1, out_head);
+    while (err == ERR_OK && out_head->revision > when->revision) {
+        err = snapshot_store_last(log, out_head->index - 1, out_head);
+    }
+    return err;
 }
 
 /* Skip the entries that, according to the log index, precede the point in time. */

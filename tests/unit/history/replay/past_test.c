@@ -99,6 +99,26 @@ TEST_WITH(a_revision_stands_for_the_whole_entry_that_took_it, begin, end)
     assert_recalls(as_of(2), expected);
 }
 
+TEST_WITH(a_later_snapshot_does_not_stand_in_for_a_revision_in_the_journal, begin, end)
+{
+    struct view *views[8];
+
+    for (unsigned i = 0; i < 8; i++) {
+        const char name[] = {(char)('a' + i), '\0'};
+
+        rig.is_tail = i > 0;
+        (void)history_rig_put(&rig, name, "{'k': 1}");
+        views[i] = history_rig_view(&rig);
+        if (i % 3 == 2) {
+            history_rig_snapshot(&rig);
+        }
+    }
+    for (unsigned i = 0; i < 8; i++) {
+        assert_recalls(as_of(i + 1), views[i]);
+        view_unref(views[i]);
+    }
+}
+
 TEST_WITH(a_time_ends_before_the_first_entry_that_is_later, begin, end)
 {
     struct when when = {.time_ms = 2500};
