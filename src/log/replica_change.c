@@ -134,6 +134,20 @@ static void advance_handing_over(struct replica *replica)
     }
 }
 
+static void advance_transferring(struct replica *replica)
+{
+    const uint64_t target = replica->change->id, leader = replica->leader_id;
+
+    if (replica->role == REPLICA_LEADER) {
+        if (!consensus_is_transferring(replica->consensus)) {
+            finish(replica, ERR_TIMEOUT, "the server did not take over in time");
+        }
+    } else if (leader != 0 && leader != replica->options.id) {
+        finish(replica, target == 0 || leader == target ? ERR_OK : ERR_CONFLICT,
+            "another server was elected instead: check reckon member list and try again");
+    }
+}
+
 static bool is_committed(const struct replica *replica)
 {
     return replica->applied >= replica->change->index && !consensus_is_changing(replica->consensus);
@@ -147,13 +161,7 @@ void replica_change_advance(struct replica *replica)
         return;
     }
     if (change->phase == CHANGE_TRANSFERRING) {
-        if (replica->role != REPLICA_LEADER && replica->leader_id != 0 &&
-            replica->leader_id != replica->options.id) {
-            finish(replica, ERR_OK, "");
-        } else if (replica->role == REPLICA_LEADER &&
-                   !consensus_is_transferring(replica->consensus)) {
-            finish(replica, ERR_TIMEOUT, "the server did not take over in time");
-        }
+        advance_transferring(replica);
         return;
     }
     if (change->phase == CHANGE_HANDING_OVER) {

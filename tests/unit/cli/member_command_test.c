@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "support/polling.h"
 #include "support/reckon_rig.h"
 
 static struct reckon_rig rig;
@@ -30,7 +31,33 @@ static int teardown(void **cmocka_state)
 
 static int leader(int asked)
 {
-    return (int)reckon_rig_figure(&rig, asked, "leader");
+    const time_t start = time(NULL);
+    int id;
+
+    while ((id = (int)reckon_rig_figure(&rig, asked, "leader")) == 0) {
+        assert_true(polling_pause(start));
+    }
+    return id;
+}
+
+/* Returns the new leader. A server whose disk or CPU stalls declines leadership or passes it on, so
+ * this can take several attempts on a busy machine. */
+static int transfer_to_next(void)
+{
+    const time_t start = time(NULL);
+
+    for (;;) {
+        const int next = leader(1) % 3 + 1;
+        char id[12];
+
+        snprintf(id, sizeof id, "%d", next);
+        if (reckon_rig_run(&rig, "member", "transfer", id, "--data", rig.servers[1].data, NULL) ==
+                0 &&
+            leader(next) == next) {
+            return next;
+        }
+        assert_true(polling_pause(start));
+    }
 }
 
 static void three_servers_join_and_outlive_their_leader(void **cmocka_state)
@@ -149,22 +176,14 @@ static void a_number_is_never_given_twice(void **cmocka_state)
 
 static void leadership_is_handed_over_on_request_and_on_leaving(void **cmocka_state)
 {
-    int first;
     int second;
     int asked;
-    char id[4];
 
     (void)cmocka_state;
     reckon_rig_start_cluster(&rig, 3);
-    first = leader(1);
-    second = first % 3 + 1;
-    snprintf(id, sizeof id, "%d", second);
-    assert_int_equal(
-        reckon_rig_run(&rig, "member", "transfer", id, "--data", rig.servers[1].data, NULL), 0);
-    assert_int_equal(leader(second), second);
+    second = transfer_to_next();
     assert_int_equal(reckon_rig_stop(&rig, second, SIGTERM), 0);
     asked = second % 3 + 1;
-    snprintf(id, sizeof id, "%d", second);
     reckon_rig_wait(&rig, "\"state\":\"leader\"", "member", "list", "--json", "--data",
         rig.servers[asked].data, "--server", rig.servers[asked].address, NULL);
 }

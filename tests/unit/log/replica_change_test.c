@@ -176,6 +176,35 @@ static void leadership_goes_where_it_is_sent(void **cmocka_state)
     assert_int_equal(rig_length(rig_leader(&rig)), 7);
 }
 
+static void a_transfer_fails_if_another_server_is_elected(void **cmocka_state)
+{
+    struct rig_server *leader, *target;
+    struct rig_change request;
+    unsigned failures = 0;
+
+    (void)cmocka_state;
+    start(5);
+    for (uint64_t round = 0; failures == 0; round++) {
+        uint64_t term;
+
+        assert_true(round < 50);
+        rig_commit(rig_leader(&rig), round);
+        rig_run_ms(&rig, 3000);
+        leader = rig_leader(&rig);
+        target = &rig.servers[leader->id % 5];
+        term = rig_status(leader).term;
+        assert_int_equal(rig_change(leader, &request, REPLICA_TRANSFER, target->id, NULL), ERR_OK);
+        while (rig_status(leader).term == term && request.answers == 0) {
+            assert_true(env_sim_step(rig.sim));
+        }
+        rig_crash(target, ENV_SIM_POWER_LOST);
+        rig_wait_change(&rig, &request);
+        assert_true(request.error.code != ERR_OK || rig_status(leader).leader_id == target->id);
+        failures += request.error.code == ERR_CONFLICT;
+        rig_start(target, 5);
+    }
+}
+
 static void proposals_during_a_transfer_are_committed_once(void **cmocka_state)
 {
     struct rig_server *leader;
@@ -341,6 +370,7 @@ int main(void)
         FIVE(a_leader_without_an_heir_stays_and_nothing_is_stuck),
         FIVE(the_last_two_part),
         FIVE(leadership_goes_where_it_is_sent),
+        FIVE(a_transfer_fails_if_another_server_is_elected),
         FIVE(proposals_during_a_transfer_are_committed_once),
         FIVE(a_dead_member_is_replaced),
         FIVE(a_server_that_never_comes_does_not_block_the_others),
