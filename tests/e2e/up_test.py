@@ -8,6 +8,7 @@ Runs in a network namespace of its own, which stands for the machine. Needs root
 skipped) without it. Whatever happens to the cluster, nothing is left but its data.
 """
 
+import glob
 import os
 import random
 import re
@@ -45,6 +46,16 @@ class Up:
     def end(self, number=signal.SIGTERM):
         self.process.send_signal(number)
         return self.finish()
+
+    def kill(self):
+        """Send SIGKILL, and wait until all that it has started has ended."""
+        # Once it is stopped, it cannot start a process that the list would miss.
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+        tree = children(self.process.pid)
+        self.end(signal.SIGKILL)
+        for pid in tree:
+            wait_for_end(pid)
 
     def finish(self):
         self.text += self.process.stdout.read()
@@ -84,9 +95,8 @@ def expect_clean(data, network):
 def children(pid):
     """All that stem from the process."""
     found = []
-    for thread in os.listdir("/proc/%d/task" % pid):
-        words = traces.read("/proc/%d/task/%s/children" % (pid, thread)).split()
-        for child in map(int, words):
+    for path in glob.glob("/proc/%d/task/*/children" % pid):
+        for child in map(int, traces.read(path).split()):
             found += [child] + children(child)
     return found
 
@@ -131,11 +141,7 @@ def ends_when_it_is_killed(reckon, data, network, flags):
     """kill -9: the members end by themselves, --down removes what they cannot."""
     up = Up(reckon, data, *flags)
     up.wait_for("^ready: ")
-    tree = children(up.process.pid)
-    up.process.kill()
-    up.finish()
-    for pid in tree:
-        wait_for_end(pid)
+    up.kill()
     run(reckon, "up", "--down", "--data", data)
     expect_clean(data, network)
 
@@ -145,10 +151,7 @@ def removes_what_a_killed_cluster_left(reckon, data, network):
     flags = ["--servers", "1", "--nodes", "1"]
     killed = Up(reckon, data + "-killed", *flags)
     killed.wait_for("server1: the API is at")
-    tree = children(killed.process.pid)
-    killed.end(signal.SIGKILL)
-    for pid in tree:
-        wait_for_end(pid)
+    killed.kill()
     shutil.rmtree(killed.data)
     up = Up(reckon, data, *flags)
     up.wait_for("server1: the API is at")
