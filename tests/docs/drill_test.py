@@ -58,6 +58,7 @@ class Drill:
         self.nodes = [network.add() for _ in range(2)]
         self.admin = network.add()  # Its kubeconfig must outlast all restores.
         self.claims = {}  # The names of all claims so far, by volume.
+        self.seen = ""  # What find_differences() compared last.
         output = self.servers[0].run("reckon init --disable-agent" + FLAGS)
         self.join_servers(output)
         self.servers[0].run(*blocks.commands(CONTINUOUS, "Set it up"))
@@ -183,19 +184,27 @@ class Drill:
                   if pod["status"]["phase"] != "Succeeded" and name not in blocked}
         ready = {name for name, pod in pods.items() for one in pod["status"].get("conditions", [])
                  if (one["type"], one["status"]) == ("Ready", "True")}
-        print("not ready:", wanted - ready, "wrong status:", ready ^ running_pods(), flush=True)
+        self.seen += "\nnot ready: %s, wrong status: %s" % (wanted - ready, ready ^ running_pods())
         return wanted == ready == running_pods()
 
     def find_differences(self):
         """The lost volumes and unknown directories, once doctor and the pods agree with them."""
-        report = self.servers[0].attempt("reckon doctor | grep ' restore '", is_shown=True).stdout
+        report = self.servers[0].attempt("reckon doctor | grep ' restore '").stdout
         volumes, directories = self.get("pv,trashedvolumes"), set(self.directories())
         trash = {name for name, volume in volumes.items() if volume["kind"] == "TrashedVolume"}
         lost, unknown = set(volumes) - trash - directories, directories - set(volumes)
+        self.seen = "%slost: %s, unknown: %s" % (report, lost, unknown)
         return ("CronJob" in report and "has not reported" not in report
                 and lost == set(re.findall(r"volume (\S+) of claim \S+ has no data", report))
                 and unknown == set(re.findall(r"directory persistent/(\S+) on node", report))
                 and self.pods_agree(lost) and (lost, unknown))
+
+    def await_differences(self, condition=bool):
+        for _ in polling.attempts(hosts.PATIENCE_S):
+            if condition(found := self.find_differences()):
+                print(self.seen, flush=True)
+                return found
+        raise SystemExit("the API does not agree with the nodes:\n" + self.seen)
 
     def resolve(self, lost, unknown):
         volumes = self.get("pv")
@@ -210,7 +219,7 @@ class Drill:
             self.admin.run("VOLUME=%s NAMESPACE=default CLAIM=%s NODE=%s; %s" % (
                 volume, claim, node, *blocks.commands(AFTERWARDS, "Adopt a directory")))
             self.apply(*drill_workload.with_claim(claim, node))
-        until(lambda: self.find_differences() == (set(), set()), "nothing is left to resolve")
+        self.await_differences(lambda found: found == (set(), set()))
 
     def check_applications(self):
         count = len(records("acknowledged"))
@@ -240,14 +249,18 @@ class Drill:
     def run_round(self, number, kind):
         first, last = self.make_changes(number, kind == "snapshot")
         self.restore(kind, first if kind == "earliest" else self.random.randint(first, last))
-        lost, unknown = until(self.find_differences, "the API agrees with the nodes")
+        lost, unknown = self.await_differences()
         if kind == "earliest":
             assert lost == {self.volume_of("erased-%d" % number)}, lost
             assert unknown == {self.volume_of("late-%d" % number)}, unknown
             self.servers[0].wait("(reckon doctor || :) | grep 'Job default/job-%d '" % number)
             for text in ("AlreadyFinished", "TrashedVolumeLost", "FailedMount.*has no data"):
                 self.admin.wait("kubectl get events | grep '%s'" % text)
-            assert self.volume_of("expired-%d" % number) in self.get("trashedvolumes")
+            expired = self.volume_of("expired-%d" % number)
+            assert expired in self.get("trashedvolumes")
+            self.admin.wait("kubectl delete --ignore-not-found trashedvolume " + expired)
+            lost, unknown = self.await_differences()
+            assert expired in lost, lost
         self.resolve(lost, unknown)
         if kind != "earliest":
             self.lose_each_server()

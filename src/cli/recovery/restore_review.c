@@ -5,6 +5,7 @@
 
 #include "agent/restore/lost_volume.h"
 #include "agent/restore/volume_inventory.h"
+#include "agent/volumes/reclaim.h"
 #include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
@@ -152,15 +153,19 @@ static enum err review_volume(
 {
     const struct bytes node = node_of(volume), name = lost_volume_directory(volume);
     const struct doc *claim = GET(volume, PersistentVolume.spec.claimRef);
+    /* Erasing a volume of the restored trash creates a new PersistentVolume. */
+    const bool is_to_erase = reclaim_is_due(volume);
 
     if (name.size > 0 && mark_known(review, node, bytes_of_string("")) &&
         !mark_known(review, node, name) && claim != NULL &&
-        lost_volume_predates(volume, review->incarnation)) {
+        (is_to_erase || lost_volume_predates(volume, review->incarnation))) {
         warn(review,
-            "volume %.*s of claim %.*s/%.*s has no data; if its pods do not start, go to node %.*s "
-            "and restore or create the directory persistent/%.*s",
+            "volume %.*s of claim %.*s/%.*s has no data; if %s, go to node %.*s and %s the "
+            "directory persistent/%.*s",
             TEXT_OF(key.name), TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
-            TEXT_OF(GET_TEXT(claim, ObjectReference.name)), TEXT_OF(node), TEXT_OF(name));
+            TEXT_OF(GET_TEXT(claim, ObjectReference.name)),
+            is_to_erase ? "it stays Released" : "its pods do not start", TEXT_OF(node),
+            is_to_erase ? "create" : "restore or create", TEXT_OF(name));
     }
     return ERR_OK;
 }
