@@ -128,6 +128,9 @@ uint32_t bridge_snapshot_holder(const struct bridge_snapshot *snapshot, const st
 
 MUST_USE enum err bridge_configure(
     struct bridge *bridge, const char *pod_cidrs, struct error *error);
+/* Make the node ignore IPv6 router advertisements on `link`, if it exists and has IPv6. Otherwise
+ * a pod with CAP_NET_RAW could become the node's router (CVE-2020-10749). */
+MUST_USE enum err bridge_node_ignore_routers(const char *link, struct error *error);
 /* These two change only what is wrong: the sysctls; and links, addresses, routes and rules. */
 MUST_USE enum err bridge_node_set_sysctls(struct bridge *bridge, struct error *error);
 MUST_USE enum err bridge_node_reconcile(struct bridge *bridge, struct error *error);

@@ -313,6 +313,9 @@ static enum err add_cable(
     if (err == ERR_OK || err == ERR_EXISTS) {
         err = rtnetlink_find_link(&rtnetlink, name, &port, error);
     }
+    if (err == ERR_OK) {
+        err = bridge_node_ignore_routers(name, error);
+    }
     /* A link is not isolated when it is attached: its packets would bypass the policies. */
     if (err == ERR_OK && port.is_up && port.master != master) {
         err = rtnetlink_set_down(&rtnetlink, port.index, error);

@@ -369,6 +369,30 @@ static void a_restart_finds_the_pods_that_were_set_up(void **cmocka_state)
     close(listener);
 }
 
+/* CVE-2020-10749 */
+static void the_node_ignores_router_advertisements_from_pods(void **cmocka_state)
+{
+    static const char bridge[] = "ipv6/conf/reckon0/accept_ra";
+    struct bridge_rig *rig = *cmocka_state;
+    char name[IF_NAMESIZE], port[64];
+
+    bridge_link_name(FIRST, name);
+    (void)snprintf(port, sizeof port, "ipv6/conf/%s/accept_ra", name);
+    bridge_rig_configure(rig, "10.244.1.0/24");
+    bridge_rig_start(rig, FIRST, NULL);
+    assert_true(bridge_sysctl_is(bridge, '0'));
+    assert_true(bridge_sysctl_is(port, '0'));
+
+    /* An upgraded agent corrects the links that it finds. */
+    rig->network->ops->destroy(rig->network);
+    assert_int_equal(bridge_sysctl(bridge, "2", &rig->error), ERR_OK);
+    assert_int_equal(bridge_sysctl(port, "1", &rig->error), ERR_OK);
+    bridge_rig_open(rig);
+    bridge_rig_configure(rig, "10.244.1.0/24");
+    assert_true(bridge_sysctl_is(bridge, '0'));
+    assert_true(bridge_sysctl_is(port, '0'));
+}
+
 static void routes_lead_to_the_other_nodes_of_the_moment(void **cmocka_state)
 {
     struct bridge_rig *rig = *cmocka_state;
@@ -461,6 +485,8 @@ static void removal_leaves_nothing(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_node_ignores_router_advertisements_from_pods,
+            bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(pods_pass_where_docker_drops_what_is_forwarded,
             bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(pods_pass_where_the_policy_drops_what_is_forwarded,
