@@ -150,6 +150,32 @@ static void add_disk_use(const char *path, struct runtime_use *use)
     use->inodes += inodes;
 }
 
+static uint64_t allocated_bytes(const char *path)
+{
+    struct stat status;
+
+    return lstat(path, &status) == 0 ? (uint64_t)status.st_blocks * S_BLKSIZE : 0;
+}
+
+/* A container can also fill the node's disk through the files that are mounted into it. */
+static uint64_t mounted_file_bytes(struct engine *engine, const char *pod_uid, const char *id)
+{
+    static const char *const names[] = {"hosts", "resolv.conf", "hostname"};
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (engine_sandbox_path(engine, pod_uid, names[i], path, &ignored) == ERR_OK) {
+            bytes += allocated_bytes(path);
+        }
+    }
+    if (engine_container_path(engine, id, "message", path, &ignored) == ERR_OK) {
+        bytes += allocated_bytes(path);
+    }
+    return bytes;
+}
+
 enum err engine_container_measure(struct engine *engine, const char *id, bool with_disk,
     struct runtime_use *out_use, struct error *error)
 {
@@ -176,6 +202,7 @@ enum err engine_container_measure(struct engine *engine, const char *id, bool wi
     if (engine_container_path(engine, id, "volumes", path, error) == ERR_OK) {
         add_disk_use(path, out_use);
     }
+    out_use->disk += mounted_file_bytes(engine, record.status.pod_uid, id);
     name = strrchr(record.log_path, '/'); /* Rotated logs are in the same directory. */
     if (name != NULL && folder_path(path, error, "%.*s", (int)(name - record.log_path),
                             record.log_path) == ERR_OK) {

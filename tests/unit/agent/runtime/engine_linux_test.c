@@ -186,6 +186,16 @@ static void layer_and_output_of_a_container_are_measured(void **cmocka_state)
     write_file("logs/c/0.log", 1 << 19);
     assert_int_equal(engine_container_measure(engine, "0a", true, &use, &error), ERR_OK);
     assert_in_range(use.disk, 3 << 19, 4 << 19);
+
+    /* CVE-2020-8557 */
+    assert_int_equal(folder_path(path, &error, "%s/runtime/sandboxes/u", dir), ERR_OK);
+    assert_int_equal(folder_make(path, &error), ERR_OK);
+    write_file("runtime/sandboxes/u/hosts", 1 << 20);
+    write_file("runtime/sandboxes/u/resolv.conf", 1 << 20);
+    write_file("runtime/sandboxes/u/hostname", 1 << 20);
+    write_file("runtime/containers/0a/message", 1 << 20);
+    assert_int_equal(engine_container_measure(engine, "0a", true, &use, &error), ERR_OK);
+    assert_in_range(use.disk, 11 << 19, 12 << 19);
 }
 
 static void names_that_are_paths_are_refused(void **cmocka_state)
