@@ -87,6 +87,10 @@ void part_merge(struct tree *tree, const struct schema_kind *kind, const char *p
     /* A status update may also change annotations, such as a Deployment's revision. */
     metadata = tree_shallow(tree, doc_get(old, bytes_of_string("metadata")));
     take_member(tree, &metadata, doc_get(&requested, bytes_of_string("metadata")), "annotations");
+    if (kind->builtin == KIND_NODE) {
+        /* A kubelet sets the topology labels of CSI drivers this way. */
+        take_member(tree, &metadata, GET(&requested, Object.metadata), "labels");
+    }
     SET_FIELD(tree, object, Object.metadata, metadata);
     take_member(tree, object, &requested, "status");
 }

@@ -119,6 +119,8 @@ def requests(folder):
                 "a", "kubernetes.io/os", "node-restriction.kubernetes.io/a")] + [
                 {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}]:
             yield patch, "PATCH", "/api/v1/nodes/" + name, patch
+            if "metadata" in patch:
+                yield patch, "PATCH", "/api/v1/nodes/%s/status" % name, patch
         yield name, "POST", LEASES, named(name)
         yield name, "POST", "/apis/storage.k8s.io/v1/csinodes", named(name, spec={"drivers": []})
         for signer in ("kubernetes.io/kube-apiserver-client-kubelet", "a.example/b",

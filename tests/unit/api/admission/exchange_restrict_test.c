@@ -88,6 +88,20 @@ TEST_WITH(a_node_keeps_the_labels_that_others_gave_it, setup, teardown)
     (void)ask("PATCH", "/api/v1/nodes/n", MERGE, drop, 200);
 }
 
+TEST_WITH(a_status_update_sets_only_the_labels_that_a_node_may_set, setup, teardown)
+{
+    static const char path[] = "/api/v1/nodes/n/status";
+    struct api_answer answer;
+
+    (void)ask("PATCH", path, NODE MERGE, "{\"metadata\":{\"labels\":{\"zone\":\"a\"}}}", 200);
+    api_rig_request(&rig, "GET", "/api/v1/nodes/n", "", bytes_of_string(""), &answer);
+    assert_true(text_is(api_answer_text(&answer, "metadata.labels.zone"), "a"));
+    api_answer_deinit(&answer);
+    (void)ask("PATCH", path, NODE MERGE, "{\"metadata\":{\"labels\":{\"k8s.io/a\":\"a\"}}}", 403);
+    (void)ask("PATCH", path, NODE MERGE, "{\"metadata\":{\"labels\":null}}", 403);
+    (void)ask("PATCH", path, NODE MERGE, "{\"metadata\":{\"labels\":{\"zone\":\"a b\"}}}", 422);
+}
+
 TEST_WITH(a_node_writes_no_other_node, setup, teardown)
 {
     static const char patch[] = "{\"metadata\":{\"labels\":{\"plain\":\"v\"}}}";
