@@ -109,14 +109,21 @@ static bool set_propagation(
 static bool shorten(
     struct tree *tree, const struct removal_options *options, struct doc *metadata, int64_t left)
 {
+    int64_t grace = options->grace_seconds;
     struct moment end;
 
-    if (options->grace_seconds == REMOVAL_GRACE_DEFAULT || options->grace_seconds >= left ||
+    if (grace == REMOVAL_GRACE_DEFAULT || grace >= left ||
         moment_parse(tree_text(metadata, "deletionTimestamp"), &end) != ERR_OK) {
         return false;
     }
-    set_time(tree, metadata, end.seconds - left + options->grace_seconds);
-    tree_set(tree, metadata, "deletionGracePeriodSeconds", doc_int(options->grace_seconds));
+    end.seconds -= left - grace;
+    /* A deadline in the past would end the tokens of a pod that still runs. */
+    if (grace > 0 && end.seconds < options->now) {
+        end.seconds = options->now;
+        grace = 1;
+    }
+    set_time(tree, metadata, end.seconds);
+    tree_set(tree, metadata, "deletionGracePeriodSeconds", doc_int(grace));
     return true;
 }
 

@@ -96,6 +96,18 @@ static void the_time_of_a_pod_is_only_shortened(void **cmocka_state)
     assert_int_equal(begin(fixture, "pods", pod, 0, REMOVAL_AS_SET), REMOVAL_NOW);
 }
 
+static void a_shorter_grace_period_does_not_end_in_the_past(void **cmocka_state)
+{
+    static const char pod[] = "{\"metadata\":{\"deletionTimestamp\":\"2026-01-02T03:04:35Z\","
+                              "\"deletionGracePeriodSeconds\":600}," RUNNING;
+    struct fixture *fixture = *cmocka_state;
+
+    assert_int_equal(begin(fixture, "pods", pod, 5, REMOVAL_AS_SET), REMOVAL_MARKED);
+    assert_metadata(fixture,
+        "{\"deletionTimestamp\":\"2026-01-02T03:04:05Z\",\"deletionGracePeriodSeconds\":1}");
+    assert_int_equal(begin(fixture, "pods", pod, 0, REMOVAL_AS_SET), REMOVAL_NOW);
+}
+
 static void a_pod_that_runs_nowhere_goes_at_once(void **cmocka_state)
 {
     struct fixture *fixture = *cmocka_state;
@@ -172,6 +184,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_running_pod_gets_its_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_time_of_a_pod_is_only_shortened, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_shorter_grace_period_does_not_end_in_the_past, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_pod_that_runs_nowhere_goes_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(finalizers_hold_an_object, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_way_of_dependents_is_a_finalizer, set_up, tear_down),
