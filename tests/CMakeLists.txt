@@ -31,6 +31,11 @@ if(support_sources)
     if(RECKON_QUICK)
         reckon_unoptimized(test_support)
     endif()
+    if(RECKON_SANITIZE STREQUAL "thread" AND RECKON_OPTIMIZE)
+        # These compare every byte of every entry.
+        set_source_files_properties(support/store_rig.c support/archive_rig.c
+            PROPERTIES COMPILE_OPTIONS -O1)
+    endif()
     # tests/support/alloc_fault.h fails the n-th allocation.
     target_link_options(test_support INTERFACE
         -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--undefined=__wrap_malloc)

@@ -47,6 +47,11 @@ def enter():
                               "--mount-proc", *sys.orig_argv])
 
 
+def inherited_environment():
+    """The variables that a machine takes from the test: settings of the sanitizers and of Go."""
+    return {name: value for name, value in os.environ.items() if "SAN_" in name or name == "GOGC"}
+
+
 def ip(words):
     subprocess.run(["ip", *words.split()], check=True, timeout=PATIENCE_S)
 
@@ -88,7 +93,7 @@ class Host:
         self.name = "host%d" % number
         self.own = folder / self.name
         self.own.mkdir()
-        self.environment = {name: value for name, value in os.environ.items() if "SAN_" in name}
+        self.environment = inherited_environment()
         self.environment.update(PATH="%s/bin:%s" % (folder, SYSTEM_PATH), HOME="/root",
                                 UNITS=str(folder / "units"), KUBECONFIG="/root/.kube/reckon")
         script = SET_UP.format(name=self.name, own=self.own, units=folder / "units",

@@ -69,7 +69,8 @@ def write(path, tag):
         (PAUSE, [], {"Entrypoint": ["sleep", "2147483647"]}),
         ("registry.k8s.io/etcd:" + tag["etcd"], [], {"Cmd": ["etcd"]}),
         ("registry.k8s.io/coredns/coredns:" + tag["coredns"], [], COREDNS),
-        *(("registry.k8s.io/%s:%s" % (one, tag["kubernetes"]), [], {"Cmd": [one]})
+        *(("registry.k8s.io/%s:%s" % (one, tag["kubernetes"]), [],
+           {"Cmd": [one], "Env": [PATH, "GOGC=" + os.environ.get("GOGC", "100")]})
           for one in COMPONENTS),
         *(("%s:%s" % (HTTPD, one), [one], {"Cmd": ["/start"]}) for one in sample_images.VERSIONS)]
     archive, manifest = sample_images.Layer(), []

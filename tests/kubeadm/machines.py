@@ -68,7 +68,7 @@ class Machine(hosts.Host):
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                        start_new_session=True)
         self.pid = int(self.holder.stdout.readline())
-        environment = {name: value for name, value in os.environ.items() if "SAN_" in name}
+        environment = hosts.inherited_environment()
         environment.update(PATH="%s/bin:%s:%s" % (folder, CONTAINERD, hosts.SYSTEM_PATH),
                            HOME="/root", UNITS=folder / "units",
                            KUBECONFIG="/etc/kubernetes/admin.conf")

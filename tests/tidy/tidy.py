@@ -111,7 +111,7 @@ UNBOUNDED = r"strcpy strcat strncpy strncat"
 def calls(*lists):
     """A pattern for a call of any of the functions in the lists, but not of a member so named."""
     names = "|".join(name for text in lists for name in text.split())
-    return re.compile(r"(?<![\w.])(?<!->)(%s)\s*\(" % names)
+    return re.compile(r"\b(?=\w+\s*\()(?<!\.)(?<!->)(%s)\s*\(" % names)
 
 
 Finding = collections.namedtuple("Finding", "path line text")
@@ -160,7 +160,8 @@ BLANKED = re.compile(
 
 
 def blank(text):
-    return BLANKED.sub(lambda match: re.sub(r"[^\n]", " ", match.group()), text)
+    return BLANKED.sub(
+        lambda match: "\n".join([" " * len(line) for line in match.group().split("\n")]), text)
 
 
 class Tree:

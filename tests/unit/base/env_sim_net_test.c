@@ -25,7 +25,7 @@ struct net {
     uint64_t received;
     int ended;
     enum err end_result;
-    uint8_t *message;
+    const uint8_t *message;
 };
 
 static void on_read(void *data, enum err result, struct bytes chunk)
@@ -72,6 +72,17 @@ static void on_written(void *data, enum err result)
     net->write_result = result;
 }
 
+static const uint8_t *shared_message(void)
+{
+    static uint8_t message[MESSAGE];
+    static size_t filled;
+
+    for (; filled < MESSAGE; filled++) {
+        message[filled] = (uint8_t)(filled * 7 + filled / 251);
+    }
+    return message;
+}
+
 static void net_init(struct net *net, uint64_t seed)
 {
     memset(net, 0, sizeof *net);
@@ -80,10 +91,7 @@ static void net_init(struct net *net, uint64_t seed)
     net->hosts[1] = env_sim_host_create(net->sim, "server");
     net->envs[0] = env_sim_host_env(net->hosts[0]);
     net->envs[1] = env_sim_host_env(net->hosts[1]);
-    net->message = malloc(MESSAGE);
-    for (size_t i = 0; i < MESSAGE; i++) {
-        net->message[i] = (uint8_t)(i * 7 + i / 251);
-    }
+    net->message = shared_message();
     assert_int_equal(
         env_listen(net->envs[1], "0.0.0.0:7000", on_accepted, net, &net->listener, NULL), ERR_OK);
     assert_string_equal(env_listener_address(net->listener), "server:7000");
@@ -97,7 +105,6 @@ static void net_deinit(struct net *net)
     while (env_sim_step(net->sim)) {
     }
     env_sim_destroy(&net->sim);
-    free(net->message);
 }
 
 static void net_connect(struct net *net, const char *address)

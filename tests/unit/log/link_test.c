@@ -26,11 +26,15 @@ static void on_traced(void *data, enum trace_level level, const char *line)
 /* Bytes that differ from place to place and from frame to frame. */
 static uint8_t *pattern(size_t size, unsigned salt)
 {
+    enum { PERIOD = 1 << 16 };
     uint8_t *base = malloc(size > 0 ? size : 1);
 
     assert_non_null(base);
-    for (size_t i = 0; i < size; i++) {
+    for (size_t i = 0; i < size && i < PERIOD; i++) {
         base[i] = (uint8_t)(i * 31 + (i >> 8) * 7 + salt);
+    }
+    for (size_t i = PERIOD; i < size; i += PERIOD) {
+        memcpy(base + i, base, size - i < PERIOD ? size - i : PERIOD);
     }
     return base;
 }
