@@ -99,6 +99,9 @@ void bridge_leave(const struct bridge *bridge, int *file);
 bool bridge_has_ipv6(void);
 /* Whether the file `name` of /proc/sys/net begins with `digit`. */
 bool bridge_sysctl_is(const char *name, char digit);
+/* Make the node ignore IPv6 router advertisements on `link`, if it exists and has IPv6. Otherwise
+ * a pod with CAP_NET_RAW could become the node's router (CVE-2020-10749). */
+MUST_USE enum err bridge_ignore_routers(const char *link, struct error *error);
 /* Set a numeric sysctl unless it has that value, or with `is_minimum` a larger one. */
 MUST_USE enum err bridge_sysctl_ensure(
     const char *name, unsigned long value, bool is_minimum, struct error *error);
@@ -128,9 +131,6 @@ uint32_t bridge_snapshot_holder(const struct bridge_snapshot *snapshot, const st
 
 MUST_USE enum err bridge_configure(
     struct bridge *bridge, const char *pod_cidrs, struct error *error);
-/* Make the node ignore IPv6 router advertisements on `link`, if it exists and has IPv6. Otherwise
- * a pod with CAP_NET_RAW could become the node's router (CVE-2020-10749). */
-MUST_USE enum err bridge_node_ignore_routers(const char *link, struct error *error);
 /* These two change only what is wrong: the sysctls; and links, addresses, routes and rules. */
 MUST_USE enum err bridge_node_set_sysctls(struct bridge *bridge, struct error *error);
 MUST_USE enum err bridge_node_reconcile(struct bridge *bridge, struct error *error);

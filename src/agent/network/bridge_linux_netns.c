@@ -182,6 +182,16 @@ enum err bridge_sysctl(const char *name, const char *value, struct error *error)
                      : error_set(error, err_from_errno(code), "%s: %s", path, strerror(code));
 }
 
+enum err bridge_ignore_routers(const char *link, struct error *error)
+{
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "ipv6/conf/%s/accept_ra", link);
+    return bridge_sysctl_is(path, '1') || bridge_sysctl_is(path, '2')
+               ? bridge_sysctl(path, "0", error)
+               : ERR_OK;
+}
+
 enum err bridge_sysctl_ensure(
     const char *name, unsigned long value, bool is_minimum, struct error *error)
 {

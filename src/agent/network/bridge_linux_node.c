@@ -161,16 +161,6 @@ static void tune_conntrack(void)
         "netfilter/nf_conntrack_max", size > CONNTRACK_MIN ? size : CONNTRACK_MIN, true, &ignored);
 }
 
-enum err bridge_node_ignore_routers(const char *link, struct error *error)
-{
-    char path[64];
-
-    (void)snprintf(path, sizeof path, "ipv6/conf/%s/accept_ra", link);
-    return bridge_sysctl_is(path, '1') || bridge_sysctl_is(path, '2')
-               ? bridge_sysctl(path, "0", error)
-               : ERR_OK;
-}
-
 enum err bridge_node_set_sysctls(struct bridge *bridge, struct error *error)
 {
     enum err err = bridge_sysctl_ensure("ipv4/ip_forward", 1, false, error);
@@ -184,7 +174,7 @@ enum err bridge_node_set_sysctls(struct bridge *bridge, struct error *error)
         return err;
     }
     err = bridge_sysctl_ensure("ipv4/conf/all/route_localnet", 1, false, error);
-    err = err == ERR_OK ? bridge_node_ignore_routers(bridge->bridge_name, error) : err;
+    err = err == ERR_OK ? bridge_ignore_routers(bridge->bridge_name, error) : err;
     return err == ERR_OK ? bridge_ports_check(bridge, error) : err;
 }
 
@@ -281,7 +271,7 @@ static enum err reconnect_pods(
         port = bridge_snapshot_link(snapshot, name);
         if (port != NULL && master != NULL && port->is_up && port->master == master->index &&
             port->is_hairpin && port->is_apart == bridge->are_ports_apart &&
-            bridge_node_ignore_routers(name, &later) == ERR_OK) {
+            bridge_ignore_routers(name, &later) == ERR_OK) {
             continue;
         }
         bridge_pod_path(bridge->netns_dir, record->pod_uid, path);

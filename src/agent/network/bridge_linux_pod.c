@@ -314,7 +314,7 @@ static enum err add_cable(
         err = rtnetlink_find_link(&rtnetlink, name, &port, error);
     }
     if (err == ERR_OK) {
-        err = bridge_node_ignore_routers(name, error);
+        err = bridge_ignore_routers(name, error);
     }
     /* A link is not isolated when it is attached: its packets would bypass the policies. */
     if (err == ERR_OK && port.is_up && port.master != master) {
