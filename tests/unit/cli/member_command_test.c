@@ -41,20 +41,29 @@ static int leader(int asked)
 }
 
 /* Returns the new leader. A server whose disk or CPU stalls declines leadership or passes it on, so
- * this can take several attempts on a busy machine. */
+ * an attempt is repeated if the error names a stall, or the term shows a further election. */
 static int transfer_to_next(void)
 {
     const time_t start = time(NULL);
 
     for (;;) {
+        const uint64_t term = reckon_rig_figure(&rig, 1, "term");
         const int next = leader(1) % 3 + 1;
         char id[12];
+        int code;
 
         snprintf(id, sizeof id, "%d", next);
-        if (reckon_rig_run(&rig, "member", "transfer", id, "--data", rig.servers[1].data, NULL) ==
-                0 &&
-            leader(next) == next) {
+        code = reckon_rig_run(&rig, "member", "transfer", id, "--data", rig.servers[1].data, NULL);
+        if (code == 0 && leader(next) == next) {
             return next;
+        }
+        if (code == 0) {
+            assert_true(reckon_rig_figure(&rig, next, "term") > term + 1);
+        } else {
+            print_message("%s", rig.err);
+            assert_true(strstr(rig.err, "cannot lead while") != NULL ||
+                        strstr(rig.err, "in time") != NULL ||
+                        reckon_rig_figure(&rig, 1, "term") > term);
         }
         assert_true(polling_pause(start));
     }
