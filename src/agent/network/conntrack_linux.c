@@ -16,15 +16,22 @@
 
 enum { TUPLE_MAX = 128 };
 
-/* The original-direction tuple that identifies a conntrack entry. */
+/*
+ * The tuple by which an entry is deleted: that of the direction whose source is stale. After the
+ * dump, a client may reuse its port and reach another endpoint of the Service. That connection has
+ * the same original tuple, and would hang without its entry. CTA_ID does not tell the two apart,
+ * because it is a hash of that tuple and of a kernel address that is reused too.
+ */
 struct tuple {
+    uint16_t type; /* CTA_TUPLE_ORIG or CTA_TUPLE_REPLY. */
     uint16_t size;
     uint8_t family;
     uint8_t base[TUPLE_MAX];
 };
 
 struct search {
-    bool (*is_stale)(
+    /* Returns the tuple whose source is stale, or NULL to keep the flow. */
+    const struct nlattr *(*find_stale)(
         const struct search *, const struct nlattr *original, const struct nlattr *reply);
     const struct udp_end *ends;
     const struct ip *addresses;
@@ -91,17 +98,17 @@ static bool is_local(const struct search *search, const struct ip *ip)
 
 /* This includes flows that began before their Service or host port existed, and so were never
  * translated. */
-static bool has_lost_endpoint(
+static const struct nlattr *find_lost_endpoint(
     const struct search *search, const struct nlattr *original, const struct nlattr *reply)
 {
     struct udp_flow flow;
 
     if (!read_side(original, false, &flow.front, &flow.front_port) ||
         !read_side(reply, true, &flow.end, &flow.end_port)) {
-        return false;
+        return NULL;
     }
     flow.is_elsewhere = !is_local(search, &flow.front);
-    return udp_end_is_stale(search->ends, search->count, &flow);
+    return udp_end_is_stale(search->ends, search->count, &flow) ? reply : NULL;
 }
 
 static int compare_addresses(const void *a, const void *b)
@@ -118,11 +125,16 @@ static bool has_source(const struct search *search, const struct nlattr *tuple)
 }
 
 /* The sources of the two directions are the real ends of a flow, whatever NAT does between them. */
-static bool has_address(
+static const struct nlattr *find_address(
     const struct search *search, const struct nlattr *original, const struct nlattr *reply)
 {
-    return !(search->keeps_tcp && has_protocol(original, IPPROTO_TCP)) &&
-           (has_source(search, original) || has_source(search, reply));
+    if (search->keeps_tcp && has_protocol(original, IPPROTO_TCP)) {
+        return NULL;
+    }
+    if (has_source(search, original)) {
+        return original;
+    }
+    return has_source(search, reply) ? reply : NULL;
 }
 
 static int on_flow(const struct nlmsghdr *head, void *data)
@@ -131,6 +143,7 @@ static int on_flow(const struct nlmsghdr *head, void *data)
     struct nlattr *attribute;
     const struct nlattr *original = NULL;
     const struct nlattr *reply = NULL;
+    const struct nlattr *stale;
     const struct nfgenmsg *header = mnl_nlmsg_get_payload(head);
     struct tuple tuple;
 
@@ -140,13 +153,14 @@ static int on_flow(const struct nlmsghdr *head, void *data)
         original = type == CTA_TUPLE_ORIG ? attribute : original;
         reply = type == CTA_TUPLE_REPLY ? attribute : reply;
     }
-    if (original == NULL || mnl_attr_get_payload_len(original) > TUPLE_MAX ||
-        !search->is_stale(search, original, reply)) {
+    stale = search->find_stale(search, original, reply);
+    if (stale == NULL || mnl_attr_get_payload_len(stale) > TUPLE_MAX) {
         return MNL_CB_OK;
     }
     tuple.family = header->nfgen_family;
-    tuple.size = mnl_attr_get_payload_len(original);
-    memcpy(tuple.base, mnl_attr_get_payload(original), tuple.size);
+    tuple.type = mnl_attr_get_type(stale);
+    tuple.size = mnl_attr_get_payload_len(stale);
+    memcpy(tuple.base, mnl_attr_get_payload(stale), tuple.size);
     search->has_more = buffer_append(&search->stale, &tuple, sizeof tuple) != ERR_OK;
     return MNL_CB_OK;
 }
@@ -165,7 +179,7 @@ static int delete_flows(struct mnl_socket *socket, const struct search *search)
         memcpy(&tuple, search->stale.base + at, sizeof tuple);
         nfnetlink_begin(
             &message, tuple.family, NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE, NLM_F_ACK);
-        mnl_attr_put(&message.bytes.head, CTA_TUPLE_ORIG | NLA_F_NESTED, tuple.size, tuple.base);
+        mnl_attr_put(&message.bytes.head, tuple.type | NLA_F_NESTED, tuple.size, tuple.base);
         code = nfnetlink_request(socket, &message, NULL, NULL);
         code = code < 0 && errno == ENOENT ? 0 : code;
     }
@@ -204,7 +218,7 @@ static enum err delete_stale(struct search *search, struct error *error)
 
 enum err conntrack_delete_stale_udp(const struct udp_end *ends, size_t count, struct error *error)
 {
-    struct search search = {.is_stale = has_lost_endpoint, .ends = ends, .count = count};
+    struct search search = {.find_stale = find_lost_endpoint, .ends = ends, .count = count};
     enum err err;
 
     if (getifaddrs(&search.local) < 0) {
@@ -258,7 +272,7 @@ enum err conntrack_delete_addresses(
     struct ip *addresses, size_t count, bool keeps_tcp, struct error *error)
 {
     struct search search = {
-        .is_stale = has_address, .addresses = addresses, .count = count, .keeps_tcp = keeps_tcp};
+        .find_stale = find_address, .addresses = addresses, .count = count, .keeps_tcp = keeps_tcp};
 
     if (!keeps_tcp && flush_addresses(addresses, count)) {
         return ERR_OK;

@@ -2,6 +2,9 @@
 #include "agent/network/conntrack_linux.h"
 
 #include <arpa/inet.h>
+#include <libmnl/libmnl.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
 #include <sched.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -102,15 +105,10 @@ static void assert_follows(const struct loopback *loopback, const struct ip *add
     close(servers[1]);
 }
 
-TEST(a_flow_follows_its_service_once_the_endpoint_is_gone)
+static void enter_namespace(void)
 {
-    static const struct loopback ipv4 = {"ip", "127.0.0.1", "::ffff:127.0.0.1", "::ffff:127.0.0.2",
-        {"127.0.0.3", "127.0.0.2", "127.0.0.1"}};
-    static const struct loopback ipv6 = {"ip6", "[::1]", "::1", "::1", {"::3", "::1", "::1"}};
-    const struct ip first = ip_of_v4(INADDR_LOOPBACK);
     struct rtnetlink rtnetlink = {0};
     struct error error;
-    struct ip second;
     uint32_t link;
 
     if (unshare(CLONE_NEWNET) != 0) {
@@ -120,7 +118,103 @@ TEST(a_flow_follows_its_service_once_the_endpoint_is_gone)
     assert_int_equal(rtnetlink_find(&rtnetlink, "lo", &link, &error), ERR_OK);
     assert_int_equal(rtnetlink_set_up(&rtnetlink, link, &error), ERR_OK);
     rtnetlink_close(&rtnetlink);
+}
+
+TEST(a_flow_follows_its_service_once_the_endpoint_is_gone)
+{
+    static const struct loopback ipv4 = {"ip", "127.0.0.1", "::ffff:127.0.0.1", "::ffff:127.0.0.2",
+        {"127.0.0.3", "127.0.0.2", "127.0.0.1"}};
+    static const struct loopback ipv6 = {"ip6", "[::1]", "::1", "::1", {"::3", "::1", "::1"}};
+    const struct ip first = ip_of_v4(INADDR_LOOPBACK);
+    struct ip second;
+
+    enter_namespace();
     assert_true(ip_read(bytes_of_string("::1"), &second));
     assert_follows(&ipv4, &first);
     assert_follows(&ipv6, &second);
+}
+
+/* -- A client reuses its port between the dump and the deletion ---------------------------------
+ */
+
+#define OLD_POD "127.0.0.11"
+#define NEW_POD "127.0.0.12"
+#define CLIENT_PORT 5301
+
+static struct {
+    int listener, client, server;
+    bool reconnects; /* Before the next deletion. */
+} tcp;
+
+static int bind_tcp(const char *address, uint16_t port)
+{
+    struct sockaddr_in6 here = place(&(struct loopback){.place = address}, port);
+    struct timeval timeout = {.tv_sec = 5};
+    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout), 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&here, sizeof here), 0);
+    return fd;
+}
+
+/* Connect to the Service, always from the same port. */
+static void connect_to_pod(const char *pod)
+{
+    struct sockaddr_in6 front = place(&(struct loopback){.place = "::ffff:127.0.0.10"}, FRONT_PORT);
+    struct error error;
+    char text[256];
+
+    snprintf(text, sizeof text,
+        "flush ruleset\ntable ip t {\n chain a {\n type nat hook output priority -100;\n"
+        " tcp dport %d dnat to %s\n }\n}\n",
+        FRONT_PORT, pod);
+    assert_int_equal(nftables_run(text, &error), ERR_OK);
+    tcp.client = bind_tcp("::ffff:127.0.0.2", CLIENT_PORT);
+    assert_int_equal(connect(tcp.client, (struct sockaddr *)&front, sizeof front), 0);
+    tcp.server = accept4(tcp.listener, NULL, NULL, SOCK_CLOEXEC);
+    assert_true(tcp.server >= 0);
+}
+
+/* A reset frees the client's port at once. */
+static void reset_connection(void)
+{
+    struct linger linger = {.l_onoff = 1};
+    char byte;
+
+    assert_int_equal(setsockopt(tcp.client, SOL_SOCKET, SO_LINGER, &linger, sizeof linger), 0);
+    close(tcp.client);
+    assert_int_equal(recv(tcp.server, &byte, 1, 0), -1);
+    close(tcp.server);
+}
+
+/* Replaces libmnl's function. */
+ssize_t mnl_socket_sendto(const struct mnl_socket *nl, const void *req, size_t siz)
+{
+    const struct nlmsghdr *head = req;
+
+    if (tcp.reconnects && head->nlmsg_type == (NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE)) {
+        tcp.reconnects = false;
+        reset_connection();
+        connect_to_pod(NEW_POD);
+    }
+    return send(mnl_socket_get_fd(nl), req, siz, 0);
+}
+
+TEST(a_connection_to_another_pod_survives_if_it_reuses_the_port_of_a_stale_flow)
+{
+    struct ip freed[2]; /* With IPv6, every kernel needs the dump. */
+    struct error error;
+
+    assert_true(ip_read(bytes_of_string(OLD_POD), &freed[0]));
+    assert_true(ip_read(bytes_of_string("fd00::11"), &freed[1]));
+    enter_namespace();
+    tcp.listener = bind_tcp("::", FRONT_PORT);
+    assert_int_equal(listen(tcp.listener, 1), 0);
+    connect_to_pod(OLD_POD);
+    tcp.reconnects = true;
+    assert_int_equal(conntrack_delete_addresses(freed, 2, false, &error), ERR_OK);
+    assert_false(tcp.reconnects);
+    assert_gets(tcp.server, tcp.client);
+    reset_connection();
+    close(tcp.listener);
 }
