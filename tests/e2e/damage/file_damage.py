@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import re
+import signal
 import subprocess
 from pathlib import Path
 
@@ -60,6 +61,17 @@ def files(data):
     return {kind_of(path.name): path.relative_to(data) for path in paths}
 
 
+def copy_running(group, number, target):
+    """Copy a server's data directory. The server is paused, because it renames files."""
+    process = group.processes[number]
+    process.send_signal(signal.SIGSTOP)
+    try:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        subprocess.run(["cp", "-a", "--sparse=always", group.data(number), target], check=True)
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
 def fill(group):
     """Write until every server has turned a journal file into a segment."""
     def has_segment():
@@ -69,7 +81,7 @@ def fill(group):
              "data": {"a": base64.b64encode(os.urandom(600000)).decode()}} for name in fillers]}))
         subprocess.run([group.reckon, "apply", "-f", manifest, "--kubeconfig",
                         group.folder + "/kubeconfig"], check=True, stdout=subprocess.DEVNULL)
-        return all("volume" in files(group.data(number)) for number in group.processes)
+        return all(any(Path(group.data(number)).glob("volume-*")) for number in group.processes)
 
     manifest = Path(group.folder, "fillers.json")
     fillers = ["filler-%d" % number for number in range(4)]

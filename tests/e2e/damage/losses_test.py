@@ -81,7 +81,7 @@ def check_lost_store(group):
 
 
 def check_old_copy(group):
-    shutil.copytree(group.data(3), group.folder + "/old")
+    file_damage.copy_running(group, 3, group.folder + "/old")
     file_damage.write(group, 3, "after-the-copy")
     group.kill(3)
     shutil.rmtree(group.data(3))

@@ -77,7 +77,7 @@ def check_member(group):
     old = group.folder + "/old"
     group.begin(3)
     file_damage.fill(group)
-    copy(group.data(3), old)
+    file_damage.copy_running(group, 3, old)
     count = 0
     for file_kind in reversed(STORE):
         for kind, damage in file_damage.KINDS.items():
