@@ -52,7 +52,8 @@ def pull_with_the_pods_secret(here):
     create(here, "private", secret="reg")
     expect_waiting(here, "private", "default", ["ErrImagePull", "ImagePullBackOff"])
     here.await_output("describe", "pod", "private", expect=(
-        r"FailedToRetrieveImagePullSecret +\S+ +\S+ +Unable to retrieve some image pull secrets "
+        r"FailedToRetrieveImagePullSecret +\S+( \(x\d+ over \S+\))? +\S+ +"
+        r"Unable to retrieve some image pull secrets "
         r"\(reg\); attempting to pull the image may not succeed\."))
     here.await_output("describe", "pod", "private", expect=(
         r"Failed to pull image .*without credentials: registry \S+ responded with 401"))
