@@ -72,18 +72,28 @@ def fill_first_page(s3):
             lambda number: s3.ask("PUT", "prod/a%d" % number, b"x"), range(1000))), "uploads")
 
 
+def find_failing_leader(group):
+    """The leader, once it and a follower report the failure. A new leader has yet to fail, and a
+    follower's commands omit the backup's state if the leader is slow to answer."""
+    leader = group.status(1)["leader"]
+    other = leader % 3 + 1
+    if not leader or group.status(other)["backup"] != "failing":
+        return None
+    doctor = group.run(other, "doctor", check=False)
+    reports = {"status": "SlowDown" in group.run(other, "status").stderr,
+               "doctor": doctor.returncode == 1 and "backup is failing" in doctor.stdout,
+               "failure metric": metric(leader, "reckon_backup_failing") == 1,
+               "age metric": metric(leader, "reckon_backup_age_seconds") > 0}
+    print(reports, flush=True)
+    return leader if all(reports.values()) else None
+
+
 def check_outage(group, s3):
     """Returns a server that survives."""
-    leader = wait_for("there is a leader", lambda: group.status(1)["leader"])
-    other = leader % 3 + 1
     s3.fault = lambda *_: s3_server.SLOW_DOWN
     create(group, 1, "during-outage")
-    wait_for("a follower tells of the failure", lambda: group.status(other)["backup"] == "failing")
-    expect("SlowDown" in group.run(other, "status").stderr, "status names the cause")
-    doctor = group.run(other, "doctor", check=False)
-    expect(doctor.returncode == 1 and "backup is failing" in doctor.stdout, doctor)
-    expect(metric(leader, "reckon_backup_failing") == 1, "the metric tells of the failure")
-    wait_for("the backup ages", lambda: metric(leader, "reckon_backup_age_seconds") > 0)
+    leader = wait_for("the failure is reported", lambda: find_failing_leader(group))
+    other = leader % 3 + 1
     with open("%s/%d.log" % (group.folder, leader), encoding="utf-8") as log:
         expect("SlowDown" in log.read(), "the log names the cause")
     group.kill(leader)
