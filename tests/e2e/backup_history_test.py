@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 
+from tests.aged import archive_file
 from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
@@ -67,9 +68,13 @@ def trim_log(group, revision, backup):
         wait_for("the API answers", fill)
         wait_until_shipped(group, 1)
 
-    restart(*RETENTION, "--backup-snapshot-interval", "4s")
+    restart()
     for _ in range(43):
         fill()
+    wait_for("a historical snapshot follows revision %d" % revision, lambda: fill() and any(
+        one.revision > revision for one in archive_file.snapshots(group.data(1))))
+    wait_until_shipped(group, 1)  # Retention would not wait for the backup.
+    restart(*RETENTION, "--backup-snapshot-interval", "4s")
     wait_for("retention drops revision %d" % revision,
              lambda: fill() and read_at(group, 1, revision) == 410)
     restart()
