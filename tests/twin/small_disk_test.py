@@ -8,6 +8,7 @@ be evicted, the node may never report DiskPressure, and the disk must return to 
 
 import argparse
 import concurrent.futures
+import contextlib
 import fcntl
 import json
 import os
@@ -49,6 +50,13 @@ class Scenario:
     def image_names(self):
         return {name for image in json.loads((self.store / "index.json").read_text())["images"]
                 for name in image["names"]}
+
+    def images_in_use(self):
+        images = set()
+        for container in (self.store.parent / "runtime/containers").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                images.add(json.loads((container / "container.json").read_text())["imageId"])
+        return images
 
     def age_images(self):
         """This replaces the two minutes for which the agent keeps an image after its last use."""
@@ -164,6 +172,8 @@ class Scenario:
     def check_eviction_comes_last(self):
         """The pod takes all space that the node frees, so the node itself restores the baseline."""
         expect("NodeHasDiskPressure" not in self.node.log(), "there was no disk pressure")
+        # A finished pod leaves the API before its container, which would renew the image's age.
+        wait_for("only the bystander's image is in use", lambda: len(self.images_in_use()) == 1)
         self.age_images()
         self.start("hog", self.base_image, "until fallocate -l %d /v/data; do sleep 1; done; "
                    "exec sleep 9999" % (self.baseline - 8 * MIB))
