@@ -78,6 +78,19 @@ static enum err copy_entry(void *data, const struct archive_entry *entry)
     return log_cursor_encode(&copy, true, erasing->segment);
 }
 
+static bool has_longer_segment(const struct backup_catalog *catalog, const struct backup_name *name)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct backup_name *other = &catalog->names[i];
+
+        if (other->kind == BACKUP_LOG && other->timeline == name->timeline &&
+            other->number <= name->number && other->index > name->index) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err erase_segment(struct erasing erasing, const struct backup_name *name)
 {
     AUTO(buffer_deinit) struct buffer before = {.size_max = BACKUP_OBJECT_MAX};
@@ -94,6 +107,14 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
         return ERR_OK;
     }
     err = backup_files_read(erasing.files, name, &before);
+    /* Retention may have deleted it since the listing, because a longer segment contains it. */
+    if (err == ERR_NOT_FOUND && has_longer_segment(erasing.files->catalog, name)) {
+        *erasing.files->error = (struct error){0};
+        if (!erasing.erasure->is_dry_run) {
+            erase_versions(&erasing, name);
+        }
+        return ERR_OK;
+    }
     if (err != ERR_OK) {
         return err;
     }

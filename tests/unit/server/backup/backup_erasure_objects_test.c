@@ -237,6 +237,20 @@ TEST_WITH(a_missing_segment_does_not_keep_the_data_in_a_snapshot, setup, teardow
     assert_false(has(snapshot));
 }
 
+TEST_WITH(retention_may_delete_a_contained_segment_after_the_listing, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    struct backup_name longer = segment;
+
+    longer.index++;
+    copy(&backup.files, segment, longer);
+    reload();
+    add_value(5);
+    remove_object(segment);
+    assert_int_equal(erase(false, ERR_OK), 1);
+    assert_int_equal(backup.error.code, ERR_OK);
+}
+
 TEST_WITH(a_damaged_snapshot_does_not_keep_the_data_in_another, setup, teardown)
 {
     struct backup_name damaged = snapshot;
