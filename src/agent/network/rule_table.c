@@ -539,9 +539,10 @@ static void limit(struct entry **entries)
     entries[count] = NULL;
 }
 
-enum err rule_table_write(struct rule_table *table, const char *name, struct buffer *buffer)
+enum err rule_table_write(
+    struct rule_table *table, const char *name, struct buffer *definitions, struct buffer *buffer)
 {
-    struct writer writer = {.table = name, .buffer = buffer};
+    struct writer writer = {.table = name, .buffer = definitions};
     struct entry **entries = sort_due(table);
 
     if (entries == NULL) {
@@ -549,6 +550,7 @@ enum err rule_table_write(struct rule_table *table, const char *name, struct buf
     }
     limit(entries);
     write_new(&writer, entries);
+    writer.buffer = buffer;
     write_elements(&writer, entries);
     write_old(&writer, entries);
     if (writer.err == ERR_OK) {

@@ -58,8 +58,10 @@ MUST_USE enum err rule_table_learn(struct rule_table *table, const struct rule *
 /* Append the commands that bring the kernel's table `name`, such as "ip services", up to date.
  * Elements beyond RULE_TABLE_BATCH remain for the next call (see `due_count`). Fails with
  * ERR_TOO_BIG or ERR_NO_MEMORY. The commands are assumed to succeed; if they do not, call
- * rule_table_unlearn() and read the kernel's table again. */
+ * rule_table_unlearn() and read the kernel's table again.
+ *
+ * New chains and sets go into `definitions`, which must run first. It may be `buffer`. */
 MUST_USE enum err rule_table_write(
-    struct rule_table *table, const char *name, struct buffer *buffer);
+    struct rule_table *table, const char *name, struct buffer *definitions, struct buffer *buffer);
 
 #endif

@@ -20,7 +20,8 @@ struct table_sync {
     struct env_timer *timer;
     struct rule_table table;
     struct sync_metrics metrics;
-    struct buffer udp_ends; /* struct udp_end, for the next conntrack cleanup. */
+    struct buffer udp_ends;    /* struct udp_end, for the next conntrack cleanup. */
+    struct buffer transaction; /* Waits here until its new chains are committed. */
     uint64_t pause_ms;
     uint64_t check_ms; /* When to check that the table exists. */
     int parts_due;
@@ -116,10 +117,34 @@ static void on_written(void *data, const struct error *error, struct bytes listi
     step(keeper);
 }
 
-static enum err build_transaction(struct table_sync *keeper, struct buffer *text)
+static void send_transaction(struct table_sync *keeper)
 {
+    struct packet_filter *filter = keeper->options.filter;
+
+    filter->ops->ask(filter, &keeper->transaction, on_written, keeper);
+}
+
+static void on_defined(void *data, const struct error *error, struct bytes listing)
+{
+    if (error->code == ERR_OK) {
+        send_transaction(data);
+    } else {
+        on_written(data, error, listing);
+    }
+}
+
+/*
+ * New chains are committed before the elements that refer to them. A packet that is in the table
+ * during a commit sees the new elements with the old rules, so it would find such a chain empty. It
+ * would then pass a NetworkPolicy, or leave without DNAT. A new table has no packets in it.
+ */
+static enum err build_transaction(struct table_sync *keeper, struct buffer *definitions)
+{
+    struct buffer *text = &keeper->transaction;
     enum err err;
 
+    buffer_deinit(text);
+    buffer_init(text, TRANSACTION_MAX);
     if (keeper->is_foreign) {
         keeper->is_incomplete = true;
         err = service_rules_write_table(&keeper->options.table, text);
@@ -127,7 +152,8 @@ static enum err build_transaction(struct table_sync *keeper, struct buffer *text
             return err;
         }
     }
-    err = rule_table_write(&keeper->table, keeper->options.table.family->table, text);
+    err = rule_table_write(&keeper->table, keeper->options.table.family->table,
+        keeper->is_foreign ? text : definitions, text);
     if (err != ERR_OK) {
         return err;
     }
@@ -138,13 +164,14 @@ static enum err build_transaction(struct table_sync *keeper, struct buffer *text
             return err;
         }
     }
-    return buffer_append(text, "", 1);
+    err = buffer_append(text, "", 1);
+    return err == ERR_OK && definitions->size > 0 ? buffer_append(definitions, "", 1) : err;
 }
 
 static void write_difference(struct table_sync *keeper)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = TRANSACTION_MAX};
-    enum err err = build_transaction(keeper, &text);
+    AUTO(buffer_deinit) struct buffer definitions = {.size_max = TRANSACTION_MAX};
+    enum err err = build_transaction(keeper, &definitions);
 
     if (err != ERR_OK) {
         fail(keeper, err_text(err));
@@ -154,7 +181,11 @@ static void write_difference(struct table_sync *keeper)
     keeper->version_sent =
         keeper->table.due_count == 0 ? keeper->version : keeper->version_committed;
     keeper->is_busy = true;
-    keeper->options.filter->ops->ask(keeper->options.filter, &text, on_written, keeper);
+    if (definitions.size > 0) {
+        keeper->options.filter->ops->ask(keeper->options.filter, &definitions, on_defined, keeper);
+    } else {
+        send_transaction(keeper);
+    }
 }
 
 /* -- Checking ---------------------------------------------------------------------------------- */
@@ -269,6 +300,7 @@ void table_sync_destroy(struct table_sync **pointer)
     }
     rule_table_deinit(&keeper->table);
     buffer_deinit(&keeper->udp_ends);
+    buffer_deinit(&keeper->transaction);
     env_timer_destroy(&keeper->timer);
     free(keeper);
 }

@@ -53,7 +53,7 @@ static enum err claim(struct rig *rig, const char *owner, const char *rank)
 static const char *write(struct rig *rig)
 {
     buffer_clear(&rig->text);
-    assert_int_equal(rule_table_write(&rig->table, "ip t", &rig->text), ERR_OK);
+    assert_int_equal(rule_table_write(&rig->table, "ip t", &rig->text, &rig->text), ERR_OK);
     assert_int_equal(buffer_append(&rig->text, "", 1), ERR_OK);
     return (const char *)rig->text.base;
 }

@@ -151,7 +151,7 @@ TEST_WITH(a_zone_change_affects_services_with_hints, set_up, tear_down)
     posix_world_run_until(&rig->world, &rig->paper->answered, 2);
     assert_non_null(strstr(filter_paper_last(rig->paper), "goto pick-tcp-2"));
     service_proxy_set_zone(rig->balancer, bytes_of_string("b"));
-    posix_world_run_until(&rig->world, &rig->paper->answered, 3);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 4);
     assert_non_null(strstr(filter_paper_last(rig->paper), "goto pick-tcp-1"));
     assert_non_null(strstr(filter_paper_last(rig->paper), ". 0 : 10.244.1.6 . 8080"));
 }

@@ -119,7 +119,7 @@ static void write_and_read_back(const struct service_rules_family *family)
     claim(&rig, "TCP");
     claim(&rig, "UDP");
     claim(&rig, "SCTP");
-    assert_int_equal(rule_table_write(&rig.table, family->table, &rig.text), ERR_OK);
+    assert_int_equal(rule_table_write(&rig.table, family->table, &rig.text, &rig.text), ERR_OK);
     run(&rig);
     assert_false(read_back(&rig, "reckon0"));
     assert_int_equal(service_rules_write_completion(&table, &rig.text), ERR_OK);

@@ -77,6 +77,93 @@ TEST_WITH(the_first_transaction_creates_the_table_and_the_next_updates_it, set_u
     assert_int_equal(rig->paper->asked, 3);
 }
 
+static void claim_chain(struct rig *rig, const char *name)
+{
+    struct rule_list rules;
+
+    rule_list_init(&rules, &rig->arena);
+    rule_list_add(&rules, RULE_CHAIN, bytes_of_string(name), bytes_of_string("drop"));
+    rule_list_add(&rules, RULE_ELEMENT, bytes_of_string("ingress a"),
+        text_format(&rig->arena, "jump %s", name));
+    table_sync_claim(rig->keeper, bytes_of_string("o"), bytes_of(NULL, 0), &rules);
+}
+
+/* Records the transactions, and changes the rules during each of the first three. */
+static struct {
+    struct rig *rig;
+    const struct packet_filter_ops *ops;
+    const char *texts[8];
+    bool was_committed[8];
+    uint64_t version;
+    int count;
+} recorder;
+
+static void record_transaction(struct packet_filter *filter, struct buffer *text,
+    packet_filter_answered_fn on_answered, void *data)
+{
+    static const char *const chains[] = {"c-1", "c-2", "c-3"};
+    struct rig *rig = recorder.rig;
+    const int number = recorder.count++;
+
+    assert_in_range(number, 0, 7);
+    recorder.texts[number] = (const char *)text_format(&rig->arena, "%s", text->base).base;
+    recorder.was_committed[number] = table_sync_has_committed(rig->keeper, recorder.version);
+    recorder.ops->ask(filter, text, on_answered, data);
+    if (number < 3) {
+        claim_chain(rig, chains[number]);
+    }
+    if (number == 0) {
+        recorder.version = table_sync_version(rig->keeper);
+    }
+}
+
+TEST_WITH(a_chain_is_committed_before_it_is_used_although_rules_keep_changing, set_up, tear_down)
+{
+    static struct packet_filter_ops ops;
+    struct rig *rig = *cmocka_state;
+
+    recorder.rig = rig;
+    recorder.ops = rig->paper->filter.ops;
+    ops = *recorder.ops;
+    ops.ask = record_transaction;
+    rig->paper->filter.ops = &ops;
+    claim_chain(rig, "c-0");
+    table_sync_begin(rig->keeper);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 5);
+    /* A table that replaces another must isolate pods at once. */
+    assert_non_null(strstr(recorder.texts[0], "map services {"));
+    assert_non_null(strstr(recorder.texts[0], "{ a : jump c-0 }"));
+    assert_string_equal(recorder.texts[1],
+        "add chain ip reckon-services c-1\nadd rule ip reckon-services c-1 drop\n");
+    assert_string_equal(recorder.texts[2],
+        "delete element ip reckon-services ingress { a }\n"
+        "add element ip reckon-services ingress { a : jump c-1 }\n"
+        "flush chain ip reckon-services c-0\ndelete chain ip reckon-services c-0\n");
+    assert_false(recorder.was_committed[2]);
+    assert_true(recorder.was_committed[3]);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 6);
+    assert_non_null(strstr(recorder.texts[4], "{ a : jump c-3 }"));
+    assert_true(table_sync_is_settled(rig->keeper));
+}
+
+TEST_WITH(a_refused_chain_is_not_used, set_up, tear_down)
+{
+    struct rig *rig = *cmocka_state;
+
+    table_sync_begin(rig->keeper);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 2);
+    (void)!error_set(&rig->paper->error, ERR_UNSUPPORTED, "no");
+    claim_chain(rig, "c-0");
+    posix_world_run_until(&rig->world, &rig->paper->answered, 3);
+    assert_null(strstr(filter_paper_last(rig->paper), "jump c-0"));
+    assert_string_equal(table_sync_failure(rig->keeper), "no");
+    rig->paper->error = (struct error){0};
+    claim_chain(rig, "c-1");
+    posix_world_run_until(&rig->world, &rig->paper->answered, 5);
+    assert_null(strstr(filter_paper_last(rig->paper), "c-0"));
+    assert_true(table_sync_is_settled(rig->keeper));
+}
+
 TEST_WITH(a_large_table_passes_the_guard_only_after_its_last_transaction, set_up, tear_down)
 {
     struct rig *rig = *cmocka_state;
