@@ -34,7 +34,9 @@ struct member {
 
 /* The address of a ready endpoint on this node. */
 struct local {
-    uint32_t count; /* Number of endpoints with this address. */
+    uint32_t count;                            /* Number of endpoints with this address. */
+    struct list removed;                       /* Linked while `count` is 0. */
+    uint64_t versions[SERVICE_RULES_FAMILIES]; /* Of the first rules without it; 0: not planned. */
     uint32_t size;
     uint8_t address[];
 };
@@ -47,8 +49,9 @@ struct service_proxy {
     struct warning_sink sink;
     const struct cluster_addresses *reserved;
     struct list external;
-    struct map members; /* By "namespace/name" of the Service. */
-    struct map locals;  /* By address. */
+    struct map members;  /* By "namespace/name" of the Service. */
+    struct map locals;   /* By address. */
+    struct list removed; /* Local addresses to which the kernel may still route. */
     struct list due;
     uint32_t plans; /* Number of plans made so far. */
     bool has_begun, has_started_tables, includes_dns;
@@ -85,14 +88,19 @@ static struct member *find_member(struct service_proxy *proxy, struct bytes key)
     return member != NULL ? member : add_member(proxy, key);
 }
 
+static void plan_soon(struct service_proxy *proxy)
+{
+    if (proxy->has_begun) {
+        env_timer_start(proxy->timer, 0, 0);
+    }
+}
+
 static void set_due(struct service_proxy *proxy, struct member *member)
 {
     if (list_is_empty(&member->due)) {
         list_push_back(&proxy->due, &member->due);
     }
-    if (proxy->has_begun) {
-        env_timer_start(proxy->timer, 0, 0);
-    }
+    plan_soon(proxy);
 }
 
 static void remove_member(struct service_proxy *proxy, struct member *member)
@@ -242,6 +250,39 @@ static void plan(struct service_proxy *proxy, struct member *member)
     }
 }
 
+static bool is_routed(const struct service_proxy *proxy, const struct local *local)
+{
+    for (int i = 0; i < SERVICE_RULES_FAMILIES && proxy->keepers[i] != NULL; i++) {
+        if (local->versions[i] == 0 ||
+            !table_sync_has_committed(proxy->keepers[i], local->versions[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Call when all Services are planned. */
+static void update_removed(struct service_proxy *proxy)
+{
+    struct list *next;
+
+    for (struct list *link = proxy->removed.next; link != &proxy->removed; link = next) {
+        struct local *local = LIST_ITEM(link, struct local, removed);
+
+        next = link->next;
+        for (int i = 0; i < SERVICE_RULES_FAMILIES && proxy->keepers[i] != NULL; i++) {
+            if (local->versions[i] == 0) {
+                local->versions[i] = table_sync_version(proxy->keepers[i]);
+            }
+        }
+        if (!is_routed(proxy, local)) {
+            list_remove(link);
+            (void)map_remove(&proxy->locals, bytes_of(local->address, local->size));
+            free(local);
+        }
+    }
+}
+
 static void on_timer_expired(void *data)
 {
     struct service_proxy *proxy = data;
@@ -250,6 +291,7 @@ static void on_timer_expired(void *data)
     while ((link = list_pop_front(&proxy->due)) != NULL) {
         plan(proxy, LIST_ITEM(link, struct member, due));
     }
+    update_removed(proxy);
     if (!proxy->has_started_tables) {
         proxy->has_started_tables = true;
         for (int i = 0; i < SERVICE_RULES_FAMILIES && proxy->keepers[i] != NULL; i++) {
@@ -359,6 +401,7 @@ static void count_local(struct service_proxy *proxy, struct bytes address, bool 
         if (local == NULL) {
             return; /* The address stays untracked, so its pod may stop without draining. */
         }
+        list_init(&local->removed);
         memcpy(local->address, address.base, address.size);
         local->size = (uint32_t)address.size;
         if (map_set(&proxy->locals, bytes_of(local->address, address.size), local) != ERR_OK) {
@@ -366,12 +409,13 @@ static void count_local(struct service_proxy *proxy, struct bytes address, bool 
             return;
         }
     }
-    if (local != NULL) {
-        local->count += is_more ? 1 : -1u;
-    }
-    if (local != NULL && local->count == 0) {
-        (void)map_remove(&proxy->locals, address);
-        free(local);
+    if (local != NULL && is_more) {
+        local->count++;
+        list_remove(&local->removed);
+        memset(local->versions, 0, sizeof local->versions);
+    } else if (local != NULL && local->count > 0 && --local->count == 0) {
+        list_push_back(&proxy->removed, &local->removed);
+        plan_soon(proxy);
     }
 }
 
@@ -459,7 +503,9 @@ void service_proxy_set_zone(struct service_proxy *proxy, struct bytes zone)
 
 bool service_proxy_serves(const struct service_proxy *proxy, struct bytes address)
 {
-    return map_get(&proxy->locals, address) != NULL;
+    const struct local *local = map_get(&proxy->locals, address);
+
+    return local != NULL && is_routed(proxy, local);
 }
 
 void service_proxy_begin(struct service_proxy *proxy)
@@ -500,6 +546,7 @@ enum err service_proxy_create(struct env *env,
     proxy->node = bytes_of_string(node);
     list_init(&proxy->due);
     list_init(&proxy->external);
+    list_init(&proxy->removed);
     env_random(env, seed, sizeof seed);
     map_init(&proxy->members, seed, MAP_COUNT_MAX);
     map_init(&proxy->locals, seed, MAP_COUNT_MAX);

@@ -60,7 +60,8 @@ void service_proxy_set_zone(struct service_proxy *balancer, struct bytes zone);
 /* Serve kube-proxy's health port. Call again when the Node changes. */
 void service_proxy_serve_health(struct service_proxy *balancer, const struct doc *node);
 
-/* Whether a slice names a ready endpoint of this node at that address. */
+/* Whether a slice names a ready endpoint of this node at that address, or the kernel has yet to
+ * learn that none does. */
 bool service_proxy_serves(const struct service_proxy *balancer, struct bytes address);
 
 /* Call once the initial lists of Services and slices have been passed. */

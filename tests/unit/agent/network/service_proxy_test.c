@@ -130,12 +130,27 @@ TEST_WITH(the_proxy_knows_which_local_pods_are_endpoints, set_up, tear_down)
         rig, SLICE("web", "10.244.1.5", ",\"nodeName\":\"here\",\"conditions\":{\"ready\":false}"));
 
     service_proxy_set_slice(
-        rig->balancer, NULL, decode(rig, SLICE("web", "10.244.1.5", ",\"nodeName\":\"there\"")));
+        rig->balancer, NULL, decode(rig, SLICE("api", "10.244.1.5", ",\"nodeName\":\"there\"")));
     assert_false(service_proxy_serves(rig->balancer, address));
     service_proxy_set_slice(rig->balancer, NULL, here);
     assert_true(service_proxy_serves(rig->balancer, address));
+    take_service(rig, "one/web", SERVICE("10.96.0.7"));
+    service_proxy_begin(rig->balancer);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 2);
+
+    /* The pod is served until the kernel has the change. */
+    (void)!error_set(&rig->paper->error, ERR_UNSUPPORTED, "no");
     service_proxy_set_slice(rig->balancer, here, ending);
+    assert_true(service_proxy_serves(rig->balancer, address));
+    posix_world_run_until(&rig->world, &rig->paper->answered, 3);
+    assert_true(service_proxy_serves(rig->balancer, address));
+    rig->paper->error = (struct error){0};
+    posix_world_run_until(&rig->world, &rig->paper->answered, 5);
     assert_false(service_proxy_serves(rig->balancer, address));
+
+    service_proxy_set_slice(rig->balancer, ending, here);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 7);
+    assert_true(service_proxy_serves(rig->balancer, address));
 }
 
 TEST_WITH(a_zone_change_affects_services_with_hints, set_up, tear_down)
