@@ -351,6 +351,29 @@ int conmon_pid(const char *bundle)
                : 0;
 }
 
+/* After a reboot or a wraparound, another container's conmon can have the PID. A process that is
+ * exiting has no arguments. */
+static bool monitors_other_container(int pid, const char *bundle)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ARGS_MAX * FOLDER_PATH_MAX};
+    const char *slash = strrchr(bundle, '/');
+    struct bytes rest, argument;
+    struct error ignored;
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+    if (folder_read(path, &text, &ignored) != ERR_OK) {
+        return true;
+    }
+    rest = buffer_bytes(&text);
+    while (text_next(&rest, '\0', &argument)) {
+        if (text_is(argument, slash == NULL ? bundle : slash + 1)) {
+            return false;
+        }
+    }
+    return text.size > 0;
+}
+
 void conmon_await_end(const char *bundle)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
@@ -367,7 +390,7 @@ void conmon_await_end(const char *bundle)
     process = open_pid(pid);
     (void)snprintf(path, sizeof path, "/proc/%d/comm", pid);
     if (process < 0 || folder_read(path, &text, &ignored) != ERR_OK ||
-        !text_begins(buffer_bytes(&text), "conmon")) {
+        !text_begins(buffer_bytes(&text), "conmon") || monitors_other_container(pid, bundle)) {
         return; /* The number is another process's by now. */
     }
     ended.fd = process;

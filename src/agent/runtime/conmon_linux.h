@@ -48,7 +48,7 @@ MUST_USE enum err conmon_kill(int pid, uint64_t start_ticks, int signal);
 int conmon_pid(const char *bundle);
 
 /* Wait until the conmon of the bundle has written everything and ended; one that does not is
- * killed. Its container must have ended. */
+ * killed. Its container must have ended, and the bundle must be named after the container's ID. */
 void conmon_await_end(const char *bundle);
 
 #endif

@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -44,7 +46,7 @@ static void what_the_runtime_says_is_passed_on(void **cmocka_state)
     struct conmon_container container = {.conmon = "conmon",
         .runc = runc,
         .root = dir,
-        .id = "x",
+        .id = strrchr(dir, '/') + 1,
         .bundle = dir,
         .exit_dir = dir,
         .log_path = log};
@@ -62,11 +64,53 @@ static void what_the_runtime_says_is_passed_on(void **cmocka_state)
     assert_int_equal(folder_remove(dir, &error), ERR_OK);
 }
 
+/* Record a process named conmon, started for the container `id`, in the bundle of container "a1".
+ * Returns the signal that ends it: SIGTERM if conmon_await_end() has left it alone. */
+static int await_process_of(const char *id)
+{
+    char dir[] = "/tmp/reckon-conmon-XXXXXX";
+    char program[64], bundle[64], path[80];
+    const struct command command = {
+        .args = (const char *const[]){program, "-c", "kill -STOP $$", "--cid", id, NULL},
+        .stdio = {-1, -1, -1},
+        .extra = -1};
+    struct error error = {0};
+    FILE *file;
+    int pid;
+
+    assert_non_null(mkdtemp(dir));
+    snprintf(program, sizeof program, "%s/conmon", dir);
+    snprintf(bundle, sizeof bundle, "%s/a1", dir);
+    snprintf(path, sizeof path, "%s/conmon.pid", bundle);
+    assert_int_equal(symlink("/bin/sh", program), 0);
+    assert_int_equal(mkdir(bundle, 0700), 0);
+    assert_int_equal(command_start(&command, &pid, &error), ERR_OK);
+    assert_int_equal(waitpid(pid, NULL, WUNTRACED), pid);
+    file = fopen(path, "we");
+    assert_non_null(file);
+    fprintf(file, "%d", pid);
+    assert_int_equal(fclose(file), 0);
+    conmon_await_end(bundle);
+    assert_int_equal(kill(pid, SIGTERM), 0);
+    assert_int_equal(kill(pid, SIGCONT), 0);
+    assert_int_equal(folder_remove(dir, &error), ERR_OK);
+    return command_wait(pid) - 128;
+}
+
+static void a_conmon_that_reuses_the_pid_is_not_killed(void **cmocka_state)
+{
+    (void)cmocka_state;
+
+    assert_int_equal(await_process_of("a10"), SIGTERM);
+    assert_int_equal(await_process_of("a1"), SIGKILL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_signal_reaches_only_the_process_that_is_meant),
         cmocka_unit_test(what_the_runtime_says_is_passed_on),
+        cmocka_unit_test(a_conmon_that_reuses_the_pid_is_not_killed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
