@@ -84,7 +84,8 @@ static bool has_longer_segment(const struct backup_catalog *catalog, const struc
         const struct backup_name *other = &catalog->names[i];
 
         if (other->kind == BACKUP_LOG && other->timeline == name->timeline &&
-            other->number <= name->number && other->index > name->index) {
+            other->number <= name->number && other->index >= name->index &&
+            other->index - other->number > name->index - name->number) {
             return true;
         }
     }
@@ -95,6 +96,7 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
 {
     AUTO(buffer_deinit) struct buffer before = {.size_max = BACKUP_OBJECT_MAX};
     AUTO(buffer_deinit) struct buffer after = {.size_max = BACKUP_OBJECT_MAX};
+    const struct error earlier = *erasing.files->error;
     const struct backup_redaction *item;
     uint32_t cursor = 0;
     bool was_deleted;
@@ -109,7 +111,7 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
     err = backup_files_read(erasing.files, name, &before);
     /* Retention may have deleted it since the listing, because a longer segment contains it. */
     if (err == ERR_NOT_FOUND && has_longer_segment(erasing.files->catalog, name)) {
-        *erasing.files->error = (struct error){0};
+        *erasing.files->error = earlier;
         if (!erasing.erasure->is_dry_run) {
             erase_versions(&erasing, name);
         }

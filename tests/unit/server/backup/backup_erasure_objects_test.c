@@ -251,6 +251,37 @@ TEST_WITH(retention_may_delete_a_contained_segment_after_the_listing, setup, tea
     assert_int_equal(backup.error.code, ERR_OK);
 }
 
+TEST_WITH(a_deleted_segment_may_end_with_the_one_that_contains_it, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    struct backup_name longer = segment;
+
+    longer.number--;
+    copy(&backup.files, segment, longer);
+    reload();
+    add_value(5);
+    remove_object(segment);
+    assert_int_equal(erase(false, ERR_OK), 1);
+}
+
+TEST_WITH(a_deleted_segment_does_not_hide_an_earlier_error, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    struct backup_name missing = segment, longer = segment;
+
+    missing.number = 3;
+    missing.index = 4;
+    longer.index++;
+    copy(&backup.files, segment, longer);
+    put_junk(missing);
+    add_value(4);
+    add_value(5);
+    remove_object(missing);
+    remove_object(segment);
+    (void)erase(false, ERR_NOT_FOUND);
+    assert_int_equal(backup.error.code, ERR_NOT_FOUND);
+}
+
 TEST_WITH(a_damaged_snapshot_does_not_keep_the_data_in_another, setup, teardown)
 {
     struct backup_name damaged = snapshot;
