@@ -16,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import urllib.request
 
 from tests.e2e.server_group import Group
@@ -73,18 +74,21 @@ def fill_first_page(s3):
 
 
 def find_failing_leader(group):
-    """The leader, once it and a follower report the failure. A new leader has yet to fail, and a
-    follower's commands omit the backup's state if the leader is slow to answer."""
-    leader = group.status(1)["leader"]
+    """The leader, once a follower reports the failure. All other reports must then agree, unless
+    there was an election, or the leader may have missed the follower's timeout of 2 s."""
+    before = group.status(1)
+    leader = before["leader"]
     other = leader % 3 + 1
     if not leader or group.status(other)["backup"] != "failing":
         return None
+    started = time.monotonic()
     doctor = group.run(other, "doctor", check=False)
     reports = {"status": "SlowDown" in group.run(other, "status").stderr,
                "doctor": doctor.returncode == 1 and "backup is failing" in doctor.stdout,
-               "failure metric": metric(leader, "reckon_backup_failing") == 1,
-               "age metric": metric(leader, "reckon_backup_age_seconds") > 0}
-    print(reports, flush=True)
+               "failure metric": metric(leader, "reckon_backup_failing") == 1}
+    expect(all(reports.values()) or time.monotonic() - started >= 2 or
+           any(group.status(number)[key] != before[key]
+               for number in (leader, other) for key in ("term", "leader")), (reports, doctor))
     return leader if all(reports.values()) else None
 
 
@@ -94,6 +98,8 @@ def check_outage(group, s3):
     create(group, 1, "during-outage")
     leader = wait_for("the failure is reported", lambda: find_failing_leader(group))
     other = leader % 3 + 1
+    wait_for("the backup ages", lambda: any(
+        metric(number, "reckon_backup_age_seconds") > 0 for number in (1, 2, 3)))
     with open("%s/%d.log" % (group.folder, leader), encoding="utf-8") as log:
         expect("SlowDown" in log.read(), "the log names the cause")
     group.kill(leader)
