@@ -52,7 +52,7 @@ static bool is_any(const struct pod_drain *pod_drain, const struct bytes address
 static bool is_awaited(const struct pod_drain *pod_drain, const struct pod *pod, uint64_t now_ms)
 {
     return pod->due_ms > now_ms ||
-           (pod->has_left && now_ms < pod->since_ms + POD_DRAIN_TOTAL_MAX_MS &&
+           (now_ms < pod->since_ms + POD_DRAIN_TOTAL_MAX_MS &&
                is_any(pod_drain, pod->addresses, pod_drain->options.is_asked));
 }
 

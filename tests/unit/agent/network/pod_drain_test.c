@@ -130,6 +130,16 @@ TEST_WITH(endless_traffic_does_not_keep_a_pod_running, set_up, tear_down)
     assert_true(passed_ms(rig) >= POD_DRAIN_TOTAL_MAX_MS);
 }
 
+TEST_WITH(other_nodes_are_awaited_although_this_node_cannot_update_its_rules, set_up, tear_down)
+{
+    struct rig *rig = *cmocka_state;
+
+    rig->asked = "10.244.1.5";
+    assert_true(hold(rig, DELETED("30")));
+    posix_world_run_until(&rig->world, &rig->due, 1);
+    assert_true(passed_ms(rig) >= POD_DRAIN_TOTAL_MAX_MS);
+}
+
 TEST_WITH(draining_has_a_timeout, set_up, tear_down)
 {
     struct rig *rig = *cmocka_state;

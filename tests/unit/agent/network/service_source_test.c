@@ -64,10 +64,10 @@ TEST(services_from_the_api_reach_nftables)
                          &source),
         ERR_OK);
     pod_isolation_begin(service_source_isolation(source));
-    posix_world_run_until(&rig.world, &paper->answered, 2);
+    posix_world_run_until(&rig.world, &paper->answered, 3); /* Two listings and the table. */
     assert_non_null(strstr(filter_paper_last(paper), "10.96.0.77 . 6 . 80 : goto refuse"));
     post(&rig, "/apis/discovery.k8s.io/v1/namespaces/one/endpointslices", SLICE);
-    posix_world_run_until(&rig.world, &paper->answered, 3);
+    posix_world_run_until(&rig.world, &paper->answered, 5); /* The chain and the elements. */
     assert_non_null(
         strstr(filter_paper_last(paper), "10.96.0.77 . 6 . 80 . 0 : 10.244.1.5 . 8080 }\n"));
     paper->filter.ops->destroy(&paper->filter);
