@@ -19,6 +19,7 @@ struct rig {
     struct conversation conversation;
     struct stream_vector_notes notes;
     enum err result; /* Of the negotiation. */
+    int inputs;
     bool is_echoing;
     const char *protocol;
 };
@@ -68,6 +69,7 @@ static void on_input(void *data, struct bytes chunk)
         .shared = &shared, .head = &head, .request = &request, .pipe = rig->pipe.pipe};
     struct error error = {0};
 
+    rig->inputs++;
     if (rig->conversation.channels == NULL) {
         rig->result = conversation_init(&rig->conversation, &options, &hooks, rig, &error);
     } else {
@@ -92,7 +94,15 @@ static const struct tls_pipe_hooks pipe_hooks = {
 static void say(struct rig *rig, struct bytes bytes)
 {
     pipe_rig_say(&rig->pipe, bytes);
+    posix_world_run_until(&rig->pipe.world, &rig->inputs, rig->inputs + 1);
     posix_world_run_for(&rig->pipe.world, 10);
+}
+
+static void await_output(struct rig *rig, size_t size)
+{
+    while (rig->pipe.got.size < size) {
+        posix_world_run_until(&rig->pipe.world, &rig->pipe.size, rig->pipe.size + 1);
+    }
 }
 
 static struct rig *rig_create(const char *protocol)
@@ -103,6 +113,9 @@ static struct rig *rig_create(const char *protocol)
     pipe_rig_init(&rig->pipe, &pipe_hooks, rig);
     pipe_rig_read(&rig->pipe);
     say(rig, bytes_of_string("?"));
+    if (rig->result == ERR_OK) {
+        await_output(rig, 1);
+    }
     return rig;
 }
 
@@ -126,6 +139,7 @@ static void what_is_said_while_feeding_follows_and_nothing_behind_the_end(void *
     stream_vector_mask(2, bytes_of("\x00hi", 3), &input);
     rig->is_echoing = true;
     say(rig, buffer_bytes(&input));
+    await_output(rig, 9);
     assert_int_equal(rig->pipe.got.size, 9);
     assert_memory_equal(rig->pipe.got.base, "\x82\x03\x01hi\x88\x02\x03\xe8", 9);
     buffer_deinit(&input);
@@ -139,6 +153,7 @@ static void a_client_is_asked_for_a_sign_of_life(void **cmocka_state)
 
     buffer_clear(&rig->pipe.got);
     posix_world_run_for(&rig->pipe.world, CONVERSATION_PING_MS + 500);
+    await_output(rig, 2);
     assert_int_equal(rig->pipe.got.size, 2);
     assert_memory_equal(rig->pipe.got.base, "\x89\x00", 2);
     rig_destroy(rig);
