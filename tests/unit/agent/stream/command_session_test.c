@@ -229,8 +229,10 @@ static void a_client_that_goes_away_hangs_up(void **cmocka_state)
     upgrade(&rig, "/exec/n/p/c?command=a&output=1", "v5.channel.k8s.io");
     posix_world_run_until(&rig.node.world, &rig.out, 0);
     env_stream_destroy(&rig.node.stream);
-    posix_world_run_for(&rig.node.world, 20);
-    assert_non_null(strstr(runtime_paper_notes(rig.paper), "exec_hang_up"));
+    for (int i = 0; strstr(runtime_paper_notes(rig.paper), "exec_hang_up") == NULL; i++) {
+        assert_true(i < 20);
+        posix_world_run_for(&rig.node.world, 1);
+    }
     shut(&rig.out);
     runtime_paper_delay(rig.paper, RUNTIME_PAPER_EXEC, 20); /* And one before it runs. */
     upgrade(&rig, "/exec/n/p/c?command=a&output=1", "v5.channel.k8s.io");
