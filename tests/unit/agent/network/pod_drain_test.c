@@ -2,8 +2,8 @@
 #include "agent/network/pod_drain.h"
 
 #include "base/doc_json.h"
+#include "base/env_sim.h"
 #include "base/text.h"
-#include "support/posix_world.h"
 #include "unit/unit.h"
 
 #define DELETED(grace)                                                                             \
@@ -12,7 +12,8 @@
     "[{\"ip\":\"10.244.1.5\"},{\"ip\":\"fd00::5\"}]}}"
 
 struct rig {
-    struct posix_world world;
+    struct env_sim *sim;
+    struct env *env;
     struct pod_drain *pod_drain;
     struct arena arena;
     const char *served, *asked; /* Addresses; "": none. */
@@ -41,16 +42,17 @@ static int set_up(void **cmocka_state)
     static struct rig rig;
 
     rig = (struct rig){.served = "10.244.1.5", .asked = ""};
-    posix_world_init(&rig.world);
+    assert_int_equal(env_sim_create(1, &rig.sim), ERR_OK);
+    rig.env = env_sim_host_env(env_sim_host_create(rig.sim, "node"));
     arena_init(&rig.arena, 1 << 16);
-    assert_int_equal(pod_drain_create(&(struct pod_drain_options){.env = rig.world.env,
+    assert_int_equal(pod_drain_create(&(struct pod_drain_options){.env = rig.env,
                                           .is_served = is_served,
                                           .is_asked = is_asked,
                                           .on_due = on_due,
                                           .data = &rig},
                          &rig.pod_drain),
         ERR_OK);
-    rig.start_ms = env_now_ms(rig.world.env);
+    rig.start_ms = env_now_ms(rig.env);
     *cmocka_state = &rig;
     return 0;
 }
@@ -61,7 +63,7 @@ static int tear_down(void **cmocka_state)
 
     pod_drain_destroy(&rig->pod_drain);
     arena_deinit(&rig->arena);
-    posix_world_deinit(&rig->world);
+    env_sim_destroy(&rig->sim);
     return 0;
 }
 
@@ -75,7 +77,20 @@ static bool hold(struct rig *rig, const char *json)
 
 static uint64_t passed_ms(const struct rig *rig)
 {
-    return env_now_ms(rig->world.env) - rig->start_ms;
+    return env_now_ms(rig->env) - rig->start_ms;
+}
+
+static void run_for(struct rig *rig, uint64_t delay_ms)
+{
+    env_sim_run_until(rig->sim, env_sim_now_ns(rig->sim) + delay_ms * ENV_SIM_MS);
+}
+
+static void run_until_due(struct rig *rig)
+{
+    while (rig->due == 0) {
+        assert_true(passed_ms(rig) < POD_DRAIN_TOTAL_MAX_MS + 1000);
+        run_for(rig, 1);
+    }
 }
 
 TEST_WITH(a_pod_is_stopped_once_no_service_routes_to_it, set_up, tear_down)
@@ -84,10 +99,10 @@ TEST_WITH(a_pod_is_stopped_once_no_service_routes_to_it, set_up, tear_down)
 
     assert_true(hold(rig, DELETED("30")));
     assert_true(hold(rig, DELETED("30")));
-    posix_world_run_for(&rig->world, 100);
+    run_for(rig, 100);
     assert_int_equal(rig->due, 0);
     rig->served = "";
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= 100 + POD_DRAIN_SPREAD_MS);
     assert_false(hold(rig, DELETED("30")));
     assert_int_equal(rig->due, 1);
@@ -98,9 +113,9 @@ TEST_WITH(a_late_endpoint_update_extends_the_drain, set_up, tear_down)
     struct rig *rig = *cmocka_state;
 
     assert_true(hold(rig, DELETED("30")));
-    posix_world_run_for(&rig->world, 200);
+    run_for(rig, 200);
     rig->served = "";
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= 200 + POD_DRAIN_SPREAD_TIMES * 200);
 }
 
@@ -112,10 +127,10 @@ TEST_WITH(a_pod_is_not_stopped_while_other_nodes_send_clients, set_up, tear_down
     rig->asked = "fd00::5";
     assert_true(hold(rig, DELETED("30")));
     rig->served = "";
-    posix_world_run_for(&rig->world, POD_DRAIN_WAIT_MAX_MS + 100);
+    run_for(rig, POD_DRAIN_WAIT_MAX_MS + 100);
     assert_int_equal(rig->due, 0);
     rig->asked = "";
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= POD_DRAIN_WAIT_MAX_MS + 100);
 }
 
@@ -126,7 +141,7 @@ TEST_WITH(endless_traffic_does_not_keep_a_pod_running, set_up, tear_down)
     rig->asked = "10.244.1.5";
     assert_true(hold(rig, DELETED("30")));
     rig->served = "";
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= POD_DRAIN_TOTAL_MAX_MS);
 }
 
@@ -136,7 +151,7 @@ TEST_WITH(other_nodes_are_awaited_although_this_node_cannot_update_its_rules, se
 
     rig->asked = "10.244.1.5";
     assert_true(hold(rig, DELETED("30")));
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= POD_DRAIN_TOTAL_MAX_MS);
 }
 
@@ -145,7 +160,7 @@ TEST_WITH(draining_has_a_timeout, set_up, tear_down)
     struct rig *rig = *cmocka_state;
 
     assert_true(hold(rig, DELETED("30")));
-    posix_world_run_until(&rig->world, &rig->due, 1);
+    run_until_due(rig);
     assert_true(passed_ms(rig) >= POD_DRAIN_WAIT_MAX_MS);
 }
 
