@@ -152,6 +152,23 @@ int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
                                                             : reckon_rig_await_end(rig, number);
 }
 
+/* Wait until a server has stored the membership with `voter`, and is connected to its peers. */
+static void await_membership(struct reckon_rig *rig, int number, const char *voter)
+{
+    const time_t start = time(NULL);
+
+    for (;;) {
+        reckon_rig_wait(rig, voter, "member", "list", "--json", "--data", rig->servers[number].data,
+            "--server", rig->servers[number].address, NULL);
+        if (strstr(rig->out, "\"unreached\"") == NULL) {
+            break;
+        }
+        assert_true(polling_pause(start));
+    }
+    (void)reckon_rig_await_figure(
+        rig, number, "storedIndex", reckon_rig_figure(rig, number, "lastIndex"));
+}
+
 void reckon_rig_start_cluster(struct reckon_rig *rig, int count)
 {
     char voter[400];
@@ -164,6 +181,9 @@ void reckon_rig_start_cluster(struct reckon_rig *rig, int count)
             rig->servers[i].address);
         reckon_rig_wait(
             rig, voter, "member", "list", "--json", "--data", rig->servers[1].data, NULL);
+    }
+    for (int i = 1; count > 1 && i <= count; i++) {
+        await_membership(rig, i, voter);
     }
 }
 

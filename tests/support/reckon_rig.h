@@ -40,7 +40,7 @@ void reckon_rig_deinit(struct reckon_rig *rig);
 enum { RECKON_RIG_SERVING = -1 };
 int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...);
 
-/* Servers 1 to `count`, all of them voters. */
+/* Servers 1 to `count`, all of them voters. Each has stored that, and reaches the others. */
 void reckon_rig_start_cluster(struct reckon_rig *rig, int count);
 
 /* End it with this signal and wait; returns its exit code, -1 where the signal killed it. */
