@@ -128,6 +128,8 @@ export class Timeline {
   // Suspends redraws while the mouse button is down, because replacing the pressed element would
   // lose the click.
   holdUpdates() {
+    cancelAnimationFrame(this.frame); // The next update() makes up for it.
+    this.frame = undefined;
     this.hold?.abort();
     this.hold = new AbortController();
     for (const type of ["pointerup", "pointercancel"]) {

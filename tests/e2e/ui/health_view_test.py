@@ -158,6 +158,17 @@ def the_range_zooms_and_pans(view):
     view.wait("return document.querySelector('.row .bar')")
 
 
+def a_pressed_row_outlasts_a_scheduled_redraw(view):
+    if not view.run("""
+            const row = document.querySelector(".row");
+            row.dispatchEvent(new KeyboardEvent("keydown", { key: "0", bubbles: true }));
+            row.dispatchEvent(new PointerEvent("pointerdown", { bubbles: true }));
+            await new Promise((done) => requestAnimationFrame(done));
+            dispatchEvent(new PointerEvent("pointerup"));
+            return row.isConnected"""):
+        raise SystemExit("the pressed row was replaced, which loses the click")
+
+
 def a_pending_change_is_confirmed(here, view):
     apply(here, [config_map("guarded", {"a": "b"})], "--confirm-within", "30m")
     wait_in(view, ".deadline", "Waiting for confirmation")
@@ -226,6 +237,7 @@ def main():
             the_plan_rolls_it_back(here, view)
             markup_stays_text(here, view)
             the_range_zooms_and_pans(view)
+            a_pressed_row_outlasts_a_scheduled_redraw(view)
             a_pending_change_is_confirmed(here, view)
             only_what_is_visible_is_drawn(here, view)
             check_complaints(view)
