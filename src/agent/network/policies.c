@@ -329,6 +329,9 @@ static enum err claim_chains(struct policies *policies, struct space *space, int
             isolate(&chains, &seen, POLICY_EGRESS);
         }
     }
+    if (chains.rules.count > 0) {
+        service_rules_add_syn_check(&chains.rules, &service_rules_families[family]);
+    }
     for (struct member *member = next(&space->policies, NULL); member != NULL;
          member = next(&space->policies, member)) {
         if (member->is_programmed) {

@@ -7,6 +7,7 @@
  * RULE_SET      "peers-ab12"                     its declaration
  * RULE_ELEMENT  "services 10.96.0.1 . 6 . 443"   the mapped value, or ""
  *
+ * The value of a base chain begins with a line like "type filter hook forward priority 0;".
  * Chains and sets are immutable: different contents get a different name. Rules must contain only
  * text that the agent generated, never text from a user.
  *

@@ -430,10 +430,36 @@ static void write_element(
     }
 }
 
-static void write_rules(struct writer *writer, const struct entry *entry)
+/* Returns a chain's rules. `out_hook` is empty unless it is a base chain. */
+static struct bytes split_chain(const struct entry *entry, struct bytes *out_hook)
 {
     struct bytes rest = bytes_of(entry->claims->value, entry->claims->value_size);
-    struct bytes line;
+
+    *out_hook = (struct bytes){0};
+    if (text_begins(rest, "type ")) {
+        CHECK(text_next(&rest, '\n', out_hook));
+    }
+    return rest;
+}
+
+static void write_chain(struct writer *writer, const struct entry *entry)
+{
+    struct bytes hook;
+
+    (void)split_chain(entry, &hook);
+    write_command(writer, "add chain", text_of(entry));
+    if (hook.size > 0) {
+        write_word(writer, " { ");
+        write_text(writer, hook);
+        write_word(writer, " }");
+    }
+    write_word(writer, "\n");
+}
+
+static void write_rules(struct writer *writer, const struct entry *entry)
+{
+    struct bytes hook, line;
+    struct bytes rest = split_chain(entry, &hook);
 
     while (text_next(&rest, '\n', &line)) {
         write_command(writer, "add rule", text_of(entry));
@@ -454,7 +480,7 @@ static void write_new(struct writer *writer, struct entry *const *entries)
     for (size_t i = 0; entries[i] != NULL; i++) {
         const struct entry *entry = entries[i];
         if (entry->claims != NULL && kind_of(entry) == RULE_CHAIN) {
-            write_name(writer, "add chain", entry);
+            write_chain(writer, entry);
         } else if (entry->claims != NULL && kind_of(entry) == RULE_SET) {
             bool is_map = memmem(entry->claims->value, entry->claims->value_size, " : ", 3) != NULL;
 

@@ -317,6 +317,24 @@ static struct bytes add_chain(struct rule_list *rules, struct bytes name, struct
     return text_format(rules->arena, "goto %.*s", TEXT_OF(name));
 }
 
+/* After a reset by the server or a crash of the client, conntrack takes a new SYN from the same
+ * port for a part of the old connection, so `passing` accepts it. This chain is not in the fixed
+ * layout, because a change of that replaces the table, which ends session affinity. */
+void service_rules_add_syn_check(struct rule_list *rules, const struct service_rules_family *family)
+{
+    const char *ip = family->field;
+
+    rule_list_add(rules, RULE_CHAIN, bytes_of_string("check-syn"),
+        bytes_of_string("type filter hook forward priority 0; policy accept;\n"
+                        "tcp flags & (syn | ack) == syn ct state established goto check-reopened"));
+    rule_list_add(rules, RULE_CHAIN, bytes_of_string("check-reopened"),
+        text_format(rules->arena,
+            "%s saddr . %s daddr @itself accept\n"
+            "%s saddr vmap @egress\n"
+            "%s daddr vmap @ingress",
+            ip, ip, ip, ip));
+}
+
 /* Write an address for use in a name, which cannot contain colons. */
 static void write_name(const struct ip *address, char out_name[IP_TEXT_MAX])
 {

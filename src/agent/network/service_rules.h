@@ -89,6 +89,10 @@ struct service_rules_choice {
 struct bytes service_rules_choose(
     struct rule_list *rules, const struct service_rules_choice *choice);
 
+/* Add the chain that applies NetworkPolicies to a TCP connection that reuses a conntrack entry. */
+void service_rules_add_syn_check(
+    struct rule_list *rules, const struct service_rules_family *family);
+
 /* An endpoint with session affinity. */
 struct service_rules_endpoint {
     const struct service_rules_protocol *protocol;

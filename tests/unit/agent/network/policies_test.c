@@ -217,6 +217,52 @@ TEST_WITH(egress_can_be_blocked, bridge_rig_set_up, bridge_rig_tear_down)
     close_node(&node);
 }
 
+/* Connect from a fixed port. The server resets the connection, so that conntrack keeps its entry
+ * and takes the next SYN from that port for a part of it. */
+static bool connects_from(struct node *node, uint16_t port, const char *address, long timeout_ms)
+{
+    const struct timeval timeout = {timeout_ms / 1000, timeout_ms % 1000 * 1000};
+    const struct linger reset = {.l_onoff = 1};
+    struct sockaddr_in6 here = bridge_rig_place("::", port);
+    struct sockaddr_in6 there = bridge_rig_place(address, node->port);
+    int client = bridge_rig_socket(node->rig, node->client);
+    bool is_connected;
+
+    assert_int_equal(setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout), 0);
+    assert_int_equal(bind(client, (struct sockaddr *)&here, sizeof here), 0);
+    is_connected = connect(client, (struct sockaddr *)&there, sizeof there) == 0;
+    if (is_connected) {
+        int server = accept(node->listener, NULL, NULL);
+        char byte;
+
+        assert_int_equal(setsockopt(server, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+        close(server);
+        assert_int_equal(recv(client, &byte, 1, 0), -1);
+    }
+    close(client);
+    return is_connected;
+}
+
+TEST_WITH(a_new_connection_does_not_inherit_the_verdict_of_its_port, bridge_rig_set_up,
+    bridge_rig_tear_down)
+{
+    static const char *const addresses[] = {"10.244.1.2", "fd00:10:244:1::2"};
+    static const char *const denials[] = {DENY, NO_WAY_OUT};
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    for (uint16_t i = 0; i < 4; i++) {
+        const uint16_t port = 5000 + i;
+
+        take_policy(&node, "one/a", ALLOW("client"));
+        assert_true(connects_from(&node, port, addresses[i % 2], 60000));
+        assert_true(connects_from(&node, port, addresses[i % 2], 60000));
+        take_policy(&node, "one/a", denials[i / 2]);
+        assert_false(connects_from(&node, port, addresses[i % 2], 300));
+    }
+    close_node(&node);
+}
+
 #define INGRESS(rules)                                                                             \
     "{'metadata':{'namespace':'one'},'spec':{'podSelector':{'matchLabels':{'app':'web'}},"         \
     "'ingress':[" rules "]}}"

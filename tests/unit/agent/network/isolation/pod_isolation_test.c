@@ -123,7 +123,11 @@ RIG_TEST(rules_last_as_long_as_the_sandbox_has_its_address)
     add_sandbox(rig, "c", "10.244.1.6", POD("c", "open", "Pending"));
     RIG_RUN_UNTIL(rig, is_ready(rig, "c"));
     assert_string_equal(filter_paper_last(rig->paper),
-        "delete element ip reckon-services ingress { " ADDRESS ", 10.244.1.6 }\n");
+        "delete element ip reckon-services ingress { " ADDRESS ", 10.244.1.6 }\n"
+        "flush chain ip reckon-services check-reopened\n"
+        "flush chain ip reckon-services check-syn\n"
+        "delete chain ip reckon-services check-reopened\n"
+        "delete chain ip reckon-services check-syn\n");
 }
 
 RIG_TEST(the_first_policy_is_written_together_with_its_peers)
