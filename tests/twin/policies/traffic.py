@@ -33,6 +33,7 @@ class Traffic:
         self.running = {}  # The node of each pod.
         self.born = {"outside": 0}  # The state before each host's first step.
         self.addresses, self.reuses = {}, 0
+        self.forced = {node: set() for node in NODES}  # Addresses of others' force-deleted pods.
         self.last_sent, self.verified, self.rest = {}, set(), ""
         self.targets = []
         for node in here.get("nodes"):
@@ -99,6 +100,16 @@ class Traffic:
         return name
 
     def delete_pod(self, name, is_forced):
+        """A force-deleted pod keeps running for a moment, and can get new flows after other nodes
+        have deleted its old ones. A mark identifies the old ones."""
+        address = self.addresses.get(name)
+        for node in set(NODES) - {self.running[name]}:
+            self.forced[node].discard(address)
+            if is_forced:
+                self.forced[node].add(address)
+                for end in "-s", "-d":  # The command fails if there is no such flow.
+                    self.here.on(node, "conntrack -U -p udp %s %s --mark 1/1" % (end, address),
+                                 check=False)
         self.ask("DELETE", self.path(name) + ("?gracePeriodSeconds=0" if is_forced else ""))
         del self.running[name]
 
@@ -160,10 +171,14 @@ class Traffic:
     def await_cleanup(self):
         freed = set(self.addresses.values()) - {self.addresses[name] for name in self.running}
 
+        def is_stale(node, line):
+            is_marked = re.search(r"mark=\d*[13579]\b", line)
+            return (freed if is_marked else freed - self.forced[node]) & set(
+                re.findall(r"src=(\S+)", line))
+
         def is_clean(node):
             flows = self.here.on(node, "conntrack -L -p udp 2>/dev/null").splitlines()
-            return not any(freed & set(re.findall(r"src=(\S+)", line))
-                           for line in flows if "UNREPLIED" not in line)
+            return not any(is_stale(node, line) for line in flows if "UNREPLIED" not in line)
 
         for node in NODES:
             self.until(lambda node=node: is_clean(node), "no flow of a freed address is left")
