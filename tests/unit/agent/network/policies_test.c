@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/network/nftables_linux.h"
 #include "agent/network/packet_filter_linux.h"
 #include "agent/network/table_listing_linux.h"
 #include "base/auto.h"
@@ -260,6 +261,25 @@ TEST_WITH(a_new_connection_does_not_inherit_the_verdict_of_its_port, bridge_rig_
         take_policy(&node, "one/a", denials[i / 2]);
         assert_false(connects_from(&node, port, addresses[i % 2], 300));
     }
+    close_node(&node);
+}
+
+TEST_WITH(an_isolated_pod_may_reuse_a_port_to_reach_itself_through_a_service, bridge_rig_set_up,
+    bridge_rig_tear_down)
+{
+    static const char service[] =
+        "add element ip reckon-services itself { 10.244.1.2 . 10.244.1.2 }\n"
+        "table ip service {\n chain a {\n type nat hook prerouting priority -110;\n"
+        " ip daddr 10.96.0.5 dnat to 10.244.1.2\n }\n}\n";
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    memcpy(node.client, node.web, sizeof node.client);
+    take_policy(&node, "one/a", DENY);
+    assert_int_equal(nftables_run(service, &node.rig->error), ERR_OK);
+    assert_true(connects_from(&node, 5000, "10.96.0.5", 60000));
+    /* A retransmission would pass once the entry has expired, after 10 s. */
+    assert_true(connects_from(&node, 5000, "10.96.0.5", 9000));
     close_node(&node);
 }
 
