@@ -110,4 +110,8 @@ class Prober:
                 waiting.remove(key.fileobj)
                 self.selector.unregister(key.fileobj)
         for client in waiting:
-            self.selector.unregister(client)
+            key = self.selector.unregister(client)
+            # An ICMPv6 error that arrives during connect() is only recorded. The socket becomes
+            # readable a second later, when the retransmitted SYN is rejected too.
+            if client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                results[key.data] = REFUSED
