@@ -239,13 +239,14 @@ static void on_member_ended(void *data, const struct error *error, int exit_code
             signal != 0 ? "signal" : "exit code", signal != 0 ? signal : exit_code, last_words);
     }
     running->phase = STARTING;
-    running->failures += !running->was_ready;
+    /* Restarts must not use up the attempts before the new token is there. */
+    running->failures += !running->was_ready && running->asking == NULL;
     if (running->failures >= UP_TRIES_MAX) {
         fail(up, &failure);
         return;
     }
     tell(up, "%s; restarting it", failure.text);
-    if (!running->was_ready && running->asking == NULL && running->member.number > 1) {
+    if (!running->was_ready && running->asking == NULL && running != up->members[0]) {
         /* Its token may have been used by a run that was interrupted. */
         ask_token(running);
     }

@@ -14,7 +14,7 @@
  * Owner    create/destroy; destroy only after on_stopped.
  * Thread   loop thread.
  * Limit    UP_SERVERS_MAX servers, UP_NODES_MAX nodes; UP_TRIES_MAX starts of a member that was
- *          never ready.
+ *          never ready, not counting those that fail while its token is being replaced.
  * Promise  on_stopped runs exactly once after a successful up_create(), never before it has
  *          returned, and when it runs nothing is left but the data. Where up_create() fails nothing
  *          was left either.

@@ -183,6 +183,17 @@ def may_be_interrupted(reckon, folder, network, flags, seed):
     expect_clean(data, network)
 
 
+def replaces_a_used_token(reckon, data, network):
+    """As after an interrupted join: the token is used, but the node has no certificate."""
+    for _ in range(2):
+        up = Up(reckon, data, "--servers", "1", "--nodes", "1")
+        up.wait_for("^ready: ")
+        if up.end() != 0:
+            raise SystemExit("it ended with an error:\n%s" % up.text)
+        shutil.rmtree(os.path.join(data, "node1", "pki"))
+    expect_clean(data, network)
+
+
 def says_what_is_missing(reckon, data, network):
     """A node cannot run without a container runtime: here the machine's are hidden."""
     folders = os.environ["PATH"].split(":") + ["/usr/local/sbin", "/usr/sbin", "/usr/bin"]
@@ -215,6 +226,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-up-") as folder:
         says_what_is_missing(reckon, os.path.join(folder, "missing"), network)
         removes_what_a_killed_cluster_left(reckon, os.path.join(folder, "next"), network)
+        replaces_a_used_token(reckon, os.path.join(folder, "token"), network)
         for nodes in ["0", "1"]:
             flags = ["--servers", "2", "--nodes", nodes]
             for test in [ends_in_good_order, brings_back_what_dies, ends_when_it_is_killed]:
