@@ -301,6 +301,7 @@ def loses_no_request(here):
     here.k("rollout", "status", NAME, expect="successfully rolled out")
     apply(here, service("front", 80, 102, selector={"app": "httpd"}))
     addresses = here.get("service", "front")["spec"]["clusterIPs"]
+    expect_equal(here)  # An earlier request would leave a conntrack entry without DNAT.
     for node, address in itertools.product((1, 2), addresses):
         here.until(lambda node=node, address=address:
                    ask_pages(url_of(address), node_space(here, node)).returncode == 0,

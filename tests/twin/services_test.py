@@ -115,6 +115,10 @@ class Scenario:
                    if case[0] == name and case[3] != "unusedPort"]
         polling.until(lambda: all(" " in one for one in self.prober.probe(targets * 4)),
                       "the last Service answers", machine.TIMEOUT_S)
+        # The early attempts were not translated, nor would a later one from the same port be.
+        for family in FAMILIES:  # The command fails if there is no such entry.
+            self.cluster.on(1, f"conntrack -D -f {family.lower()} -p tcp --state SYN_SENT",
+                            check=False)
 
     def connections(self):
         answers, cases = collections.defaultdict(set), list(self.targets)
