@@ -16,7 +16,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 
 from tests.e2e.server_group import Group
@@ -73,33 +72,18 @@ def fill_first_page(s3):
             lambda number: s3.ask("PUT", "prod/a%d" % number, b"x"), range(1000))), "uploads")
 
 
-def find_failing_leader(group):
-    """The leader, once a follower reports the failure. All other reports must then agree, unless
-    there was an election, or the leader may have missed the follower's timeout of 2 s."""
-    before = group.status(1)
-    leader = before["leader"]
-    other = leader % 3 + 1
-    if not leader or group.status(other)["backup"] != "failing":
-        return None
-    started = time.monotonic()
-    doctor = group.run(other, "doctor", check=False)
-    reports = {"status": "SlowDown" in group.run(other, "status").stderr,
-               "doctor": doctor.returncode == 1 and "backup is failing" in doctor.stdout,
-               "failure metric": metric(leader, "reckon_backup_failing") == 1}
-    expect(all(reports.values()) or time.monotonic() - started >= 2 or
-           any(group.status(number)[key] != before[key]
-               for number in (leader, other) for key in ("term", "leader")), (reports, doctor))
-    return leader if all(reports.values()) else None
-
-
 def check_outage(group, s3):
     """Returns a server that survives."""
+    leader = wait_for("there is a leader", lambda: group.status(1)["leader"])
+    other = leader % 3 + 1
     s3.fault = lambda *_: s3_server.SLOW_DOWN
     create(group, 1, "during-outage")
-    leader = wait_for("the failure is reported", lambda: find_failing_leader(group))
-    other = leader % 3 + 1
-    wait_for("the backup ages", lambda: any(
-        metric(number, "reckon_backup_age_seconds") > 0 for number in (1, 2, 3)))
+    wait_for("a follower tells of the failure", lambda: group.status(other)["backup"] == "failing")
+    expect("SlowDown" in group.run(other, "status").stderr, "status names the cause")
+    doctor = group.run(other, "doctor", check=False)
+    expect(doctor.returncode == 1 and "backup is failing" in doctor.stdout, doctor)
+    expect(metric(leader, "reckon_backup_failing") == 1, "the metric tells of the failure")
+    wait_for("the backup ages", lambda: metric(leader, "reckon_backup_age_seconds") > 0)
     with open("%s/%d.log" % (group.folder, leader), encoding="utf-8") as log:
         expect("SlowDown" in log.read(), "the log names the cause")
     group.kill(leader)
