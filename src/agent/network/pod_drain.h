@@ -3,7 +3,7 @@
  * Connection draining for terminating pods that are still Service endpoints: they are first removed
  * from the load balancers, and only then told to stop.
  *
- *   deleted ──▶ SERVED ──(no Service on this node routes to it)──▶ LEFT
+ *   deleted ──▶ SERVED ──(no Service on this node routes to it, or a timeout)──▶ LEFT
  *   LEFT ──(no more clients arrive from other nodes)──▶ due
  *
  * Nodes do not report their progress to each other. A node that lags is detected by the clients

@@ -24,7 +24,8 @@ struct sync_metrics {
 /* Call when the desired rules have changed. */
 void sync_metrics_queue(struct sync_metrics *metrics, struct env *env);
 
-/* Call before each transaction, and after one that succeeded. */
+/* Call before each transaction, and after one that succeeded. One that only creates the chains for
+ * the next counts as a part of that. */
 void sync_metrics_begin(struct sync_metrics *metrics, struct env *env);
 void sync_metrics_commit(struct sync_metrics *metrics, struct env *env);
 
