@@ -151,9 +151,14 @@ struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *ke
 
 void tree_fill(struct tree *tree, struct doc *object, const char *key, const struct doc *from)
 {
-    struct doc given = tree_count(from) > 0 ? *from : doc_object();
-    struct doc *to = given.count > 0 ? tree_object_in(tree, object, key) : NULL;
+    struct doc given = from == NULL || from->type == DOC_NULL ? doc_object() : *from;
+    struct doc *to;
 
+    if (given.type != DOC_OBJECT) {
+        tree->err = tree->err == ERR_OK ? ERR_MALFORMED : tree->err;
+        return;
+    }
+    to = given.count > 0 ? tree_object_in(tree, object, key) : NULL;
     for (uint32_t i = 0; to != NULL && tree->err == ERR_OK && i < given.count; i++) {
         if (doc_get(to, doc_key(&given.members[i])) == NULL) {
             tree_set_bytes(tree, to, doc_key(&given.members[i]), given.members[i].value);

@@ -26,7 +26,8 @@ INLINE void tree_set(struct tree *tree, struct doc *object, const char *key, str
 void tree_append(struct tree *tree, struct doc *array, struct doc value);
 
 /* Have the object in the member `key` get the members of the object `from`, which may stand beside
- * it or be NULL, that it does not have. Where there are any and it is missing it is made. */
+ * it or be NULL, that it does not have. Where there are any and it is missing it is made. If `from`
+ * is neither a map nor null, the tree fails with ERR_MALFORMED. */
 void tree_fill(struct tree *tree, struct doc *object, const char *key, const struct doc *from);
 
 /* Set a text; nothing where it is empty. */

@@ -106,8 +106,10 @@ static enum err reduce_pod(const struct object *object, struct arena *arena, str
     answer_set_deep(&tree, out_pod, "metadata", "uid", tree_format(&tree, "%s", uid));
     answer_set_deep(&tree, out_pod, "metadata", "resourceVersion",
         tree_format(&tree, "%llu", (unsigned long long)object_revision(object)));
-    tree_fill(&tree, &shown, KEY_OF(PodSpec.nodeName), GET(out_pod, Pod.spec.nodeName));
-    tree_fill(&tree, &shown, KEY_OF(PodSpec.hostNetwork), GET(out_pod, Pod.spec.hostNetwork));
+    tree_set_some(&tree, &shown, KEY_OF(PodSpec.nodeName), GET_TEXT(out_pod, Pod.spec.nodeName));
+    if (GET_BOOL(out_pod, Pod.spec.hostNetwork)) {
+        SET_FIELD(&tree, &shown, PodSpec.hostNetwork, doc_bool(true));
+    }
     SET_FIELD(&tree, &shown, PodSpec.containers, named_ports_as_containers(&tree, out_pod));
     SET_FIELD(&tree, out_pod, Pod.spec, shown);
     return tree.err;
