@@ -113,6 +113,10 @@ add_test(NAME tools/host COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/host_test.py)
 set_tests_properties(tools/host PROPERTIES SKIP_RETURN_CODE 77 ${computes})
 
+add_test(NAME tools/harness COMMAND ${Python3_EXECUTABLE}
+    ${PROJECT_SOURCE_DIR}/tests/tools/harness_test.py)
+set_tests_properties(tools/harness PROPERTIES ${computes})
+
 add_test(NAME tools/mutation COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/mutation_test.py ${CMAKE_C_COMPILER})
 set_tests_properties(tools/mutation PROPERTIES SKIP_RETURN_CODE 77 ${computes})

@@ -16,7 +16,7 @@ from bench.availability.systems import Reckon
 from bench.kubernetes import objects
 from bench.support.servers import Json, Server
 from tests.e2e.availability.faulty_group import SERVERS, others
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.programs.harness import deployment
 from tests.support import https
 
@@ -100,7 +100,7 @@ def elapsed_ms(start: float, what: str, condition: Callable[[], bool]) -> float:
         with contextlib.suppress(*https.ERRORS):
             if condition():
                 return 1000 * (time.monotonic() - start)
-        expect(time.monotonic() - start < PATIENCE_S, what)
+        expect(time.monotonic() - start < TIMEOUT_S, what)
         time.sleep(POLL_S)
 
 

@@ -22,7 +22,7 @@ from bench.support import sample_route
 from bench.support.servers import Figure, Json, Server, reckon_server
 from tests import ROOT
 from tests.programs import harness
-from tests.programs.harness import DEFINITIONS, PATIENCE_S, expect
+from tests.programs.harness import DEFINITIONS, TIMEOUT_S, expect
 
 HAS_PUBLIC_CRDS = (harness.SHARED / "extend").exists()
 ROUTES = "/apis/%s/v1/namespaces/default/httproutes" % (
@@ -66,7 +66,7 @@ def create_routes(server: Server, route: Json, numbers: range) -> float:
                         % (ROUTES.encode(), len(body), body))
     with contextlib.ExitStack() as stack:
         connections = [stack.enter_context(server.group.tls.wrap_socket(
-            socket.create_connection(("127.0.0.1", server.port), PATIENCE_S),
+            socket.create_connection(("127.0.0.1", server.port), TIMEOUT_S),
             server_hostname="127.0.0.1")) for _ in range(min(CONNECTIONS, len(numbers)))]
         busy = collections.deque((one, stack.enter_context(one.makefile("rb")))
                                  for one in connections)

@@ -14,7 +14,7 @@ import types
 from typing import Any, Callable, Iterator, NamedTuple
 
 from bench.support.servers import Json, Server
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import TIMEOUT_S, expect
 from tests.support import daemon, https
 
 NODES = 20
@@ -35,7 +35,7 @@ def commands_cpu() -> float:
 
 
 def command(*words: str, stdin: str | None = None) -> str:
-    done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=PATIENCE_S,
+    done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=TIMEOUT_S,
                           check=False)
     expect(done.returncode == 0,
            "%s succeeds: %s%s" % (words[:8], done.stdout[-1500:], done.stderr[-1500:]))
@@ -46,7 +46,7 @@ def wait_until(what: str, condition: Callable[[], bool]) -> None:
     start = time.monotonic()
     while not condition():
         waited = time.monotonic() - start
-        expect(waited < PATIENCE_S, what)
+        expect(waited < TIMEOUT_S, what)
         time.sleep(max(POLL_S, waited / 50))
 
 

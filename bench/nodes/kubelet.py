@@ -38,7 +38,7 @@ SOCKET = "/run/containerd/containerd.sock"
 
 
 def run(*words: Any) -> None:
-    subprocess.run(words, check=True, stdout=subprocess.DEVNULL, timeout=harness.PATIENCE_S)
+    subprocess.run(words, check=True, stdout=subprocess.DEVNULL, timeout=harness.TIMEOUT_S)
 
 
 def protect_host(folder: pathlib.Path) -> None:

@@ -10,7 +10,7 @@ from typing import Any, Iterator, Sequence
 
 from bench.support.servers import Process, Server
 from tests.e2e.host import workload
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 
 ADDRESS = "10.213.0.1"
 NODE = "node1"
@@ -57,6 +57,6 @@ def reckon_agent(server: Server, wrapper: Sequence[Any] = ()) -> Iterator[Proces
         yield process
     finally:
         process.terminate()
-        process.wait(timeout=PATIENCE_S)
+        process.wait(timeout=TIMEOUT_S)
         subprocess.run([*command, "--down", "--log-level", "warn"], check=True,
                        stdout=subprocess.DEVNULL)

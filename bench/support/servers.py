@@ -12,7 +12,7 @@ import time
 from typing import Any, Callable, Iterator
 
 from tests.e2e import server_group
-from tests.e2e.server_group import PATIENCE_S, expect
+from tests.e2e.server_group import TIMEOUT_S, expect
 from tests.support import https
 
 # A server is idle if it stays below this share of a core for this long.
@@ -66,7 +66,7 @@ class Server:
     def retry(self, method: str, path: str, body: Any = None,
               connection: https.Client | None = None) -> int:
         """Repeat a request until it succeeds. Returns the number of failures."""
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + TIMEOUT_S
         failures = 0
         while True:
             code, text = self.ask(method, path, body, connection)
@@ -102,7 +102,7 @@ class Server:
         """Wait until the process is idle, and return its CPU time at the start of the idle period.
         `cpu` reads that time and defaults to the API server's."""
         cpu = cpu or self.api_cpu
-        for _ in range(int(PATIENCE_S / QUIET_S)):
+        for _ in range(int(TIMEOUT_S / QUIET_S)):
             before = cpu()
             time.sleep(QUIET_S)
             if cpu() - before < QUIET_S * QUIET_SHARE:
@@ -113,7 +113,7 @@ class Server:
         self.connection.close()
         process = self.group.processes.pop(self.api)
         process.terminate()
-        process.wait(timeout=PATIENCE_S)
+        process.wait(timeout=TIMEOUT_S)
         if self.store:
             self.group.start_api()
         else:

@@ -10,11 +10,11 @@ import subprocess
 import threading
 from pathlib import Path
 
-from tests.e2e import polling, server_group
+from tests.e2e import server_group
 from tests.e2e.server_group import expect
 from tests.support import https
+from tests.support.polling import TIMEOUT_S, wait_for
 
-PATIENCE_S = int(os.environ.get("RECKON_PATIENCE", server_group.PATIENCE_S))
 SERVERS = 3
 DISK = "size=2g,nr_inodes=1000"
 # With any size limit, retention runs whenever entries are archived, not just once a minute.
@@ -30,16 +30,8 @@ class NotYet(Exception):
 
 def eventually(attempt, *arguments, **options):
     """Repeat `attempt` while it is refused. A wrong answer is never retried."""
-    for _ in polling.attempts(PATIENCE_S):
-        try:
-            return attempt(*arguments, **options)
-        except (NotYet, *https.ERRORS) as error:
-            reason = error
-    raise SystemExit("still after %d s: %s" % (PATIENCE_S, reason))
-
-
-def until(what, condition):
-    return polling.until(condition, what, PATIENCE_S)
+    return wait_for("a request is not refused", lambda: [attempt(*arguments, **options)],
+                    retry_on=(NotYet, *https.ERRORS))[0]
 
 
 def fetch(client, path, method="GET", codes=(200,)):
@@ -111,7 +103,7 @@ class Cluster(server_group.Group):
 
     def start(self, number, *flags):
         """A server that waits for a repair for too long is killed."""
-        timer = threading.Timer(PATIENCE_S, lambda: self.processes[number].kill())
+        timer = threading.Timer(TIMEOUT_S, lambda: self.processes[number].kill())
         timer.start()
         try:
             super().start(number, "--retention-size", self.retention_mib, "--backup-to",
@@ -121,7 +113,7 @@ class Cluster(server_group.Group):
 
     def stop(self, number):
         self.processes[number].terminate()
-        expect(self.processes[number].wait(PATIENCE_S) == 0, "server %d exits with 0" % number)
+        expect(self.processes[number].wait(TIMEOUT_S) == 0, "server %d exits with 0" % number)
         del self.processes[number]
 
     def restart(self, numbers, *flags):
@@ -141,7 +133,7 @@ class Cluster(server_group.Group):
                 done.stderr))
         return done.stdout
 
-    def admin(self, number, *words, timeout=PATIENCE_S, text=""):
+    def admin(self, number, *words, timeout=TIMEOUT_S, text=""):
         """The same, for a command that connects to this server and no other."""
         return self.command(number, *words, "--server", self.address(number), "--timeout", timeout,
                             text=text)
@@ -163,8 +155,9 @@ class Cluster(server_group.Group):
 
     def wait_for_last_index(self, name, quantifier):
         last = self.last_index()
-        until("%s reaches %d" % (name, last),
-              lambda: quantifier(self.metric(number, name) >= last for number in self.servers))
+        wait_for("%s reaches %d" % (name, last),
+                 lambda: quantifier(self.metric(number, name) >= last for number in self.servers),
+                 retry_on=())
 
     def renew_credentials(self):
         path = Path(self.folder, "kubeconfig")
@@ -175,7 +168,7 @@ class Cluster(server_group.Group):
 
     def client(self, number):
         if number not in self.clients:
-            self.clients[number] = self.connect(number, timeout=PATIENCE_S)
+            self.clients[number] = self.connect(number, timeout=TIMEOUT_S)
         return self.clients[number]
 
     def add_server(self):
@@ -184,9 +177,11 @@ class Cluster(server_group.Group):
             self.programs[number] = self.programs[member]
         self.start(number, "--join", eventually(self.admin, member, "member", "add").strip())
         eventually(fetch, self.client(number), "/readyz")
-        until("server %d votes" % number, lambda: any(
-            (one["address"], one["role"]) == (self.address(number), "voter")
-            for one in self.query(member, "member", "list")))
+        wait_for("server %d votes" % number,
+                 lambda: any(
+                     (one["address"], one["role"]) == (self.address(number), "voter")
+                     for one in self.query(member, "member", "list")),
+                 retry_on=())
 
     def grow_from(self, number):
         """Start a cluster's only server, and add the others."""

@@ -12,11 +12,12 @@ import subprocess
 from pathlib import Path
 
 from tests.aged import archive_file
-from tests.aged.cluster import DISK, NO_LIMIT_MIB, Cluster, NotYet, eventually, fetch, until
+from tests.aged.cluster import DISK, NO_LIMIT_MIB, Cluster, NotYet, eventually, fetch
 from tests.aged.record import NAMESPACE, RESOURCES, Record, put
-from tests.e2e import polling
 from tests.e2e.damage import file_damage
 from tests.e2e.server_group import expect
+from tests.support import polling
+from tests.support.polling import wait_for
 
 FILLER_SIZE = 1000000
 HISTORICAL_SNAPSHOT_MB = 17
@@ -88,7 +89,7 @@ def write_snapshot(run):
 
     client, start = run.cluster.client(run.server()), run.cluster.last_index()
     scribble(client, HISTORICAL_SNAPSHOT_MB - 1, FILLER_SIZE)
-    until("each server has a new historical snapshot", is_written)
+    wait_for("each server has a new historical snapshot", is_written, retry_on=())
 
 
 def prepare_cut(run):
@@ -112,8 +113,8 @@ def write_raft_snapshots(run):
     run.edit()
     last = run.cluster.last_index()
     for number in cluster.servers:
-        until("server %d has a Raft snapshot" % number,
-              lambda at=number: has_raft_snapshot(at, last))
+        wait_for("server %d has a Raft snapshot" % number,
+                 lambda at=number: has_raft_snapshot(at, last), retry_on=())
 
 
 def note_expired(run):
@@ -140,7 +141,7 @@ def retention(run):
     cluster.retention_mib = 1
     cluster.restart(cluster.servers, *FREQUENT_BACKUPS)
     write_raft_snapshots(run)
-    until("the logs are trimmed", lambda: all(map(is_trimmed, cluster.servers)))
+    wait_for("the logs are trimmed", lambda: all(map(is_trimmed, cluster.servers)), retry_on=())
     cluster.retention_mib = NO_LIMIT_MIB
     cluster.restart(cluster.servers)
     note_expired(run)
@@ -152,8 +153,9 @@ def compression(run):
     scribble(run.cluster.client(run.server()), BUNDLE_ENTRIES)
     write_snapshot(run)
     for number in run.cluster.servers:
-        until("server %d has compressed entry %d" % (number, start),
-              lambda at=number: archive_file.last_compressed(run.cluster.data(at)) >= start)
+        wait_for("server %d has compressed entry %d" % (number, start),
+                 lambda at=number: archive_file.last_compressed(run.cluster.data(at)) >= start,
+                 retry_on=())
 
 
 def leaked_value(run, age, resources=RESOURCES):
@@ -215,7 +217,8 @@ def purge(run, age):
         if not entry["isPurged"]
         and [one["name"] for one in entry.get("operations", [])] == ["scratch"])
     eventually(attempt)
-    until("entry %d is purged" % index, lambda: all(map(is_purged, cluster.servers)))
+    wait_for("entry %d is purged" % index, lambda: all(map(is_purged, cluster.servers)),
+             retry_on=())
 
 
 def save_encryption_keys(run):
@@ -246,8 +249,9 @@ def ca_rotation(run, extent):
     for _ in range(3 if extent == "whole" else 1):
         eventually(run.cluster.admin, run.server(), "ca", "rotate")
         for number in run.cluster.servers:
-            until("all servers follow the rotation",
-                  lambda at=number: not run.cluster.query(at, "ca", "status")[0]["notReady"])
+            wait_for("all servers follow the rotation",
+                     lambda at=number: not run.cluster.query(at, "ca", "status")[0]["notReady"],
+                     retry_on=())
         run.cluster.renew_credentials()
 
 
@@ -347,8 +351,8 @@ def jumps_back(cluster):
 def expect_report(run, reason):
     path = NAMESPACE + "events?fieldSelector=reason%3D" + reason
     client = run.cluster.client(run.server())
-    until("there is the event " + reason,
-          lambda: json.loads(eventually(fetch, client, path))["items"])
+    wait_for("there is the event " + reason,
+             lambda: json.loads(eventually(fetch, client, path))["items"], retry_on=())
 
 
 @step("ahead", "one-ahead", "ahead-at-start", "behind")
@@ -368,8 +372,10 @@ def clock_jump(run, how):
     reported = jumps_back(cluster)
     set_clocks(days)
     if how == "behind":  # No client can connect meanwhile: its certificate is not valid yet.
-        until("the servers report the jump", lambda: all(
-            count > before for count, before in zip(jumps_back(cluster), reported)))
+        wait_for("the servers report the jump",
+                 lambda: all(
+                     count > before for count, before in zip(jumps_back(cluster), reported)),
+                 retry_on=())
         set_clocks(0)
     if how != "ahead-at-start":
         expect_report(run, "ClocksDiffer" if how == "one-ahead" else "ClockJumped")

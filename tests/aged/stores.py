@@ -17,10 +17,10 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.aged import archive_file, steps
-from tests.aged.cluster import until
 from tests.aged.record import LOG, Record
 from tests.e2e import server_group
 from tests.support import https
+from tests.support.polling import wait_for
 
 GOLDEN = ROOT / "tests/golden"
 # The golden backups, and the flags that restore them.
@@ -56,8 +56,10 @@ def write_history(group, client):
     edit()
     if has_history:
         steps.scribble(client, steps.HISTORICAL_SNAPSHOT_MB, steps.FILLER_SIZE)
-        until("entries are compressed", lambda: archive_file.last_compressed(group.data(1)) or
-              steps.scribble(client, 1, steps.FILLER_SIZE))
+        wait_for("entries are compressed",
+                 lambda: archive_file.last_compressed(group.data(1)) or
+                 steps.scribble(client, 1, steps.FILLER_SIZE),
+                 retry_on=())
     steps.scribble(client, 1)
     edit()
     return record

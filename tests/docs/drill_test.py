@@ -20,8 +20,8 @@ import tempfile
 import time
 
 from tests.docs import blocks, drill_workload, hosts, setup_test
-from tests.e2e import polling
 from tests.e2e.host import workload
+from tests.support.polling import wait_for
 
 CONTINUOUS = hosts.TOP / "docs/operations/continuous-backup.md"
 SNAPSHOTS = hosts.TOP / "docs/operations/backup-restore.md"
@@ -30,10 +30,6 @@ BACKUP = "/mnt/backup"
 FLAGS = " --journal-size 16 --backup-to " + BACKUP
 PERSISTENT = "/var/lib/reckon/agent/persistent/"
 SHARED = pathlib.Path(drill_workload.SHARED)
-
-
-def until(condition, what):
-    return polling.until(condition, what, hosts.PATIENCE_S)
 
 
 def records(name):
@@ -69,7 +65,7 @@ class Drill:
         for node in self.nodes:
             node.run(re.findall("reckon join .*", output)[2] + "; reckon image import " + archive)
         self.apply(*drill_workload.applications(*(node.name for node in self.nodes)))
-        until(lambda: records("acknowledged"), "the database answers")
+        wait_for("the database answers", lambda: records("acknowledged"), retry_on=())
 
     def join_servers(self, output):
         commands = re.findall("reckon join --role server .*", output)
@@ -102,7 +98,7 @@ class Drill:
     def start(self, *objects):
         self.apply(*objects)
         names = {item["metadata"]["name"] for item in objects}
-        until(lambda: names <= set(records("once")), "the pods have started")
+        wait_for("the pods have started", lambda: names <= set(records("once")), retry_on=())
         self.claims.update((claim["spec"]["volumeName"], name)
                            for name, claim in self.get("pvc").items())
 
@@ -119,7 +115,8 @@ class Drill:
 
     def finish(self, job):
         (SHARED / job).touch()
-        until(lambda: self.get("jobs")[job]["status"].get("succeeded"), "the Job has finished")
+        wait_for("the Job has finished", lambda: self.get("jobs")[job]["status"].get("succeeded"),
+                 retry_on=())
         self.admin.wait("kubectl delete --ignore-not-found job " + job)
 
     def make_changes(self, number, saves_snapshot):
@@ -142,8 +139,10 @@ class Drill:
         for change in self.random.sample(changes, len(changes)):
             change()
         last = self.revision()
-        until(lambda: not {self.volume_of(erased), self.volume_of(expired)}
-              & set(self.directories()), "the volumes are erased")
+        wait_for("the volumes are erased",
+                 lambda: not {self.volume_of(erased), self.volume_of(expired)}
+                 & set(self.directories()),
+                 retry_on=())
         self.admin.wait("reckon backup list %s | awk -F '[.][.]' 'END {exit $2+0 < %d}'"
                         % (BACKUP, last))
         return first, last
@@ -200,11 +199,13 @@ class Drill:
                 and self.pods_agree(lost) and (lost, unknown))
 
     def await_differences(self, condition=bool):
-        for _ in polling.attempts(hosts.PATIENCE_S):
-            if condition(found := self.find_differences()):
-                print(self.seen, flush=True)
-                return found
-        raise SystemExit("the API does not agree with the nodes:\n" + self.seen)
+        def check():
+            found, seen = self.find_differences(), self.seen
+            return condition(found) and (found, seen)
+
+        found, seen = wait_for("the API agrees with the nodes", check, retry_on=())
+        print(seen, flush=True)
+        return found
 
     def resolve(self, lost, unknown):
         volumes = self.get("pv")
@@ -223,10 +224,10 @@ class Drill:
 
     def check_applications(self):
         count = len(records("acknowledged"))
-        until(lambda: len(records("acknowledged")) > count, "requests go on")
+        wait_for("requests go on", lambda: len(records("acknowledged")) > count, retry_on=())
         acknowledged = set(map(int, records("acknowledged")))
         path = self.nodes[0].own / "lib/reckon/agent/persistent" / self.volume_of("database")
-        with contextlib.closing(sqlite3.connect(path / "rows.db", hosts.PATIENCE_S)) as database:
+        with contextlib.closing(sqlite3.connect(path / "rows.db", hosts.TIMEOUT_S)) as database:
             assert acknowledged <= {row for row, in database.execute("select number from rows")}
         assert not records("failed"), records("failed")
         assert set(collections.Counter(records("once")).values()) == {1}, records("once")
@@ -242,8 +243,10 @@ class Drill:
             server.run("systemctl kill --signal=KILL reckon-server")
             self.use(self.servers[place - 1])
             self.admin.wait("kubectl annotate nodes --all --overwrite %s=0" % key)
-            until(lambda: all(node["metadata"]["annotations"][key] != "0"
-                              for node in self.get("nodes").values()), "the nodes respond")
+            wait_for("the nodes respond",
+                     lambda: all(node["metadata"]["annotations"][key] != "0"
+                                 for node in self.get("nodes").values()),
+                     retry_on=())
             server.run("systemctl start reckon-server")
 
     def run_round(self, number, kind):
@@ -294,8 +297,10 @@ def main():
             ticks = len(records("ticks"))
             drill.run_round(number, kind)
             print("round %s passed after %d s" % (kind, time.monotonic() - start), flush=True)
-        until(lambda: len(records("ticks")) > ticks
-              and not drill.get("cronjobs")["tick"]["status"].get("active"), "the CronJob goes on")
+        wait_for("the CronJob goes on",
+                 lambda: len(records("ticks")) > ticks
+                 and not drill.get("cronjobs")["tick"]["status"].get("active"),
+                 retry_on=())
         drill.check_former_server()
         drill.check_pinned_node()
 

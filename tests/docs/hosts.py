@@ -11,12 +11,11 @@ import shutil
 import subprocess
 import sys
 
-from tests.e2e import polling
+from tests.support.polling import TIMEOUT_S, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 
 SYSTEM_PATH = "/usr/sbin:/sbin:/usr/bin:/bin"
-PATIENCE_S = 240
 
 SET_UP = """
 hostname {name}
@@ -53,7 +52,7 @@ def inherited_environment():
 
 
 def ip(words):
-    subprocess.run(["ip", *words.split()], check=True, timeout=PATIENCE_S)
+    subprocess.run(["ip", *words.split()], check=True, timeout=TIMEOUT_S)
 
 
 class Network:
@@ -113,7 +112,7 @@ class Host:
                      "[ ! -d /var/lib/reckon/agent ] || "
                      "reckon agent --config /etc/reckon/agent.yaml --down")
         self.holder.stdin.close()
-        self.holder.wait(timeout=PATIENCE_S)
+        self.holder.wait(timeout=TIMEOUT_S)
 
     def set_address(self, address):
         self.address = address
@@ -126,7 +125,7 @@ class Host:
             ["nsenter", "--target", str(self.holder.pid), "--net", "--mount", "--uts", "bash", "-e",
              "-o", "pipefail", "-c", "cd; " + script],
             env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, check=False, timeout=PATIENCE_S)
+            stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT_S)
         if is_shown:
             print("%s# %s\n%s" % (self.name, script.rstrip(), done.stdout), flush=True)
         return done
@@ -141,10 +140,8 @@ class Host:
 
     def wait(self, script):
         """Repeat commands until they succeed."""
-        for _ in polling.attempts(PATIENCE_S):
-            if self.attempt(script).returncode == 0:
-                return
-        self.run(script)
+        wait_for("%s# %s succeeds" % (self.name, script),
+                 lambda: self.attempt(script).returncode == 0, retry_on=())
 
     def path(self, path):
         """Where the test finds a file of this machine."""

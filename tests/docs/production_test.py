@@ -38,7 +38,7 @@ def start_workload(machines, archive):
           for machine in machines), workload.service("web", "on-host1")))
     first.run("kubectl apply -f workload.json; "
               "kubectl create rolebinding developers --clusterrole edit --group oidc:developers")
-    first.run("kubectl wait --for=condition=Ready pod --all --timeout=%ds" % hosts.PATIENCE_S)
+    first.run("kubectl wait --for=condition=Ready pod --all --timeout=%ds" % hosts.TIMEOUT_S)
     first.wait(SERVICE_WORKS)
 
 

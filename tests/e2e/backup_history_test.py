@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 from tests.aged import archive_file
-from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, Group, enter, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 RETENTION = ("--retention-size", "1")
@@ -134,7 +134,7 @@ def run(group):
     wait_until_shipped(group, 1)
     group.kill(1)
     verified = subprocess.run([group.reckon, "backup", "verify", backup, *key], check=False,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
+                              capture_output=True, text=True, timeout=TIMEOUT_S)
     expect(verified.returncode == 4 and verified.stdout.count("verified") == 2, verified)
     refused = group.run(4, "restore", backup, *key, "--to", str(lost), check=False)
     expect("does not contain that point" in refused.stderr, refused)

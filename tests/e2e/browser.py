@@ -11,7 +11,8 @@ import tempfile
 import urllib.error
 import urllib.request
 
-TIMEOUT_S = 120
+from tests.support.polling import TIMEOUT_S, Timeout, wait_for
+
 KEYS = {"ArrowUp": "\ue013", "ArrowDown": "\ue015", "Enter": "\ue007", "Escape": "\ue00c",
         "Tab": "\ue004", "End": "\ue010", "Home": "\ue011"}
 BUTTON_DOWN, BUTTON_UP = ({"type": name, "button": 0} for name in ("pointerDown", "pointerUp"))
@@ -103,17 +104,19 @@ class Browser:
 
     def wait(self, script, *args):
         """Poll a JavaScript function body until its result is truthy, and return that."""
-        found = self.run("""
+        every_frame = """
             const look = async function () { %s };
-            const end = performance.now() + 60000;
+            const end = performance.now() + 5000;
             for (;;) {
                 const found = await look.apply(null, arguments);
                 if (found || performance.now() > end) { return found; }
                 await new Promise((done) => requestAnimationFrame(done));
-            }""" % script, *args)
-        if not found:
-            raise SystemExit("never: %s %s\n%s" % (script, args, self.text()))
-        return found
+            }""" % script
+        try:
+            return wait_for("%s %s" % (script, args), lambda: self.run(every_frame, *args),
+                            retry_on=(), pause=lambda _seconds: None)
+        except Timeout as timeout:
+            raise Timeout("%s\n%s" % (timeout, self.text())) from None
 
     def text(self):
         return self.run("return document.body.innerText")

@@ -16,8 +16,9 @@ import sys
 import tempfile
 import time
 
-from tests.e2e import desk, machine, polling, traces
+from tests.e2e import desk, machine, traces
 from tests.e2e.streams_test import read_until
+from tests.support import polling
 
 PODS = """
 apiVersion: v1

@@ -15,8 +15,8 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import polling
 from tests.e2e.kubectl_test import TIMEOUT_S, Cluster, kubectls
+from tests.support.polling import wait_for
 
 DEPLOYMENT = {
     "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
@@ -49,11 +49,8 @@ class Here:
         return self.run("kubectl", *words, **options)
 
     def wait_for(self, text, *words):
-        for _ in polling.attempts(TIMEOUT_S):
-            told = self.kubectl(*words)
-            if text in told:
-                return told
-        raise SystemExit("%s: no %r in %s" % (" ".join(words), text, told))
+        return wait_for("kubectl %s prints %r" % (" ".join(words), text),
+                        lambda: text in (told := self.kubectl(*words)) and told, retry_on=())
 
 
 def expect(told, *texts):

@@ -18,9 +18,9 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import polling
 from tests.e2e.machine import TIMEOUT_S, await_leader, kubectls, kubectls_with_conda
 from tests.support import daemon
+from tests.support.polling import wait_for
 
 USERS = 'alice-token,alice,u1,"one,two"\nroot-token,root,u2,system:masters\n'
 
@@ -72,13 +72,13 @@ class Cluster:
 
     def wait_for_voters(self, count):
         """Servers that join become voters when they have caught up."""
-        follow = [self.reckon, "member", "list", "--json", "--data", self.data(1)]
-        for _ in polling.attempts(TIMEOUT_S):
+        def have_joined():
             text = subprocess.run(follow, capture_output=True, text=True, check=True,
                                   timeout=TIMEOUT_S).stdout
-            if len(re.findall(r'voter"?\s*:\s*true|"role"\s*:\s*"voter"', text)) >= count:
-                return
-        raise SystemExit("not all servers vote: %s" % text)
+            return len(re.findall(r'voter"?\s*:\s*true|"role"\s*:\s*"voter"', text)) >= count
+
+        follow = [self.reckon, "member", "list", "--json", "--data", self.data(1)]
+        wait_for("all servers vote", have_joined, retry_on=())
 
     def leader(self):
         return await_leader(self.reckon, self.data(min(self.servers)))

@@ -16,12 +16,12 @@ import subprocess
 import sys
 import urllib.request
 
-from tests.e2e import polling, traces
+from tests.e2e import traces
 from tests.e2e.fixtures import api_wait
 from tests.programs import conda
-from tests.support import daemon, https
+from tests.support import daemon, https, polling
+from tests.support.polling import TIMEOUT_S, wait_for
 
-TIMEOUT_S = 180
 WAIT = "--timeout=%ds" % TIMEOUT_S
 TOP = os.path.realpath(os.path.join(os.path.dirname(__file__), "..", ".."))
 MANIFEST = os.path.join(TOP, "docs/examples/httpd2-deploy1.yaml")
@@ -107,7 +107,7 @@ def await_leader(reckon, data):
                               text=True, check=False, timeout=TIMEOUT_S)
         return re.search(r"^(\d+)\s.*\bleader\b", done.stdout, re.MULTILINE)
 
-    return int(polling.until(find, "there is a leader", TIMEOUT_S).group(1))
+    return int(wait_for("there is a leader", find).group(1))
 
 
 class Machine:
@@ -278,7 +278,7 @@ class Machine:
         for process in self.processes("server", "server%d" % number):
             print("kill -9 server %d" % number, flush=True)
             os.kill(process, signal.SIGKILL)
-        index = polling.until(lambda: max(self.applied(other), 0), "a server responds", TIMEOUT_S)
+        index = wait_for("a server responds", lambda: max(self.applied(other), 0))
         self.until(lambda: self.applied(number) >= index, "server %d is back" % number)
 
     def processes(self, command, name):
@@ -332,10 +332,12 @@ class Machine:
 
     def await_output(self, *words, expect):
         """Repeat a kubectl command until its output matches, as events and logs arrive late."""
-        for _ in polling.attempts(TIMEOUT_S):
-            if re.search(expect, self.k(*words, code=None, tells=False), re.DOTALL):
-                return
-        self.k(*words, expect=expect)
+        try:
+            wait_for("kubectl %s prints %r" % (" ".join(words), expect),
+                     lambda: re.search(expect, self.k(*words, code=None, tells=False), re.DOTALL))
+        except polling.Timeout:
+            self.k(*words, code=None)  # Shows its standard error too.
+            raise
 
     def get(self, *words):
         """The items of a list, or the object."""
@@ -346,7 +348,7 @@ class Machine:
         return value.get("items", value)
 
     def until(self, claim, what):
-        api_wait.until(claim, what, TIMEOUT_S)
+        api_wait.watch_until(claim, what)
 
     def expect_nodes(self):
         """All take pods: they are ready, and the taint of a node that is not has gone."""

@@ -14,8 +14,9 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import machine, polling, traces
+from tests.e2e import machine, traces
 from tests.support import daemon
+from tests.support.polling import wait_for
 
 ADDRESS = "10.213.0.1"
 SLEEP = "sleep 3617"  # No pod of another test runs this command.
@@ -66,10 +67,9 @@ def check(node, kubectl, image):
     subprocess.run([kubectl, "--kubeconfig", config, "wait", "--for=condition=Ready", "pod/web",
                     "--timeout=%ds" % machine.TIMEOUT_S], check=True)
     for form in ("/log/containers/web_default_web-*.log", "/log/pods/default_web_*/web/0.log"):
-        path, = polling.until(lambda: glob.glob(node.folder + form), form + " exists",
-                              machine.TIMEOUT_S)
-        polling.until(lambda: b" stdout F hello\n" in traces.read(path),
-                      path + " has the pod's output", machine.TIMEOUT_S)
+        path, = wait_for(form + " exists", lambda: glob.glob(node.folder + form), retry_on=())
+        wait_for(path + " has the pod's output", lambda: b" stdout F hello\n" in traces.read(path),
+                 retry_on=())
     if "stop it first" not in node.run("agent", *node.flags, "--down", code=1):
         raise SystemExit("a node that runs was removed")
     node.end(node.agent)

@@ -15,15 +15,10 @@ import re
 import sys
 import tempfile
 
-from tests.e2e import polling
 from tests.e2e.kubectl_test import Cluster, Session, kubectls
+from tests.support.polling import wait_for
 
 SERVERS = 3
-PATIENCE_S = 180
-
-
-def await_that(what, claim):
-    polling.until(claim, what, PATIENCE_S)
 
 
 def items(session, *words):
@@ -52,25 +47,25 @@ def owned(name, owner):
 
 def scale(session, name, replicas):
     session.run("scale", "replicaset", name, "--replicas=%d" % replicas, expect="scaled")
-    await_that("%d pods of %s" % (replicas, name),
-               lambda: len(names(session, "pods", "-l", "app=" + name)) == replicas)
+    wait_for("%d pods of %s" % (replicas, name),
+             lambda: len(names(session, "pods", "-l", "app=" + name)) == replicas)
 
 
 def begin(session):
     session.run("create", "namespace", session.namespace, expect="created")
-    await_that("a service account", lambda: names(session, "serviceaccounts") == ["default"])
-    await_that("a certificate",
-               lambda: names(session, "configmaps") == ["kube-root-ca.crt"])
+    wait_for("a service account", lambda: names(session, "serviceaccounts") == ["default"])
+    wait_for("a certificate", lambda: names(session, "configmaps") == ["kube-root-ca.crt"])
     session.run("create", "-f", "-", stdin=replicaset("web", 3), expect="created")
-    await_that("three pods", lambda: len(names(session, "pods")) == 3)
-    await_that("events", lambda: len(items(session, "events")) >= 3)
+    wait_for("three pods", lambda: len(names(session, "pods")) == 3)
+    wait_for("events", lambda: len(items(session, "events")) >= 3)
     session.run("describe", "replicaset", "web", expect=r"SuccessfulCreate .* Created pod: web-")
     scale(session, "web", 5)
     for place in (1, 2):
         session.run("create", "-f", "-", expect="created", stdin=json.dumps(
             {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node%d" % place}}))
-    await_that("networks", lambda: [node["spec"].get("podCIDR") for node in items(session, "nodes")]
-               == ["10.244.0.0/24", "10.244.1.0/24"])
+    wait_for("networks",
+             lambda: [node["spec"].get("podCIDR") for node in items(session, "nodes")]
+             == ["10.244.0.0/24", "10.244.1.0/24"])
 
 
 def renew(session, second):
@@ -103,23 +98,23 @@ def finish(session):
     scale(session, "web", 2)
     lost = names(session, "pods")[0]
     session.run("delete", "pod", lost, expect="deleted")
-    await_that("a pod instead", lambda: len(set(names(session, "pods")) - {lost}) == 2)
+    wait_for("a pod instead", lambda: len(set(names(session, "pods")) - {lost}) == 2)
     session.run("create", "configmap", "root", expect="created")
     root = json.loads(session.run("get", "configmap", "root", "-o", "json"))
     session.run("create", "-f", "-", stdin=owned("child", root), expect="created")
     session.run("create", "-f", "-", stdin=owned("lost", {**root, "metadata": {
         "name": "none", "uid": "00000000-0000-4000-8000-000000000000"}}), expect="created")
-    await_that("a dependent without owner to go", lambda: "lost" not in names(session, "cm"))
+    wait_for("a dependent without owner to go", lambda: "lost" not in names(session, "cm"))
     session.run("delete", "configmap", "root", expect="deleted")
-    await_that("a dependent to follow", lambda: "child" not in names(session, "cm"))
+    wait_for("a dependent to follow", lambda: "child" not in names(session, "cm"))
     session.run("delete", "replicaset", "web", "--cascade=orphan", expect="deleted")
     if len(names(session, "pods")) != 2:
         raise SystemExit("orphans did not stay")
     session.run("create", "-f", "-", stdin=replicaset("web", 2), expect="created")
-    await_that("adoption", lambda: all(
-        "ownerReferences" in pod["metadata"] for pod in items(session, "pods")))
+    wait_for("adoption",
+             lambda: all("ownerReferences" in pod["metadata"] for pod in items(session, "pods")))
     session.run("delete", "replicaset", "web", "--cascade=foreground", expect="deleted")
-    await_that("no pods", lambda: not names(session, "pods"))
+    wait_for("no pods", lambda: not names(session, "pods"))
     session.run("delete", "namespace", session.namespace, expect="deleted")
     session.run("get", "namespace", session.namespace, code=1, expect="NotFound")
 

@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 
-from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, Group, enter, expect, wait_for
 
 SERVERS = (1, 2, 3)
 WRITERS = 6
@@ -66,7 +66,7 @@ def expect_all(group, number, acknowledged):
 def incarnation(group, number):
     """Read the cluster's incarnation from the API server's certificate."""
     host = "127.0.0.%d" % number
-    with socket.create_connection((host, 6443), PATIENCE_S) as plain, group.tls.wrap_socket(
+    with socket.create_connection((host, 6443), TIMEOUT_S) as plain, group.tls.wrap_socket(
             plain, server_hostname=host) as secured:
         found = re.search(r"reckon:incarnation:(\d+)", str(secured.getpeercert()["subject"]))
     return int(found.group(1)) if found else 0
@@ -92,7 +92,7 @@ def check_former_members():
         with socket.create_server(("127.0.0.1", 7420)):  # Server 1 never answers.
             group.start(2)
             for number in (3, 4, 5):
-                group.processes[number].wait(PATIENCE_S)
+                group.processes[number].wait(TIMEOUT_S)
         first = wait_for("the recovered server shows an incarnation", lambda: incarnation(group, 2))
         group.start(6, "--join", group.run(2, "member", "add").stdout.strip())
         wait_for("a new server shows it too", lambda: incarnation(group, 6) == first)

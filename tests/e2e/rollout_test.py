@@ -21,10 +21,10 @@ import sys
 import tempfile
 import threading
 
-from tests.e2e import kubectl_test, polling
+from tests.e2e import kubectl_test
 from tests.support import https
+from tests.support.polling import TIMEOUT_S, wait_for
 
-TIMEOUT_S = 120
 NODES = ("n1", "n2", "n3")
 
 DEPLOYMENT = {
@@ -68,15 +68,12 @@ class Client:
 
     def request(self, method, path, body=None, kind="application/json"):
         """Again while no server can answer."""
-        for _ in polling.attempts(TIMEOUT_S):
-            try:
-                with self.open() as connection:
-                    status, text = connection.fetch(method, path, body, kind)
-                if status < 500:
-                    return status, json.loads(text)
-            except (OSError, http.client.HTTPException):
-                pass
-        raise SystemExit("no server answers %s %s" % (method, path))
+        def attempt():
+            with self.open() as connection:
+                status, text = connection.fetch(method, path, body, kind)
+            return status < 500 and (status, json.loads(text))
+
+        return wait_for("a server answers %s %s" % (method, path), attempt, retry_on=https.ERRORS)
 
 
 class Kubelets(threading.Thread):
@@ -199,9 +196,8 @@ class Trial:
         check("successfully rolled out" in text, "rollout status says: " + text)
         check(self.images() == {image}, "pods of %s, not of %s" % (self.images(), image))
         # A smaller size counts as rolled out before the pods that are too many are gone.
-        polling.until(
-            lambda: self.get("deployment", "web")["status"].get("availableReplicas") == replicas,
-            "%d pods are available" % replicas, TIMEOUT_S)
+        wait_for("%d pods are available" % replicas, lambda: replicas ==
+                 self.get("deployment", "web")["status"].get("availableReplicas"), retry_on=())
 
     def bounds(self, most, fewest):
         check(self.kubelets.most <= most, "%d pods, at most %d" % (self.kubelets.most, most))
@@ -228,12 +224,9 @@ class Trial:
         self.end()
 
     def undo(self):
-        for _ in polling.attempts(TIMEOUT_S):  # The annotation reaches the ReplicaSet later.
-            history = self.run("rollout", "history", "deployment", "web")
-            if re.search(r"^2 +two$", history, re.MULTILINE):
-                break
+        history = wait_for("the annotation has reached the ReplicaSet", lambda: re.search(
+            r"^2 +two$", self.run("rollout", "history", "deployment", "web"), re.MULTILINE)).string
         check(re.search(r"^1 +<none>$", history, re.MULTILINE), "history: " + history)
-        check(re.search(r"^2 +two$", history, re.MULTILINE), "history: " + history)
         self.kubelets.reset()
         text = self.run("rollout", "undo", "deployment", "web", "--to-revision=1")
         check("rolled back" in text, "undo says: " + text)
@@ -288,7 +281,7 @@ class Trial:
         self.run("delete", "replicasets", "--all", "--wait=false")
 
     def rolled_out_to_nothing(self):
-        polling.until(lambda: not self.get("pods")["items"], "no pods are left", TIMEOUT_S)
+        wait_for("no pods are left", lambda: not self.get("pods")["items"], retry_on=())
 
 
 def main():

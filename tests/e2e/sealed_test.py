@@ -16,8 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import polling
 from tests.e2e.kubectl_test import TIMEOUT_S, Cluster, kubectls
+from tests.support.polling import wait_for
 
 VALUE = "the-hedgehog-sleeps-under-the-woodpile"
 CODED = base64.b64encode(VALUE.encode()).decode()
@@ -74,10 +74,8 @@ class Here:
         return base64.b64decode(coded).decode()
 
     def wait_for(self, text, *words):
-        for _ in polling.attempts(TIMEOUT_S):
-            if text in self.run(*words):
-                return
-        raise SystemExit("%s: no %r in %s" % (" ".join(words), text, self.run(*words)))
+        wait_for("%s prints %r" % (" ".join(words), text), lambda: text in self.run(*words),
+                 retry_on=())
 
 
 def write_more(here):

@@ -6,10 +6,9 @@ import os
 import subprocess
 import sys
 
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.support import daemon, https
-
-PATIENCE_S = 180
+from tests.support.polling import TIMEOUT_S, wait_for
 
 
 def enter():
@@ -22,18 +21,6 @@ def enter():
         os.execvp("unshare", ["unshare", "--net", "--mount", *sys.orig_argv])
     os.environ["PATH"] = machine.path()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-
-
-def wait_for(what, look):
-    """Call `look` until it returns something true, and return that."""
-    for _ in polling.attempts(PATIENCE_S):
-        try:
-            found = look()
-        except (*https.ERRORS, subprocess.CalledProcessError):
-            found = None
-        if found:
-            return found
-    raise SystemExit("timed out waiting until " + what)
 
 
 def expect(is_true, what):
@@ -71,7 +58,7 @@ class Group:
 
     def run(self, number, *words, check=True):
         return subprocess.run(self.reckon_command(number, *words, "--data", self.data(number)),
-                              check=check, capture_output=True, text=True, timeout=PATIENCE_S)
+                              check=check, capture_output=True, text=True, timeout=TIMEOUT_S)
 
     def status(self, number):
         return json.loads(self.run(number, "status", "--json").stdout)
@@ -128,4 +115,4 @@ class Group:
 
     def kubectl(self, number, *words):
         return subprocess.run(self.kubectl_command(number, *words), check=True,
-                              capture_output=True, text=True, timeout=PATIENCE_S).stdout
+                              capture_output=True, text=True, timeout=TIMEOUT_S).stdout

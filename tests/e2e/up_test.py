@@ -21,8 +21,7 @@ import tempfile
 
 from tests.e2e import traces
 from tests.support import daemon
-
-TIMEOUT_S = 120
+from tests.support.polling import TIMEOUT_S
 
 
 class Up:

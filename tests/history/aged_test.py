@@ -16,6 +16,7 @@ import tempfile
 
 from tests.history import world
 from tests.history.redaction_test import JOURNAL_MIB, PATH
+from tests.support.polling import wait_for
 
 PASSWORD = "older-than-the-log"
 RETENTION_MIB = 70
@@ -68,15 +69,10 @@ def revision_for_all(cluster):
     return None
 
 
-def wait_for(api, revision, is_wanted):
-    """Poll until the ConfigMap at `revision` satisfies `is_wanted`, which depends on background
-    work in the server. A watch that times out serves as the pause between polls."""
-    for _ in range(world.TIMEOUT_S):
-        found = as_of(api, revision)
-        if found is not None and is_wanted(found):
-            return
-        api.client.fetch("GET", PATH + "?watch=1&timeoutSeconds=1&labelSelector=nobody")
-    raise SystemExit("as of revision %d it is %s" % (revision, found))
+def wait_for_state(api, revision, is_wanted):
+    """The ConfigMap at `revision` depends on background work in the server."""
+    wait_for("the ConfigMap at revision %d is as expected" % revision,
+             lambda: (found := as_of(api, revision)) is not None and is_wanted(found), retry_on=())
 
 
 def is_redacted(found):
@@ -100,15 +96,15 @@ def check(cluster, api):
     cluster.wait_for_voters(2)
     apis = [world.Api(cluster, 1), world.Api(cluster, 2)]
     for one in apis:
-        wait_for(one, revision, lambda found: found["data"] == {"p": PASSWORD})
+        wait_for_state(one, revision, lambda found: found["data"] == {"p": PASSWORD})
 
     apis[0].ask("PATCH", PATH + "/keys", {"data": {"p": "new"}}, form=world.PATCHES["merge"])
     told = cluster.run("redact", "cm/keys", "--yes", "--data", cluster.data(1))
     if "older than the oldest retained entry" not in told:
         raise SystemExit("the oldest version is not named:\n" + told)
     for one in apis:
-        wait_for(one, revision, is_redacted)
-        wait_for(one, one.revision(), lambda found: found.get("data") == {"p": "new"})
+        wait_for_state(one, revision, is_redacted)
+        wait_for_state(one, one.revision(), lambda found: found.get("data") == {"p": "new"})
     for number in (1, 2):
         print(cluster.run("log", "verify", "--decisions", "--data", cluster.data(number)))
     if any(cluster.stop()):

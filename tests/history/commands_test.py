@@ -20,8 +20,8 @@ import sys
 import tempfile
 import termios
 
-from tests.e2e import polling
 from tests.history import world
+from tests.support.polling import wait_for
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 RBAC = "rbac.authorization.k8s.io"
@@ -152,7 +152,7 @@ def watch_prints_each_change_once(shell):
             for values in "", "123", "45":
                 expected += [shell.patch("watched", data={"a": value}) for value in values]
                 shell.patch("labelled", data={"a": values})
-                polling.until(lambda: printed() == expected, "it is printed", world.TIMEOUT_S)
+                wait_for("it is printed", lambda: printed() == expected, retry_on=())
         finally:
             watch.terminate()
     with open("/dev/full", "wb") as full:
@@ -196,7 +196,7 @@ def an_empty_revert_fails_if_the_change_stays(shell):
     shell.api.ask("POST", "/api/v1/nodes", {"metadata": {"name": "cordoned"},
                                             "spec": {"unschedulable": True}})
     allocation = "node/cordoned --grep podCIDR"
-    polling.until(lambda: shell.listed(allocation), "the node has a CIDR", world.TIMEOUT_S)
+    wait_for("the node has a CIDR", lambda: shell.listed(allocation), retry_on=())
     assert "itself" in shell.run("revert %d" % shell.listed(allocation)[0], 1).stderr
     shell.api.ask("DELETE", "/api/v1/nodes/cordoned")
 
@@ -372,8 +372,8 @@ def create_unschedulable_workloads(shell):
 
 
 def incidents_start_with_a_list(shell):
-    polling.until(lambda: len(shell.api.get("/record/incidents")["items"]) == 2,
-                  "both are incidents", world.TIMEOUT_S)
+    wait_for("both are incidents", lambda: len(shell.api.get("/record/incidents")["items"]) == 2,
+             retry_on=())
     overview, _, details = shell.run("incidents -A").stdout.partition("\n\n")
     ids = [row.split()[0] for row in overview.splitlines()[1:]]
     assert len(ids) == 2 and ids == re.findall(r"id: +(\w+)", details)
@@ -392,8 +392,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-commands-") as folder:
         cluster, api = world.start(sys.argv[1], folder)
         try:
-            polling.until(lambda: len(api.get("/api/v1/configmaps")["items"]) >= 5,
-                          "the built-in objects exist", world.TIMEOUT_S)
+            wait_for("the built-in objects exist",
+                     lambda: len(api.get("/api/v1/configmaps")["items"]) >= 5, retry_on=())
             for case in (create_unschedulable_workloads,
                          show_prints_a_whole_entry, grep_cannot_test_guesses,
                          labels_count_before_and_after, watch_prints_each_change_once,

@@ -13,8 +13,9 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import polling, server_group
+from tests.e2e import server_group
 from tests.e2e.server_group import expect, wait_for
+from tests.support import polling
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 VALUE = os.urandom(16).hex()
@@ -34,7 +35,7 @@ def write(group, name, values):
 def fillers(group):
     """Large values, until a historical snapshot has started the compression."""
     yield from (sign * FILLER_SIZE for sign in "+-" * 10)
-    for turn, _ in enumerate(polling.attempts(server_group.PATIENCE_S)):
+    for turn, _ in enumerate(polling.attempts(server_group.TIMEOUT_S)):
         if has_columns(group, 1):
             return
         if turn < 20:  # The first attempt at a snapshot may have come too early.

@@ -17,8 +17,8 @@ import sys
 import tempfile
 import threading
 
-from tests.e2e import polling
 from tests.history import world
+from tests.support import polling
 
 LABEL = "tier"
 NAMES = 40

@@ -5,8 +5,8 @@ import base64
 import gzip
 import json
 
-from tests.e2e import polling
 from tests.history import world
+from tests.support.polling import wait_for
 
 CORE = "/api/v1/namespaces/default/"
 APPS = "/apis/apps/v1/namespaces/default/"
@@ -60,7 +60,7 @@ def plant(api, value):
     api.ask("POST", CORE + "events", {
         "metadata": {"name": "failed"}, "message": "cannot log in with " + value,
         "involvedObject": {"kind": "Pod", "name": "db-0", "namespace": "default"}})
-    polling.until(lambda: len(api.get(CORE + "pods")["items"]) == 2, "pods exist", world.TIMEOUT_S)
+    wait_for("pods exist", lambda: len(api.get(CORE + "pods")["items"]) == 2, retry_on=())
     patch(api, CORE + "pods/db-0/status", {"status": {"message": "wrong password " + value}})
     api.client.ask("PATCH", CORE + "configmaps/settings", {"data": {"size": "1"}},
                    headers={"Reckon-Reason": "for " + value})
@@ -81,17 +81,18 @@ def remove(api, value):
           {"metadata": {"annotations": None}, "data": {"url": None}})
     patch(api, CORE + "secrets/login",
           {"metadata": {"annotations": None}, "data": {"password": encode(b"changed")}})
-    for _ in polling.attempts(world.TIMEOUT_S):
+
+    def is_removed():
         paths = holders(api, value)
-        if not paths:
-            return
         for path in reversed(paths):  # Owners first.
             try:
                 api.ask("DELETE", path)
             except world.Refused as refused:
                 if refused.code != 404:
                     raise
-    raise SystemExit("still live: %s" % holders(api, value))
+        return not paths
+
+    wait_for("no live object has the value", is_removed, retry_on=())
 
 
 def watched(api, path, revision):

@@ -16,8 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import polling
 from tests.history import leak_routes, world
+from tests.support.polling import wait_for
 
 JOURNAL_MIB = 16  # The minimum journal size.
 PATH = "/api/v1/namespaces/default/configmaps"
@@ -85,11 +85,9 @@ def check_routes(cluster, api, numbers, value):
     done = redact(cluster, "secret/login", "--field", "password", "--yes")
     expect(done.stdout, *leak_routes.HOLDERS, "the details of a request", "audit sinks of server 1")
     for number in numbers:
-        for _ in polling.attempts(world.TIMEOUT_S):
-            if not (found := leak_routes.leaks(cluster, number, value, first, last)):
-                break
-        else:
-            raise SystemExit("server %d still tells the value: %s" % (number, found))
+        wait_for("server %d no longer returns the value" % number,
+                 lambda at=number: not leak_routes.leaks(cluster, at, value, first, last),
+                 retry_on=())
         cluster.run("log", "verify", "--since", checkpoint, "--data", cluster.data(number))
     expect(redact(cluster, "--value-stdin", value=value, code=1).stderr, "has no copy")
     check_history(cluster, api)
@@ -121,11 +119,8 @@ def run(options, folder):
         for place in range(len(values)):
             cluster.run("redact", "cm/one%d" % place, "--yes", "--data", cluster.data(1))
         wanted += [form.encode() for form in leak_routes.forms(planted)]
-        for _ in polling.attempts(world.TIMEOUT_S):
-            if not (found := files_with(cluster, wanted, numbers)):
-                break
-        else:
-            raise SystemExit("still there: %s" % sorted(found))
+        wait_for("no file has the values", lambda: not files_with(cluster, wanted, numbers),
+                 retry_on=())
         print("%d values are in 0 bytes of %d data directories" % (len(values), options.servers))
         for number in numbers:
             print(cluster.run("log", "verify", "--data", cluster.data(number)).strip()[:100])

@@ -18,8 +18,8 @@ import sys
 import tempfile
 import urllib.parse
 
-from tests.e2e import polling
-from tests.history.world import TIMEOUT_S, Refused, start
+from tests.history.world import Refused, start
+from tests.support.polling import wait_for
 
 MARKER = "only-for-the-first-owner"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
@@ -163,11 +163,9 @@ def check_audit(cluster, api):
 
 
 def expect_audited(cluster, user, key):
-    for _ in polling.attempts(TIMEOUT_S):
-        entries = cluster.run("log", "show", "--user", user, "--data", cluster.data(1))
-        if key in entries:
-            return
-    raise SystemExit("the audit log does not have the read: %s" % entries)
+    wait_for("the audit log has the read",
+             lambda: key in cluster.run("log", "show", "--user", user, "--data", cluster.data(1)),
+             retry_on=())
 
 
 def run(cluster, api):

@@ -19,8 +19,8 @@ import sys
 import tempfile
 import threading
 
-from tests.e2e import polling
 from tests.history import world
+from tests.support.polling import wait_for
 
 
 def join(left, right):
@@ -90,13 +90,9 @@ def put(api, count):
                 {"metadata": {"generateName": "one-%d-" % number}})
 
 
-def wait_for(cluster, *words):
-    """The server's status, once it has all of the words."""
-    for _ in polling.attempts(world.TIMEOUT_S):
-        told = cluster.run("status", "--data", cluster.data(1))
-        if all(word in told.split() for word in words):
-            return
-    raise SystemExit("no %s in %s" % (words, told))
+def wait_for_status(cluster, word):
+    wait_for("the server's status says " + word,
+             lambda: word in cluster.run("status", "--data", cluster.data(1)).split(), retry_on=())
 
 
 def doctor(cluster):
@@ -106,28 +102,27 @@ def doctor(cluster):
 
 
 def check(cluster, api, server):
-    wait_for(cluster, "away")
+    wait_for_status(cluster, "away")
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    wait_for(cluster, "good")
+    wait_for_status(cluster, "good")
     if cluster.stop() != [0]:
         raise SystemExit("the server did not end well")
     shutil.copytree(cluster.data(1), cluster.data(1) + ".before")
     cluster.start(1)
     api = world.Api(cluster)
     put(api, 50)
-    wait_for(cluster, "good")
+    wait_for_status(cluster, "good")
     while Witness.size < 50:
         put(api, 1)
     cluster.stop()
     shutil.rmtree(cluster.data(1))
     os.rename(cluster.data(1) + ".before", cluster.data(1))
     cluster.start(1)
-    wait_for(cluster, "contradicts")  # The log is now shorter than the witnessed one.
+    wait_for_status(cluster, "contradicts")  # The log is now shorter than the witnessed one.
     put(world.Api(cluster), Witness.size)
     seen = Witness.answers.count(422)
-    polling.until(lambda: Witness.answers.count(422) > seen, "the witness refuses other entries",
-                  world.TIMEOUT_S)
-    wait_for(cluster, "contradicts")
+    wait_for("the witness refuses other entries", lambda: Witness.answers.count(422) > seen)
+    wait_for_status(cluster, "contradicts")
     if not doctor(cluster).startswith("error "):
         raise SystemExit("the doctor says: %s" % doctor(cluster))
     with open(os.path.join(cluster.folder, "trace1"), encoding="utf-8") as trace:

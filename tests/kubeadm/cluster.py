@@ -8,6 +8,7 @@ As a program, it starts one for experiments, and removes it on SIGINT or SIGTERM
 import argparse
 import base64
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -17,19 +18,20 @@ import subprocess
 import time
 
 from tests.docs import hosts
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.kubeadm import machines
-from tests.kubeadm.machines import PATIENCE_S
+from tests.kubeadm.machines import TIMEOUT_S
 from tests.programs.harness import expect, has_condition
-from tests.support import https
+from tests.support import https, polling
 
 STARTED = time.monotonic()
 API_PORT = 6443
 BALANCER = 100
 POD_RANGE, SERVICE_RANGE = "10.244.0.0/16", "10.96.0.0/12"
 ENCRYPTION = "/etc/kubernetes/encryption"
-WAIT = "--timeout=%ds" % PATIENCE_S
+WAIT = "--timeout=%ds" % TIMEOUT_S
 NO_RESPONSE = OSError, http.client.HTTPException
+wait_for = functools.partial(polling.wait_for, retry_on=NO_RESPONSE, timeout_s=TIMEOUT_S)
 # The preflight checks ask for kernel modules, systemd and free cores.
 UNCHECKED = "--ignore-preflight-errors=all"
 # conda-forge's etcd has no /livez and /readyz.
@@ -52,15 +54,6 @@ listen api
 
 def announce(title):
     print("=== %s (at %d s)" % (title, time.monotonic() - STARTED))
-
-
-def wait_for(what, look):
-    """Call `look` until it returns something true, and return that. The API may be down."""
-    for _ in polling.attempts(PATIENCE_S):
-        with contextlib.suppress(*NO_RESPONSE):
-            if found := look():
-                return found
-    raise SystemExit("timed out waiting until " + what)
 
 
 class Cluster(machines.Network):
@@ -174,7 +167,7 @@ class Cluster(machines.Network):
     def revision(self):
         return self.ask("GET", "/api/v1/namespaces")[1]["metadata"]["resourceVersion"]
 
-    def connect(self, tls=None, address=None, token=None, timeout=PATIENCE_S):
+    def connect(self, tls=None, address=None, token=None, timeout=TIMEOUT_S):
         tls = self.anonymous_tls() if token else tls or self.tls
         return https.Client("%s:%d" % (address or self.endpoint, API_PORT), tls, token,
                             timeout=timeout)
@@ -188,14 +181,8 @@ class Cluster(machines.Network):
 
     def wait_for_code(self, code, *request, **options):
         """Repeat a request until it gets this status code. Returns the response."""
-        for _ in polling.attempts(PATIENCE_S):
-            try:
-                last = self.ask(*request, **options)
-            except NO_RESPONSE as error:
-                last = None, error
-            if last[0] == code:
-                return last[1]
-        raise SystemExit("%s: expected %d, not %s" % (request[:2], code, last))
+        return wait_for("%s gets %d" % (request[:2], code),
+                        lambda: (last := self.ask(*request, **options))[0] == code and last)[1]
 
     def read(self, path):
         """The items of a list, or the object."""
@@ -205,7 +192,7 @@ class Cluster(machines.Network):
 
     def apply(self, *objects):
         subprocess.run(self.command(["apply", "-f", "-"]), check=True, text=True,
-                       input="\n".join(map(json.dumps, objects)), timeout=PATIENCE_S)
+                       input="\n".join(map(json.dumps, objects)), timeout=TIMEOUT_S)
 
     # The interface of machine.Machine, which the cases of tests/e2e use.
 

@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from tests.docs import blocks
 from tests.e2e import workloads_test
 from tests.kubeadm import extension, images, machines, manifests
-from tests.kubeadm.cluster import PATIENCE_S, WAIT, Cluster, announce, wait_for
+from tests.kubeadm.cluster import TIMEOUT_S, WAIT, Cluster, announce, wait_for
 from tests.kubeadm.manifests import SHOP
 from tests.programs.harness import expect
 
@@ -93,14 +93,14 @@ def logs_exec_and_port_forward_work(cluster):
     for websockets in "true", "false":
         done = cluster.first.attempt(
             "seq 100000 | KUBECTL_REMOTE_COMMAND_WEBSOCKETS=%s timeout %d kubectl -n shop exec -i "
-            "web-0 -- sh -c 'wc -l; exit 7'" % (websockets, PATIENCE_S), is_shown=True)
+            "web-0 -- sh -c 'wc -l; exit 7'" % (websockets, TIMEOUT_S), is_shown=True)
         expect(done.returncode == 7 and done.stdout.startswith("100000\n"), "output and exit code")
         command = ["env", "KUBECTL_PORT_FORWARD_WEBSOCKETS=" + websockets,
                    *cluster.command(["-n", "shop", "port-forward", "web-0", ":80"])]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as forward:
             try:
                 address = re.search(r"from (\S+)", forward.stdout.readline())[1]
-                with urllib.request.urlopen("http://" + address, timeout=PATIENCE_S) as page:
+                with urllib.request.urlopen("http://" + address, timeout=TIMEOUT_S) as page:
                     expect(page.read() == b"v1\n", "the page through a forwarded port")
             finally:
                 forward.kill()

@@ -18,16 +18,17 @@ import sys
 import tempfile
 
 from tests.docs import hosts
-from tests.e2e import polling
 from tests.kubeadm import images
 from tests.programs import harness
+from tests.support import polling
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[1]
 
 ROUTER = "10.0.0.254"
-TIMEOUT_S = 600
-PATIENCE_S = int(os.environ.get("RECKON_PATIENCE", 300))
+COMMAND_TIMEOUT_S = 600
+# kubeadm and the kubelet have periods and back-offs of minutes.
+TIMEOUT_S = int(os.environ.get("RECKON_PATIENCE", 300))
 CONTAINERD = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"),
                           "unpacked/containerd/usr/bin")
 CONTAINERD_CONFIG = """version = 2
@@ -87,7 +88,7 @@ class Machine(hosts.Host):
 
     def close(self):
         self.holder.stdin.close()
-        self.holder.wait(timeout=TIMEOUT_S)
+        self.holder.wait(timeout=COMMAND_TIMEOUT_S)
 
     def command(self, script):
         return [self.own / "run", "bash", "-e", "-o", "pipefail", "-c", script]
@@ -95,20 +96,21 @@ class Machine(hosts.Host):
     def attempt(self, script, is_shown=False):
         done = subprocess.run(self.command(script), stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
-                              timeout=TIMEOUT_S)
+                              timeout=COMMAND_TIMEOUT_S)
         if is_shown:
             print("%s# %s\n%s" % (self.name, script.rstrip(), done.stdout))
         return done
 
     def wait(self, script, pattern=""):
         """Repeat commands until they succeed and their output matches. Returns the output."""
-        for _ in polling.attempts(PATIENCE_S):
+        def attempt():
             done = self.attempt(script)
-            if done.returncode == 0 and re.search(pattern, done.stdout, re.DOTALL):
-                print("%s# %s\n%s" % (self.name, script, done.stdout))
-                return done.stdout
-        raise SystemExit("timed out waiting for success and output like %r: %s# %s\n%s"
-                         % (pattern, self.name, script, done.stdout))
+            return done.returncode == 0 and re.search(pattern, done.stdout, re.DOTALL) and done
+
+        output = polling.wait_for("%s# %s succeeds with output like %r" % (
+            self.name, script, pattern), attempt, retry_on=(), timeout_s=TIMEOUT_S).stdout
+        print("%s# %s\n%s" % (self.name, script, output))
+        return output
 
     def path(self, path):
         return pathlib.Path("/proc/%d/root%s" % (self.pid, path))

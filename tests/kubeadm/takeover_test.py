@@ -37,7 +37,8 @@ ETCDCTL = ("cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert healthch
 def kill_at(server, command, step):
     """Send SIGKILL once `step` has begun. Even if the signal is late, the next step
     never starts."""
-    script = "echo $$; exec timeout %d %s --stop-after %s" % (machines.TIMEOUT_S, command, step)
+    script = "echo $$; exec timeout %d %s --stop-after %s" % (
+        machines.COMMAND_TIMEOUT_S, command, step)
     with subprocess.Popen(server.command(script), stdin=subprocess.DEVNULL, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         group, has_begun = int(process.stdout.readline()), False

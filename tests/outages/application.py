@@ -6,9 +6,10 @@ import os
 import random
 import time
 
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.outages.client import Invalid, key_of, manifest
 from tests.outages.harm import Snapshot
+from tests.support import polling
 
 IMAGE = machine.image()[0]
 STABLE_S = 8  # Longer than a failure takes to reach the next caller.

@@ -10,9 +10,9 @@ import hashlib
 import json
 import threading
 
-from tests.e2e import machine, polling
 from tests.outages.application import Application
 from tests.outages.client import CLUSTER_SCOPED, Invalid, manifest, path_of, plural
+from tests.support import polling
 
 FLUX = "kustomize.toolkit.fluxcd.io/"
 USERS = ("developer", "colleague", "on-call", "platform", "security", "monitoring")
@@ -74,8 +74,10 @@ class TeamApplication(Application):
         return self.clients[name]
 
     def wait_for(self, condition, problem):
-        if not any(condition() for _ in polling.attempts(machine.TIMEOUT_S)):
-            raise Invalid(problem)
+        try:
+            polling.wait_for("the scenario can continue", condition, retry_on=())
+        except polling.Timeout as timeout:
+            raise Invalid(f"{problem}: {timeout}") from None
 
     def pods(self, name):
         return [pod for pod in self.cluster.list("Pod", self.namespace)

@@ -11,9 +11,9 @@ import sys
 import threading
 import urllib.request
 
-from tests.e2e import polling
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import TIMEOUT_S, expect
+from tests.support.polling import wait_for
 
 PODS = "/api/v1/namespaces/default/pods"
 
@@ -29,21 +29,14 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 
 
 def notification(sender, status):
-    while (found := Receiver.notifications[sender].get(timeout=PATIENCE_S))["status"] != status:
+    while (found := Receiver.notifications[sender].get(timeout=TIMEOUT_S))["status"] != status:
         pass
     return found
 
 
-def until(what, look):
-    for _ in polling.attempts(PATIENCE_S):
-        if found := look():
-            return found
-    raise SystemExit("never: " + what)
-
-
 def server_with(cluster, sample):
-    return until(sample, lambda: next((number for number in cluster.group.processes if re.search(
-        "(?m)^%s$" % sample, cluster.group.ask(number, "GET", "/metrics")[1])), None))
+    return wait_for(sample, lambda: next((number for number in cluster.group.processes if re.search(
+        "(?m)^%s$" % sample, cluster.group.ask(number, "GET", "/metrics")[1])), None), retry_on=())
 
 
 def break_deployment(cluster, name):
@@ -51,7 +44,8 @@ def break_deployment(cluster, name):
     deployment = harness.deployment(name, 1, {"app": name})
     deployment["spec"]["template"]["spec"]["schedulerName"] = "none"
     cluster.apply(deployment)
-    (pod,) = until("a pod", lambda: cluster.get(PODS + "?labelSelector=app%3D" + name)["items"])
+    (pod,) = wait_for("a pod", lambda: cluster.get(PODS + "?labelSelector=app%3D" + name)["items"],
+                      retry_on=())
     pod["status"]["containerStatuses"] = [{
         "name": "app", "image": "app.example/app:1",
         "state": {"waiting": {"reason": "ImagePullBackOff", "message": "not found"}}}]
@@ -100,7 +94,7 @@ def alerts_fire_and_resolve(cluster, addresses, receiver):
     cluster.group.kill(server_with(cluster, "reckon_incidents_ongoing 1"))
     before = expiry()
     leader = server_with(cluster, "reckon_incidents_ongoing 1")
-    until("the new leader renews the same alert", lambda: expiry() > before)
+    wait_for("the new leader renews the same alert", lambda: expiry() > before, retry_on=())
     cluster.group.kubectl(leader, "delete", "deployment", "web")
     notification("/alertmanager", "resolved")
     server_with(cluster, "reckon_incidents_ongoing 0")

@@ -231,7 +231,7 @@ def check_sandbox(folder):
         done = subprocess.run(
             [sys.argv[1], "server", "--data", folder / "data", "--audit-log-path=/tmp/audit.log"],
             env={**os.environ, "JOURNAL_STREAM": "%d:%d" % (stat.st_dev, stat.st_ino)},
-            stderr=journal, check=False, timeout=harness.PATIENCE_S)
+            stderr=journal, check=False, timeout=harness.TIMEOUT_S)
         journal.seek(0)
         expect(done.returncode == 2 and "/var/log/reckon" in journal.read(), "the path is refused")
 

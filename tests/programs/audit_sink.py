@@ -6,7 +6,7 @@ import json
 import pathlib
 import threading
 
-PATIENCE_S = 180
+from tests.support.polling import TIMEOUT_S
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -87,7 +87,7 @@ class AuditSink(http.server.ThreadingHTTPServer):
     def wait_until(self, what, look):
         """Call `look` after each request until it returns something true, and return that."""
         with self.changed:
-            found = self.changed.wait_for(look, PATIENCE_S)
+            found = self.changed.wait_for(look, TIMEOUT_S)
         if not found:
             raise SystemExit("timed out waiting until the audit sink has " + what)
         return found

@@ -20,7 +20,7 @@ import urllib.request
 
 from tests.e2e.server_group import Group
 from tests.programs import harness, s3_server
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"
@@ -29,7 +29,7 @@ PASSWORD = base64.b64encode(b"correct horse").decode()
 
 def reckon(*words, code=0, says="", environment=None):
     done = subprocess.run([sys.argv[1], *words], capture_output=True, text=True, check=False,
-                          timeout=PATIENCE_S, env={**os.environ, **(environment or {})})
+                          timeout=TIMEOUT_S, env={**os.environ, **(environment or {})})
     print("$ reckon %s\n%s%s" % (" ".join(words[:3]), done.stdout[-800:], done.stderr), flush=True)
     expect(done.returncode == code, "exit code %d, not %d" % (code, done.returncode))
     expect(re.search(says, done.stdout + done.stderr), "output like %r" % says)

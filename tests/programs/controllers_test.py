@@ -12,12 +12,12 @@ import contextlib
 import itertools
 import re
 import subprocess
-import time
 
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import expect
 from tests.programs.workloads.scenarios import SCENARIOS, Actor, workload
 from tests.programs.workloads.side import Side, normalize, now, path_of
+from tests.support.polling import wait_for
 
 # Fields that differ on purpose, or between Kubernetes 1.34 and 1.36.
 DIFFERENCES = re.compile("|".join([
@@ -48,17 +48,18 @@ class Peer(harness.Kubernetes):
 
 def poll(peer, sides, look):
     """Run the simulated kubelets until look() reports no more problems."""
-    end = time.monotonic() + PATIENCE_S
-    while True:
+    def agree():
         for side in sides:
             side.run_kubelets()
-        complaints = look()
-        if not complaints:
-            return
-        expect(time.monotonic() < end, "\n".join(["no differences", *complaints]))
+        complaints = "\n".join(look())
+        return not complaints
+
+    def pause(_seconds):
         with contextlib.suppress(subprocess.TimeoutExpired):
             raise SystemExit("kube-controller-manager exited with %d" %
                              peer.processes["kube-controller-manager"].wait(timeout=0.5))
+
+    wait_for("there are no differences", agree, retry_on=(), pause=pause)
 
 
 def add_namespace(peer, sides, name):

@@ -13,6 +13,7 @@ import subprocess
 
 from tests.programs import harness
 from tests.programs.harness import expect
+from tests.support.polling import wait_for
 
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
 DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {
@@ -46,13 +47,12 @@ class Plane(harness.Kubernetes):
                                                     stderr=log, user=self.user, group=self.user)
 
     def poll(self, name, look):
-        for _ in range(30000):
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                if look():
-                    return
+        """The pauses stay short, because bench/envtest measures these waits."""
+        def pause(_seconds):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 raise SystemExit("%s exited with %d" % (name, self.processes[name].wait(0.005)))
-        raise SystemExit(name + " does not answer as expected")
+
+        wait_for(name + " answers as expected", look, pause=pause)
 
     def is_etcd_healthy(self):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.ports["etcd"])) as one:

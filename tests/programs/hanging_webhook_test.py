@@ -7,7 +7,7 @@ import queue
 import threading
 
 from tests.programs import harness, webhooks
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 PODS = "/api/v1/namespaces/default/pods?labelSelector=webhook%3D"
@@ -26,7 +26,7 @@ def main():
 
         def hang(request):
             held.put(request["kind"]["kind"])
-            released.wait(PATIENCE_S)
+            released.wait(TIMEOUT_S)
 
         hanging = webhooks.Callback(cluster.folder, hang)
         healthy = webhooks.Callback(cluster.folder, answered.put)
@@ -36,11 +36,11 @@ def main():
             CONFIGMAPS + "?dryRun=All", config_map("probe", HEALTHY)) and not answered.empty())
 
         cluster.apply(harness.deployment("stuck", 1, HANGING))
-        expect(held.get(timeout=PATIENCE_S) == "Pod", "the controller's create hangs")
+        expect(held.get(timeout=TIMEOUT_S) == "Pod", "the controller's create hangs")
         waiting = [clients.submit(cluster.create, CONFIGMAPS, config_map("stuck-%d" % n, HANGING))
                    for n in range(CLIENTS)]
         for _ in waiting:
-            expect(held.get(timeout=PATIENCE_S) == "ConfigMap", "the clients' creates hang")
+            expect(held.get(timeout=TIMEOUT_S) == "ConfigMap", "the clients' creates hang")
 
         for number in range(10):
             cluster.create(CONFIGMAPS, config_map("plain-%d" % number))

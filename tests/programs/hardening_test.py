@@ -189,7 +189,7 @@ def settings_change_at_a_restart(group, api, folder):
             (["--anonymous-auth=true", "--authentication-config=%s/authentication" % folder],
              "mutually exclusive")):
         restart(*flags)
-        expect(group.processes[1].wait(harness.PATIENCE_S) != 0 and
+        expect(group.processes[1].wait(harness.TIMEOUT_S) != 0 and
                message in (folder / "1.log").read_text(), message)
     restart("--anonymous-auth=false", "--tls-min-version=VersionTLS13",
             "--enable-admission-plugins=none")

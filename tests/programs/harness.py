@@ -17,7 +17,7 @@ import sys
 import tempfile
 
 from tests.e2e import machine, server_group
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.programs import conda
 from tests.support import https
 
@@ -203,7 +203,7 @@ class Cluster(contextlib.ExitStack):
     def run(self, *words, stdin=None, code=0, says=None):
         """Run a program and return its standard output. What it prints must match `says`."""
         done = subprocess.run(words, input=stdin, env=self.environment, cwd=self.folder,
-                              capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+                              capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
         output = done.stdout + done.stderr
         print("$ %s\n%s%s" % (" ".join(map(str, words)), done.stdout[-1000:], done.stderr[-6000:]),
               flush=True)

@@ -12,7 +12,7 @@ import termios
 import time
 
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import TIMEOUT_S, expect
 
 PODS = "/api/v1/namespaces/default/pods"
 
@@ -23,7 +23,7 @@ def create_pod(cluster, name):
 
 
 def read_until(terminal, word):
-    shown, end = b"", time.monotonic() + PATIENCE_S
+    shown, end = b"", time.monotonic() + TIMEOUT_S
     while word not in shown:
         expect(select.select([terminal], [], [], max(end - time.monotonic(), 0))[0]
                and time.monotonic() < end, "k9s shows %s: %s" % (word, shown[-4000:]))

@@ -20,7 +20,7 @@ import threading
 import time
 
 from tests.programs import audit_exports, harness, outbound_proxy, source as sources
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.programs.source import Mirror, Source, by_name, encode, seconds
 from tests.support import https
 
@@ -58,7 +58,7 @@ def kubectl(source, user, *words, stdin=None):
     return subprocess.run(
         [harness.machine.kubectls()[-1], "--cache-dir", source.path / "cache", "-n", "shop",
          "--kubeconfig", source.kubeconfig(user, {"token": sources.TOKENS[user]}), *words],
-        input=stdin, text=True, check=True, timeout=PATIENCE_S)
+        input=stdin, text=True, check=True, timeout=TIMEOUT_S)
 
 
 def prepare(source):

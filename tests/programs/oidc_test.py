@@ -257,7 +257,7 @@ def the_configuration_is_reloaded(folder, first, second):
         expect(server.accepts(ann) and not server.accepts(bob), "nothing has changed")
         refused = subprocess.run(
             [server.reckon, "server", "--data", folder + "/refused", "--listen", "127.0.0.2:0",
-             flag], capture_output=True, text=True, check=False, timeout=harness.PATIENCE_S)
+             flag], capture_output=True, text=True, check=False, timeout=harness.TIMEOUT_S)
         expect(refused.returncode == 1 and "unknown" in refused.stderr, refused)
 
         wrong_ca = issuer(first)

@@ -13,7 +13,7 @@ import threading
 import unittest.mock
 
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.programs.source import Mirror, encode
 
 OUTSIDE = "192.0.2.1"
@@ -95,7 +95,7 @@ def check_commands(source, cluster, endpoint):
             endpoint.requests.clear()
             with environment(NO_PROXY=no_proxy, AWS_ACCESS_KEY_ID="a", AWS_SECRET_ACCESS_KEY="b"):
                 done = subprocess.run([cluster.reckon, *words], capture_output=True, check=False,
-                                      timeout=PATIENCE_S)
+                                      timeout=TIMEOUT_S)
             routes = {route for path, route in endpoint.requests if "openid" not in path}
             expect(done.returncode == 1 and routes == {is_proxied}, (no_proxy, routes, done))
 

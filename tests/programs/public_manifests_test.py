@@ -9,7 +9,7 @@ import re
 import subprocess
 
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import TIMEOUT_S, expect
 
 # The errors that are expected, by file. None of the files contains Rook's CRDs.
 REFUSED = {"rook-operator.yaml": 'no matches for kind .* "csi.ceph.io/v1"|ensure CRDs'}
@@ -28,7 +28,7 @@ def apply(cluster, path, flags):
         "GET", "/api/v1/namespaces/%s/serviceaccounts/default" % namespace)[0] == 200)
     cluster.kubectl("config", "set-context", "--current", "--namespace", namespace)
     done = subprocess.run([cluster.kubectl_path, "apply", *flags, "-f", path], capture_output=True,
-                          env=cluster.environment, text=True, timeout=PATIENCE_S, check=False)
+                          env=cluster.environment, text=True, timeout=TIMEOUT_S, check=False)
     for collection in BLOCKING:
         expect(cluster.ask("DELETE", collection)[0] == 200, "the webhooks are deleted")
     errors = [line for line in done.stderr.splitlines() if not line.startswith("Warning: ")]

@@ -18,7 +18,6 @@ import socket
 import ssl
 import subprocess
 import threading
-import time
 import urllib.parse
 import xml.etree.ElementTree as ElementTree
 
@@ -27,12 +26,12 @@ import botocore.awsrequest
 import botocore.credentials
 
 from tests.programs import conda
+from tests.support.polling import TIMEOUT_S, wait_for
 
 BUCKET = "backups"
 ACCESS_KEY = "tester"
 SECRET_KEY = "a/secret+key:with=signs"
 REGION = "eu-test-1"
-PATIENCE_S = 120
 SLOW_DOWN = (503, b"<Error><Code>SlowDown</Code><Message>Send fewer requests</Message></Error>")
 RESET = (0, b"")
 NO_CHECKSUM = (400, b"<Error><Code>InvalidRequest</Code><Message>No checksum</Message></Error>")
@@ -138,15 +137,17 @@ class S3Server:
                      "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_SITE_REGION": REGION,
                      "MINIO_BROWSER": "off", "MINIO_UPDATE": "off", "MINIO_CI_CD": "on"})
         threading.Thread(target=self.proxy.serve_forever, daemon=True).start()
-        end = time.monotonic() + PATIENCE_S
-        while self.ask("PUT", "")[0] not in (200, 409):
-            try:
-                if time.monotonic() > end or self.process.wait(timeout=0.1) is not None:
-                    self.__exit__()
-                    raise SystemExit("MinIO does not start: see %s/minio.log" % self.folder)
-            except subprocess.TimeoutExpired:
-                continue
+        try:
+            wait_for("MinIO has the bucket", self.create_bucket, retry_on=())
+        except BaseException:
+            self.__exit__()
+            raise
         return self
+
+    def create_bucket(self):
+        if self.process.poll() is not None:
+            raise SystemExit("MinIO does not start: see %s/minio.log" % self.folder)
+        return self.ask("PUT", "")[0] in (200, 409)
 
     def __exit__(self, *_):
         self.proxy.shutdown()
@@ -159,7 +160,7 @@ class S3Server:
         return "s3://%s/%s" % (BUCKET, prefix)
 
     def send(self, method, path, body, headers):
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_S)
         try:
             connection.request(method, path, body, headers)
             response = connection.getresponse()

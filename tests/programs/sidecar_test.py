@@ -10,7 +10,7 @@ import re
 import threading
 
 from tests.programs import harness, webhooks
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 
 PODS = "/api/v1/namespaces/default/pods"
 LABELS = {"app": "meshed"}
@@ -43,7 +43,7 @@ class Pacer:
     @contextlib.contextmanager
     def kill_point(self):
         with self.changed:
-            expect(self.changed.wait_for(lambda: self.calls >= self.kills_at[0], PATIENCE_S),
+            expect(self.changed.wait_for(lambda: self.calls >= self.kills_at[0], TIMEOUT_S),
                    "%d calls of the webhook, not %d" % (self.kills_at[0], self.calls))
         yield
         with self.changed:
@@ -108,7 +108,7 @@ def main():
         since = cluster.get(PODS)["metadata"]["resourceVersion"]
         cluster.apply(harness.deployment("meshed", REPLICAS, LABELS))
         kill_leaders(cluster.group, pacer)
-        cluster.kubectl("wait", "deployment/meshed", "--timeout=%ds" % PATIENCE_S,
+        cluster.kubectl("wait", "deployment/meshed", "--timeout=%ds" % TIMEOUT_S,
                         "--for=jsonpath={.status.replicas}=%d" % REPLICAS)
         print("OPA was called %d times" % opa.calls())
         expect(opa.calls() < 2 * REPLICAS, "only an interrupted batch of pods is reviewed again")

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.support import daemon, https
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"
@@ -130,12 +130,12 @@ class Mirror:
 
     def stop(self):
         self.process.terminate()
-        code = self.process.wait(timeout=PATIENCE_S)
+        code = self.process.wait(timeout=TIMEOUT_S)
         expect(code == 0, "exit code 0: " + pathlib.Path("%s.log" % self.data).read_text()[-6000:])
 
     def run(self, *words, code=0, stdin=None):
         done = subprocess.run([self.reckon, *words, "--data", self.data], capture_output=True,
-                              input=stdin, text=True, timeout=PATIENCE_S, check=False)
+                              input=stdin, text=True, timeout=TIMEOUT_S, check=False)
         self.stderr = done.stderr
         if words[0] != "kubeconfig":
             print("$ reckon %s\n%s%s" % (" ".join(words), done.stdout[-2500:], done.stderr[-2000:]))

@@ -8,9 +8,9 @@ import sys
 import time
 import urllib.parse
 
-from tests.e2e import browser, polling
+from tests.e2e import browser
 from tests.programs import harness, oidc_provider
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.support import https
 
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -122,7 +122,7 @@ def each_user_has_their_own_permissions(site):
 def a_renewed_token_has_the_current_groups(site):
     visitor = Visitor(site).sign_in("cy", lifetime=LIFETIME_S)
     site.provider.add_account("cy", email="cy@example.org", groups=["oncall"])
-    expect(any(visitor.ask(MAPS)[0] == 200 for _ in polling.attempts(PATIENCE_S)), "a renewal")
+    wait_for("the token is renewed", lambda: visitor.ask(MAPS)[0] == 200, retry_on=())
 
 
 def a_revoked_token_is_not_renewed(site):
@@ -147,14 +147,14 @@ def a_revoked_token_is_not_renewed(site):
 
 def a_shared_link_survives_the_login(site):
     def arrive(text):
-        expect(any(text in page.ask("GET", "/source") for _ in polling.attempts(PATIENCE_S)), text)
+        wait_for("the page has " + text, lambda: text in page.ask("GET", "/source"), retry_on=())
 
     def press(using, value):
         (element,) = page.ask("POST", "/element", {"using": using, "value": value}).values()
         page.ask("POST", "/element/%s/click" % element)
 
     with browser.Browser() as page:
-        page.ask("POST", "/timeouts", {"implicit": PATIENCE_S * 1000})
+        page.ask("POST", "/timeouts", {"implicit": TIMEOUT_S * 1000})
         page.tell("Security.setIgnoreCertificateErrors", ignore=True)
         page.tell("Network.enable")
         # The provider's forms load web fonts.

@@ -19,7 +19,7 @@ import tarfile
 import tempfile
 
 from tests.programs import harness, oidc_provider
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.release import dist
 from tools import sample_images
 
@@ -61,11 +61,11 @@ class Root(contextlib.ExitStack):
                 shutil.which("chroot"), "--userspec=" + USER, self.path, *line.split()]
 
     def output(self, line):
-        return run(*self.command(line), timeout=PATIENCE_S)
+        return run(*self.command(line), timeout=TIMEOUT_S)
 
     def attempt(self, line):
         return subprocess.run(self.command(line), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=PATIENCE_S, check=False)
+                              text=True, timeout=TIMEOUT_S, check=False)
 
     def wait(self, line, text):
         wait_for("`%s` prints %s" % (line, text), lambda: text in self.attempt(line).stdout)

@@ -70,7 +70,7 @@ class Release:
         """Sends a request as an Ingress controller would."""
         address = self.cluster.read("/api/v1/namespaces/reckon/endpoints/reckon")["subsets"][0]
         with contextlib.closing(http.client.HTTPConnection(
-                address["addresses"][0]["ip"], 8080, timeout=machines.PATIENCE_S)) as connection:
+                address["addresses"][0]["ip"], 8080, timeout=machines.TIMEOUT_S)) as connection:
             connection.request("GET", path.removeprefix(URL), headers={
                 "Host": "reckon.test", "Cookie": "; ".join(map("=".join, cookies.items()))})
             response = connection.getresponse()

@@ -10,7 +10,8 @@ import yaml
 from tests.e2e.webhooks import webhook_server
 from tests.programs.harness import expect
 from tests.rollback import catalog
-from tests.rollback.cluster import DEFINITION, Key, key_of, wait_for
+from tests.rollback.cluster import DEFINITION, Key, key_of
+from tests.support.polling import wait_for
 
 CASES = []
 MANIFESTS = {(one.kind, one.name): one.manifest for one in catalog.common()}
@@ -50,7 +51,8 @@ class User:
                                           **{**MANIFESTS.get((kind, name), {}), **fields}))
 
     def wait(self, key, condition=bool):
-        wait_for("%s is as expected" % (key,), lambda: condition(self.cluster.find(key)))
+        wait_for("%s is as expected" % (key,), lambda: condition(self.cluster.find(key)),
+                 retry_on=())
 
     def delete(self, key, wait=True):
         self.cluster.client.ask("DELETE", self.cluster.path(key))

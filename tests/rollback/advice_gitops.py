@@ -10,7 +10,8 @@ import subprocess
 from tests.programs import harness
 from tests.programs.harness import expect
 from tests.rollback.advice import follows
-from tests.rollback.cluster import Resource, wait_for
+from tests.rollback.cluster import Resource
+from tests.support.polling import wait_for
 
 GIT = "git -C repo -c user.name=ci -c user.email=ci@example.com "
 REDIS_PORT, REPO_PORT = 6379, 8081  # The defaults; the test has a network of its own.
@@ -79,8 +80,10 @@ def object_of_argo_cd(user):
         await_sync("red")  # The warning is true.
         user.cluster.patch(application, spec={"syncPolicy": None})
         user.reckon(*words)
-        wait_for("Argo CD has seen the rollback", lambda: user.cluster.find(
-            application)["status"]["sync"]["status"] == "OutOfSync")
+        wait_for("Argo CD has seen the rollback",
+                 lambda: user.cluster.find(
+                     application)["status"]["sync"]["status"] == "OutOfSync",
+                 retry_on=())
         expect("operation" not in user.cluster.find(application), "no sync")
         user.expect_restored(key)
         user.run(GIT + "revert --no-edit HEAD")

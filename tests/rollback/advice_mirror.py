@@ -2,7 +2,7 @@
 """Advice of a mirror. Its source is Kubernetes, whose controllers decide whether advice works."""
 
 from tests.rollback.advice import follows
-from tests.rollback.cluster import wait_for
+from tests.support.polling import wait_for
 
 
 def apply_to(user):
@@ -63,8 +63,10 @@ def failure_halfway(user):
     user.guard("configmaps", user.webhook(
         lambda request: {"allowed": request["dryRun"] or not is_failing, "warnings": ["checked"]}))
     client = user.cluster.client
-    wait_for("the webhook is called", lambda: client.ask(
-        "PATCH", user.cluster.path(other) + "?dryRun=All", {}) and client.warnings())
+    wait_for("the webhook is called",
+             lambda: client.ask(
+                 "PATCH", user.cluster.path(other) + "?dryRun=All", {}) and client.warnings(),
+             retry_on=())
     user.mark(other)
     user.roll_back(good, apply_to(user), fails=True)
     is_failing = False

@@ -6,7 +6,8 @@ import copy
 
 from tests.programs.harness import expect
 from tests.rollback.advice import HOLD, MANIFESTS, follows
-from tests.rollback.cluster import HELM_UPGRADE, wait_for
+from tests.rollback.cluster import HELM_UPGRADE
+from tests.support.polling import wait_for
 
 
 @follows("is being deleted: try again when it is gone")
@@ -58,7 +59,7 @@ def helm_upgrade_in_a_default_mirror(user):
         user.run("%s3 -n %s" % (HELM_UPGRADE, user.namespace.name))
         record = user.cluster.path(user.key("Secret", "sh.helm.release.v1.store.v1"))
         wait_for("the mirror has the upgrade",
-                 lambda: "superseded" in str(user.cluster.mirror.ask("GET", record)))
+                 lambda: "superseded" in str(user.cluster.mirror.ask("GET", record)), retry_on=())
         user.roll_back(good, "--apply-to", user.cluster.kubeconfig, fails=True)
     user.run(user.printed("run: (helm rollback .*)"))
     config = user.cluster.find(user.key("ConfigMap", "store-1"))
@@ -83,8 +84,10 @@ def redacted_version(user):
     user.cluster.patch(key, data={"password": None, "colour": "red"})
     user.reckon("redact", key, "--field password --yes")
     # The last pass deletes historical snapshots, which can fail a query that reads one.
-    wait_for("the value is erased", lambda: "erased data in the archive"
-             in user.cluster.log().partition("erased data in the journal")[2])
+    wait_for("the value is erased",
+             lambda: "erased data in the archive"
+             in user.cluster.log().partition("erased data in the journal")[2],
+             retry_on=())
     user.roll_back(good, fails=True)
     user.reckon("rollback", user.settings, "--to", good)
     user.expect_restored()

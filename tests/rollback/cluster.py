@@ -9,13 +9,12 @@ import pathlib
 import subprocess
 import tempfile
 
-from tests.e2e import polling
 from tests.history import world
 from tests.programs import harness, source
 from tests.support import daemon, https
+from tests.support.polling import TIMEOUT_S, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
-PATIENCE_S = int(os.environ.get("RECKON_PATIENCE", "180"))
 HELM_UPGRADE = "helm upgrade --install store %s --set version=" % (HERE / "chart")
 Resource = collections.namedtuple("Resource", "version plural is_namespaced")
 
@@ -37,10 +36,6 @@ def key_of(one):
 
 def root_of(version):
     return "/api/v1" if version == "v1" else "/apis/" + version
-
-
-def wait_for(what, condition):
-    return polling.until(condition, what, PATIENCE_S)
 
 
 @contextlib.contextmanager
@@ -100,7 +95,8 @@ class Cluster:
         config = https.Kubeconfig(self.folder / "mirror.kubeconfig")
         self.mirror = https.Client(config.address, config.context())
         wait_for("the mirror is in sync",
-                 lambda: "in sync" in self.run("reckon mirror status --data mirror")[1])
+                 lambda: "in sync" in self.run("reckon mirror status --data mirror")[1],
+                 retry_on=())
 
     def await_mirror(self, keys):
         """Wait until the mirror has recorded the current versions of these objects."""
@@ -111,7 +107,8 @@ class Cluster:
 
         for key in keys:
             wait_for("the mirror has %s" % (key,),
-                     lambda key=key: version(key, self.mirror) == version(key, self.client))
+                     lambda key=key: version(key, self.mirror) == version(key, self.client),
+                     retry_on=())
 
     def token(self, key):
         return self.client.ask("POST", self.path(key) + "/token", {"spec": {}})["status"]["token"]
@@ -169,5 +166,5 @@ class Cluster:
         """Run a shell command. Return its exit code and everything that it printed."""
         done = subprocess.run(command, shell=True, env=self.environment, cwd=self.folder, text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=PATIENCE_S, check=False)
+                              stderr=subprocess.STDOUT, timeout=TIMEOUT_S, check=False)
         return done.returncode, done.stdout

@@ -23,6 +23,7 @@ from tests.programs.harness import expect
 from tests.rollback import advice_gitops
 from tests.rollback import cluster as clusters
 from tests.rollback.advice import User
+from tests.support.polling import wait_for
 
 KINDS = ("ConfigMap", "Secret", "Service", "Deployment", "Role")
 CHART = {"apiVersion": "v2", "name": "shop", "version": "1.0.0"}
@@ -104,7 +105,8 @@ def snapshot(user):
         return {key: flatten({**one, "data": sorted(one["data"]), "metadata": {}}
                              if key[0] == "secret" else one) for key, one in read(client).items()}
 
-    clusters.wait_for("the mirror is current", lambda: marks(None) == marks(user.cluster.mirror))
+    wait_for("the mirror is current", lambda: marks(None) == marks(user.cluster.mirror),
+             retry_on=())
     return {key: one for key, one in read(None).items() if not key[1].startswith("sh.helm.")}
 
 

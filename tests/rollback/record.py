@@ -3,8 +3,8 @@
 
 import collections
 
-from tests.e2e import polling
-from tests.rollback.cluster import DEFINITION, PATIENCE_S, Key
+from tests.rollback.cluster import DEFINITION, Key
+from tests.support.polling import wait_for
 
 FINALIZER = "example.com/operator"
 # Controllers create objects of these kinds without an owner reference.
@@ -49,17 +49,19 @@ class Record:
 
     def settle(self):
         """Wait for the controllers. Return a revision, and all objects as of that revision."""
-        cluster = self.cluster
-        for _ in polling.attempts(PATIENCE_S):
+        def attempt():
             revision = cluster.revision(cluster.client)
             objects = cluster.objects()
-            waiting = list(unsettled(objects))
-            for key in waiting:
-                if FINALIZER in objects[key]["metadata"].get("finalizers", []):
+            waiting = {key: objects[key] for key in unsettled(objects)}
+            for key, one in waiting.items():
+                if FINALIZER in one["metadata"].get("finalizers", []):
                     cluster.patch(key, self.operator, metadata={"finalizers": None})
             if not waiting and cluster.revision(cluster.client) == revision:
                 return revision, objects
-        raise SystemExit("the cluster does not settle: %s" % [objects[key] for key in waiting[:2]])
+            return None
+
+        cluster = self.cluster
+        return wait_for("the cluster has settled", attempt, retry_on=())
 
     def add(self, action, session=None, is_by_operator=False):
         revision, objects = self.settle()

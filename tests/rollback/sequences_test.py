@@ -14,8 +14,9 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.programs.harness import expect
+from tests.support.polling import wait_for
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1/"
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"
@@ -86,7 +87,7 @@ class Case:
                     "GET", "%spods/%s/log" % (self.core, pods[0]["metadata"]["name"]))
                 return code == 200 and text.split()
             return None
-        return polling.until(look, "the rollout ends", machine.TIMEOUT_S)
+        return wait_for("the rollout ends", look, retry_on=())
 
     def forbid_good_mode(self, name):
         self.create("%s%s/%s" % (ADMISSION, POLICY_KINDS[0], name), spec={
@@ -147,7 +148,7 @@ class Case:
             response = self.post(request, (200, 409))
             return "recreated only when" not in response.get(
                 "waiting", response.get("message", "")) and response
-        response = polling.until(attempt, "the entry can be committed", machine.TIMEOUT_S)
+        response = wait_for("the entry can be committed", attempt, retry_on=())
         expect("changes" in response, "a plan, not %s" % response)
         return response
 

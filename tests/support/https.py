@@ -9,7 +9,8 @@ import ssl
 import tempfile
 import time
 
-TIMEOUT_S = 180
+from tests.support.polling import TIMEOUT_S
+
 IDLE_S = 30  # Servers close a connection that is idle for much longer.
 ERRORS = (OSError, http.client.HTTPException)
 JSON = "application/json"

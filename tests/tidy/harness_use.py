@@ -16,6 +16,12 @@ OWN_SERVER = re.compile(
 # These send malformed or partial requests, or test the TLS handshake from another namespace.
 WIRE_TESTS = {"tests/e2e/expose_test.py", "tests/e2e/limits/limits_test.py",
               "tests/e2e/slow_clients_test.py", "tests/twin/record.py"}
+OWN_WAIT = re.compile(r"^(def (?:until|wait_for|wait_until)\b|(?:TIMEOUT|PATIENCE)_S(?= =))",
+                      re.MULTILINE)
+# These need a longer limit, or their limit is a part of what they measure.
+OWN_LIMITS = {"tests/docs/getting_started_test.py", "tests/history/wrong_lines.py",
+              "tests/kubeadm/machines.py", "tests/outages/scoring.py", "tests/release/core.py",
+              "tests/vm/guest.py"}
 
 
 def python_sources(tree):
@@ -47,6 +53,8 @@ def check_harness(tree):
         if source.parts[0] == "tools" or source.path.startswith("tests/support"):
             continue
         yield from source.findings(OWN_SERVER, "{}: use tests/support/daemon.py", source.text)
+        if source.parts[0] == "tests" and source.path not in OWN_LIMITS:
+            yield from source.findings(OWN_WAIT, "{}: use tests/support/polling.py", source.text)
         if source.path in WIRE_TESTS:
             continue
         yield from source.findings(OWN_CLIENT, "{}: use tests/support/https.py", source.text)

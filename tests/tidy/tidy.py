@@ -698,7 +698,7 @@ def no_sleeps(tree):
             yield from source.findings(c_sleep, "{}() as synchronisation")
     for source in tree.files((".py", ".sh", ""), "tests"):
         # Like polling.h, polling.py pauses between two checks of a condition.
-        if source.parts[1] != "tidy" and source.path != "tests/e2e/polling.py":
+        if source.parts[1] != "tidy" and source.path != "tests/support/polling.py":
             yield from source.findings(shell_sleep, "{} as synchronisation", source.text)
             yield from source.findings(python_sleep, "{}() as synchronisation", source.text)
 
@@ -722,7 +722,7 @@ def python_imports(tree):
 
 @rule
 def one_harness(tree):
-    """Tests and benchmarks start servers and send HTTPS requests through tests/support."""
+    """Tests and benchmarks start servers, send HTTPS requests and wait through tests/support."""
     return harness_use.check_harness(tree)
 
 

@@ -17,8 +17,9 @@ import dns.rcode
 import dns.rdatatype
 import dns.reversename
 
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.e2e.network import routed_machine
+from tests.support.polling import wait_for
 from tests.twin.services import lab, upstream
 
 ZONE = ".default.svc.cluster.local"
@@ -118,8 +119,8 @@ def count_favoured(server, name):
 
 
 def observe(server, queries, read_metrics):
-    polling.until(lambda: ask(server, "five" + ZONE, "A").answer, "the last Service resolves",
-                  machine.TIMEOUT_S)
+    wait_for("the last Service resolves", lambda: ask(server, "five" + ZONE, "A").answer,
+             retry_on=())
     facts = {" ".join(query).replace(ZONE, ""): describe(ask(server, *query)) for query in queries}
     for name in ("five" + ZONE, "alias.up.test"):
         facts[name + " first addresses"] = count_favoured(server, name)

@@ -12,8 +12,8 @@ import itertools
 import json
 import random
 
-from tests.e2e import machine, polling
 from tests.e2e.network import routed_machine
+from tests.support.polling import wait_for
 from tests.twin.services import lab, probes
 
 PORT, TARGET_PORT = 90, 91
@@ -113,8 +113,8 @@ class Scenario:
         """Once the last Service works, the proxy has seen all earlier objects."""
         targets = [target for case, target in self.targets.items()
                    if case[0] == name and case[3] != "unusedPort"]
-        polling.until(lambda: all(" " in one for one in self.prober.probe(targets * 4)),
-                      "the last Service answers", machine.TIMEOUT_S)
+        wait_for("the last Service answers",
+                 lambda: all(" " in one for one in self.prober.probe(targets * 4)), retry_on=())
         # The early attempts were not translated, nor would a later one from the same port be.
         for family in FAMILIES:  # The command fails if there is no such entry.
             self.cluster.on(1, f"conntrack -D -f {family.lower()} -p tcp --state SYN_SENT",

@@ -8,10 +8,11 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import time
+
+from tests.support.polling import Timeout, wait_for
 
 ADDRESS = "192.168.90.2"
-TIMEOUT_S = int(os.environ.get("RECKON_PATIENCE", 600))
+TIMEOUT_S = int(os.environ.get("RECKON_PATIENCE", 600))  # Emulation is slow.
 TOP = pathlib.Path(__file__).resolve().parents[2]
 BOOT_ATTEMPTS = 3
 
@@ -63,7 +64,7 @@ class Guest:
             self.power_on(flags, masked)
             try:
                 return self.until(lambda: self.ssh("true").returncode == 0, "the SSH server")
-            except AssertionError:
+            except (AssertionError, Timeout):
                 console = (self.work / "console.log").read_text(errors="replace")[-8000:]
                 print(console, flush=True)
                 # Under emulation, the kernel occasionally panics while it loads its drivers.
@@ -72,11 +73,11 @@ class Guest:
 
     def until(self, claim, what):
         """Fails early if QEMU exits."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while not claim():
-            assert time.monotonic() < deadline, "timed out: " + what
+        def pause(_seconds):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 raise AssertionError("QEMU exited with code %d" % self.qemu.wait(timeout=3))
+
+        wait_for(what, claim, retry_on=(), timeout_s=TIMEOUT_S, pause=pause)
 
     def ssh_command(self, *words):
         options = {"BatchMode": "yes", "IdentitiesOnly": "yes", "LogLevel": "ERROR",

@@ -17,6 +17,7 @@ import traceback
 import urllib.request
 
 from tests.e2e.host import workload
+from tests.support.polling import Timeout
 from tests.vm.cluster import apply, field, inside, kubectl, wait_ready
 from tests.vm.guest import ADDRESS, Guest
 from tests.vm.nfs_checks import check_nfs, check_nfs_after_reboot, check_nfs_outage
@@ -315,7 +316,7 @@ def run_check(check, guest):
     try:
         check(guest)
         outcome = "ok"
-    except (AssertionError, subprocess.SubprocessError):
+    except (AssertionError, Timeout, subprocess.SubprocessError):
         traceback.print_exc()
         outcome = "FAILED"
         pathlib.Path(check.__name__ + ".log").write_bytes(guest.ssh("journalctl -q").stdout)

@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 
 from tests.e2e.damage import file_damage
-from tests.e2e.server_group import PATIENCE_S, Group, enter, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, Group, enter, expect, wait_for
 
 ENTRIES = 18000  # More than the leader sends instead of a snapshot.
 WRITERS = 12
@@ -109,7 +109,7 @@ def check_watch(group):
             stdout=subprocess.PIPE, text=True) as watch:
         expect("ADDED" in watch.stdout.readline(), "the watch runs")
         group.kill(2, 3)
-        watch.communicate(timeout=PATIENCE_S)
+        watch.communicate(timeout=TIMEOUT_S)
 
 
 def check_cluster(group):

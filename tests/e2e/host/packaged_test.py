@@ -17,9 +17,10 @@ import subprocess
 import sys
 import tempfile
 
-from tests.e2e import machine, polling
+from tests.e2e import machine
 from tests.e2e.host import workload
 from tests.support import daemon
+from tests.support.polling import wait_for
 
 ADDRESS = "10.213.0.1"
 POD_CHECKS = ("pod to pod", "pod to svc", "pod to API", "pod DNS")
@@ -28,10 +29,6 @@ POD_CHECKS = ("pod to pod", "pod to svc", "pod to API", "pod DNS")
 def run(*words, **options):
     return subprocess.run(words, **{"check": True, "text": True, "stdout": subprocess.PIPE,
                                     "timeout": machine.TIMEOUT_S, **options}).stdout
-
-
-def until(claim, what):
-    polling.until(claim, what, machine.TIMEOUT_S)
 
 
 class Host:
@@ -104,10 +101,15 @@ def check_defaults(host):
     host.write_kubeconfig()
     host.start("agent", *host.agent_flags)
     assert "https://%s:6443" % ADDRESS in pathlib.Path("kubeconfig").read_text()
-    until(lambda: field("node/n1", ".status.addresses[0].address") == ADDRESS, "InternalIP")
-    until(lambda: field("service/web", ".status.loadBalancer.ingress[0].ip") == ADDRESS, "ingress")
-    until(lambda: all(one["state"] == "fine" and not one["text"].startswith("untested")
-                      for one in map(host.doctor("agent").get, POD_CHECKS)), "doctor's checks")
+    wait_for("InternalIP", lambda: field("node/n1", ".status.addresses[0].address") == ADDRESS,
+             retry_on=())
+    wait_for("ingress",
+             lambda: field("service/web", ".status.loadBalancer.ingress[0].ip") == ADDRESS,
+             retry_on=())
+    wait_for("doctor's checks",
+             lambda: all(one["state"] == "fine" and not one["text"].startswith("untested")
+                         for one in map(host.doctor("agent").get, POD_CHECKS)),
+             retry_on=())
     assert host.doctor()["API endpoints"]["state"] == "fine"
     assert not os.path.exists("shared/events"), "restarting the agent stopped a pod"
 

@@ -22,7 +22,7 @@ import types
 
 from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.support import https
 
 API = ("127.0.0.1", 6443)
@@ -43,7 +43,7 @@ class Client:
     def __init__(self, group):
         context = https.admin_context(group.data(1))
         context.set_alpn_protocols(["h2"])
-        self.socket = context.wrap_socket(socket.create_connection(API, PATIENCE_S),
+        self.socket = context.wrap_socket(socket.create_connection(API, TIMEOUT_S),
                                           server_hostname=API[0])
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.socket.makefile("rb")
@@ -240,7 +240,7 @@ def file_descriptors(group):
         room = len(os.listdir(descriptors)) + 50
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (room, before[1]))
         for _ in range(500):
-            stack.enter_context(socket.create_connection(API, PATIENCE_S))
+            stack.enter_context(socket.create_connection(API, TIMEOUT_S))
         wait_for("the descriptors are used up", lambda: len(os.listdir(descriptors)) >= room)
         stream = client.request("POST", MAPS, END_HEADERS)
         client.send(DATA, END_STREAM, stream, b'{"metadata":{"name":"beside"}}')

@@ -14,7 +14,7 @@ import subprocess
 
 from tests.e2e.limits.limit_cases import CORE, case, expect, long_case, main, resource, wait_for
 from tests.e2e.limits.memory_cap import MIB, capped, memory_cgroup
-from tests.e2e.server_group import PATIENCE_S
+from tests.e2e.server_group import TIMEOUT_S
 from tests.support import https
 
 RBAC = "rbac.authorization.k8s.io/v1"
@@ -29,7 +29,7 @@ def command(server, *words, text=""):
     """The exit code and all output."""
     done = subprocess.run(capped(server.reckon, *words, "--data", server.data(1)), input=text,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=PATIENCE_S, check=False)
+                          timeout=TIMEOUT_S, check=False)
     print(done.stdout[-400:], flush=True)
     return done.returncode, done.stdout
 

@@ -21,7 +21,7 @@ import tempfile
 
 from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.e2e.webhooks import webhook_server
 from tests.support import daemon
 
@@ -439,7 +439,7 @@ def webhook_bundle_certificates(count):
 
 def try_command(*words, text=""):
     done = subprocess.run([GROUP.reckon, *words, "--data", GROUP.data(1)], input=text, text=True,
-                          capture_output=True, timeout=PATIENCE_S, check=False)
+                          capture_output=True, timeout=TIMEOUT_S, check=False)
     return done.stderr if done.returncode != 0 else None
 
 

@@ -25,7 +25,7 @@ from tests.e2e.limits import source_limits_test
 from tests.e2e.limits.limit_cases import (
     CORE, case, expect, lasting, long_case, main, resource, wait_for)
 from tests.e2e.limits.memory_cap import MIB, capped
-from tests.e2e.server_group import PATIENCE_S
+from tests.e2e.server_group import TIMEOUT_S
 from tests.e2e.webhooks.webhook_server import make_certificate
 from tests.support import daemon
 
@@ -337,7 +337,7 @@ def audit_batch_for_a_mirror(server):
         return subprocess.run(
             [machine.kubectls()[-1], "--kubeconfig", config, "create", "--raw", "/", "-f", "-"],
             input='{"apiVersion":"audit.k8s.io/v1","kind":"EventList","items":[]}'.ljust(size),
-            capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
     make_certificate(server.folder, "IP:127.0.0.1")
     config = pathlib.Path(server.folder, "audit.kubeconfig")
@@ -353,7 +353,7 @@ def queue_of_a_mirror(server):
     """The source is a real server. The mirror's disk is full, so it can record nothing."""
     def ask(*words):
         return subprocess.run([server.reckon, *words, "--data", data], capture_output=True,
-                              text=True, check=True, timeout=PATIENCE_S).stdout
+                              text=True, check=True, timeout=TIMEOUT_S).stdout
 
     def status():
         return json.loads(ask("mirror", "status", "-o", "json"))

@@ -14,7 +14,7 @@ import subprocess
 from tests.e2e.limits.limit_cases import (
     CORE, case, expect, lasting, long_case, main, resource, wait_for)
 from tests.e2e.limits.memory_cap import MIB
-from tests.e2e.server_group import PATIENCE_S
+from tests.e2e.server_group import TIMEOUT_S
 from tests.e2e.webhooks import webhook_server
 
 API = ("127.0.0.1", 6443)
@@ -78,7 +78,7 @@ def servers_and_nodes_of_up(server):
     for flag, limit in (("--servers", 9), ("--nodes", 64)):
         done = subprocess.run(
             [server.reckon, "up", "--data", server.data(1), flag, str(10 * limit)],
-            capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
         expect(done.returncode != 0 and " %d" % limit in done.stderr.replace(str(10 * limit), ""),
                "the error names the limit: " + done.stderr)
 
@@ -106,7 +106,7 @@ def memory_of_flow_schemas(server):
 
 def send_unread_request(server, path):
     """Returns the connection and the status code. The rest of the response stays unread."""
-    connection = server.tls.wrap_socket(socket.create_connection(API, PATIENCE_S),
+    connection = server.tls.wrap_socket(socket.create_connection(API, TIMEOUT_S),
                                         server_hostname=API[0])
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.sendall(b"GET %s HTTP/1.1\r\nHost: a\r\n\r\n" % path.encode())
@@ -154,7 +154,7 @@ def connections(server):
         with contextlib.ExitStack() as stack:
             for number in range(count):
                 source = ("127.0.1.%d" % (1 + number % 200), 0)  # One address has too few ports.
-                stack.enter_context(socket.create_connection(API, PATIENCE_S, source))
+                stack.enter_context(socket.create_connection(API, TIMEOUT_S, source))
                 if number % 1000 == 999:
                     peak = max(peak, descriptors() - before)
             print("  the server held %d of %d connections" % (peak, count))

@@ -25,7 +25,7 @@ import uuid
 
 from tests.e2e import server_group
 from tests.e2e.limits.memory_cap import MIB, cap, capped
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.e2e.webhooks.webhook_server import make_certificate
 from tests.support import daemon, https
 
@@ -105,7 +105,7 @@ def source(group, objects=(), more_kinds=(), user=None):
 def run(group, *words, **options):
     """The exit code and all output."""
     done = subprocess.run(capped(group.reckon, *words), stdout=subprocess.PIPE, text=True,
-                          stderr=subprocess.STDOUT, timeout=PATIENCE_S, check=False, **options)
+                          stderr=subprocess.STDOUT, timeout=TIMEOUT_S, check=False, **options)
     print(done.stdout[-1500:], flush=True)
     return done.returncode, done.stdout
 

@@ -15,7 +15,7 @@ import tempfile
 import threading
 
 from tests.e2e import server_group
-from tests.e2e.server_group import PATIENCE_S, expect, wait_for
+from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.support import daemon
 
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -62,7 +62,7 @@ def remove(group):
 def recipients(group, value, number=1):
     """Return the recipients section of the redaction plan, which is empty if the command fails."""
     done = subprocess.run([group.reckon, "redact", "--value-stdin", "--data", group.data(number)],
-                          input=value, capture_output=True, text=True, timeout=PATIENCE_S,
+                          input=value, capture_output=True, text=True, timeout=TIMEOUT_S,
                           check=False)
     expect(value not in done.stdout + done.stderr, "the plan does not print the value")
     return done.stdout.partition("Redaction does not reach:")[2]
@@ -75,7 +75,7 @@ def wait_for_line(group, value, line, number=1):
 def fork(group):
     subprocess.run([group.reckon, "fork", "--kubeconfig", group.folder + "/kubeconfig", "--data",
                     group.folder + "/fork"], check=True, stdout=subprocess.DEVNULL,
-                   timeout=PATIENCE_S)
+                   timeout=TIMEOUT_S)
 
 
 def only_later_forks_are_named(group):

@@ -13,12 +13,13 @@ import sys
 import tempfile
 import types
 
-from tests.e2e import browser, machine, polling
+from tests.e2e import browser, machine
 from tests.e2e.browse_test import EVIL, Page, check_complaints
 from tests.e2e.history_test import expect, expect_not
 from tests.e2e.ui.health_view_test import every_size_and_colour_scheme_fits, save, text_of, wait_in
 from tests.outages.cluster import Cluster
 from tests.outages.shop import Shop
+from tests.support.polling import wait_for
 
 
 def break_database(here, app):
@@ -56,8 +57,7 @@ def the_page_opens_on_the_root_cause(view):
     wait_in(view, ".side .facts", "configmap/db-files")
     wait_in(view, ".side .plan", "is restored")
     wait_in(view, ".row[aria-selected=true]", "statefulset")
-    polling.until(lambda: has_log_line(view, "fatal: " + EVIL), "the log shows the crash",
-                  machine.TIMEOUT_S)
+    wait_for("the log shows the crash", lambda: has_log_line(view, "fatal: " + EVIL), retry_on=())
     wait_in(view, ".events", "BackOff")
     wait_in(view, ".ranking", "1. configmap/db-files")
     wait_in(view, ".summary h2", "3 of 3 workloads")

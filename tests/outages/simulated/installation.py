@@ -7,13 +7,12 @@ import functools
 import json
 import subprocess
 
-from tests.e2e import polling
 from tests.outages.client import Client, Invalid, manifest, plural
 from tests.outages.simulated.edits import edited
 from tests.outages.simulated.tickets import APPLICATION, GATEWAY_GROUP, GATEWAY_KINDS, NODE_POOLS
-from tests.support import https
+from tests.support import https, polling
+from tests.support.polling import TIMEOUT_S
 
-TIMEOUT_S = 120
 VERSIONS = {**dict.fromkeys(GATEWAY_KINDS, GATEWAY_GROUP + "/v1"),
             "ReferenceGrant": GATEWAY_GROUP + "/v1beta1", "IngressClass": "networking.k8s.io/v1"}
 
@@ -85,13 +84,16 @@ class Simulation(Client):
         return int(self.get("/api/v1/namespaces?limit=1")["metadata"]["resourceVersion"])
 
     def await_rollouts(self):
-        for _ in polling.attempts(TIMEOUT_S):
+        def are_rolled_out():
             waiting = ["{namespace}/{name}".format(**item["metadata"])
                        for kind in ("Deployment", "StatefulSet", "DaemonSet")
                        for item in self.list(kind) if not is_rolled_out(item)]
-            if not waiting:
-                return
-        raise Invalid("not ready: " + ", ".join(waiting))
+            return not waiting
+
+        try:
+            polling.wait_for("all workloads are ready", are_rolled_out, retry_on=())
+        except polling.Timeout as timeout:
+            raise Invalid(str(timeout)) from None
 
 
 class Installation:

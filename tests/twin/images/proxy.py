@@ -8,11 +8,11 @@ import json
 import threading
 import urllib.parse
 
+from tests.support.polling import TIMEOUT_S
 from tests.twin.images.registry import OCI, gzipped
 
 LAYER_SIZE = 100000
 PARALLEL_LAYERS = 3
-PATIENCE_S = 120
 # A pull must survive each of these.
 HABITS = """basic token token-expires token-scopes token-after-basic redirects no-head no-digest
     once-408 once-429 once-500 once-503 manifest-429 manifest-503 cut cut-ignored cut-400 cut-416
@@ -56,7 +56,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         start = int(self.headers.get("Range", "bytes=0-")[6:].partition("-")[0])
         kind, _, detail = habit.partition("-")
         if habit == "parallel":
-            self.server.barrier.wait(PATIENCE_S)
+            self.server.barrier.wait(TIMEOUT_S)
         if habit == "garbled" or (habit == "cut-garbled" and start):
             body = bytes(len(body))
         if habit == "stall":

@@ -6,6 +6,7 @@ Each node is a machine of tests/kubeadm, with /var/lib on a loop device of its o
 
 import contextlib
 import fcntl
+import functools
 import hashlib
 import json
 import os
@@ -21,9 +22,10 @@ import threading
 import uuid
 
 from tests.docs import hosts
-from tests.e2e import polling, server_group
+from tests.e2e import server_group
 from tests.kubeadm import machines
 from tests.programs import conda
+from tests.support import polling
 from tools import sample_images
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -60,6 +62,7 @@ AGENT_DATA = "/var/lib/agent"
 LOOP_MAJOR = 7
 EXT4_IOC_SHUTDOWN = 0x8004587d
 KEEP_JOURNAL_DROP_DATA = 1
+wait_for = functools.partial(polling.wait_for, retry_on=(), timeout_s=machines.TIMEOUT_S)
 
 
 def enter():
@@ -74,10 +77,6 @@ def enter():
         os.execvp("unshare", ["unshare", "--net", "--mount", "--ipc", *sys.orig_argv])
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     sys.stdout.reconfigure(line_buffering=True)
-
-
-def wait_for(what, condition):
-    return polling.until(condition, what, machines.PATIENCE_S)
 
 
 def image_archive():

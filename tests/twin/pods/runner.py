@@ -5,7 +5,7 @@ import concurrent.futures
 import itertools
 import time
 
-from tests.e2e import polling
+from tests.support import polling
 from tests.twin.pods import facts, inputs, instance, steps
 
 # A node that has not finished a step gets this many times the patience for a difference.

@@ -8,8 +8,8 @@ import itertools
 import re
 import time
 
-from tests.e2e import machine, polling
 from tests.e2e.network import routed_machine
+from tests.support.polling import wait_for
 from tests.twin.policies import evaluator
 
 NODES = (1, 2)
@@ -136,7 +136,7 @@ class Traffic:
             self.verified.add((flow, first, last))
 
     def until(self, condition, what):
-        polling.until(lambda: self.read_log() or condition(), what, machine.TIMEOUT_S)
+        wait_for(what, lambda: self.read_log() or condition(), retry_on=())
 
     def has_started(self, name):
         status = self.ask("GET", self.path(name))["status"]

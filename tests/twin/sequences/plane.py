@@ -8,7 +8,7 @@ import json
 import threading
 import time
 
-from tests.programs.harness import PATIENCE_S, expect, wait_for
+from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.programs.workloads.side import Side, now
 from tests.support import https
 from tests.twin import client
@@ -127,7 +127,7 @@ class Plane(Side):
         """Change a ReplicaSet. Returns a function that says if its controller has seen that."""
         generation = self.ask("PATCH", self.path("ReplicaSet", "default", PROBE),
                               {"spec": {"minReadySeconds": number}})["metadata"]["generation"]
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
 
         def is_answered():
             expect(time.monotonic() < deadline, self.name + "'s controllers run")

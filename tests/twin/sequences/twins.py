@@ -14,7 +14,7 @@ import time
 
 from tests.e2e import server_group
 from tests.programs import harness
-from tests.programs.harness import PATIENCE_S, expect
+from tests.programs.harness import TIMEOUT_S, expect
 from tests.programs.workloads.scenarios import workload
 from tests.programs.workloads.side import LEASES, Side, now
 from tests.twin import compare
@@ -121,7 +121,7 @@ class Twins(contextlib.ExitStack):
             "certificate": peer.cert.read_text(), "key": peer.key.read_text(),
             "dataDir": group.data(1), "listen": address, "firstServer": address,
             "handbackMachines": {"default": address}, "seedRevision": str(1 << 40)}))
-        subprocess.run([self.mover, direction, peer.folder], check=True, timeout=PATIENCE_S)
+        subprocess.run([self.mover, direction, peer.folder], check=True, timeout=TIMEOUT_S)
 
     def exchange_states(self):
         """Replace each control plane by a new one that has the other's objects."""
