@@ -14,7 +14,7 @@
 #include "state/change.h"
 #include "state/view.h"
 
-#define RIGHTS_MEMORY_MAX (256u << 20)
+#define RIGHTS_MEMORY_MAX (768u << 20)
 
 /* A zeroed struct is empty. */
 struct rights {

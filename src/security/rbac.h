@@ -16,7 +16,7 @@
 
 #include "base/doc.h"
 
-#define RBAC_ITEMS_MAX 100000
+#define RBAC_ITEMS_MAX (1u << 20)
 #define RBAC_SYSTEM_MASTERS "system:masters" /* This group may do everything. */
 
 struct rbac;
