@@ -38,8 +38,9 @@ endif()
 # The tests are hundreds of programs. lld links them in half the time of the default linker, and
 # faster still without threads (Ninja already uses every core), string merging and build IDs.
 find_program(LLD ld.lld)
+set(fast_link -fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
 if(is_debug AND LLD)
-    add_link_options(-fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
+    add_link_options(${fast_link})
 endif()
 add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64 RECKON_VERSION="${PROJECT_VERSION}")
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
@@ -166,6 +167,12 @@ endif()
 
 add_subdirectory(packaging)
 
+# Under ./check --full, lld also links the optimized tests and benchmarks, but not reckon itself.
+if(RECKON_STRICT AND NOT is_debug AND NOT RECKON_PROFILE AND LLD)
+    add_link_options(${fast_link})
+endif()
+
 enable_testing()
+set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${PROJECT_SOURCE_DIR}/tools/check/launcher.cmake)
 add_subdirectory(tests)
 add_subdirectory(bench)

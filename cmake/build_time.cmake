@@ -13,6 +13,14 @@ function(reckon_unoptimized target)
     target_compile_options(${target} PRIVATE -O0 -g0 "SHELL:-U _FORTIFY_SOURCE")
 endfunction()
 
+# Let ccache share the objects of a target with TESTS_DIR or RECKON between clones.
+function(reckon_drop_unused_paths target)
+    if(CMAKE_C_COMPILER_LAUNCHER)
+        set_property(TARGET ${target} PROPERTY C_COMPILER_LAUNCHER
+            ${PROJECT_SOURCE_DIR}/cmake/drop_unused_paths ${CMAKE_C_COMPILER_LAUNCHER})
+    endif()
+endfunction()
+
 # These modules take most of a server's CPU time, so a quick build optimizes them as well.
 if(RECKON_QUICK)
     target_compile_options(base PRIVATE -O1)

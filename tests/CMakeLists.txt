@@ -10,8 +10,10 @@ set(test_timeout 900)
 set(computes TIMEOUT ${test_timeout} RESOURCE_GROUPS cores:1)
 set(cluster_load ${computes} COST -2)
 set(waits TIMEOUT ${test_timeout} RESOURCE_GROUPS waits:1 COST 100)
+# For a test that depends on its own seeds, and must not get the one that ./check exports.
+set(fixed_seed ENVIRONMENT_MODIFICATION RECKON_SEED=unset:)
 
-set(RECKON_SEEDS 6 CACHE STRING "How many seeds each simulation test runs, at most 50")
+set(RECKON_SEEDS 15 CACHE STRING "How many seeds each simulation test runs, at most 50")
 option(RECKON_LONG "Also run the slow cases of tests/e2e/limits, and the full static analysis" OFF)
 set(length "")
 if(RECKON_LONG)
@@ -28,6 +30,7 @@ if(support_sources)
     target_include_directories(test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
     target_compile_definitions(test_support PRIVATE
         WIRE_TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+    reckon_drop_unused_paths(test_support)
     if(RECKON_QUICK)
         reckon_unoptimized(test_support)
     endif()
@@ -120,6 +123,14 @@ set_tests_properties(tools/harness PROPERTIES ${computes})
 add_test(NAME tools/mutation COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/mutation_test.py ${CMAKE_C_COMPILER})
 set_tests_properties(tools/mutation PROPERTIES SKIP_RETURN_CODE 77 ${computes})
+
+# ./check compiles this program itself, before any preset is configured.
+add_executable(check_measure ${PROJECT_SOURCE_DIR}/tools/check/measure.c)
+add_test(NAME tools/measure COMMAND ${Python3_EXECUTABLE}
+    ${PROJECT_SOURCE_DIR}/tests/tools/measure_test.py $<TARGET_FILE:check_measure>)
+add_test(NAME tools/check COMMAND ${Python3_EXECUTABLE}
+    ${PROJECT_SOURCE_DIR}/tests/tools/check_test.py)
+set_tests_properties(tools/measure tools/check PROPERTIES ${computes})
 
 add_test(NAME schema/releases COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tests/tools/schema_releases_test.py)

@@ -141,5 +141,9 @@ foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollba
     set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
 endforeach()
 
+# These never get the release binary: one also runs reckon_buggy, and the other's limit on memory
+# growth assumes ASan's allocator.
+set_property(TEST e2e/crashes e2e/slow_clients APPEND PROPERTY LABELS asan)
+
 # The quick ./check: a rollout with real containers, its history, and a rollback.
 set_property(TEST e2e/transcript_calm e2e/history e2e/rollback APPEND PROPERTY LABELS quick)

@@ -12,7 +12,7 @@ target_link_libraries(nemesis PRIVATE nemesis_parts)
 
 function(nemesis_test name)
     add_test(NAME nemesis/${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN})
-    set_tests_properties(nemesis/${name} PROPERTIES LABELS nemesis ${cluster_load}
+    set_tests_properties(nemesis/${name} PROPERTIES LABELS nemesis ${cluster_load} ${fixed_seed}
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 endfunction()
 

@@ -22,7 +22,7 @@ set(power_environment "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0")
 function(power_test name seed steps cuts)
     add_test(NAME power/${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run
         ${CMAKE_CURRENT_BINARY_DIR} ${seed} ${steps} ${cuts} ${ARGN})
-    set_tests_properties(power/${name} PROPERTIES LABELS power ${computes}
+    set_tests_properties(power/${name} PROPERTIES LABELS power ${computes} ${fixed_seed}
         ENVIRONMENT "${power_environment}")
 endfunction()
 # With an odd seed, entries stay in the journal files. With an even seed, they are copied.

@@ -15,7 +15,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         add_executable(sim_${name}_test ${source})
         target_link_libraries(sim_${name}_test PRIVATE sim ${CMOCKA_LIBRARY})
         add_test(NAME sim/${name} COMMAND sim_${name}_test)
-        set_tests_properties(sim/${name} PROPERTIES LABELS sim ${computes}
+        set_tests_properties(sim/${name} PROPERTIES LABELS sim ${computes} ${fixed_seed}
             ENVIRONMENT "${sanitizer_environment}")
     endforeach()
 

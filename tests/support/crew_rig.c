@@ -603,7 +603,7 @@ void crew_rig_init_told(struct crew_rig *rig, const struct reactor *const *react
 {
     *rig = (struct crew_rig){
         .now_ms = 1700000000000, .next_ms = CREW_NEVER, .on_entry = on_entry, .data = data};
-    rig->dice = dice_start("crew", 1);
+    rig->dice = (struct dice){.state = 1}; /* Generated names and UIDs are the same in each run. */
     arena_init(&rig->arena, ARENA_MAX);
     list_init(&rig->pending);
     crew_mail_init(&rig->mail);

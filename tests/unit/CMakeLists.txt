@@ -37,6 +37,7 @@ add_custom_target(unit_tests)
 # Add the program `target`, with the libraries that the test `name` needs.
 function(unit_program target name)
     add_library(${target}_objects OBJECT)
+    reckon_drop_unused_paths(${target}_objects)
     if(is_debug)
         target_compile_options(${target}_objects PRIVATE -include support/unit/unit_file.h)
         # Test cases run once: optimizing them takes longer than it saves.
@@ -74,8 +75,8 @@ function(unit_program target name)
     if(name MATCHES "^schema/|${counting}")
         target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
     endif()
-    if(name MATCHES "^(cli|server)/")
-        add_dependencies(${target} reckon) # Some of these tests start it.
+    if(name MATCHES "^(cli|server)/" AND NOT RECKON_SANITIZE STREQUAL "thread")
+        add_dependencies(${target} reckon) # Some of these tests start it, but no threaded one.
     endif()
 endfunction()
 

@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Print what must be built for some tests: one line "PRESET TARGET..." per preset.
+
+    targets.py BUILD [CTEST-OPTION ...]
+
+BUILD is the folder of the presets' build directories, of which dev is configured. The options
+select tests as they do for ctest. A test needs every path below BUILD that its command names. The
+tests in BUILD/check/release_tests.txt need the release binary instead of that of dev.
+"""
+
+import collections
+import pathlib
+import re
+import sys
+from typing import Dict, Iterator, List, Set, Tuple
+
+import listing
+
+# For tests that read the sources with the compiler's flags: they include generated headers.
+GENERATED = "generated/schema_tables.c"
+
+
+def targets_of(build: pathlib.Path, command: List[str]) -> Iterator[Tuple[str, str]]:
+    """(preset, target) for each path of the command that is inside a build directory."""
+    for word in command:
+        if match := re.fullmatch(r"%s/(\w+)/?(.*)" % re.escape(str(build)), word):
+            preset, path = match.groups()
+            if not path:
+                yield preset, GENERATED
+            else:
+                yield preset, path + "/all" if (build / preset / path).is_dir() else path
+
+
+def main() -> None:
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    build = pathlib.Path(sys.argv[1]).absolute()
+    on_release = (build / "check/release_tests.txt").read_text(encoding="utf-8").split()
+    needed: Dict[str, Set[str]] = collections.defaultdict(set)
+    for test in listing.tests(build, sys.argv[2:]):
+        for preset, target in targets_of(build, test.command):
+            is_replaced = test.name in on_release and target == "reckon"
+            needed["release" if is_replaced else preset].add(target)
+    for preset in sorted(needed):
+        print(preset, *sorted(needed[preset]))
+
+
+if __name__ == "__main__":
+    main()
