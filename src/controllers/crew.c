@@ -17,10 +17,7 @@ enum {
     DECISIONS_PER_TURN = 512,
     LITTLE = 8,
     SIZE_FLYING_MAX = CREW_FLYING_BYTES_MAX,
-    BACKOFF_MIN_MS = 20,
-    BACKOFF_MAX_MS = 30000,
     CROWDED_MS = 60000, /* Between two walks, while a reactor waits for very many things. */
-    CONFLICTS_FREE = 4, /* In a row, before conflicts count as failures. */
     REFUSALS_FREE = 4,  /* In a row, before what is touched meanwhile waits as well. */
 };
 
@@ -30,6 +27,7 @@ static void destroy_task(struct task *task)
 {
     crew_release_notes(task, 0, 0, false, 0);
     crew_thaw(task);
+    crew_retry_reset(task);
     list_remove(&task->link);
     heap_remove(&task->station->alarms, &task->alarm);
     (void)map_remove(&task->station->tasks, crew_task_key(task));
@@ -91,16 +89,6 @@ void crew_release_notes(
     }
 }
 
-static uint64_t backoff_ms(uint32_t failures)
-{
-    uint64_t delay = BACKOFF_MIN_MS;
-
-    for (uint32_t i = 1; i < failures && delay < BACKOFF_MAX_MS; i++) {
-        delay *= 2;
-    }
-    return delay < BACKOFF_MAX_MS ? delay : BACKOFF_MAX_MS;
-}
-
 /* Nothing is under way for `task` any more, and the view shows it all: what next? */
 static void settle(struct task *task, uint64_t now_ms)
 {
@@ -109,20 +97,21 @@ static void settle(struct task *task, uint64_t now_ms)
         return;
     }
     if (task->is_failed) {
-        task->failures++;
-        if (task->is_conflict && task->failures <= CONFLICTS_FREE) {
+        uint64_t wait_ms = crew_retry_failed(task, now_ms);
+
+        if (wait_ms == 0) {
             crew_set_ready(task);
         } else {
-            set_delayed(task, now_ms + backoff_ms(task->failures));
+            set_delayed(task, now_ms + wait_ms);
         }
         return;
     }
-    task->failures = 0;
+    crew_retry_reset(task);
     task->refusals = task->is_refused || task->is_partial ? task->refusals + 1 : 0;
     if (task->is_touched && (task->refusals <= REFUSALS_FREE || task->is_partial)) {
         crew_set_ready(task);
     } else if (task->refusals > 0) {
-        uint64_t at = now_ms + backoff_ms(task->refusals);
+        uint64_t at = now_ms + crew_retry_backoff_ms(task->refusals);
         set_delayed(task, task->again_ms > 0 && task->again_ms < at ? task->again_ms : at);
     } else if (task->again_ms > 0) {
         set_delayed(task, task->again_ms);
@@ -178,6 +167,7 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
         CHECK(task->flying > 0);
         task->flying--;
         task->is_failed = task->is_failed || !took_effect;
+        task->error = took_effect ? task->error : result;
         task->is_conflict = task->is_conflict || (is_committed && crew_is_conflict(result));
         task->is_over_quota = task->is_over_quota || result == ERR_QUOTA;
         task->index = is_committed && index > task->index ? index : task->index;
@@ -383,6 +373,7 @@ static enum err make_station(struct crew *crew, const struct reactor *reactor)
     crew->ops->random(crew->data, seed, sizeof seed);
     *station = (struct station){.crew = crew, .reactor = reactor};
     list_init(&station->ready);
+    list_init(&station->stalled);
     map_init(&station->tasks, seed, CREW_TASKS_MAX);
     map_init(&station->timers, seed, CREW_TASKS_MAX);
     crew->stations_count++;

@@ -6,6 +6,8 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "controllers/retry/crew_retry.h"
+#include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
@@ -72,5 +74,29 @@ struct note *crew_warning(
             "use 256 MiB of memory",
             err_text(err), REACTOR_DECISIONS_MAX);
     }
+    return note_create(&event);
+}
+
+/* A key that names no object, such as the scheduler's, is reported on the namespace kube-system. */
+struct note *crew_stall_warning(const struct task *task)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MEMORY_MAX};
+    struct reactor_event event = {.is_warning = true, .reason = "FailedReconcile"};
+    const char *cause =
+        task->is_conflict ? "other writes keep conflicting with it" : err_text(task->error);
+    char name[CREW_RETRY_TEXT_MAX];
+
+    if (!find_subject(task, NULL, &arena, &event)) {
+        struct object_key key = object_key_of("", "namespaces", "", "kube-system");
+        const struct object *system = view_get(task->station->crew->seen, &key);
+
+        event.schema = builtin_kind(KIND_NAMESPACE);
+        if (system == NULL || object_doc_reference(system, &arena, &event.about) != ERR_OK) {
+            return NULL;
+        }
+    }
+    crew_retry_name(crew_task_key(task), name);
+    event.message =
+        text_format(&arena, "reconciling %s has failed for a minute or longer: %s", name, cause);
     return note_create(&event);
 }

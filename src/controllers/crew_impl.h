@@ -41,6 +41,9 @@ struct station {
     struct map timers;  /* By key; see crew_timers.c. */
     bool has_timers;
     uint64_t skipped_ms; /* Like task.heard_ms, for the last input that it skipped. */
+    struct list stalled; /* Of struct task; see retry/crew_retry.h. */
+    uint32_t stalled_count;
+    uint64_t conflicts; /* Reconciles that ended in one. */
     struct recorder *recorder;
     struct crew_proposal *recording; /* Events under way; NULL: none. */
     uint64_t record_at_ms;           /* Events wait until then after a failure; 0: no failure. */
@@ -76,6 +79,7 @@ struct frozen_run {
  * exactly in TASK_FLYING. */
 struct task {
     struct list link;
+    struct list stalled_link; /* In station.stalled, or in no list. */
     struct heap_node alarm;
     struct station *station;
     struct list notes;         /* Of struct held_note. */
@@ -83,8 +87,10 @@ struct task {
     uint64_t again_ms;         /* What react() asked for; 0: nothing. */
     uint64_t heard_ms;         /* Of ops->now(), when it gave a sign of life, plus 1; 0: never. */
     uint64_t index;            /* The view must reach it before the next look. */
+    uint64_t failing_ms;       /* Of ops->now(), when the first of `failures` happened. */
     uint64_t causes[CREW_CAUSES_MAX];
     uint32_t causes_count;
+    enum err error;     /* Of the last failure. */
     uint32_t flying;    /* Proposals not yet answered. */
     uint32_t failures;  /* In a row. */
     uint32_t refusals;  /* The same, of what it wanted to create. */
@@ -93,6 +99,7 @@ struct task {
     bool is_touched;    /* Since it was looked at last. */
     bool is_failed;     /* One of the proposals did not take effect. */
     bool is_conflict;   /* One of them found the state changed. */
+    bool is_warned;     /* The failure has an Event. */
     bool is_refused;    /* Something cannot be created, and the reactor knows. */
     bool is_partial;    /* Separate decisions were skipped for a limit or a refusal. */
     bool is_over_quota; /* The state quota refused one of the proposals. */
@@ -193,6 +200,15 @@ void crew_release_notes(
 /* Once no proposal of the task is under way, have it wait for the view to show their outcome. */
 void crew_land(struct task *task, uint64_t now_ms);
 
+/* The exponential back-off after `failures` failures in a row. */
+uint64_t crew_retry_backoff_ms(uint32_t failures);
+
+/* Count a failed reconcile. Returns how long the task waits before the next. */
+uint64_t crew_retry_failed(struct task *task, uint64_t now_ms);
+
+/* Forget the task's failures. */
+void crew_retry_reset(struct task *task);
+
 /* Reconcile the task's key, and propose the commands. Returns the number of decisions. */
 uint32_t crew_job_reconcile(struct task *task, uint64_t now_ms);
 
@@ -269,5 +285,8 @@ bool crew_is_objects_fault(enum err err, struct bytes refusal);
  * (else NULL). The caller owns it. Returns NULL for other results. */
 struct note *crew_warning(
     const struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
+
+/* The Event about a stalled task. The caller owns it. May return NULL. */
+struct note *crew_stall_warning(const struct task *task);
 
 #endif

@@ -78,6 +78,7 @@ static void begin_anew(struct crew_job *job)
     job->look.silent_ms = input->silent_ms;
     task->index = 0; /* The view has caught up, so the task need not wait for a log index. */
     task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
+    task->is_warned = false;
 }
 
 static void prepare_reconcile(struct crew_job *job, struct task *task, uint64_t now_ms)
@@ -373,6 +374,8 @@ static void fail_task(struct crew_job *job, enum err err, struct note *warning)
     }
     job->task->is_failed = true;
     job->task->is_conflict = crew_is_conflict(err);
+    job->task->is_warned = warning != NULL;
+    job->task->error = err;
     report(job, err, warning);
 }
 

@@ -50,6 +50,7 @@ static struct task *make_task(struct station *station, struct bytes key)
     memcpy(task->key, key.base, key.size);
     task->trigger = ORIGIN_HEARD; /* Unless it is touched. */
     list_init(&task->link);
+    list_init(&task->stalled_link);
     list_init(&task->notes);
     if (map_set(&station->tasks, crew_task_key(task), task) != ERR_OK) {
         free(task);

@@ -47,6 +47,8 @@ struct desk_hooks {
     struct status_backup (*on_backup_asked)(void *data);
     /* The state of its audit sinks; NULL: there are none. */
     struct status_audit (*on_audit_asked)(void *data);
+    /* The state of its controllers; NULL: it does not tell. */
+    struct status_controllers (*on_controllers_asked)(void *data);
     /* The state of its erasures; NULL: it does not tell. */
     struct erasure_status (*on_erasure_asked)(void *data);
     /* How the server is with its witness; NULL: there is none. */

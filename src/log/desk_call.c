@@ -62,6 +62,9 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     if (options->hooks.on_audit_asked != NULL) {
         record.audit = options->hooks.on_audit_asked(options->data);
     }
+    if (options->hooks.on_controllers_asked != NULL) {
+        record.controllers = options->hooks.on_controllers_asked(options->data);
+    }
     if (options->hooks.on_witness_asked != NULL) {
         record.witness = options->hooks.on_witness_asked(options->data);
     }

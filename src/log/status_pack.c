@@ -4,9 +4,10 @@
 #include "base/pack.h"
 
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
- * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR. */
+ * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR, 0.7.0 FIELDS_HEALTH. */
 enum {
-    FIELDS = 33,
+    FIELDS = 36,
+    FIELDS_HEALTH = 33,
     FIELDS_REPAIR = 30,
     FIELDS_AUDIT = 29,
     REPAIR_FIELDS = 5,
@@ -132,6 +133,9 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     for (uint32_t i = 0; i < status->members_count; i++) {
         pack_write_uint(&writer, status->members[i].health);
     }
+    pack_write_bool(&writer, record->controllers.is_known);
+    pack_write_uint(&writer, record->controllers.stalled);
+    pack_write_bin(&writer, bytes_of_string(record->controllers.example));
     return pack_writer_result(&writer);
 }
 
@@ -227,12 +231,64 @@ static void read_health(struct pack_reader *reader, struct replica_status *statu
     }
 }
 
+static void read_controllers(struct pack_reader *reader, struct status_controllers *controllers)
+{
+    struct bytes example;
+
+    controllers->is_known = pack_read_bool(reader);
+    controllers->stalled = (uint32_t)pack_read_uint(reader, UINT32_MAX);
+    example = pack_read_bin(reader, sizeof controllers->example - 1);
+    if (example.size > 0) {
+        memcpy(controllers->example, example.base, example.size);
+    }
+}
+
+/* Read the values that versions after the first have added. Returns how many are read in all. */
+static uint32_t read_additions(
+    struct pack_reader *reader, uint32_t count, struct status_record *record)
+{
+    uint32_t known = FIELDS_FIRST;
+
+    if (count >= FIELDS_WITNESS) {
+        known = FIELDS_WITNESS;
+        record->witness.state =
+            (enum status_witness_state)pack_read_uint(reader, STATUS_WITNESS_CONTRADICTS);
+        record->witness.index = read_number(reader);
+    }
+    if (count >= FIELDS_QUOTA) {
+        known = FIELDS_QUOTA;
+        record->replica.state.size = read_number(reader);
+        record->replica.state.quota = read_number(reader);
+    }
+    if (count > FIELDS_QUOTA) {
+        known++;
+        read_backup(reader, &record->backup);
+    }
+    if (count >= FIELDS_AUDIT) {
+        known = FIELDS_AUDIT;
+        read_audit(reader, &record->audit);
+    }
+    if (count >= FIELDS_REPAIR) {
+        known = FIELDS_REPAIR;
+        read_repair(reader, record);
+    }
+    if (count >= FIELDS_HEALTH) {
+        known = FIELDS_HEALTH;
+        read_health(reader, &record->replica);
+    }
+    if (count >= FIELDS) {
+        known = FIELDS;
+        read_controllers(reader, &record->controllers);
+    }
+    return known;
+}
+
 enum err status_pack_decode(struct bytes packed, struct status_record *out_record)
 {
     struct pack_reader reader;
     struct status_record record = {0};
     struct replica_status *status = &record.replica;
-    uint32_t count, known = FIELDS_FIRST;
+    uint32_t count;
 
     pack_reader_init(&reader, packed);
     count = pack_read_array(&reader, FIELDS_MAX);
@@ -259,34 +315,7 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     record.journal_size = read_number(&reader);
     record.journal_used = read_number(&reader);
     record.is_full = pack_read_bool(&reader);
-    if (count >= FIELDS_WITNESS) {
-        known = FIELDS_WITNESS;
-        record.witness.state =
-            (enum status_witness_state)pack_read_uint(&reader, STATUS_WITNESS_CONTRADICTS);
-        record.witness.index = read_number(&reader);
-    }
-    if (count >= FIELDS_QUOTA) {
-        known = FIELDS_QUOTA;
-        status->state.size = read_number(&reader);
-        status->state.quota = read_number(&reader);
-    }
-    if (count > FIELDS_QUOTA) {
-        known++;
-        read_backup(&reader, &record.backup);
-    }
-    if (count >= FIELDS_AUDIT) {
-        known = FIELDS_AUDIT;
-        read_audit(&reader, &record.audit);
-    }
-    if (count >= FIELDS_REPAIR) {
-        known = FIELDS_REPAIR;
-        read_repair(&reader, &record);
-    }
-    if (count >= FIELDS) {
-        known = FIELDS;
-        read_health(&reader, status);
-    }
-    for (uint32_t i = known; i < count; i++) {
+    for (uint32_t i = read_additions(&reader, count, &record); i < count; i++) {
         pack_read_skip(&reader);
     }
     if (count < FIELDS_FIRST || pack_reader_end(&reader) != ERR_OK) {

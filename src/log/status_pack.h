@@ -51,6 +51,12 @@ struct status_audit {
     char failure[STATUS_FAILURE_MAX]; /* Why the last attempt failed; empty: it did not. */
 };
 
+struct status_controllers {
+    bool is_known;                    /* The server has controllers, and is 0.9.0 or newer. */
+    uint32_t stalled;                 /* Keys whose reconciles have failed for a minute. */
+    char example[STATUS_FAILURE_MAX]; /* One of them, with its error. */
+};
+
 struct status_record {
     struct replica_status replica;
     uint64_t archived_index;
@@ -65,6 +71,7 @@ struct status_record {
     struct status_witness witness;
     struct status_backup backup;
     struct status_audit audit;
+    struct status_controllers controllers;
 };
 
 /* Append one MessagePack array. ERR_TOO_BIG, ERR_NO_MEMORY. */

@@ -72,6 +72,7 @@ struct reactor_host {
     struct crew_mail mail; /* For the next turn. */
     struct thinking thinking;
     struct scheduler_metrics figures;
+    struct crew_retry_report retries; /* As of the last turn. */
     uint64_t term; /* In which it leads, or asks for the newest state; 0: it does neither. */
     bool is_reading;
     bool is_stopped;
@@ -240,14 +241,10 @@ static void fill_random(void *data, void *base, size_t size)
 static void on_failed(
     void *data, const struct reactor *reactor, struct bytes key, const char *what, enum err err)
 {
-    char name[256];
-    size_t size = key.size < sizeof name ? key.size : sizeof name - 1;
+    char name[CREW_RETRY_TEXT_MAX];
 
     (void)data;
-    for (size_t i = 0; i < size; i++) {
-        name[i] = key.base[i] == '\0' ? '/' : (char)key.base[i];
-    }
-    name[size] = '\0';
+    crew_retry_name(key, name);
     trace(TRACE_WARNING, reactor->name, "%s: %s failed, will retry: %s", name, what, err_text(err));
 }
 
@@ -478,6 +475,7 @@ static void end_turn(struct reactor_host *host)
         return;
     }
     host->is_thinking = false;
+    crew_retry_report(host->crew, &host->retries);
     host->figures.pending = host->term == 0 ? 0 : host->thinking.pending;
     host->figures.unschedulable = host->term == 0 ? 0 : host->thinking.unschedulable;
     if (host->is_stopped) {
@@ -732,6 +730,11 @@ enum err reactor_host_create(
 const struct scheduler_metrics *reactor_host_figures(const struct reactor_host *host)
 {
     return &host->figures;
+}
+
+const struct crew_retry_report *reactor_host_retries(const struct reactor_host *host)
+{
+    return &host->retries;
 }
 
 void reactor_host_stop(struct reactor_host *host)

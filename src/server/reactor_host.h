@@ -15,6 +15,7 @@
 #ifndef SERVER_REACTOR_HOST_H
 #define SERVER_REACTOR_HOST_H
 
+#include "controllers/retry/crew_retry.h"
 #include "log/replica.h"
 #include "server/authority.h"
 #include "server/scheduler_metrics.h"
@@ -43,6 +44,9 @@ void reactor_host_follow(struct reactor_host *host);
 
 /* How its scheduler does. */
 const struct scheduler_metrics *reactor_host_figures(const struct reactor_host *host);
+
+/* The controllers' conflicts and stalled keys. */
+const struct crew_retry_report *reactor_host_retries(const struct reactor_host *host);
 
 /* Decide nothing any more. */
 void reactor_host_stop(struct reactor_host *host);

@@ -12,6 +12,7 @@
 #include "log/repair/scrubber.h"
 #include "server/api_address.h"
 #include "server/data_dir.h"
+#include "server/health/controller_health.h"
 #include "server/recovery/removal_marker.h"
 #include "server/server_impl.h"
 #include "state/mirror.h"
@@ -213,6 +214,15 @@ static struct status_audit on_audit_asked(void *data)
     return audit_host_status(((struct server *)data)->record.audit);
 }
 
+static struct status_controllers on_controllers_asked(void *data)
+{
+    const struct server *server = data;
+
+    return server->reactors == NULL
+               ? (struct status_controllers){0}
+               : controller_health_status(reactor_host_retries(server->reactors));
+}
+
 static enum err on_metrics_asked(void *data, struct buffer *out)
 {
     struct server *server = data;
@@ -238,6 +248,9 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     }
     if (err == ERR_OK && server->api != NULL) {
         err = api_host_write_metrics(server->api, out);
+    }
+    if (err == ERR_OK && server->reactors != NULL) {
+        err = controller_health_write_metrics(reactor_host_retries(server->reactors), out);
     }
     return err == ERR_OK && server->reactors != NULL
                ? scheduler_metrics_write(reactor_host_figures(server->reactors), out)
@@ -427,6 +440,7 @@ static enum err make_service(struct server *server, struct error *error)
             .on_erasure_asked = on_erasure_asked,
             .on_proof = on_proof,
             .on_audit_asked = on_audit_asked,
+            .on_controllers_asked = on_controllers_asked,
             .on_witness_asked = on_witness_asked},
         .data = server};
     const char *addresses[CLIENT_ADDRESSES_MAX];

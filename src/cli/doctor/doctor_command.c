@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
+#include "cli/doctor/controller_check.h"
 #include "cli/doctor/doctor_machine_linux.h"
 #include "cli/doctor/migration_check.h"
 #include "cli/doctor/pod_checks_linux.h"
@@ -429,6 +430,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     if (err != ERR_OK) {
         return err;
     }
+    controller_check_run(console, &record, print_finding, report);
     write_conflicts_check(console, print_finding, report);
     err = check_nodes(console, report, error);
     return err == ERR_OK ? restore_review_check(console, print_finding, report, error) : err;

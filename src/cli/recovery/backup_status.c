@@ -4,25 +4,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/auto.h"
+#include "cli/access/leader_status.h"
 
-enum { LEADER_TIMEOUT_S = 2, AGE_WARNING_MS = 10000 };
+enum { AGE_WARNING_MS = 10000 };
 
 void backup_status_ask_leader(const struct console *console, struct status_record *record)
 {
-    AUTO(console_close) struct console other = {0};
-    struct arguments arguments = *console->arguments;
     struct status_record leader;
-    struct error ignored = {0};
 
-    if (record->backup.state != STATUS_BACKUP_STANDBY || record->replica.leader_id == 0 ||
-        record->replica.leader_id == record->replica.id) {
-        return;
-    }
-    arguments.server = record->replica.leader_address;
-    arguments.timeout = LEADER_TIMEOUT_S;
-    if (console_open(&other, &arguments, &ignored) != ERR_OK ||
-        console_status(&other, &leader, &ignored) != ERR_OK) {
+    if (record->backup.state != STATUS_BACKUP_STANDBY ||
+        record->replica.leader_id == record->replica.id ||
+        !leader_status_ask(console, record, &leader)) {
         return;
     }
     record->backup = leader.backup;
