@@ -90,6 +90,7 @@ void exchange_destroy(struct exchange **pointer)
     exchange_relay_deinit(exchange);
     exchange_conversion_deinit(exchange);
     exchange_webhook_deinit(exchange);
+    exchange_attempt_deinit(exchange);
     tls_context_destroy(&exchange->backend_tls);
     exchange_socket_deinit(exchange);
     exchange->is_abandoned = true;

@@ -52,6 +52,8 @@ struct exchange_patch {
 struct exchange_attempt {
     exchange_step_fn on_step;
     unsigned count;
+    unsigned conflicts;      /* Attempts whose command was rejected. */
+    struct env_timer *pause; /* Before the next attempt; NULL: there is none. */
     struct arena_mark mark;
     size_t headers_size;
     struct doc doc, asked, duplicates, managers;
@@ -208,6 +210,9 @@ void exchange_try(struct exchange *exchange, exchange_step_fn on_step);
 /* Others were faster: begin anew, without what the last attempt has made. False: it lost too often,
  * and nothing has happened. */
 bool exchange_try_again(struct exchange *exchange);
+
+/* Cancel the pause before the next attempt, if there is one. */
+void exchange_attempt_deinit(struct exchange *exchange);
 
 /* Propose exchange->command, the operations, and call `on_step`, later: exchange->write has the
  * outcome. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Retries of writes after concurrent changes. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -29,7 +30,7 @@ static int setup(void **cmocka_state)
     struct api_answer answer;
 
     (void)cmocka_state;
-    api_rig_init(&rig, NULL);
+    api_rig_init_simulated(&rig);
     api_rig_make_namespace(&rig, "one");
     answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"a\"},\"data\":{\"k\":\"1\"}}", 201);
     api_answer_deinit(&answer);
@@ -100,4 +101,30 @@ TEST_WITH(an_update_with_a_resource_version_is_not_retried, setup, teardown)
     answer = ask("PATCH", MAPS "/a", MERGE, stale, 409);
     api_answer_deinit(&answer);
     assert_int_equal(rig.writes, writes);
+}
+
+/* The virtual time that a patch takes if it loses `conflicts` races. */
+static uint64_t patch_ms(const char *path, unsigned conflicts)
+{
+    uint64_t start_ms = env_now_ms(rig.world.env);
+    struct api_answer answer;
+    char patch[64];
+
+    (void)snprintf(patch, sizeof patch, "{\"metadata\":{\"labels\":{\"a\":\"%u\"}}}", conflicts);
+    rig.rivals = conflicts;
+    answer = ask("PATCH", path, MERGE, patch, 200);
+    api_answer_deinit(&answer);
+    assert_int_equal(rig.rivals, 0);
+    return env_now_ms(rig.world.env) - start_ms;
+}
+
+TEST_WITH(repeated_conflicts_pause_a_request_unless_it_writes_a_quota, setup, teardown)
+{
+    static const char quotas[] = "/api/v1/namespaces/one/resourcequotas";
+    struct api_answer answer = ask("POST", quotas, "", "{\"metadata\":{\"name\":\"q\"}}", 201);
+
+    api_answer_deinit(&answer);
+    assert_in_range(patch_ms(MAPS "/a", 30), 5000, 30000);
+    assert_in_range(patch_ms(MAPS "/a", 300), 15000, 60000);
+    assert_in_range(patch_ms("/api/v1/namespaces/one/resourcequotas/q", 30), 0, 1000);
 }
