@@ -34,7 +34,7 @@ struct machine_command {
     uint64_t pending;  /* Bytes that admitted commands may still add to the state. */
     uint64_t index;    /* Where it will be in the log, unless appending fails. */
     uint64_t applied;  /* The last entry that was applied. */
-    /* Has the salt. What the machine appends to it takes the place of `body`, and has as many
+    /* Empty. What the machine appends to it takes the place of `body`, and has as many
      * operations. */
     struct buffer *replacement;
 };

@@ -171,11 +171,11 @@ static enum err describe(const struct proposal *proposal, struct entry_parts *ou
     return entry_body_operations(proposal->body, &out_parts->operations);
 }
 
-static enum err append(struct replica *replica, struct proposal *proposal,
+static enum err append(struct replica *replica, struct proposal *proposal, struct bytes body,
     const struct entry_parts *parts, uint64_t now_ms)
 {
     struct entry entry = {
-        .term = consensus_term(replica->consensus), .type = ENTRY_COMMAND, .body = proposal->body};
+        .term = consensus_term(replica->consensus), .type = ENTRY_COMMAND, .body = body};
     enum err err;
 
     buffer_clear(&replica->scratch);
@@ -289,13 +289,20 @@ void replica_propose_receive_heard(struct replica *replica, uint64_t id, struct 
 /* -- Leading ----------------------------------------------------------------------------------- */
 
 /* Only the leader asks its machine, and only before a command enters the log: applying never
- * depends on a limit, so servers with different limits cannot diverge. */
-static enum err admit(
-    struct replica *replica, struct proposal *proposal, uint32_t operations, uint64_t *out_growth)
+ * depends on a limit, so servers with different limits cannot diverge. If the machine changes the
+ * command, `out_body` gets the new body, with the salt. */
+static enum err admit(struct replica *replica, struct proposal *proposal, uint32_t operations,
+    uint64_t *out_growth, struct buffer *out_body)
 {
     const struct machine_ops *ops = replica->machine->ops;
-    struct machine_command command = {
-        .kind = proposal->kind, .operations = operations, .term = replica->term};
+    struct machine_command command = {.kind = proposal->kind,
+        .operations = operations,
+        .term = replica->term,
+        .index = consensus_next_index(replica->consensus) +
+                 (replica->open != NULL ? run_count(replica->open) : 0),
+        .applied = replica->applied,
+        .replacement = out_body};
+    enum err err;
 
     replica->growth_pending -= proposal->growth; /* From an earlier term. */
     proposal->growth = 0;
@@ -306,13 +313,25 @@ static enum err admit(
     command.body =
         bytes_of(proposal->body.base + ENTRY_SALT_SIZE, proposal->body.size - ENTRY_SALT_SIZE);
     command.pending = replica->growth_pending;
-    return ops->admit(replica->machine, &command, out_growth);
+    err = ops->admit(replica->machine, &command, out_growth);
+    if (err != ERR_OK || out_body->size == 0) {
+        return err;
+    }
+    if (buffer_reserve(out_body, ENTRY_SALT_SIZE) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    memmove(out_body->base + ENTRY_SALT_SIZE, out_body->base, out_body->size);
+    memcpy(out_body->base, proposal->body.base, ENTRY_SALT_SIZE);
+    buffer_commit(out_body, ENTRY_SALT_SIZE);
+    return ERR_OK;
 }
 
 /* As the leader, take in a proposal whose link is in no list. */
 static enum err lead(struct replica *replica, struct proposal *proposal)
 {
+    AUTO(buffer_deinit) struct buffer replacement = {.size_max = ENTRY_BODY_MAX};
     const struct recent_result *recent;
+    struct bytes body = proposal->body;
     struct entry_parts parts;
     uint64_t index, now_ms, growth;
     enum err err;
@@ -341,12 +360,16 @@ static enum err lead(struct replica *replica, struct proposal *proposal)
     note_since(replica, proposal);
     err = judge_age(replica, proposal, now_ms);
     if (err == ERR_OK) {
-        err = admit(replica, proposal, parts.operations, &growth);
+        err = admit(replica, proposal, parts.operations, &growth, &replacement);
     }
     if (err != ERR_OK) {
         return err;
     }
-    err = append(replica, proposal, &parts, now_ms);
+    if (replacement.size > 0) {
+        body = buffer_bytes(&replacement);
+        entry_body_hash(body, parts.body_hash);
+    }
+    err = append(replica, proposal, body, &parts, now_ms);
     if (err == ERR_OK) {
         proposal->growth = growth;
         replica->growth_pending += growth;

@@ -13,6 +13,7 @@
 #include "server/state_query.h"
 #include "state/command_pack.h"
 #include "state/image.h"
+#include "state/quota/quota_ledger.h"
 #include "state/size_quota.h"
 
 enum { ANSWER_SIZE_MAX = 4 << 20 }; /* A list ends when its answer is this long. */
@@ -29,6 +30,7 @@ struct state_machine {
     void *purge_data;
     struct size_quota quota; /* A limit of 0: none. */
     uint64_t quota_term;     /* In which it was last asked. */
+    struct quota_ledger ledger;
 };
 
 struct machine_image {
@@ -122,7 +124,7 @@ static enum err hear(struct machine *machine, struct bytes body)
 /* -- The quota --------------------------------------------------------------------------------- */
 
 /* Below the quota a command is not read: its size stands for its growth. */
-static enum err admit(
+static enum err admit_size(
     struct machine *machine, const struct machine_command *command, uint64_t *out_growth)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
@@ -147,6 +149,34 @@ static enum err admit(
     command_body_open(&body, command->kind, command->body);
     command_body_read(&body, &reader);
     return size_quota_admit(&self->quota, map, command->pending, &reader, out_growth);
+}
+
+/* A compressed command keeps its preconditions. It is read only if that is quick. */
+static enum err admit_charges(struct state_machine *self, const struct machine_command *command)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    bool is_packed = command->kind == COMMAND_PACKED;
+
+    if (is_packed && command_pack_size(command->body) > COMMAND_SIZE_MAX) {
+        quota_ledger_skip(&self->ledger, command->term, command->index);
+        return ERR_OK;
+    }
+    command_body_open(&body, command->kind, command->body);
+    return quota_ledger_admit(&self->ledger, self->state,
+        &(struct quota_ledger_command){.term = command->term,
+            .index = command->index,
+            .applied = command->applied,
+            .body = body.bytes},
+        is_packed ? NULL : command->replacement);
+}
+
+static enum err admit(
+    struct machine *machine, const struct machine_command *command, uint64_t *out_growth)
+{
+    enum err err = admit_size(machine, command, out_growth);
+
+    return err == ERR_OK && command_body_is(command->kind) ? admit_charges(of(machine), command)
+                                                           : err;
 }
 
 static struct machine_usage usage(struct machine *machine)
@@ -379,6 +409,7 @@ void state_machine_destroy(struct state_machine **pointer)
     }
     image_reader_destroy(&machine->reader);
     ahead_destroy(&machine->ahead);
+    quota_ledger_deinit(&machine->ledger);
     change_list_deinit(&machine->changes);
     state_destroy(&machine->state);
     clearance_destroy(&machine->clearance);

@@ -7,9 +7,10 @@
 #include "base/check.h"
 #include "base/pack.h"
 #include "base/pack_fast.h"
+#include "schema/quantity.h"
 
 /* What stands first in an edit. */
-enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3 };
+enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3, EDIT_ADD = 4 };
 
 enum { EDIT_VALUES_MAX = 3, USUAL_EDITS = 16 };
 
@@ -101,7 +102,7 @@ static void read_edit(
     uint32_t count = pack_read_array(reader, EDIT_VALUES_MAX);
     enum pack_type wanted;
 
-    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_ARRAY);
+    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_ADD);
     if (edit->code == EDIT_REMOVE ? count != 1
                                   : count != 2 && (edit->code != EDIT_ARRAY || count != 3)) {
         pack_reader_fail(reader, ERR_MALFORMED);
@@ -110,7 +111,8 @@ static void read_edit(
         return;
     }
     wanted = pack_reader_next(reader);
-    if ((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) {
+    if (((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) ||
+        (edit->code == EDIT_ADD && wanted != PACK_STR)) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
     edit->operand = read_operand(run, reader, is_last && count == 2);
@@ -227,6 +229,30 @@ static struct edit *find_edit(struct delta_run *run, struct frame *frame, struct
     return NULL;
 }
 
+static bool parse_quantity(struct bytes packed, struct quantity *out_quantity)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, packed);
+    return quantity_parse(pack_read_str(&reader, packed.size), out_quantity) == ERR_OK;
+}
+
+/* The value stays if it or the amount is no quantity. A redaction can replace either, and must not
+ * change the outcome of an entry. */
+static void add_quantity(struct delta_run *run, struct bytes packed_amount)
+{
+    struct bytes value = read_value(run, &run->body);
+    char text[QUANTITY_TEXT_MAX];
+    struct quantity sum, amount;
+
+    if (!parse_quantity(value, &sum) || !parse_quantity(packed_amount, &amount)) {
+        pack_write_raw(&run->writer, value);
+        return;
+    }
+    sum = quantity_add(&sum, &amount);
+    pack_write_str(&run->writer, bytes_of(text, quantity_write(&sum, text)));
+}
+
 /* Copy or edit the next item of the innermost frame. */
 static void step_item(struct delta_run *run, struct frame *frame)
 {
@@ -264,6 +290,10 @@ static void step_item(struct delta_run *run, struct frame *frame)
     if (edit->code == EDIT_SET) {
         pack_read_skip(&run->body);
         pack_write_raw(&run->writer, edit->operand);
+        return;
+    }
+    if (edit->code == EDIT_ADD) {
+        add_quantity(run, edit->operand);
         return;
     }
     push_frame(run, edit->code == EDIT_MAP, edit->operand, edit->appended);

@@ -558,11 +558,27 @@ enum err writing_change(
         !change.is_whole && (change.part == NULL || part_is_of_spec(change.part)));
 }
 
+/* A pod releases what `stored` uses with the write that ends its grace period. `marked` may already
+ * use nothing, so it does not tell. */
+static enum err write_pod_removal(struct writing *writing, const struct object *before,
+    const struct doc *stored, const struct doc *marked, enum removal_outcome outcome)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    enum err err;
+
+    if (outcome == REMOVAL_NOW) {
+        return drop(writing, kind, before, stored);
+    }
+    err = writing_put(writing, kind, before, NULL, marked);
+    return err == ERR_OK ? admission_quota_charge(writing, kind, stored, marked, false) : err;
+}
+
 enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct removal_options *options, struct doc *object,
     enum removal_outcome *out_outcome)
 {
     enum err err = admission_write_delete(writing, kind, options, object);
+    const struct doc stored = *object;
 
     if (err == ERR_OK && kind->custom != NULL) {
         /* Require the CRD to be unchanged, because an undelete may cancel its deletion. */
@@ -584,6 +600,9 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     }
     if (writing->tree.err != ERR_OK || *out_outcome == REMOVAL_PENDING) {
         return writing->tree.err;
+    }
+    if (kind->builtin == KIND_POD && view_level(writing->source.view) >= LEVEL_CHARGES) {
+        return write_pod_removal(writing, before, &stored, object, *out_outcome);
     }
     return *out_outcome == REMOVAL_NOW ? drop(writing, kind, before, object)
                                        : writing_put(writing, kind, before, NULL, object);

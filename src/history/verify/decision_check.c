@@ -20,6 +20,7 @@
 #include "state/image.h"
 #include "state/mirror.h"
 #include "state/origin.h"
+#include "state/quota/quota_charge.h"
 #include "writer/webhook/webhook_record.h"
 
 enum {
@@ -326,7 +327,8 @@ static bool is_output_later(const struct checker *checker, uint32_t place, struc
     }
     for (uint32_t i = 0; place > 0 && i < checker->output_count; i++) {
         if (checker->output[i].place > place &&
-            bytes_are_equal(output_at(checker, checker->output[i].place), operations)) {
+            quota_charge_is_same_command(
+                output_at(checker, checker->output[i].place), operations)) {
             return true;
         }
     }
@@ -392,7 +394,7 @@ static enum err compare(
         return err;
     }
     decided = output_at(checker, look->place);
-    if (bytes_are_equal(decided, queued->operations) ||
+    if (quota_charge_is_same_command(decided, queued->operations) ||
         is_output_later(checker, look->place, queued->operations)) {
         checker->decision_check->same++;
         return ERR_OK;

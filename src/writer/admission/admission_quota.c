@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/admission/admission_quota.h"
 
+#include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quota/quota.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/quota/quota_charge.h"
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 #include "writer/writing.h"
@@ -96,6 +99,18 @@ static void add(struct admission_quota_line *line, const struct quantity *amount
     line->used = quantity_add(&line->used, &change);
 }
 
+/* The time at which to judge the object. A pod without a grace period stops counting with the write
+ * that marks it. If it counted until the next second, a removal after that would release nothing.
+ */
+static int64_t time_for(const struct view *view, const struct schema_kind *kind,
+    const struct doc *object, int64_t now_s)
+{
+    return kind->builtin == KIND_POD && object != NULL && view_level(view) >= LEVEL_CHARGES &&
+                   GET_INT(object, Pod.metadata.deletionGracePeriodSeconds) == 0
+               ? INT64_MAX
+               : now_s;
+}
+
 /* Add the object's usage to the quota, or subtract it if `sign` is -1. */
 static void add_usage(struct admission_quota_item *quota, const struct schema_kind *kind,
     const struct doc *object, int64_t now_s, int sign)
@@ -161,7 +176,7 @@ static enum err count_kind(const struct view *view, struct tree *tree, int64_t n
         if (err == ERR_OK) {
             int64_t own = kind->builtin == KIND_POD ? quota_pod_expiry(&doc) : 0;
 
-            add_usage(quota, kind, &doc, now_s, 1);
+            add_usage(quota, kind, &doc, time_for(view, kind, &doc, now_s), 1);
             *end = own > now_s && (*end == 0 || own < *end) ? own : *end;
         }
         arena_release(tree->arena, mark);
@@ -405,8 +420,8 @@ static enum err charge_quota(struct writing *writing, struct admission_quota_ite
     CHECK(old != NULL || now != NULL);
     CHECK(!is_asked || now != NULL); /* A deletion is never denied. */
     memcpy(before, quota->lines, quota->lines_count * sizeof *before);
-    add_usage(quota, kind, old, now_s, -1);
-    add_usage(quota, kind, now, now_s, 1);
+    add_usage(quota, kind, old, time_for(writing->source.view, kind, old, now_s), -1);
+    add_usage(quota, kind, now, time_for(writing->source.view, kind, now, now_s), 1);
     if (is_asked && old == NULL && kind->builtin == KIND_POD &&
         quota_selects(GET(&quota->doc, ResourceQuota.spec), kind, now)) {
         err = check_specified(writing, kind, quota, now);
@@ -480,6 +495,77 @@ void admission_quota_leave(struct writing *writing, const struct object *quota)
     }
 }
 
+/* A charge can only add to a status that matches the spec. Otherwise all of it is written. */
+static bool can_charge(const struct writing *writing, const struct admission_quota_item *quota)
+{
+    const struct doc *hard = GET(&quota->doc, ResourceQuota.status.hard);
+    const struct doc *used = GET(&quota->doc, ResourceQuota.status.used);
+
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        const struct admission_quota_line *line = &quota->lines[i];
+
+        if (doc_get(used, line->resource) == NULL ||
+            read_amount(hard, line->resource).nanos != line->hard.nanos) {
+            return false;
+        }
+    }
+    return tree_count(used) == quota->lines_count &&
+           view_level(writing->source.view) >= LEVEL_CHARGES;
+}
+
+/* What the command adds to the line. */
+static struct quantity added(const struct admission_quota_item *quota, uint32_t line)
+{
+    struct quantity amount = quota->lines[line].used;
+
+    amount.nanos -=
+        read_amount(GET(&quota->doc, ResourceQuota.status.used), quota->lines[line].resource).nanos;
+    return amount;
+}
+
+static enum err write_charge(struct writing *writing, const struct admission_quota_item *quota)
+{
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = OBJECT_BODY_MAX};
+    struct operation *operation = &writing->operations[quota->place - 1];
+    struct pack_writer writer;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        count += added(quota, i).nanos != 0;
+    }
+    pack_writer_init(&writer, &payload);
+    quota_charge_write_head(&writer, count);
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        struct quantity amount = added(quota, i);
+
+        if (amount.nanos != 0) {
+            quota_charge_write_amount(&writer, quota->lines[i].resource, &amount);
+        }
+    }
+    if (pack_writer_result(&writer) != ERR_OK) {
+        return pack_writer_result(&writer);
+    }
+    operation->kind = OPERATION_DELTA;
+    operation->payload =
+        bytes_of(arena_copy(writing->source.arena, buffer_bytes(&payload)), payload.size);
+    return operation->payload.base == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+static enum err write_usage(struct writing *writing, const struct admission_quota_item *quota)
+{
+    struct doc doc;
+
+    CHECK(!quota->is_gone); /* Otherwise the command would write the quota twice. */
+    if (can_charge(writing, quota)) {
+        return write_charge(writing, quota);
+    }
+    doc = admission_quota_doc(&writing->tree, quota);
+    return writing->tree.err != ERR_OK
+               ? writing->tree.err
+               : writing_put_again(writing, quota->place - 1, builtin_kind(KIND_RESOURCE_QUOTA),
+                     quota->before, &doc);
+}
+
 enum err admission_quota_close(struct writing *writing)
 {
     enum err err = writing->tree.err;
@@ -490,13 +576,7 @@ enum err admission_quota_close(struct writing *writing)
             const struct admission_quota_item *quota = &page->quotas[i];
 
             if (quota->place != 0) {
-                struct doc doc = admission_quota_doc(&writing->tree, quota);
-
-                CHECK(!quota->is_gone); /* Otherwise the command would write the quota twice. */
-                err = writing->tree.err != ERR_OK
-                          ? writing->tree.err
-                          : writing_put_again(writing, quota->place - 1,
-                                builtin_kind(KIND_RESOURCE_QUOTA), quota->before, &doc);
+                err = write_usage(writing, quota);
             }
         }
     }

@@ -3,6 +3,8 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "state/level.h"
+#include "state/quota/quota_charge.h"
 #include "state/state.h"
 
 void command_batch_init(struct command_batch *batch, struct writing *writing)
@@ -101,6 +103,28 @@ enum err command_batch_add(struct command_batch *batch, struct bytes body)
     return carry_guards(batch, body);
 }
 
+/* Turn the put of a quota into a charge if only its usage has changed, so that the merged command
+ * does not conflict with other writers in the namespace. */
+static enum err make_charge(struct writing *writing, const struct object *before,
+    const struct object *after, struct operation *operation)
+{
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = OBJECT_BODY_MAX};
+    enum err err;
+
+    if (before == NULL || after == NULL || !quota_charge_is_quota(&operation->key) ||
+        view_level(writing->source.view) < LEVEL_CHARGES) {
+        return ERR_OK;
+    }
+    err = quota_charge_between(before, after, &payload);
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    }
+    operation->kind = OPERATION_DELTA;
+    operation->payload =
+        bytes_of(arena_copy(writing->source.arena, buffer_bytes(&payload)), payload.size);
+    return operation->payload.base == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
 static enum err merge_object(struct command_batch *batch, struct bytes key)
 {
     const struct object *before = object_map_get(view_map(batch->writing->source.view), key);
@@ -108,6 +132,7 @@ static enum err merge_object(struct command_batch *batch, struct bytes key)
     struct operation operation = {.kind = after != NULL ? OPERATION_PUT : OPERATION_DELETE,
         .is_expecting = true,
         .expected_revision = revision_of(before)};
+    enum err err;
 
     if (before == NULL && after == NULL) {
         return ERR_OK;
@@ -117,9 +142,11 @@ static enum err merge_object(struct command_batch *batch, struct bytes key)
     if (after != NULL) {
         operation.payload = object_body(after);
     }
-    return object_key_decode(key, &operation.key) == ERR_OK
-               ? writing_add(batch->writing, &operation)
-               : ERR_CORRUPT;
+    if (object_key_decode(key, &operation.key) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    err = make_charge(batch->writing, before, after, &operation);
+    return err == ERR_OK ? writing_add(batch->writing, &operation) : err;
 }
 
 enum err command_batch_merge(struct command_batch *batch)

@@ -51,6 +51,18 @@ static void keys_are_set_added_and_removed(void **cmocka_state)
     assert_becomes("{}", "{}", "{}");
 }
 
+static void amounts_are_added_to_quantities_only(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_becomes("{'a':'1500m','b':'1'}", "{'a':[4,'500m']}", "{'a':'2','b':'1'}");
+    assert_becomes("{'a':['1Gi']}", "{'a':[3,{0:[4,'-1Mi']}]}", "{'a':['1023Mi']}");
+    assert_becomes(
+        "{'a':'text','b':{'c':1}}", "{'a':[4,'1'],'b':[4,'1']}", "{'a':'text','b':{'c':1}}");
+    assert_becomes("{'a':'1'}", "{'a':[4,'text']}", "{'a':'1'}");
+    assert_fails("{}", "{'a':[4,'1']}", ERR_CONFLICT);
+    assert_fails("{'a':'1'}", "{'a':[5,'1']}", ERR_MALFORMED);
+}
+
 static void what_is_not_edited_keeps_its_order_and_bytes(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -236,6 +248,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_set_added_and_removed),
+        cmocka_unit_test(amounts_are_added_to_quantities_only),
         cmocka_unit_test(what_is_not_edited_keeps_its_order_and_bytes),
         cmocka_unit_test(edits_reach_into_maps_and_arrays),
         cmocka_unit_test(what_the_body_does_not_have_is_a_conflict),

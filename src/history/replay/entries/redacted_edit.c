@@ -9,7 +9,7 @@
 #include "schema/tree.h"
 #include "state/delta.h"
 
-enum { EDIT_REMOVE, EDIT_SET, EDIT_MAP, EDIT_ITEMS }; /* docs/internals/formats/body.md */
+enum { EDIT_REMOVE, EDIT_SET, EDIT_MAP, EDIT_ITEMS, EDIT_ADD }; /* docs/internals/formats/body.md */
 
 struct edit_frame {
     struct doc *container;
@@ -80,7 +80,7 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     struct bytes key = is_member ? pack_read_str(delta, OBJECT_BODY_MAX) : bytes_of(NULL, 0);
     uint64_t index = is_member ? 0 : pack_read_uint(delta, OBJECT_BODY_MAX) - frame->removed;
     uint32_t values = pack_read_array(delta, 3);
-    uint64_t edit = pack_read_uint(delta, EDIT_ITEMS);
+    uint64_t edit = pack_read_uint(delta, EDIT_ADD);
 
     if (index > OBJECT_BODY_MAX || pack_reader_result(delta) != ERR_OK) {
         pack_reader_fail(delta, ERR_MALFORMED);
@@ -93,6 +93,14 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     if (edit == EDIT_REMOVE) {
         remove_item(container, index);
         frame->removed++;
+        return;
+    }
+    if (edit == EDIT_ADD) { /* The sum is unknown, because the stub lacks some of the usage. */
+        pack_read_skip(delta);
+        target = get_or_add(&editor->tree, container, key, index, false);
+        if (target != NULL) {
+            *target = doc_text(REDACTED_VALUE);
+        }
         return;
     }
     value = edit == EDIT_SET ? read_doc(editor) : edit == EDIT_MAP ? doc_object() : doc_array();

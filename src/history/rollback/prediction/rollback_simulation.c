@@ -16,6 +16,7 @@
 #include "controllers/seeded_random.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/field/field.h"
+#include "state/quota/quota_ledger.h"
 #include "state/registry/type_registry.h"
 #include "state/state.h"
 #include "state/view_resource.h"
@@ -45,6 +46,7 @@ struct rollback_simulation {
     uint64_t clocks_ms[GROUPS];
     struct seeded_random random;
     struct list pending;
+    struct quota_ledger ledger;
     struct object_map woken; /* Existing objects already queued for the controllers. */
     struct rollback_outcome outcome;
     uint32_t reconciles;
@@ -269,6 +271,7 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
 {
     AUTO(change_list_deinit) struct change_list changes = {0};
     AUTO(change_list_deinit) struct change_list woken = {0};
+    AUTO(buffer_deinit) struct buffer replacement = {.size_max = COMMAND_WHOLE_MAX};
     struct view_stat stat = state_stat(simulation->state);
     struct state_entry entry = {.index = stat.index + 1,
         .first_revision = stat.revision + 1,
@@ -278,6 +281,14 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
     enum err err = command_operation_count(body, &entry.operations);
 
     if (err == ERR_OK) {
+        err = quota_ledger_admit(&simulation->ledger, simulation->state,
+            &(struct quota_ledger_command){
+                .term = 1, .index = entry.index, .applied = stat.index, .body = body},
+            &replacement);
+        simulation->has_failed |= err == ERR_NO_MEMORY;
+    }
+    if (err == ERR_OK) {
+        entry.body = replacement.size > 0 ? buffer_bytes(&replacement) : body;
         err = state_apply(simulation->state, &entry, &changes, &failed);
     }
     if (err != ERR_OK) {
@@ -407,6 +418,7 @@ void rollback_simulation_destroy(struct rollback_simulation **pointer)
     for (int i = 0; i < GROUPS; i++) {
         crew_destroy(&simulation->crews[i]);
     }
+    quota_ledger_deinit(&simulation->ledger);
     state_destroy(&simulation->state);
     object_map_deinit(&simulation->woken);
     object_map_deinit(&simulation->outcome.changed);

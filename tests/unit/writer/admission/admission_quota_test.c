@@ -6,10 +6,13 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/schema_decode.h"
+#include "state/level.h"
 #include "state/object_doc.h"
+#include "state/quota/quota_charge.h"
 #include "support/case_text.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"
+#include "writer/batch/command_batch.h"
 #include "writer/writing.h"
 
 enum { SALT_SIZE = 16 };
@@ -377,4 +380,112 @@ TEST_WITH(usage_is_stored_when_only_a_later_resource_changes, setup, teardown)
         create(&making, KIND_SECRET, "{metadata: {name: a, namespace: default}}"), ERR_OK);
     assert_int_equal(commit(&making), ERR_OK);
     assert_used("secrets", "1");
+}
+
+#define COUNTED "status: {hard: {secrets: '9'}, used: {secrets: '4'}}"
+
+static void set_level(unsigned level)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = 256}, body = {.size_max = 1024};
+    const struct object_key key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER);
+    const uint8_t salt[SALT_SIZE] = {0};
+
+    assert_int_equal(level_encode(&(struct level_record){.level = level}, &record), ERR_OK);
+    assert_int_equal(buffer_append(&body, salt, sizeof salt), ERR_OK);
+    assert_int_equal(command_encode(&(struct operation){.kind = OPERATION_PUT,
+                                        .key = key,
+                                        .uid = object_uid(state_get(rig.state, &key)),
+                                        .payload = buffer_bytes(&record)},
+                         1, &body),
+        ERR_OK);
+    assert_int_equal(crew_rig_apply(&rig, buffer_bytes(&body)), ERR_OK);
+}
+
+/* Merge the command as `reckon apply` does. Returns whether the quota's operation is a charge. */
+static bool is_merged_as_charge(struct making *making)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_SIZE_MAX};
+    AUTO(command_batch_deinit) struct command_batch batch = {0};
+    struct writing merged;
+
+    writing_init(&merged, &making->writing.source);
+    command_batch_init(&batch, &merged);
+    assert_int_equal(writing_encode(&making->writing, &body), ERR_OK);
+    assert_int_equal(
+        command_batch_add(&batch, bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE)), ERR_OK);
+    assert_int_equal(command_batch_merge(&batch), ERR_OK);
+    return quota_charge_is(&merged.operations[1]);
+}
+
+TEST_WITH(usage_is_charged_if_all_servers_can_and_the_status_is_current, setup, teardown)
+{
+    static const struct {
+        const char *quota, *used;
+        unsigned level;
+        bool is_charge;
+    } rows[] = {
+        {"spec: {hard: {secrets: '9'}}, " COUNTED, "5", LEVEL_CHARGES, true},
+        {"spec: {hard: {secrets: '9'}}, " COUNTED, "5", LEVEL_MANAGERS, false},
+        {"spec: {hard: {secrets: '8'}}, " COUNTED, "5", LEVEL_CHARGES, false},
+        {"spec: {hard: {secrets: '9'}}, status: {hard: {secrets: '9'}, used: {pods: '4'}}", "1",
+            LEVEL_CHARGES, false},
+        {"spec: {hard: {secrets: '9'}}, status: {hard: {secrets: '9'}, used: {pods: '4', secrets: "
+         "'4'}}",
+            "5", LEVEL_CHARGES, false},
+    };
+
+    FOR_ROWS (rows) {
+        AUTO(making_deinit) struct making making = {0};
+
+        set_level(rows[row].level);
+        put("ResourceQuota", "q", rows[row].quota);
+        begin(&making);
+        ASSERT_ROW(
+            create(&making, KIND_SECRET, "{metadata: {name: a, namespace: default}}") == ERR_OK);
+        ASSERT_ROW(is_merged_as_charge(&making) == rows[row].is_charge);
+        ASSERT_ROW(commit(&making) == ERR_OK);
+        ASSERT_ROW(quota_charge_is(&making.writing.operations[1]) == rows[row].is_charge);
+        assert_used("secrets", rows[row].used);
+        crew_rig_drop(&rig, "secrets", "a");
+    }
+}
+
+static void remove_pod(int64_t grace_seconds)
+{
+    const struct object_key key = object_key_of("", "pods", "default", "p");
+    const struct removal_options options = {
+        .grace_seconds = grace_seconds, .now = (int64_t)(rig.now_ms / 1000), .marks_first = true};
+    AUTO(making_deinit) struct making making = {0};
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    enum removal_outcome outcome;
+    struct doc doc;
+
+    begin(&making);
+    assert_int_equal(
+        object_doc_of(view_get(making.view, &key), kind, 0, &making.arena, &doc), ERR_OK);
+    assert_int_equal(writing_remove(&making.writing, kind, view_get(making.view, &key), &options,
+                         &doc, &outcome),
+        ERR_OK);
+    assert_int_equal(commit(&making), ERR_OK);
+}
+
+/* The second deletion comes 3 s after the first, as that of a node whose pod took time to stop. */
+TEST_WITH(a_pod_is_released_once_when_its_grace_period_is_ended, setup, teardown)
+{
+    static const struct {
+        int64_t first_grace_s;
+        const char *used_between;
+    } rows[] = {{30, "1"}, {0, "0"}};
+
+    FOR_ROWS (rows) {
+        put("Pod", "p", "spec: {nodeName: one, containers: [{name: c}]}");
+        put("ResourceQuota", "q",
+            "spec: {hard: {pods: '9'}}, status: {hard: {pods: '9'}, used: {pods: '1'}}");
+        remove_pod(rows[row].first_grace_s);
+        assert_used("pods", rows[row].used_between);
+        rig.now_ms += 3000;
+        remove_pod(0);
+        assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+        assert_used("pods", "0");
+    }
 }

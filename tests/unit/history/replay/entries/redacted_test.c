@@ -93,3 +93,16 @@ TEST_WITH(the_golden_replacement_is_read, begin, end)
     history_rig_purge(&rig, &purge);
     assert_true(has(made, "a", "\xa1p\xb0" REDACTED_VALUE "\xa1u\xa4kept"));
 }
+
+TEST_WITH(an_addition_to_purged_data_applies_with_an_unknown_sum, begin, end)
+{
+    uint64_t added;
+
+    (void)history_rig_put(&rig, "a", "{'used': {'pods': '4710'}}");
+    added = history_rig_edit(&rig, "a", "{'note': [1, 'later'], 'used': [2, {'pods': [4, '1']}]}");
+    assert_true(has(added, "a", "4711"));
+    history_rig_redact(&rig, 1);
+    assert_false(has(added, "a", "471"));
+    assert_true(has(added, "a", "later"));
+    assert_true(has(added, "a", REDACTED_VALUE));
+}
