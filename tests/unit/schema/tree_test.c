@@ -71,6 +71,24 @@ static void an_object_gets_what_it_lacks(void **cmocka_state)
     assert_int_equal(tree_int(tree_at(&object, "to"), "b"), 3);
 }
 
+static void filling_from_anything_but_a_map_or_null_fails(void **cmocka_state)
+{
+    struct doc element = doc_int(1);
+    const struct doc values[] = {doc_null(), doc_text("n1"), doc_text(""), doc_bool(true),
+        doc_int(1), doc_array(), {.type = DOC_ARRAY, .count = 1, .elements = &element}};
+    (void)cmocka_state;
+
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 16};
+        struct tree tree = {.arena = &arena};
+        struct doc object = doc_object();
+
+        tree_fill(&tree, &object, "to", &values[i]);
+        assert_int_equal(tree.err, values[i].type == DOC_NULL ? ERR_OK : ERR_MALFORMED);
+        assert_int_equal(object.count, 0);
+    }
+}
+
 static void the_first_failure_sticks(void **cmocka_state)
 {
     AUTO(arena_deinit) struct arena arena = {0};
@@ -96,6 +114,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(trees_are_built_and_read),
         cmocka_unit_test(an_object_gets_what_it_lacks),
+        cmocka_unit_test(filling_from_anything_but_a_map_or_null_fails),
         cmocka_unit_test(the_first_failure_sticks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
