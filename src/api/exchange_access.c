@@ -604,9 +604,16 @@ static bool may(struct exchange *exchange, const struct rbac_user *user,
     const struct rbac_action *action, struct bytes field_selector)
 {
     struct exchange_shared *shared = exchange->shared;
-    const struct rbac *rbac = exchange_rbac(exchange);
+    const struct rbac *rbac;
     struct bytes node = node_rights_name(user);
 
+    /* Administrators must get in even if the roles cannot be compiled. */
+    for (unsigned i = 0; i < user->groups_count; i++) {
+        if (text_is(user->groups[i], RBAC_SYSTEM_MASTERS)) {
+            return true;
+        }
+    }
+    rbac = exchange_rbac(exchange);
     return (rbac != NULL && rbac_allows(rbac, user, action)) ||
            kubelet_endpoint_allows(user, action) ||
            (node.size > 0 && node_rights_allow(shared->window.view, node, action, field_selector,

@@ -9,13 +9,13 @@
 #include "schema/cluster_role.h"
 #include "schema/tree.h"
 
-enum { MEMORY_MAX = 256 << 20 };
+enum { MEMORY_MAX = 768 << 20 };
 
 struct role {
     struct bytes namespace;
     struct bytes name;
     const struct doc *doc;
-    struct doc rules; /* Its own, or those of the roles that it aggregates. */
+    struct cluster_role_givers givers; /* Itself, or the roles that it aggregates. */
 };
 
 /* One binding, seen from one of its subjects. */
@@ -102,8 +102,7 @@ enum err rbac_add_role(struct rbac *rbac, struct bytes namespace, const struct d
     if (err == ERR_OK) {
         rbac->roles[rbac->roles_count++] = (struct role){.namespace = namespace,
             .name = tree_text(doc_get(role, bytes_of_string("metadata")), "name"),
-            .doc = role,
-            .rules = doc_array()};
+            .doc = role};
     }
     return err;
 }
@@ -142,12 +141,14 @@ static struct bytes join(struct arena *arena, struct bytes first, char between, 
     return bytes_of(text, first.size + 1 + second.size);
 }
 
-static void add_rules(struct tree *tree, struct doc *rules, const struct doc *role)
+static void add_rules(struct tree *tree, struct doc *rules, const struct role *role)
 {
-    const struct doc *own = doc_get(role, bytes_of_string("rules"));
+    for (uint32_t k = 0; k < role->givers.count; k++) {
+        const struct doc *own = doc_get(role->givers.roles[k], bytes_of_string("rules"));
 
-    for (uint32_t i = 0; own != NULL && own->type == DOC_ARRAY && i < own->count; i++) {
-        tree_append(tree, rules, own->elements[i]);
+        for (uint32_t i = 0; own != NULL && own->type == DOC_ARRAY && i < own->count; i++) {
+            tree_append(tree, rules, own->elements[i]);
+        }
     }
 }
 
@@ -158,19 +159,24 @@ static enum err seal_role(
     struct bytes key = join(&rbac->arena, role->namespace, '\0', role->name);
     struct cluster_role_givers givers = {.roles = &role->doc, .count = 1};
     AUTO(arena_deinit) struct arena scratch;
-    struct tree tree;
+    size_t size;
     enum err err = key.size == 0 ? ERR_NO_MEMORY : ERR_OK;
 
     arena_init(&scratch, MEMORY_MAX);
     if (err == ERR_OK && role->namespace.size == 0 && tree_at(role->doc, "aggregationRule")) {
         err = cluster_role_find_givers(all, count, role->doc, &scratch, &givers);
     }
-    tree_init(&tree, &rbac->arena);
-    for (uint32_t i = 0; err == ERR_OK && i < givers.count; i++) {
-        add_rules(&tree, &role->rules, givers.roles[i]);
-        err = tree.err;
+    if (err != ERR_OK) {
+        return err;
     }
-    return err == ERR_OK ? map_set(&rbac->by_name, key, role) : err;
+    /* The rules are not copied, or each role that aggregates a large one would be as large. */
+    size = givers.count * sizeof *givers.roles;
+    role->givers = (struct cluster_role_givers){arena_alloc(&rbac->arena, size), givers.count};
+    if (role->givers.roles == NULL) {
+        return arena_refusal(&rbac->arena, size);
+    }
+    memcpy(role->givers.roles, givers.roles, size);
+    return map_set(&rbac->by_name, key, role);
 }
 
 static enum err seal_roles(struct rbac *rbac)
@@ -407,7 +413,14 @@ static bool grant_allows(void *data, const struct grant *grant)
         (action->path.size > 0 || !bytes_are_equal(grant->namespace, action->namespace))) {
         return false;
     }
-    return rules_allow(&grant->role->rules, action);
+    for (uint32_t i = 0; i < grant->role->givers.count; i++) {
+        const struct doc *rules = doc_get(grant->role->givers.roles[i], bytes_of_string("rules"));
+
+        if (rules != NULL && rules->type == DOC_ARRAY && rules_allow(rules, action)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool rbac_allows(
@@ -429,9 +442,7 @@ enum err rbac_rules_of_role(const struct rbac *rbac, struct bytes namespace, str
         return key.size == 0 ? ERR_NO_MEMORY : ERR_NOT_FOUND;
     }
     tree_init(&tree, arena);
-    for (uint32_t i = 0; i < role->rules.count; i++) {
-        tree_append(&tree, rules, role->rules.elements[i]);
-    }
+    add_rules(&tree, rules, role);
     return tree.err;
 }
 
@@ -446,9 +457,7 @@ static bool collect(void *data, const struct grant *grant)
     struct collection *collection = data;
 
     if (grant->namespace.size == 0 || bytes_are_equal(grant->namespace, collection->namespace)) {
-        for (uint32_t i = 0; i < grant->role->rules.count; i++) {
-            tree_append(&collection->tree, collection->rules, grant->role->rules.elements[i]);
-        }
+        add_rules(&collection->tree, collection->rules, grant->role);
     }
     return false;
 }

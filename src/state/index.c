@@ -9,6 +9,7 @@
 #include "state/object_key.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
+#include "state/rbac/rbac_usage.h"
 #include "state/selector_index.h"
 #include "state/view_deletion.h"
 
@@ -364,6 +365,7 @@ void index_change(struct index *index, const struct object *before, struct objec
         return;
     }
     selector_index_change(&index->map, before, after);
+    rbac_usage_change(&index->map, before, after);
     find_places(before != NULL && object_is_indexed(before) ? before : NULL, &from);
     find_places(after, &to);
     move(index, before, &from, after, &to);

@@ -15,6 +15,7 @@
 #include "cli/doctor/doctor_machine_linux.h"
 #include "cli/doctor/migration_check.h"
 #include "cli/doctor/pod_checks_linux.h"
+#include "cli/doctor/rbac_check.h"
 #include "cli/doctor/write_conflicts.h"
 #include "cli/history/fork/console_fork.h"
 #include "cli/output/shown_print.h"
@@ -427,6 +428,9 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_backup(console, &record, report);
     check_certificates(console, report);
     err = check_level(console, report, error);
+    if (err == ERR_OK) {
+        err = rbac_check_cluster(console, print_finding, report, error);
+    }
     if (err != ERR_OK) {
         return err;
     }

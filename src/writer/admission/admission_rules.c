@@ -26,6 +26,7 @@
 #include "writer/custom/custom_writing.h"
 #include "writer/device/device_admission.h"
 #include "writer/metadata.h"
+#include "writer/rbac/rbac_limits.h"
 #include "writer/resize/resize_admission.h"
 #include "writer/webhook/webhook.h"
 
@@ -338,6 +339,8 @@ static const struct rule {
 } rules[] = {
     {KIND_ADMISSION_SUSPENSION, admission_suspension_check, admission_suspension_check, NULL,
         false},
+    {KIND_CLUSTER_ROLE, NULL, NULL, rbac_limits_check, false},
+    {KIND_CLUSTER_ROLE_BINDING, NULL, NULL, rbac_limits_check, false},
     {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
     {KIND_DEVICE_CLASS, device_admission_check, device_admission_check, NULL, true},
     {KIND_INGRESS, NULL, NULL, NULL, true},
@@ -355,6 +358,8 @@ static const struct rule {
         true},
     {KIND_RESOURCE_CLAIM_TEMPLATE, device_admission_check, device_admission_check, NULL, true},
     {KIND_RESOURCE_SLICE, device_admission_check, device_admission_check, NULL, true},
+    {KIND_ROLE, NULL, NULL, rbac_limits_check, false},
+    {KIND_ROLE_BINDING, NULL, NULL, rbac_limits_check, false},
     {KIND_SERVICE, admit_service, admit_service, NULL, true},
     {KIND_STORAGE_CLASS, trash_retention_admit, trash_retention_admit, NULL, false},
     {KIND_VALIDATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
@@ -365,16 +370,20 @@ static const struct rule {
 };
 
 /* Hooks for new objects: `fill` runs before mutating policies and webhooks, `check` after
- * validation. */
+ * validation. Either may be NULL. */
 static const struct creation {
     enum builtin kind;
     enum err (*fill)(const struct admission *admission);
     enum err (*check)(const struct admission *admission);
 } creations[] = {
+    {KIND_CLUSTER_ROLE, NULL, rbac_limits_check},
+    {KIND_CLUSTER_ROLE_BINDING, NULL, rbac_limits_check},
     {KIND_INGRESS, admission_class_fill_ingress, NULL},
     {KIND_NODE, admit_node, NULL},
     {KIND_PERSISTENT_VOLUME_CLAIM, admission_volume_claim, check_claim},
     {KIND_POD, fill_pod, check_new_pod},
+    {KIND_ROLE, NULL, rbac_limits_check},
+    {KIND_ROLE_BINDING, NULL, rbac_limits_check},
 };
 
 static const struct creation *creation_of(const struct schema_kind *kind)
@@ -404,7 +413,7 @@ enum err admission_rules_fill(struct admission *admission)
     if (admission->kind->builtin == KIND_POD && admission->suffix.size == 0) {
         admission->suffix = writing_name(admission->writing, bytes_of(NULL, 0));
     }
-    return creation == NULL ? ERR_OK : creation->fill(admission);
+    return creation == NULL || creation->fill == NULL ? ERR_OK : creation->fill(admission);
 }
 
 enum err admission_rules_apply(const struct admission *admission)

@@ -4,9 +4,10 @@
 #include "base/text.h"
 #include "cel/cel_value.h"
 #include "writer/admission/dynamic/admission_chain.h"
+#include "writer/rbac/rbac_selection.h"
 #include "writer/view_rbac.h"
 
-enum { RULES_MEMORY_MAX = 256 << 20, ANSWERS_MAX = 64 /* Cached results to search. */ };
+enum { ANSWERS_MAX = 64 /* Cached results to search. */ };
 
 struct admission_answer {
     struct bytes question;
@@ -27,7 +28,7 @@ static struct bytes question_of(struct arena *arena, const struct cel_access *ac
 static bool authorize_from_view(struct writing *writing, struct bytes question,
     const struct rbac_user *user, const struct rbac_action *action)
 {
-    AUTO(arena_deinit) struct arena arena = {.size_max = RULES_MEMORY_MAX};
+    AUTO(arena_deinit) struct arena arena = {.size_max = RBAC_SELECTION_MEMORY_MAX};
     AUTO(rbac_destroy) struct rbac *rbac = NULL;
     struct admission_answer *answer = writing->answers;
     enum err err;

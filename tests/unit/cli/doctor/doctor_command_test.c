@@ -44,6 +44,18 @@ TEST_WITH(a_healthy_cluster_passes, setup, teardown)
     assert_non_null(strstr(rig.out, "1 of 1 nodes are ready"));
     assert_non_null(strstr(rig.out, "certificate expires in "));
     assert_null(strstr(rig.out, "; run: "));
+    assert_non_null(strstr(rig.out, "roles and bindings are in effect"));
+}
+
+TEST_WITH(a_malformed_role_is_reported, setup, teardown)
+{
+    reckon_rig_start_cluster(&rig, 1);
+    assert_int_equal(
+        reckon_rig_run(&rig, "object", "put", "rbac.authorization.k8s.io/roles/default/bad",
+            "--value", "{\"rules\":1}", "--data", rig.servers[1].data, NULL),
+        0);
+    assert_int_equal(reckon_rig_run(&rig, ASK, NULL), 1);
+    assert_non_null(strstr(rig.out, "malformed; for example roles/bad in the namespace default"));
 }
 
 TEST_WITH(an_outage_is_reported_with_a_suggested_command, setup, teardown)
