@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/common/object_edit.h"
+#include "controllers/common/pod_shutdown.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -58,7 +59,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     (void)view;
     if (kind->builtin == KIND_POD && object_peek_has(object, "spec", "resourceClaims")) {
-        if (change->after == NULL || has_ended(object)) {
+        if (change->after == NULL || has_ended(object) || pod_shutdown_is_complete(object)) {
             enqueue_claims(object, touch);
         } else {
             reactor_touch(touch, change_key(change));
@@ -235,8 +236,10 @@ static const struct object *find_pod(
 }
 
 /* Consumers of other kinds manage their own reservations. */
-static bool is_in_use(const struct view *view, struct bytes namespace, const struct doc *consumer)
+static bool is_in_use(
+    const struct view *view, const struct object *claim, const struct doc *consumer)
 {
+    const struct bytes namespace = lookup_key(claim).namespace;
     const struct object *pod = NULL;
     uint8_t uid[UUID_SIZE];
 
@@ -248,7 +251,7 @@ static bool is_in_use(const struct view *view, struct bytes namespace, const str
         pod =
             find_pod(view, namespace, GET_TEXT(consumer, ResourceClaimConsumerReference.name), uid);
     }
-    return pod != NULL && !has_ended(pod);
+    return pod != NULL && !has_ended(pod) && !pod_shutdown_releases(pod, claim);
 }
 
 /* Remove the allocation and the finalizer, if the claim has the finalizer. */
@@ -288,7 +291,7 @@ static enum err sync_claim(const struct reactor_input *input, struct reaction *r
     bool has_changed;
 
     FOR_EACH (consumer, consumers) {
-        if (is_in_use(input->view, lookup_key(object).namespace, consumer)) {
+        if (is_in_use(input->view, object, consumer)) {
             tree_append(&tree, &kept, *consumer);
         }
     }
@@ -333,4 +336,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor resource_claim_reactor = {
-    .name = "resource-claim-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "resource-claim-controller", .version = 2, .on_change = on_change, .react = react};

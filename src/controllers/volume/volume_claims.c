@@ -11,6 +11,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
+#include "controllers/common/pod_shutdown.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -111,8 +112,10 @@ static void on_pod_changed(const struct change *change, struct reactor_touch *to
     struct volume_needs_names names;
     AUTO(arena_deinit) struct arena arena = {.size_max = PICK_MAX};
 
-    if (!volume_needs_may_have(pod) || (change->before != NULL && change->after != NULL &&
-                                           occupancy_is_same(change->before, change->after))) {
+    if (!volume_needs_may_have(pod) ||
+        (change->before != NULL && change->after != NULL &&
+            occupancy_is_same(change->before, change->after) &&
+            pod_shutdown_is_complete(change->before) == pod_shutdown_is_complete(change->after))) {
         return;
     }
     if (volume_needs_names(pod, &arena, &names) == ERR_OK) {
@@ -166,9 +169,11 @@ static enum err remove_finalizer(struct pass *pass)
 {
     struct tree *tree = &pass->tree;
     struct doc doc = tree_shallow(tree, &pass->claim.doc);
+    const struct object_key key =
+        lookup_key_in(KIND_PERSISTENT_VOLUME_CLAIM, pass->claim.namespace, pass->claim.name);
     const struct object *pod;
-    enum err err = volume_needs_find_user(pass->input->view, pass->claim.namespace,
-        pass->claim.name, false, pass->input->arena, &pod);
+    enum err err = volume_needs_find_protector(
+        pass->input->view, view_get(pass->input->view, &key), pass->input->arena, &pod);
 
     if (err != ERR_OK || pod != NULL) {
         return err;
@@ -422,7 +427,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_claims_reactor = {.name = "persistent-volume-binder",
-    .version = 5,
+    .version = 6,
     .component = "persistentvolume-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

@@ -7,6 +7,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "controllers/common/arena_array.h"
+#include "controllers/common/pod_shutdown.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_binding.h"
@@ -288,28 +289,55 @@ enum err volume_needs_names(
     return ERR_OK;
 }
 
-enum err volume_needs_find_user(const struct view *view, struct bytes namespace, struct bytes claim,
-    bool is_active, struct arena *arena, const struct object **out_pod)
+/* The scheduled pods that a search looks for. */
+struct user_query {
+    struct bytes namespace, claim;
+    bool is_active;               /* Skip the pods that have terminated. */
+    const struct object *deleted; /* Skip the pods that have released this claim; may be NULL. */
+};
+
+static enum err find_user(const struct view *view, const struct user_query *query,
+    struct arena *arena, const struct object **out_pod)
 {
     struct view_list list;
     const struct object *pod;
     enum err err = ERR_OK;
 
     *out_pod = NULL;
-    lookup_list(&list, view, KIND_POD, namespace);
+    lookup_list(&list, view, KIND_POD, query->namespace);
     while (err == ERR_OK && *out_pod == NULL && (pod = view_list_next(&list)) != NULL) {
         struct arena_mark mark = arena_mark(arena);
         struct volume_needs_names names = {0};
 
         if (object_peek_text(pod, "spec", "nodeName").size == 0 ||
-            (is_active && lookup_is_finished(pod))) {
+            (query->is_active && lookup_is_finished(pod)) ||
+            (query->deleted != NULL && pod_shutdown_releases(pod, query->deleted))) {
             continue;
         }
         err = volume_needs_names(pod, arena, &names);
-        *out_pod = err == ERR_OK && is_named(&names, claim) ? pod : NULL;
+        *out_pod = err == ERR_OK && is_named(&names, query->claim) ? pod : NULL;
         arena_release(arena, mark);
     }
     return err;
+}
+
+enum err volume_needs_find_user(const struct view *view, struct bytes namespace, struct bytes claim,
+    bool is_active, struct arena *arena, const struct object **out_pod)
+{
+    const struct user_query query = {
+        .namespace = namespace, .claim = claim, .is_active = is_active};
+
+    return find_user(view, &query, arena, out_pod);
+}
+
+enum err volume_needs_find_protector(const struct view *view, const struct object *claim,
+    struct arena *arena, const struct object **out_pod)
+{
+    const struct object_key key = lookup_key(claim);
+    const struct user_query query = {
+        .namespace = key.namespace, .claim = key.name, .deleted = claim};
+
+    return find_user(view, &query, arena, out_pod);
 }
 
 enum err volume_needs_read(const struct view *view, const struct object *pod, struct arena *arena,

@@ -65,6 +65,11 @@ MUST_USE enum err volume_needs_names(
 MUST_USE enum err volume_needs_find_user(const struct view *view, struct bytes namespace,
     struct bytes claim, bool is_active, struct arena *arena, const struct object **out_pod);
 
+/* Find a scheduled pod that delays the claim's deletion: one that uses it and has not released it
+ * (controllers/common/pod_shutdown.h). NULL: there is none. Errors as above. */
+MUST_USE enum err volume_needs_find_protector(const struct view *view, const struct object *claim,
+    struct arena *arena, const struct object **out_pod);
+
 /* Read the claims of the pod. Errors as above. */
 MUST_USE enum err volume_needs_read(const struct view *view, const struct object *pod,
     struct arena *arena, struct volume_needs *out_needs);
