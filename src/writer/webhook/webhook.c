@@ -31,6 +31,7 @@ struct webhook {
     struct admission_match match;
     struct admission_conditions conditions;
     bool is_reinvoked;
+    bool has_invalid_selector; /* The API refuses that, but a mirror can store it. */
 };
 
 struct configuration {
@@ -69,7 +70,10 @@ static enum err compile_webhook(const struct doc *doc, struct arena *arena, stru
         webhook_review_prefers_v1beta1(GET(doc, MutatingWebhook.admissionReviewVersions));
     target->is_optional = TEXT_IS(doc, MutatingWebhook.failurePolicy, "Ignore");
     webhook->is_reinvoked = TEXT_IS(doc, MutatingWebhook.reinvocationPolicy, "IfNeeded");
-    if (err != ERR_OK) {
+    if (err == ERR_INVALID) {
+        webhook->match = admission_match_read_rules(doc, true);
+        webhook->has_invalid_selector = true;
+    } else if (err != ERR_OK) {
         return err;
     }
     return admission_conditions_init(
@@ -119,7 +123,7 @@ static enum err find_configuration(
         err = compile(object, type, configuration);
         if (err != ERR_OK) {
             destroy_configuration(&configuration->derived);
-            return err == ERR_INVALID ? ERR_CORRUPT : err;
+            return err;
         }
         derived = object_keep_derived(object, &configuration->derived);
     }
@@ -299,6 +303,9 @@ static enum err match(struct invocation *invocation, bool *out_is_match)
     if (err != ERR_OK || resource == NULL ||
         admission_chain_is_suspended(chain, webhook->target.owner)) {
         return err;
+    }
+    if (webhook->has_invalid_selector) {
+        return fail_call(invocation, bytes_of_string("it has an invalid selector"));
     }
     err = admission_chain_subject(chain, resource, &invocation->subject);
     if (err != ERR_OK) {

@@ -15,14 +15,10 @@ static enum err read_selector(
 enum err admission_match_read(const struct doc *source, bool is_webhook, struct arena *arena,
     struct admission_match *out_match)
 {
-    struct admission_match match = {.rules = is_webhook ? GET(source, MutatingWebhook.rules)
-                                                        : GET(source, MatchResources.resourceRules),
-        .excluded = GET(source, MatchResources.excludeResourceRules),
-        .is_equivalent = !TEXT_IS(source, MatchResources.matchPolicy, "Exact")};
+    struct admission_match match = admission_match_read_rules(source, is_webhook);
     enum err err =
         read_selector(GET(source, MatchResources.namespaceSelector), arena, &match.namespaces);
 
-    match.is_unrestricted = !is_webhook && tree_count(match.rules) == 0;
     if (err != ERR_OK) {
         return err;
     }
@@ -32,6 +28,17 @@ enum err admission_match_read(const struct doc *source, bool is_webhook, struct 
     }
     *out_match = match;
     return ERR_OK;
+}
+
+struct admission_match admission_match_read_rules(const struct doc *source, bool is_webhook)
+{
+    const struct doc *rules =
+        is_webhook ? GET(source, MutatingWebhook.rules) : GET(source, MatchResources.resourceRules);
+
+    return (struct admission_match){.rules = rules,
+        .excluded = GET(source, MatchResources.excludeResourceRules),
+        .is_equivalent = !TEXT_IS(source, MatchResources.matchPolicy, "Exact"),
+        .is_unrestricted = !is_webhook && tree_count(rules) == 0};
 }
 
 /* -- Rules ------------------------------------------------------------------------------------- */

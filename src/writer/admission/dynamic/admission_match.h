@@ -25,6 +25,9 @@ struct admission_match {
 MUST_USE enum err admission_match_read(const struct doc *source, bool is_webhook,
     struct arena *arena, struct admission_match *out_match);
 
+/* The same without the selectors: the most that `source` could match if they cannot be read. */
+struct admission_match admission_match_read_rules(const struct doc *source, bool is_webhook);
+
 /* `out_resource` is the version of the resource that matched, or NULL if the request does not
  * match. Errors as in admission_chain.h. */
 MUST_USE enum err admission_match_test(const struct admission_match *match,

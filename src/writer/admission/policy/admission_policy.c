@@ -61,11 +61,17 @@ static enum err compile_part(struct admission_policy *policy, enum policy_part p
     return ERR_OK;
 }
 
+static const struct doc *match_source(const struct doc *spec)
+{
+    const struct doc *match = GET(spec, MutatingAdmissionPolicySpec.matchConstraints);
+
+    return match != NULL ? match : GET(spec, MutatingAdmissionPolicyBindingSpec.matchResources);
+}
+
 static enum err compile(struct admission_policy *policy, const struct cel_type *object_type,
     const struct cel_type *params_type)
 {
-    const struct doc *spec = policy->spec,
-                     *match = GET(spec, MutatingAdmissionPolicySpec.matchConstraints);
+    const struct doc *spec = policy->spec;
     const struct doc *conditions = GET(spec, MutatingAdmissionPolicySpec.matchConditions);
     bool has_params = HAS(spec, MutatingAdmissionPolicySpec.paramKind);
     struct admission_environment environment;
@@ -75,12 +81,11 @@ static enum err compile(struct admission_policy *policy, const struct cel_type *
     for (size_t part = 0; part < POLICY_PARTS; part++) {
         count += part == POLICY_MESSAGES ? 0 : tree_count(tree_at(spec, parts[part].list));
     }
+    policy->match = admission_match_read_rules(match_source(spec), false);
+    err = admission_match_read(match_source(spec), false, &policy->arena, &policy->match);
     if (count + tree_count(conditions) > ADMISSION_POLICY_EXPRESSIONS_MAX) {
         return ERR_TOO_MANY;
     }
-    err = admission_match_read(
-        match != NULL ? match : GET(spec, MutatingAdmissionPolicyBindingSpec.matchResources), false,
-        &policy->arena, &policy->match);
     if (err != ERR_OK) {
         return err;
     }
@@ -115,8 +120,8 @@ static struct admission_policy *allocate(void)
     return policy;
 }
 
-enum err admission_policy_create_typed(const struct doc *object, const struct cel_type *object_type,
-    const struct cel_type *params_type, struct admission_policy **out_policy)
+static enum err create(const struct doc *object, const struct cel_type *object_type,
+    const struct cel_type *params_type, bool is_stored, struct admission_policy **out_policy)
 {
     struct admission_policy *policy = allocate();
     enum err err = doc_copy(object, &policy->arena, &policy->object);
@@ -124,15 +129,29 @@ enum err admission_policy_create_typed(const struct doc *object, const struct ce
     if (err == ERR_OK) {
         policy->spec = GET(&policy->object, Object.spec);
         policy->name = GET_TEXT(&policy->object, Object.metadata.name);
-        err = compile(policy, object_type, params_type);
+        policy->problem = compile(policy, object_type, params_type);
+        err = is_stored && policy->problem != ERR_NO_MEMORY ? ERR_OK : policy->problem;
     }
     if (err != ERR_OK) {
         admission_policy_destroy(&policy);
         return err;
     }
-    CHECK(policy->counts[POLICY_MESSAGES] == policy->counts[POLICY_VALIDATIONS]);
+    CHECK(policy->problem != ERR_OK ||
+          policy->counts[POLICY_MESSAGES] == policy->counts[POLICY_VALIDATIONS]);
     *out_policy = policy;
     return ERR_OK;
+}
+
+enum err admission_policy_create_stored(
+    const struct doc *object, struct admission_policy **out_policy)
+{
+    return create(object, cel_type_of(CEL_DYN), cel_type_of(CEL_DYN), true, out_policy);
+}
+
+enum err admission_policy_create_typed(const struct doc *object, const struct cel_type *object_type,
+    const struct cel_type *params_type, struct admission_policy **out_policy)
+{
+    return create(object, object_type, params_type, false, out_policy);
 }
 
 enum err admission_policy_create(const struct doc *object, struct admission_policy **out_policy)

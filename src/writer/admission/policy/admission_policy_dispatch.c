@@ -259,6 +259,26 @@ static void publish_annotations(struct policy_call *call)
     call->annotations = doc_null();
 }
 
+/* A takeover or a mirror can store a policy or binding that the API would refuse. */
+static enum err fail_uncompiled(struct policy_call *call)
+{
+    enum err problem =
+        call->policy->problem != ERR_OK ? call->policy->problem : call->binding->problem;
+    struct error why;
+
+    if (call->policy->problem != ERR_OK) {
+        call->binding = NULL;
+    }
+    if (problem == ERR_TOO_MANY) {
+        error_set(
+            &why, problem, "it has more than %d expressions", ADMISSION_POLICY_EXPRESSIONS_MAX);
+    } else {
+        error_set(&why, problem, "%s",
+            problem == ERR_INVALID ? "it has an invalid selector" : err_text(problem));
+    }
+    return fail_setup(call, why.text);
+}
+
 /* Run a matching policy with call->binding. `stored` is the policy's object, or NULL if it cannot
  * be suspended. */
 static enum err try_binding(struct policy_call *call, const struct object *stored)
@@ -270,6 +290,9 @@ static enum err try_binding(struct policy_call *call, const struct object *store
     if (err != ERR_OK || matched == NULL ||
         (stored != NULL && admission_chain_is_suspended(call->chain, stored))) {
         return err;
+    }
+    if (call->policy->problem != ERR_OK || call->binding->problem != ERR_OK) {
+        return fail_uncompiled(call);
     }
     if (!find_param_kind(call, &kind, &error)) {
         call->binding = NULL;
@@ -300,9 +323,9 @@ static enum err compiled(
 
     if (derived == NULL) {
         err = object_doc_of(object, builtin_kind(kind), 0, &arena, &doc);
-        err = err == ERR_OK ? admission_policy_create(&doc, &policy) : err;
+        err = err == ERR_OK ? admission_policy_create_stored(&doc, &policy) : err;
         if (err != ERR_OK) {
-            return err == ERR_NO_MEMORY ? err : ERR_CORRUPT; /* Stored policies are valid. */
+            return err == ERR_NO_MEMORY ? err : ERR_CORRUPT;
         }
         derived = object_keep_derived(object, &policy->derived);
     }

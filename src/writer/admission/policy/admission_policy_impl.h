@@ -33,7 +33,13 @@ struct admission_policy {
     struct admission_conditions conditions;
     struct admission_expression *expressions[POLICY_PARTS];
     uint32_t counts[POLICY_PARTS];
+    enum err problem; /* Why a stored one could not be compiled. It then has only its match. */
 };
+
+/* As admission_policy_create(), but only ERR_NO_MEMORY and ERR_TOO_BIG of the copy are returned.
+ * Any other error becomes the policy's `problem`. */
+MUST_USE enum err admission_policy_create_stored(
+    const struct doc *object, struct admission_policy **out_policy);
 
 /* As admission_policy_create(), with the types of `object` and `params`. */
 MUST_USE enum err admission_policy_create_typed(const struct doc *object,

@@ -109,3 +109,30 @@ TEST_WITH(only_a_rule_for_the_creation_of_pods_covers_them, custom_rig_setup, cu
         assert_int_equal(webhook_covers_pods(view), i == 3);
     }
 }
+
+TEST_WITH(a_webhook_with_an_invalid_selector_fails_only_the_requests_that_its_rules_match,
+    custom_rig_setup, custom_rig_teardown)
+{
+    static const struct {
+        const char *resource, *policy;
+        enum err result;
+    } cases[] = {{"pods", "Fail", ERR_OK}, {"configmaps", "Ignore", ERR_OK},
+        {"configmaps", "Fail", ERR_FORBIDDEN}};
+    AUTO(webhook_cache_deinit) struct webhook_cache cache = {0};
+    struct crew_rig *rig = *cmocka_state;
+    struct bytes message = {0};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        /* The text closes the list of rules, and leaves another list open. */
+        put_webhook(rig, "a",
+            (const char *)text_format(&rig->arena,
+                "operations: ['*'], apiGroups: [''], resources: [%s]}], failurePolicy: %s, "
+                "objectSelector: {matchExpressions: [{key: a, operator: Near}]}, "
+                "matchConditions: [{name: a, expression: 'true'",
+                cases[i].resource, cases[i].policy)
+                .base);
+        assert_int_equal(admit(rig, &cache, &message), cases[i].result);
+    }
+    assert_true(text_is(message, "Internal error occurred: failed calling webhook "
+                                 "\"a.example.com\": it has an invalid selector"));
+}

@@ -172,3 +172,38 @@ TEST_WITH(
     admission_rig_validate(*cmocka_state, "p", KIND("Secret") MESSAGE("\"shown\""), "");
     admission_rig_assert_refused(*cmocka_state, ADMISSION_RIG_MAP, "shown");
 }
+
+#define ONLY(resource)                                                                             \
+    "{resourceRules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: "      \
+    "[" resource "]}]"
+#define BAD_SELECTOR "objectSelector: {matchExpressions: [{key: a, operator: Near}]}"
+
+/* A takeover or a mirror can store what the API refuses. */
+TEST_WITH(a_policy_that_cannot_be_compiled_fails_only_the_requests_that_it_matches,
+    admission_rig_setup, admission_rig_teardown)
+{
+    const char *many = REPEAT("validations: [<2049:{expression: 'true'}>],");
+    /* The policy, its binding, and the end of the denial or NULL. */
+    const char *const rows[][3] = {
+        {many, "", "failed to configure policy: it has more than 2048 expressions"},
+        {PRINTED("failurePolicy: Ignore, %s", many), "", NULL},
+        {PRINTED("matchConstraints: " ONLY("pods") "}, %s", many), "", NULL},
+        {many, "matchResources: {objectSelector: {matchLabels: {a: b}}},", NULL},
+        {PASS "matchConstraints: " ONLY("configmaps") ", " BAD_SELECTOR "},", "",
+            "failed to configure policy: it has an invalid selector"},
+        {PASS "matchConstraints: " ONLY("pods") ", " BAD_SELECTOR "},", "", NULL},
+        {PASS, "matchResources: {" BAD_SELECTOR "},",
+            "failed to configure binding: it has an invalid selector"},
+        {PASS, "matchResources: " ONLY("pods") ", " BAD_SELECTOR "},", NULL},
+    };
+    struct admission_rig *rig = *cmocka_state;
+
+    FOR_ROWS (rows) {
+        admission_rig_validate(rig, "p", rows[row][0], rows[row][1]);
+        if (rows[row][2] != NULL) {
+            admission_rig_assert_refused(rig, ADMISSION_RIG_MAP, rows[row][2]);
+        } else {
+            ASSERT_ROW(admission_rig_write(rig, ADMISSION_RIG_MAP) == ERR_OK);
+        }
+    }
+}
