@@ -13,6 +13,7 @@
 #include "schema/field/field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/view_resource.h"
 
 #define GROUP "apiregistration.k8s.io"
@@ -72,21 +73,22 @@ static uint32_t read_versions(struct exchange *exchange, struct version versions
         return 0;
     }
     while (count < GROUPS_MAX && (object = view_list_next(&list)) != NULL) {
+        /* Large APIServices must not use up the request's memory. */
+        AUTO(arena_deinit) struct arena scratch = {.size_max = exchange->arena.size_max};
         const struct doc *spec;
         struct version version;
         struct doc doc;
         uint32_t at = count;
 
-        if (object_doc_of(object, builtin_kind(KIND_API_SERVICE), 0, &exchange->arena, &doc) !=
-                ERR_OK ||
+        if (object_doc_of(object, builtin_kind(KIND_API_SERVICE), 0, &scratch, &doc) != ERR_OK ||
             !HAS(&doc, APIService.spec.service) ||
             registered_discovery_is_local(
                 exchange->shared->window.view, GET(&doc, APIService.spec))) {
             continue;
         }
         spec = GET(&doc, APIService.spec);
-        version = (struct version){.group = GET_TEXT(spec, APIServiceSpec.group),
-            .name = GET_TEXT(spec, APIServiceSpec.version),
+        version = (struct version){.group = object_peek_text(object, "spec", "group"),
+            .name = object_peek_text(object, "spec", "version"),
             .group_priority = GET_INT(spec, APIServiceSpec.groupPriorityMinimum),
             .priority = GET_INT(spec, APIServiceSpec.versionPriority),
             .is_unavailable =

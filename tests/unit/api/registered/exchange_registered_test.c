@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "schema/tree.h"
 #include "state/command.h"
 #include "state/fork.h"
 #include "support/node_paper.h"
+#include "support/repeated.h"
 #include "unit/unit.h"
 
 #define SERVICES "/apis/apiregistration.k8s.io/v1/apiservices"
@@ -136,6 +139,43 @@ TEST_WITH(discovery_lists_the_extension_group, setup, teardown)
     request("GET", GROUP, "", "");
     assert_true(text_is(api_answer_text(&answer, "preferredVersion.groupVersion"),
         "custom.metrics.k8s.io/v1beta1"));
+    api_answer_deinit(&answer);
+}
+
+/* Together they need more memory than one request has. */
+TEST_WITH(large_api_services_do_not_break_discovery, setup, teardown)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[16];
+    AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
+    struct tree tree = {.arena = &arena};
+    struct doc doc;
+
+    assert_int_equal(
+        doc_json_decode(bytes_of_string(repeated_text(&arena,
+                            "{'metadata':{'annotations':{'a':'<200000*a>'}},'spec':{'caBundle':"
+                            "'<1600000*A>','version':'v1','service':{'name':'a'}}}")),
+            &arena, &doc, NULL),
+        ERR_OK);
+    for (int i = 10; i < 50; i++) {
+        AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+        AUTO(buffer_deinit) struct buffer command = {.size_max = COMMAND_SIZE_MAX};
+        struct operation operation = {.kind = OPERATION_PUT,
+            .key = object_key_of("apiregistration.k8s.io", "apiservices", "",
+                (const char *)text_format(&arena, "v1.g%d.example.com", i).base),
+            .uid = uid};
+
+        tree_set(
+            &tree, tree_member(&doc, "spec"), "group", tree_format(&tree, "g%d.example.com", i));
+        assert_int_equal(doc_msgpack_encode(&doc, DOC_WALK_AS_IS, &body), ERR_OK);
+        operation.payload = buffer_bytes(&body);
+        assert_int_equal(buffer_append(&command, salt, sizeof salt), ERR_OK);
+        assert_int_equal(command_encode(&operation, 1, &command), ERR_OK);
+        api_rig_apply(&rig, buffer_bytes(&command));
+    }
+    request("GET", "/apis", "", "");
+    assert_int_equal(answer.code, 200);
+    assert_non_null(memmem(answer.text.base, answer.text.size, "custom.metrics", 14));
+    assert_non_null(memmem(answer.text.base, answer.text.size, "g49.example", 11));
     api_answer_deinit(&answer);
 }
 
