@@ -19,6 +19,14 @@ enum {
     POD_WORK = 16         /* The cost of reading a pod, in node evaluations. */
 };
 
+/* Bytes of stored selectors. Decoded, they take up to 33 times as much. */
+enum {
+    BUDGET_COST = 64,              /* Added for each PodDisruptionBudget. */
+    BUDGETS_SHARE_MAX = 256 << 10, /* Of one namespace, */
+    BUDGETS_SIZE_MAX = 3 << 20,    /* until all namespaces have this much. */
+    BUDGETS_SHARE_MIN = 4 << 10    /* Of one namespace after that. */
+};
+
 /* A lower-priority pod on the node being tried. */
 struct lower_pod {
     struct placement_pod pod;
@@ -74,6 +82,8 @@ static enum err read_budgets(struct preemption *preemption)
     struct placement *placement = preemption->search->placement;
     struct view_list list;
     struct object *object;
+    struct bytes namespace = bytes_of(NULL, 0);
+    size_t total = 0, left = 0; /* `left` is what remains of the namespace's share. */
     enum err err = ERR_OK;
 
     if (preemption->has_budgets) {
@@ -86,9 +96,17 @@ static enum err read_budgets(struct preemption *preemption)
         return arena_refusal(placement->arena, list.left * sizeof *preemption->budgets);
     }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        if (object_peek_value(object, "spec", "selector").size > PLACEMENT_POD_SIZE_MAX) {
-            continue; /* Skip a huge selector: preemption honours budgets on a best-effort basis. */
+        size_t size = object_peek_value(object, "spec", "selector").size;
+
+        if (!bytes_are_equal(lookup_key(object).namespace, namespace)) {
+            namespace = lookup_key(object).namespace;
+            left = total < BUDGETS_SIZE_MAX ? BUDGETS_SHARE_MAX : BUDGETS_SHARE_MIN;
         }
+        if (size > PLACEMENT_POD_SIZE_MAX || size + BUDGET_COST > left) {
+            continue; /* Preemption honours budgets on a best-effort basis. */
+        }
+        left -= size + BUDGET_COST;
+        total += size + BUDGET_COST;
         err =
             read_budget(placement->arena, object, &preemption->budgets[preemption->budgets_count]);
         preemption->budgets_count += err == ERR_OK;

@@ -786,7 +786,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 13,
+    .version = 14,
     .user = "system:kube-scheduler",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

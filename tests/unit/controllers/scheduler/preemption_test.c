@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "schema/pod/pod_condition.h"
+#include "support/repeated.h"
 #include "support/scheduler_rig.h"
 #include "unit/unit.h"
 
@@ -200,6 +201,59 @@ TEST(pods_that_still_fit_are_not_preempted)
     "{\"kind\":\"PodDisruptionBudget\",\"apiVersion\":\"policy/v1\",\"metadata\":{\"name\":\"b\"," \
     "\"namespace\":\"default\"},\"spec\":{\"minAvailable\":1,\"selector\":{\"matchLabels\":{"      \
     "\"app\":\"db\"}}}}"
+
+/* Create budgets with selectors of 60 KiB. With "In" they select no pod, with "NotIn" every pod
+ * that has labels. */
+static void put_large_budgets(
+    struct scheduler_rig *rig, const char *namespace, const char *word, int count)
+{
+    const char *value = repeated_text(&rig->arena, "<61*a>");
+    const char *values = repeated_text(
+        &rig->arena, (const char *)text_format(&rig->arena, "<975:'%s'>", value).base);
+
+    for (int i = 0; i < count; i++) {
+        struct bytes json = text_format(&rig->arena,
+            "{\"kind\":\"PodDisruptionBudget\",\"apiVersion\":\"policy/v1\",\"metadata\":{\"name\":"
+            "\"%s%d\",\"namespace\":\"%s\"},\"spec\":{\"selector\":{\"matchExpressions\":[{\"key\":"
+            "\"a\",\"operator\":\"%s\",\"values\":[%s]}]}}}",
+            word[0] == 'I' ? "a" : "z", i, namespace, word, values);
+
+        assert_int_equal(paper_cluster_create(&rig->cluster, (const char *)json.base), ERR_OK);
+    }
+}
+
+TEST(the_budgets_that_preemption_reads_are_limited_per_namespace)
+{
+    static const struct {
+        int namespaces, each; /* Other namespaces, and the large budgets in each. */
+        int own;              /* Large budgets before the one that protects the pod on n1. */
+        bool is_large;        /* That one is large too. */
+        const char *node;
+    } cases[] = {{0, 0, 3, true, "n2"}, {0, 0, 4, true, "n1"}, {1, 60, 0, true, "n2"},
+        {13, 4, 0, true, "n1"}, {13, 4, 0, false, "n2"}};
+    struct scheduler_rig rig;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        scheduler_rig_init(&rig, i + 1);
+        for (int k = 0; k < cases[i].namespaces; k++) {
+            put_large_budgets(
+                &rig, (const char *)text_format(&rig.arena, "a%d", k).base, "In", cases[i].each);
+        }
+        put_large_budgets(&rig, "default", "In", cases[i].own);
+        if (cases[i].is_large) {
+            put_large_budgets(&rig, "default", "NotIn", 1);
+        } else {
+            assert_int_equal(paper_cluster_create(&rig.cluster, BUDGET), ERR_OK);
+        }
+        scheduler_rig_add_node(&rig, "n1", 1000, 1000, "", "");
+        scheduler_rig_add_node(&rig, "n2", 1000, 1000, "", "");
+        put_on(&rig, "db", "n1", 5, "\"labels\":{\"app\":\"db\"},", "{\"cpu\":\"1\"}");
+        put_on(&rig, "web", "n2", 9, "", "{\"cpu\":\"1\"}");
+        scheduler_rig_add_pod(&rig, "a", "", "{\"cpu\":\"1\"}", of_priority(10, ""));
+        assert_nominated(&rig, "a", cases[i].node);
+        scheduler_rig_deinit(&rig);
+    }
+}
 
 TEST(the_node_with_the_least_disruption_is_chosen)
 {
