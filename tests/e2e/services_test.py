@@ -21,6 +21,7 @@ import sys
 import tempfile
 
 from tests.e2e import machine, packet_filter
+from tests.support import seeds
 
 NAME = "deployment/httpd-deploy1"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
@@ -344,8 +345,7 @@ def obeys_policies(here):
 
 def survives_agents(here, kills):
     """Services come and go while agents are killed."""
-    seed = int(os.environ.get("RECKON_SEED", random.randrange(1 << 32)))
-    print("RECKON_SEED=%d" % seed, flush=True)
+    seed = seeds.choose()
     dice = random.Random(seed)
     pods = here.pods()
     for _ in range(kills):

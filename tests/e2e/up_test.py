@@ -20,7 +20,7 @@ import sys
 import tempfile
 
 from tests.e2e import traces
-from tests.support import daemon
+from tests.support import daemon, seeds
 from tests.support.polling import TIMEOUT_S
 
 
@@ -221,7 +221,7 @@ def main():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     reckon = os.path.realpath(sys.argv[1])
     network = traces.network()
-    seed = int(os.environ.get("RECKON_SEED", random.randrange(1 << 32)))
+    seed = seeds.choose()
     with tempfile.TemporaryDirectory(prefix="reckon-up-") as folder:
         says_what_is_missing(reckon, os.path.join(folder, "missing"), network)
         removes_what_a_killed_cluster_left(reckon, os.path.join(folder, "next"), network)

@@ -20,6 +20,7 @@ import sys
 import tempfile
 
 from tests.history import world
+from tests.support import seeds
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 ROLES = "/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles"
@@ -218,8 +219,7 @@ def unrelated_values_of_the_largest_size_are_complete(test):
 
 
 def main():
-    seed = int(os.environ.get("RECKON_SEED", "1"))
-    print("RECKON_SEED=%d replays this run" % seed)
+    seed = seeds.choose(default=1)
     randomized = [printed_hunks_turn_the_old_text_into_the_new, authors_equal_the_record_and_git]
     cases = [*randomized * (20 if "--long" in sys.argv else 1), an_added_rule_is_shown_everywhere,
              nested_edits_of_a_new_object_have_their_authors,

@@ -7,12 +7,12 @@
 
 import base64
 import collections
-import os
 import sys
 import tempfile
 
 from tests.history import world
 from tests.history.hunks_test import MAPS, ROLES, SECRETS, Fixture
+from tests.support import seeds
 
 TEXTS = ["port 80\n\nlog info\n", "port 81\n\nlog info\n", "port 81\n\nlog debug\n"]
 
@@ -78,8 +78,7 @@ def the_last_line_says_whether_a_part_stays(test):
 
 
 def main():
-    seed = int(os.environ.get("RECKON_SEED", "1"))
-    print("RECKON_SEED=%d replays this run" % seed)
+    seed = seeds.choose(default=1)
     with tempfile.TemporaryDirectory(prefix="reckon-merge-") as folder:
         cluster, api = world.start(sys.argv[1], folder)
 

@@ -22,6 +22,7 @@ import time
 
 from tests.e2e import machine, services_test
 from tests.e2e.network import routed_machine
+from tests.support import seeds
 
 SYSCTLS = ["ipv4/ip_forward", "ipv4/conf/all/route_localnet", "ipv6/conf/all/forwarding"]
 BRIDGE_FILTER = "/proc/sys/net/bridge/bridge-nf-call-iptables"
@@ -166,8 +167,7 @@ def damage(here, command, right):
 
 
 def survives_damage(here, pods, rounds):
-    seed = int(os.environ.get("RECKON_SEED", random.randrange(1 << 32)))
-    print("RECKON_SEED=%d" % seed, flush=True)
+    seed = seeds.choose()
     commands = damages(here, re.findall(r"^rk\w+", here.on(1, "ip -br link"), re.MULTILINE))
     commands = (commands * (rounds // len(commands) + 1))[:rounds]
     random.Random(seed).shuffle(commands)

@@ -7,7 +7,6 @@
 
 import concurrent.futures
 import json
-import os
 import random
 import time
 
@@ -15,9 +14,10 @@ from tests.e2e.policies import policy_cluster
 from tests.e2e.policies.policy_cluster import (
     CORE, MAPS, PODS, POD_SPEC, SETS, crd_cluster, expect, named, replica_set, rule, validating,
     wait_for)
+from tests.support import seeds
 
 WRITES, TEAMS = 10000, 8
-SEED = int(os.environ.get("RECKON_SEED", random.randrange(1 << 32)))
+SEED = seeds.choose()
 
 # The verdict depends on the object, the old object, the user, the parameters and the namespace.
 POLICY = validating(
@@ -65,7 +65,6 @@ def write_as_team(cluster, team):
 
 
 def findings_equal_live_refusals(cluster):
-    print("RECKON_SEED=%d" % SEED)
     for user in "ann", "bob":
         cluster.grant(user, ["*"], "", "configmaps")
     for team in range(TEAMS):
