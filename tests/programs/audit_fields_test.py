@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """reckon and kube-apiserver write the same audit events for the same requests and policy."""
 
-import contextlib
 import json
 import pathlib
 import re
@@ -12,6 +11,7 @@ import tempfile
 from tests.programs import harness
 from tests.programs.harness import expect, resource, server_group, wait_for
 from tests.support import https
+from tests.support.peer_cache import PeerCache
 
 TOKENS = "ann-token,ann,1001,system:masters\nbob-token,bob,1002,dev\n"
 POLICY = {
@@ -102,11 +102,11 @@ def collect(port, log, is_served):
 
     def read():
         events = [json.loads(line) for line in log.read_text().split("\n")[:-1]]
-        return {(one["verb"], one["requestURI"]): one for one in events
+        return {one["verb"] + " " + one["requestURI"]: one for one in events
                 if "reckon.dev/part-of" not in one["annotations"]}
 
     wait_for("the last events are written", lambda: {
-        ("get", "/metrics"), ("list", "/api/v1/nodes"), ("delete", APPS + "/web")} <= set(read()))
+        "get /metrics", "list /api/v1/nodes", "delete %s/web" % APPS} <= set(read()))
     return read()
 
 
@@ -147,34 +147,35 @@ def differences(ours, theirs):
             yield "%s:\n  reckon:     %s\n  Kubernetes: %s" % (key, mine, peer)
 
 
+def ask_kubernetes(folder, flags):
+    with harness.Kubernetes(str(folder)) as peer:
+        peer.start_etcd()
+        peer.start_api(*flags, "--audit-log-path=%s/kubernetes.jsonl" % folder)
+        peer.wait_for_path("/readyz")
+        return collect(peer.ports["api"], folder / "kubernetes.jsonl",
+                       lambda uri: peer.ask(1, "GET", uri)[0] == 200)
+
+
 def main():
     harness.enter("kubernetes")
-    with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="reckon-")))
+    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="reckon-") as name:
+        folder = pathlib.Path(name)
         (folder / "tokens.csv").write_text(TOKENS)
         (folder / "policy.json").write_text(json.dumps(POLICY))
         flags = ["--token-auth-file=%s/tokens.csv" % folder,
                  "--audit-policy-file=%s/policy.json" % folder]
+        with server_group.Group(sys.argv[1], name, *flags,
+                                "--audit-log-path=%s/reckon.jsonl" % folder) as group:
+            group.begin(1)
+            ours = collect(6443, folder / "reckon.jsonl",
+                           lambda uri: group.ask(1, "GET", uri)[0] == 200)
+        theirs = cache.answers(lambda: ask_kubernetes(folder, flags))
 
-        group = stack.enter_context(server_group.Group(
-            sys.argv[1], str(folder), *flags, "--audit-log-path=%s/reckon.jsonl" % folder))
-        group.begin(1)
-        ours = collect(6443, folder / "reckon.jsonl",
-                       lambda uri: group.ask(1, "GET", uri)[0] == 200)
-        group.kill(1)
-
-        peer = stack.enter_context(harness.Kubernetes(str(folder)))
-        peer.start_etcd()
-        peer.start_api(*flags, "--audit-log-path=%s/kubernetes.jsonl" % folder)
-        peer.wait_for_path("/readyz")
-        theirs = collect(peer.ports["api"], folder / "kubernetes.jsonl",
-                         lambda uri: peer.ask(1, "GET", uri)[0] == 200)
-
-    expect(set(ours) == set(theirs), "the same events, not %s" % (set(ours) ^ set(theirs)))
-    expect(len(ours) == len(REQUESTS) - 1, "the policy drops one request")
-    found = ["%s %s %s" % (*request, difference) for request in ours
-             for difference in differences(normalize(ours[request]), normalize(theirs[request]))]
-    expect(not found, "no differences:\n" + "\n".join(found))
+        expect(set(ours) == set(theirs), "the same events, not %s" % (set(ours) ^ set(theirs)))
+        expect(len(ours) == len(REQUESTS) - 1, "the policy drops one request")
+        found = [request + " " + difference for request in ours for difference
+                 in differences(normalize(ours[request]), normalize(theirs[request]))]
+        expect(not found, "no differences:\n" + "\n".join(found))
 
 
 if __name__ == "__main__":

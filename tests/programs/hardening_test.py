@@ -14,6 +14,7 @@ import jwt
 from tests.programs import harness
 from tests.programs.harness import expect, server_group, wait_for
 from tests.support import https
+from tests.support.peer_cache import PeerCache, as_json
 
 NAMESPACES = "/api/v1/namespaces"
 CONFIG = "apiserver.config.k8s.io/v1"
@@ -206,23 +207,29 @@ def settings_change_at_a_restart(group, api, folder):
            "a certificate of the cluster CA is a proxy's only if it is named")
 
 
+def ask_kubernetes(folder, flags):
+    with harness.Kubernetes(str(folder)) as peer:
+        peer.start_etcd()
+        peer.start_api(*flags)
+        peer.wait_for_path("/readyz")
+        api = Api(peer.ports["api"], peer.tls)
+        return [*authentication(api, folder), *admission(api)]
+
+
 def main():
     harness.enter("kubernetes")
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         flags = make_flags(folder)
-        with harness.Kubernetes(name) as peer:
-            peer.start_etcd()
-            peer.start_api(*flags)
-            peer.wait_for_path("/readyz")
-            api = Api(peer.ports["api"], peer.tls)
-            expected = [*authentication(api, folder), *admission(api)]
         with server_group.Group(sys.argv[1], name, *flags) as group:
-            group.begin(1)
-            api = Api(6443, group.tls)
-            found = [*authentication(api, folder), *admission(api)]
-            expect(found == expected, "\n".join(
-                "%s, not %s" % pair for pair in zip(expected, found) if pair[0] != pair[1]))
+            with PeerCache() as cache:
+                # The client's library decides which cipher suites are offered.
+                expected = cache.answers(lambda: ask_kubernetes(folder, flags), ssl.OPENSSL_VERSION)
+                group.begin(1)
+                api = Api(6443, group.tls)
+                found = as_json([*authentication(api, folder), *admission(api)])
+                expect(found == expected, "\n".join(
+                    "%s, not %s" % pair for pair in zip(expected, found) if pair[0] != pair[1]))
             print("%d equal answers" % len(found))
             controllers_and_other_servers_obey(group, api)
             settings_change_at_a_restart(group, api, folder)

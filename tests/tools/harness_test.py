@@ -2,9 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the modules of tests/support that need no server."""
 
+import contextlib
+import io
+import os
+import pathlib
+import tempfile
 import unittest
+from unittest import mock
 
-from tests.support import polling
+from tests.programs import conda
+from tests.support import peer_cache, polling
 
 
 def read_pod():
@@ -41,6 +48,58 @@ class WaitFor(unittest.TestCase):
             polling.wait_for("a response", refuse, retry_on=())
         with self.assertRaises(KeyError):
             polling.wait_for("a field", lambda: read_pod()["status"])
+
+
+class PeerCache(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.output = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.enterContext(mock.patch.dict(os.environ, {}, clear=True))
+
+    def compare(self, answer, *inputs, failure=None):
+        """The answer that a comparison uses if the peer would now give `answer`."""
+        with peer_cache.PeerCache(self.folder) as cache:
+            used = cache.answers(lambda: answer, *inputs)
+            if failure:
+                raise failure
+        return used
+
+    def test_the_same_inputs_hit(self):
+        self.assertEqual([self.compare(None, 1), self.compare("new", 1), self.compare("new", 2)],
+                         [None, None, "new"])
+
+    def test_another_version_or_source_misses(self):
+        self.compare("old")
+        with mock.patch.dict(conda.PACKAGES, kubernetes=["other"]):
+            self.assertEqual(self.compare("new"), "new")
+        self.assertIn("tests/programs/conda.py", peer_cache.hash_sources())
+        with mock.patch.object(peer_cache, "hash_sources", dict):
+            self.assertEqual(self.compare("new"), "new")
+
+    def test_a_long_run_refreshes(self):
+        self.compare("old")
+        with mock.patch.dict(os.environ, RECKON_LONG="1"):
+            self.assertEqual(self.compare("new"), "new")
+        self.assertEqual(self.compare("newer"), "new")
+
+    def test_a_damaged_entry_misses(self):
+        self.compare("old")
+        path, = self.folder.iterdir()
+        data = path.read_bytes()
+        for damaged in b"", data[:-3], data[:12] + bytes([data[12] ^ 1]) + data[13:]:
+            path.write_bytes(damaged)
+            self.assertEqual(self.compare("new"), "new")
+
+    def test_a_failed_run_stores_nothing(self):
+        for failure in SystemExit, KeyboardInterrupt:
+            self.assertRaises(failure, self.compare, "old", failure=failure)
+        self.assertEqual(list(self.folder.iterdir()), [])
+        self.assertNotIn("RECKON_LONG=1", self.output.getvalue())
+
+    def test_a_failure_after_a_hit_says_how_to_refresh(self):
+        self.compare("old")
+        self.assertRaises(SystemExit, self.compare, "new", failure=SystemExit)
+        self.assertIn("RECKON_LONG=1", self.output.getvalue())
 
 
 if __name__ == "__main__":

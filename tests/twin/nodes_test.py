@@ -13,6 +13,7 @@ import tempfile
 from tests.e2e import server_group
 from tests.e2e.server_group import expect, wait_for
 from tests.programs import harness
+from tests.support.peer_cache import PeerCache
 from tests.twin import client
 
 CORE = "/api/v1/namespaces/%s/" % client.NAMESPACE
@@ -129,25 +130,31 @@ def requests(folder):
                 folder, signer, "system:node:" + name)
 
 
-def main():
-    harness.enter("kubernetes")
-    with tempfile.TemporaryDirectory(prefix="twin-") as folder, \
-            tempfile.TemporaryDirectory(prefix="twin-") as peer_folder, \
-            harness.Kubernetes(peer_folder) as peer, \
-            server_group.Group(sys.argv[1], folder) as group:
+def send_all(server, cases):
+    return [server.ask(method, path + ("" if method == "GET" else "?dryRun=All"), body,
+                       client.MERGE if method == "PATCH" else "application/json")
+            for _, method, path, body in cases]
+
+
+def ask_kubernetes(cases):
+    with tempfile.TemporaryDirectory(prefix="twin-") as folder, harness.Kubernetes(folder) as peer:
         peer.start_etcd()
         peer.start_api("--enable-admission-plugins=NodeRestriction")
-        group.begin(1)
         peer.wait_for_path("/readyz")
         peer.wait_for_path("/api/v1/namespaces/kube-node-lease")
-        servers = [prepare(client.Server(peer.ports["api"], peer.tls, is_peer=True)),
-                   prepare(client.Server(6443, group.tls, is_peer=False))]
-        codes, differences = [], []
-        for what, method, path, body in requests(folder):
-            theirs, ours = (server.ask(
-                method, path + ("" if method == "GET" else "?dryRun=All"), body,
-                client.MERGE if method == "PATCH" else "application/json") for server in servers)
-            codes.append(theirs[0])
+        return send_all(prepare(client.Server(peer.ports["api"], peer.tls, is_peer=True)), cases)
+
+
+def main():
+    harness.enter("kubernetes")
+    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="twin-") as folder, \
+            server_group.Group(sys.argv[1], folder) as group:
+        cases = list(requests(folder))
+        expected = cache.answers(lambda: ask_kubernetes(cases))
+        group.begin(1)
+        found = send_all(prepare(client.Server(6443, group.tls, is_peer=False)), cases)
+        differences = []
+        for (what, method, path, _), theirs, ours in zip(cases, expected, found, strict=True):
             # reckon ignores the labels in a status update instead of refusing it.
             is_ignored = ("labels through pod status" in theirs[2].get("message", "")
                           and "labels" not in ours[2].get("metadata", {}))
@@ -156,7 +163,8 @@ def main():
                     method, path, what, ours[0], ours[2].get("message"), theirs[0],
                     theirs[2].get("message")))
         print("\n".join(differences))
-        print("%d requests, of which Kubernetes refuses %d" % (len(codes), codes.count(403)))
+        print("%d requests, of which Kubernetes refuses %d" % (
+            len(cases), sum(one[0] == 403 for one in expected)))
         expect(not differences, "no differences")
 
 

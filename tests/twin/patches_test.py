@@ -12,6 +12,7 @@ import tempfile
 from tests.e2e import server_group
 from tests.programs import harness
 from tests.programs.harness import expect
+from tests.support.peer_cache import PeerCache
 from tests.twin import client
 
 TEMPLATES = "/api/v1/namespaces/%s/podtemplates" % client.NAMESPACE
@@ -59,15 +60,29 @@ def patched(server, name, patch, has_duplicates):
             body["template"]["spec"]["containers"][0].get("env"))
 
 
-def differences(servers, dice, name):
-    keys = random_keys(dice, least=1)
-    stored = template({"name": name, "finalizers": keys}, {"env": variables(keys, "old")})
-    for server in servers:
-        code, _, body = server.ask("POST", TEMPLATES, stored)
+def send_all(server, cases):
+    """The results of each patch on its object."""
+    results = []
+    for number, (keys, patches) in enumerate(cases):
+        name = "t%d" % number
+        code, _, body = server.ask("POST", TEMPLATES, template(
+            {"name": name, "finalizers": keys}, {"env": variables(keys, "old")}))
         expect(code == 201, body)
-    for _ in range(PATCHES):
-        patch = random_patch(dice)
-        results = [patched(server, name, patch, len(set(keys)) < len(keys)) for server in servers]
+        results += [patched(server, name, patch, len(set(keys)) < len(keys)) for patch in patches]
+    return results
+
+
+def ask_kubernetes(cases):
+    with tempfile.TemporaryDirectory(prefix="twin-") as folder, harness.Kubernetes(folder) as peer:
+        peer.start_etcd()
+        peer.start_api()
+        peer.wait_for_path("/readyz")
+        return send_all(client.Server(peer.ports["api"], peer.tls, is_peer=True), cases)
+
+
+def differences(cases, expected, found):
+    sent = [(keys, patch) for keys, patches in cases for patch in patches]
+    for (keys, patch), *results in zip(sent, expected, found, strict=True):
         for theirs, ours in zip(*results):
             if theirs != ours:
                 yield "stored %s\npatch %s\nKubernetes %s\nreckon %s" % (keys, patch, theirs, ours)
@@ -76,20 +91,17 @@ def differences(servers, dice, name):
 def main():
     harness.enter("kubernetes")
     seed, count = (*map(int, sys.argv[2:]), *(1, 30)[len(sys.argv) - 2:])
-    with tempfile.TemporaryDirectory(prefix="twin-") as theirs, \
-            tempfile.TemporaryDirectory(prefix="twin-") as ours, \
-            harness.Kubernetes(theirs) as peer, server_group.Group(sys.argv[1], ours) as group:
-        peer.start_etcd()
-        peer.start_api()
-        peer.wait_for_path("/readyz")
+    dice = random.Random(seed)
+    cases = [(random_keys(dice, least=1), [random_patch(dice) for _ in range(PATCHES)])
+             for _ in range(count)]
+    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="twin-") as folder, \
+            server_group.Group(sys.argv[1], folder) as group:
+        expected = cache.answers(lambda: ask_kubernetes(cases), cases)
         group.begin(1)
-        servers = [client.Server(peer.ports["api"], peer.tls, is_peer=True),
-                   client.Server(6443, group.tls, is_peer=False)]
-        dice = random.Random(seed)
-        found = [one for number in range(count)
-                 for one in differences(servers, dice, "t%d" % number)]
-    print("seed %d: %d of %d lists differ" % (seed, len(found), 2 * count * PATCHES))
-    expect(not found, "\n\n".join(found[:5]))
+        found = list(differences(
+            cases, expected, send_all(client.Server(6443, group.tls, is_peer=False), cases)))
+        print("seed %d: %d of %d lists differ" % (seed, len(found), 2 * count * PATCHES))
+        expect(not found, "\n\n".join(found[:5]))
 
 
 if __name__ == "__main__":

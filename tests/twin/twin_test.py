@@ -11,8 +11,6 @@ import argparse
 import collections
 import contextlib
 import functools
-import gzip
-import hashlib
 import itertools
 import json
 import pathlib
@@ -23,6 +21,7 @@ import yaml
 from tests.e2e import server_group
 from tests.e2e.server_group import expect, wait_for
 from tests.programs import harness
+from tests.support.peer_cache import PeerCache
 from tests.twin import cases, client, compare
 
 # Features that are off in the peer's version and on in the version that reckon implements.
@@ -62,7 +61,7 @@ def prepare(server):
 
 
 class Peer(contextlib.ExitStack):
-    """kube-apiserver without controllers. It starts when a recording is missing."""
+    """kube-apiserver without controllers. It starts when the first seed is recorded."""
 
     def __init__(self, options):
         super().__init__()
@@ -117,18 +116,10 @@ class Peer(contextlib.ExitStack):
             for verb in ("merge", "strategic", "json", *client.MANAGERS):
                 send(verb, subject.document, plain)
             subject.delete()
+        expect(self.server.ask("GET", "/version")[0] == 200, "kube-apiserver still runs")
         fields = schema.fields(kind, set()) if len(rows) > creates else ()
         marks = {name: mark for name, mark in schema.marks().items() if name in fields}
         return {"rows": rows, "changed": sorted(changed), "fields": marks}
-
-    def recording(self, seed, is_first):
-        if self.options.keep is None:
-            return self.record(seed, is_first)
-        key = json.dumps([seed, is_first, self.options.seed, self.options.sample, PEER_FLAGS])
-        path = self.options.keep / (hashlib.sha256(key.encode()).hexdigest()[:20] + ".json.gz")
-        if not path.exists():
-            path.write_bytes(gzip.compress(json.dumps(self.record(seed, is_first)).encode(), 1))
-        return json.loads(gzip.decompress(path.read_bytes()))
 
 
 def replay(server, seed, rows, wanted):
@@ -179,16 +170,14 @@ def parse_options():
     parser.add_argument("--seed", type=int, default=1, help="chooses the sample of cases")
     parser.add_argument("--sample", type=float, default=0.4, help="scales the number of cases")
     parser.add_argument("--kinds", nargs="+", help="test only these kinds")
-    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="keep Kubernetes' "
-                        "responses here and reuse them; differences go to DIR/differences.jsonl")
+    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="cache Kubernetes' "
+                        "responses here even if they differ; list that in DIR/differences.jsonl")
     parser.add_argument("--failed", action="store_true",
                         help="send only the cases that failed in the last run with --keep")
     return parser.parse_args()
 
 
-def main():
-    options = parse_options()
-    harness.enter("kubernetes")
+def compare_all(options, cache):
     seeds = [seed for path in sorted(compare.HERE.glob("seeds/*.yaml")) for seed in load(path)]
     wanted, judge, report = None, compare.Judge(), []
     if options.keep:
@@ -196,6 +185,8 @@ def main():
     if options.failed:
         wanted = {one["case"] for one in harness.json_lines(options.keep / "differences.jsonl")
                   if one["verdict"] not in compare.ALLOWED}
+    chosen = [one for one in seeds if one["kind"] in (options.kinds or [one["kind"]])]
+    inputs = [chosen, load(compare.HERE / "fixtures.yaml"), options.seed, options.sample]
     counts = collections.Counter()
     fields, changed, kinds, unmarked = set(), set(), set(), set()
     with tempfile.TemporaryDirectory(prefix="twin-") as folder, Peer(options) as peer, \
@@ -203,8 +194,9 @@ def main():
         group.begin(1)
         server = prepare(client.Server(6443, group.tls, is_peer=False))
         missing = kinds_without_seed(server, seeds)
-        for seed in (one for one in seeds if one["kind"] in (options.kinds or [one["kind"]])):
-            recording = peer.recording(seed, seed["kind"] not in kinds)
+        for number, seed in enumerate(chosen):
+            recording = cache.answers(
+                functools.partial(peer.record, seed, seed["kind"] not in kinds), inputs, number)
             kinds.add(seed["kind"])
             fields.update(recording["fields"])
             changed.update(recording["changed"])
@@ -218,6 +210,7 @@ def main():
                                    "kubernetes": theirs.get("message"),
                                    "reckon": ours.get("message")})
     if options.keep:
+        cache.store()
         (options.keep / "differences.jsonl").write_text(
             "".join(json.dumps(one) + "\n" for one in report), encoding="utf-8")
     failures = [one for one in report if one["verdict"] not in compare.ALLOWED]
@@ -234,6 +227,13 @@ def main():
     expect(options.kinds or not unreached, "the seeds reach the fields %s" % unreached)
     expect(not unmarked, "OpenAPI has Kubernetes' marks: %s" % sorted(unmarked))
     expect(not failures, "no unintended differences")
+
+
+def main():
+    options = parse_options()
+    harness.enter("kubernetes")
+    with PeerCache(options.keep) as cache:
+        compare_all(options, cache)
 
 
 if __name__ == "__main__":
