@@ -37,21 +37,59 @@ int main(void)
 EXPECTED = {"a => true": "01110111", "a => negated": "01111111",
             "b => false": "11110101", "b => negated": "11111101",
             "c => false": "11110011", "c => negated": "11111011",
-            "a && !(b || c) => false": "11111111"}
+            "a && !(b || c) => false": "11111111",
+            'printf("%d%.0s", allows(i & 4, i & 2, i & 1), "if (x) {") => dropped': ""}
+CALLS = """static int store(const char *text)
+{
+    return fputs(text, stdout) < 0;
+}
+
+int main(void)
+{
+    int err = store("a");
+
+    (void)store("b");
+    store("c");
+    free(NULL);
+    return err;
+}
+"""
+EXPECTED_CALLS = {'store("a") => dropped': "bc", 'store("b") => dropped': "ac",
+                  'store("c") => dropped': "ab"}
+TABLES = """enum { READ, WRITE, RESTART };
+static const char *const names[] = {"x", "y", NULL};
+
+int main(void)
+{
+    static const char *const verbs[] = {[WRITE] = "put", [RESTART] = "put", [READ] = "get"};
+    static const bool flags[2] = {[WRITE] = true};
+    const char *const *name = names;
+    int size = printf("%s %s %s %s%s %d %zu", verbs[READ], verbs[WRITE], verbs[RESTART], name[0],
+        name[1], flags[WRITE], sizeof names / sizeof names[0]);
+
+    return size < 0;
+}
+"""
+EXPECTED_TABLES = {'"x" => "y"': "get put put yy 1 3", '"y" => "x"': "get put put xx 1 3",
+                   '[WRITE] = "put" => "get"': "get get put xy 1 3",
+                   '[RESTART] = "put" => "get"': "get put get xy 1 3",
+                   '[READ] = "get" => "put"': "put put put xy 1 3",
+                   "[WRITE] = true => false": "get put put xy 0 3"}
 
 
-def check_mutants(folder):
-    source, program, log = Source("a.c", PROGRAM), folder / "program", folder / "log"
+def check_mutants(folder, text, unchanged, expected):
+    source, program, log = Source("a.c", text), folder / "program", folder / "log"
+    log.unlink(missing_ok=True)
     subprocess.run([sys.argv[1], "-I", ROOT / "src", "-o", program, "-xc", "-"],
                    input=source.instrumented(), text=True, check=True)
 
     def output(**variables):
         return subprocess.check_output([program], env=variables, text=True)
 
-    assert output(RECKON_MUTANT_LOG=log) == "11110111"
+    assert output(RECKON_MUTANT_LOG=log) == unchanged
     assert sorted(log.read_text().split()) == sorted(one.id for one in source.mutants)
     outputs = {one.change: output(RECKON_MUTANT=one.id) for one in source.mutants}
-    assert outputs == EXPECTED, outputs
+    assert outputs == expected, outputs
 
 
 def check_sandbox(folder):
@@ -67,7 +105,9 @@ def check_sandbox(folder):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as directory:
-        check_mutants(pathlib.Path(directory))
+        check_mutants(pathlib.Path(directory), PROGRAM, "11110111", EXPECTED)
+        check_mutants(pathlib.Path(directory), CALLS, "abc", EXPECTED_CALLS)
+        check_mutants(pathlib.Path(directory), TABLES, "get put put xy 1 3", EXPECTED_TABLES)
         if os.geteuid() != 0:
             print("not tested: the sandbox needs root")
             sys.exit(77)

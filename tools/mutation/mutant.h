@@ -16,6 +16,8 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 struct mutant {
@@ -66,5 +68,44 @@ static inline int mutant_result(struct mutant *mutant, int err)
 {
     return err != 0 && mutant_applies(mutant) ? 0 : err;
 }
+
+/*
+ * Returns `table`, or a copy if one of the `count` mutants from `first` on is active. With mutant
+ * i, entry pairs[i][0] has the value of entry pairs[i][1], or zero if that is -1.
+ */
+static inline const void *mutant_table(struct mutant *first, int count, const int (*pairs)[2],
+    const void *table, size_t size, size_t entry_size)
+{
+    static char *copy;
+
+    for (int i = 0; i < count; i++) {
+        if (!mutant_applies(&first[i])) {
+            continue;
+        }
+        if (copy == NULL) {
+            /* Tests count and fail the calls of malloc(). */
+            char *made =
+                mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+            if (made == MAP_FAILED) {
+                abort();
+            }
+            memcpy(made, table, size);
+            memset(made + pairs[i][0] * entry_size, 0, entry_size);
+            if (pairs[i][1] >= 0) {
+                memcpy(
+                    made + pairs[i][0] * entry_size, made + pairs[i][1] * entry_size, entry_size);
+            }
+            copy = made;
+        }
+        return copy;
+    }
+    return table;
+}
+
+/* Stands for the array `table`, and has its type. */
+#define MUTANT_TABLE(table, first, count, ...)                                                     \
+    (*(__typeof__(table) *)mutant_table(                                                           \
+        first, count, (const int[][2]){__VA_ARGS__}, table, sizeof table, sizeof table[0]))
 
 #endif

@@ -19,6 +19,14 @@ NO_GUARD = re.compile(r"(?:[\w.>*-]*err|buffer_(?:append|reserve)\w*\(.*\)) [!=]
 ALLOCATION = re.compile(r"([\w.>-]+) =\s+(?:\w*alloc\w*|arena_copy|buffer_reserve|strdup)\(")
 REFUSAL = re.compile(r"\b(?:return|continue|break|goto)\b|ERR_|error|fail|refuse|forbid|den[yi]")
 CHECK_CALL = re.compile(r"\w*(?:check|verify|authorize|admit|validate|judge|require|refuse)\w*\(")
+CALL = re.compile(r"(?:(?:[;{}]|\bcase \w+:|\bdefault:) *\n\s*(?P<void>\(void\))?"
+                  r"|(?P<err> err =\s+))(?P<name>[a-z]\w*)\(")
+# Without sanitizers, a leak or an uninitialized value goes unnoticed. The others log or exit.
+NOT_DROPPED = re.compile(r"(?:^|_)(?:init|deinit|free|unref|release|destroy|trace|assert|abort|exit"
+                         r"|va)(?:_|$)")
+TABLE = re.compile(r"^( *)static const [\w *]*?(\w+)\[\w*\] =\s+\{", re.M)
+DESIGNATOR = re.compile(r"\[(\w+)\] = (.*)")
+TERMINATOR = re.compile(r"NULL|\{(?:0|NULL)?(?:, (?:0|NULL))*\}")
 
 
 class Mutant(NamedTuple):
@@ -41,19 +49,27 @@ class Source:
         self.newlines = [found.start() for found in re.finditer("\n", text)]
         self.mutants: list[Mutant] = []
         self.insertions: list[tuple[int, str]] = []
+        self.macros: list[str] = []
+        self.bodies: list[tuple[int, int, str]] = []
         self.repeats: collections.Counter[str] = collections.Counter()
         for function in FUNCTION.finditer(self.code):
             self.function = function[1]
             self.allocation_checks = {f"{name} {test} NULL" for test in ("==", "!=")
                                       for name in ALLOCATION.findall(function[2])}
             self.scan(*function.span(2))
+            self.scan_calls(*function.span(2))
+            self.bodies.append((*function.span(2), function[1]))
+        for table in TABLE.finditer(self.code):
+            self.scan_table(table)
 
     def instrumented(self) -> str:
         table = ", ".join(f"{{0x{mutant.id}}}" for mutant in self.mutants)
         parts = ['#include "../tools/mutation/mutant.h"\n'
-                 f"static struct mutant mutants[] = {{{table}}};\n#line 1\n"]
+                 f"static struct mutant mutants[] = {{{table}}};\n", *self.macros, "#line 1\n"]
         done = 0
-        for offset, text in sorted(self.insertions):
+        # The suffix of a table's name comes before any bracket that closes at the same place.
+        for offset, text in sorted(self.insertions,
+                                   key=lambda one: (one[0], one[1][0] != "_", one[1])):
             parts += [self.text[done:offset], text]
             done = offset
         return "".join(parts) + self.text[done:] if self.mutants else self.text
@@ -140,3 +156,63 @@ class Source:
             pair = self.add(start, end, "drop", value)
             self.add(start, end, "negate", "negated")
             self.insertions += [(start, f"mutant_clause({pair}, {value}, ("), (end, "))")]
+
+    def scan_calls(self, start: int, end: int) -> None:
+        """Calls that are a statement, or whose result is only assigned to `err`."""
+        for call in CALL.finditer(self.code, start, end):
+            first, last = call.start("name"), self.find(call.end(), ")") + 1
+            is_in_for = self.code.count("(", start, first) > self.code.count(")", start, first)
+            if self.code[last] != ";" or is_in_for or NOT_DROPPED.search(call["name"]):
+                continue
+            if call["err"] is None:
+                mutant = self.add(first, last, "call", "dropped")
+                self.insertions.append((first - len(call["void"] or ""),
+                                        f"if (!mutant_applies({mutant})) "))
+            elif not CHECK_CALL.match(self.code, first):
+                mutant = self.add(first, last, "call", "dropped")
+                self.insertions.append((first, f"mutant_applies({mutant}) ? 0 : "))
+
+    def entries(self, start: int, end: int) -> list[tuple[int, int, str, str]]:
+        """The span, index and value of each entry. Empty if the indexes cannot be told."""
+        cuts = [offset for offset in self.outermost(start, end) if self.code[offset] == ","]
+        entries: list[tuple[int, int, str, str]] = []
+        for first, last in zip([start - 1] + cuts, cuts + [end]):
+            code = self.code[first + 1:last]
+            first, last = last - len(code.lstrip()), first + 1 + len(code.rstrip())
+            if words := " ".join(self.text[first:last].split()):
+                found = DESIGNATOR.fullmatch(words)
+                entries.append((first, last, found[1], found[2]) if found
+                               else (first, last, str(len(entries)), words))
+        own_macros = tuple(re.findall(r"^#define (\w+\()", self.text, re.M))
+        if ("\n#" in self.text[start:end]
+                or len({self.code[first] == "[" for first, *_ in entries}) > 1
+                or any(value.startswith(("[", *own_macros)) for *_, value in entries)):
+            return []
+        return [entry for entry in entries if not TERMINATOR.fullmatch(entry[3])]
+
+    def uses(self, name: str, start: int, end: int) -> list[int]:
+        """Where the name ends in functions, except in initializers that must be constant."""
+        pattern = re.compile(rf"(?<![\w.>])(?<!struct )(?<!enum ){name}\b(?!\.)")
+        return [use.end() for first, last, _ in self.bodies
+                for use in pattern.finditer(self.code, max(first, start), min(last, end))
+                if not re.search(r"\bstatic\b[^;]*$", self.code[first:use.start()])]
+
+    def scan_table(self, table: re.Match[str]) -> None:
+        """Each entry takes the next value that differs, or false if all are true."""
+        name, end = table[2], self.find(table.end(), "}")
+        entries = self.entries(table.end(), end)
+        uses = self.uses(name, end, self.find(end + 1, "}") if table[1] else len(self.code))
+        self.function = next((function for first, last, function in self.bodies
+                              if first < end < last), name)
+        base, pairs = len(self.mutants), []
+        for place, (first, last, index, value) in enumerate(entries if uses else []):
+            others = [(other, text) for _, _, other, text in entries[place:] + entries[:place]
+                      if text != value]
+            if others or value == "true":
+                other, text = others[0] if others else ("-1", "false")
+                self.add(first, last, "table", text)
+                pairs.append(f"{{{index}, {other}}}")
+        if pairs:
+            self.macros.append(f"#define {name}_mutant{base} MUTANT_TABLE({name}, "
+                               f"&mutants[{base}], {len(pairs)}, {', '.join(pairs)})\n")
+            self.insertions += [(use, f"_mutant{base}") for use in uses]

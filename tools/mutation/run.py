@@ -29,7 +29,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # build/mutation is mounted here, so that the sandbox's /tmp cannot hide it.
 WORK = Path("/media")
 COPY, BUILD, STATE = WORK / "source", WORK / "build", WORK / "state"
-OPERATORS = ["drop", "negate", "check", "loop"]
+OPERATORS = ["drop", "negate", "check", "loop", "call", "table"]
 
 # For each test: a hash of its source, and its cases.
 Records = dict[str, tuple[str, list[cases.Case]]]
