@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Servers without nodes on the loopback addresses of a private network, and requests to them."""
 
+import contextlib
 import json
 import os
 import subprocess
 import sys
+import tempfile
 
 from tests.e2e import machine
 from tests.support import daemon, https
 from tests.support.polling import TIMEOUT_S, wait_for
+
+# For tests that neither stop a server nor expect an election.
+STEADY_LEADER = ("--election-ms", "10000")
 
 
 def enter():
@@ -21,6 +26,17 @@ def enter():
         os.execvp("unshare", ["unshare", "--net", "--mount", *sys.orig_argv])
     os.environ["PATH"] = machine.path()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+@contextlib.contextmanager
+def memory_folder():
+    """A temporary directory on a tmpfs of its own, where other tests cannot slow down a flush."""
+    with tempfile.TemporaryDirectory(prefix="reckon-memory-") as folder:
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=700", "none", folder], check=True)
+        try:
+            yield folder
+        finally:
+            subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 def expect(is_true, what):

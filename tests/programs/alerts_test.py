@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 
 from tests.programs import audit_sink, harness, prometheus
@@ -97,15 +96,6 @@ def alerts_follow_the_cluster(cluster, query):
              lambda: alerts() == usual | {"ReckonServerDown", "ReckonNoLeader"})
 
 
-def keep_data_in_memory(cluster):
-    """An idle cluster syncs so rarely that one slow sync raises ReckonDiskSlow for minutes."""
-    for number in (1, 2, 3):
-        folder = os.path.dirname(cluster.group.data(number))
-        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", "mode=755", "none", folder],
-                       check=True)
-        cluster.callback(subprocess.run, ["umount", "--lazy", folder], check=True)
-
-
 def main():
     harness.enter()
     cache = os.environ.get("RECKON_CACHE", "/var/cache/reckon")
@@ -122,7 +112,6 @@ def main():
                                "--oidc-client-id", "reckon", "--election-ms", "2000",
                                "--backup-to", str(cluster.folder / "backup"),
                                "--journal-size", "16")
-        keep_data_in_memory(cluster)
         with cluster:
             each_alert_fires_alone(cluster)
             with prometheus.running(cluster.folder, jobs(cluster)) as query:

@@ -6,7 +6,6 @@ import json
 import pathlib
 import re
 import sys
-import tempfile
 
 from tests.programs import harness
 from tests.programs.harness import expect, resource, server_group, wait_for
@@ -158,7 +157,7 @@ def ask_kubernetes(folder, flags):
 
 def main():
     harness.enter("kubernetes")
-    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="reckon-") as name:
+    with PeerCache() as cache, server_group.memory_folder() as name:
         folder = pathlib.Path(name)
         (folder / "tokens.csv").write_text(TOKENS)
         (folder / "policy.json").write_text(json.dumps(POLICY))

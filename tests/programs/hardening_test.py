@@ -7,7 +7,6 @@ import pathlib
 import ssl
 import subprocess
 import sys
-import tempfile
 
 import jwt
 
@@ -218,7 +217,7 @@ def ask_kubernetes(folder, flags):
 
 def main():
     harness.enter("kubernetes")
-    with tempfile.TemporaryDirectory() as name:
+    with server_group.memory_folder() as name:
         folder = pathlib.Path(name)
         flags = make_flags(folder)
         with server_group.Group(sys.argv[1], name, *flags) as group:

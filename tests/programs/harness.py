@@ -174,8 +174,7 @@ class Cluster(contextlib.ExitStack):
 
     def __init__(self, servers=1):
         super().__init__()
-        self.folder = pathlib.Path(
-            self.enter_context(tempfile.TemporaryDirectory(prefix="reckon-programs-")))
+        self.folder = pathlib.Path(self.enter_context(server_group.memory_folder()))
         self.is_reckon = sys.argv[1] != "kubernetes"
         self.servers = servers if self.is_reckon else 1
         self.group = self.enter_context(

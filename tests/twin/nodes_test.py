@@ -8,7 +8,6 @@ usage: nodes_test.py RECKON
 import base64
 import subprocess
 import sys
-import tempfile
 
 from tests.e2e import server_group
 from tests.e2e.server_group import expect, wait_for
@@ -137,7 +136,7 @@ def send_all(server, cases):
 
 
 def ask_kubernetes(cases):
-    with tempfile.TemporaryDirectory(prefix="twin-") as folder, harness.Kubernetes(folder) as peer:
+    with server_group.memory_folder() as folder, harness.Kubernetes(folder) as peer:
         peer.start_etcd()
         peer.start_api("--enable-admission-plugins=NodeRestriction")
         peer.wait_for_path("/readyz")
@@ -147,7 +146,7 @@ def ask_kubernetes(cases):
 
 def main():
     harness.enter("kubernetes")
-    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="twin-") as folder, \
+    with PeerCache() as cache, server_group.memory_folder() as folder, \
             server_group.Group(sys.argv[1], folder) as group:
         cases = list(requests(folder))
         expected = cache.answers(lambda: ask_kubernetes(cases))

@@ -7,7 +7,6 @@ usage: patches_test.py RECKON [SEED [OBJECTS]]
 
 import random
 import sys
-import tempfile
 
 from tests.e2e import server_group
 from tests.programs import harness
@@ -73,7 +72,7 @@ def send_all(server, cases):
 
 
 def ask_kubernetes(cases):
-    with tempfile.TemporaryDirectory(prefix="twin-") as folder, harness.Kubernetes(folder) as peer:
+    with server_group.memory_folder() as folder, harness.Kubernetes(folder) as peer:
         peer.start_etcd()
         peer.start_api()
         peer.wait_for_path("/readyz")
@@ -94,7 +93,7 @@ def main():
     dice = random.Random(seed)
     cases = [(random_keys(dice, least=1), [random_patch(dice) for _ in range(PATCHES)])
              for _ in range(count)]
-    with PeerCache() as cache, tempfile.TemporaryDirectory(prefix="twin-") as folder, \
+    with PeerCache() as cache, server_group.memory_folder() as folder, \
             server_group.Group(sys.argv[1], folder) as group:
         expected = cache.answers(lambda: ask_kubernetes(cases), cases)
         group.begin(1)

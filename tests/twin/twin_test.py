@@ -14,7 +14,6 @@ import functools
 import itertools
 import json
 import pathlib
-import tempfile
 
 import yaml
 
@@ -69,7 +68,7 @@ class Peer(contextlib.ExitStack):
 
     def start(self):
         peer = self.enter_context(
-            harness.Kubernetes(self.enter_context(tempfile.TemporaryDirectory(prefix="twin-"))))
+            harness.Kubernetes(self.enter_context(server_group.memory_folder())))
         peer.start_etcd()
         peer.start_api(*PEER_FLAGS)
         peer.wait_for_path("/readyz")
@@ -189,7 +188,7 @@ def compare_all(options, cache):
     inputs = [chosen, load(compare.HERE / "fixtures.yaml"), options.seed, options.sample]
     counts = collections.Counter()
     fields, changed, kinds, unmarked = set(), set(), set(), set()
-    with tempfile.TemporaryDirectory(prefix="twin-") as folder, Peer(options) as peer, \
+    with server_group.memory_folder() as folder, Peer(options) as peer, \
             server_group.Group(options.reckon, folder) as group:
         group.begin(1)
         server = prepare(client.Server(6443, group.tls, is_peer=False))

@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
 
 from tests.e2e.custom.crd_cluster import expect, machine, server_group
 from tests.e2e.policies import policy_cluster
@@ -95,7 +94,7 @@ def has(text, *parts):
 def main(servers, cases):
     """Run the cases that the command line names, or all, in one cluster."""
     server_group.enter()
-    with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
+    with server_group.memory_folder() as folder, Cluster(sys.argv[1], folder) as cluster:
         cluster.begin(servers)
         for case in cases:
             if len(sys.argv) == 2 or case.__name__ in sys.argv[2:]:

@@ -101,7 +101,8 @@ class Cluster(crd_cluster.Cluster):
 def main(servers, cases):
     """Run the cases that the command line names, or all, in one cluster."""
     server_group.enter()
-    with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
+    with server_group.memory_folder() as folder, Cluster(sys.argv[1], folder) as cluster:
+        cluster.flags = server_group.STEADY_LEADER if servers > 1 else ()
         cluster.begin(servers)
         for case in cases:
             if len(sys.argv) == 2 or case.__name__ in sys.argv[2:]:

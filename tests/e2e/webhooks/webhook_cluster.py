@@ -4,7 +4,6 @@
 import contextlib
 import json
 import sys
-import tempfile
 
 from tests.e2e import server_group
 from tests.e2e.custom import crd_cluster
@@ -58,7 +57,7 @@ class Cluster(crd_cluster.Cluster):
 def main(servers, cases):
     """Run the cases that the command line names, or all, and verify the log without webhooks."""
     server_group.enter()
-    with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
+    with server_group.memory_folder() as folder, Cluster(sys.argv[1], folder) as cluster:
         cluster.begin(servers)
         for case in cases:
             if len(sys.argv) == 2 or case.__name__ in sys.argv[2:]:
