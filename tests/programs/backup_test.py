@@ -16,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import urllib.request
 
 from tests.e2e.server_group import Group
@@ -25,6 +26,7 @@ from tests.programs.harness import TIMEOUT_S, expect, wait_for
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"
 PASSWORD = base64.b64encode(b"correct horse").decode()
+LEADER_TIMEOUT_S = 2  # As in src/cli/recovery/backup_status.c.
 
 
 def reckon(*words, code=0, says="", environment=None):
@@ -72,18 +74,46 @@ def fill_first_page(s3):
             lambda number: s3.ask("PUT", "prod/a%d" % number, b"x"), range(1000))), "uploads")
 
 
+def check_failure_reports(group):
+    """Return the leader once its backup is failing. Every report must then say so.
+
+    Two events start the check again: an election, since a new leader has yet to fail, and a
+    command that took so long that it may have given up on the leader.
+    """
+    def leadership(number):
+        status = group.status(number)
+        return status["term"], status["leader"]
+
+    def run_on_follower(command):
+        start = time.monotonic()
+        done = group.run(follower, command, check=False)
+        durations.append(time.monotonic() - start)
+        return done
+
+    term, leader = leadership(1)
+    follower, durations = leader % 3 + 1, []
+    if (not leader or group.status(follower)["backup"] != "failing"
+            or metric(leader, "reckon_backup_age_seconds") == 0):
+        return None
+    status, doctor = run_on_follower("status"), run_on_follower("doctor")
+    is_failing = metric(leader, "reckon_backup_failing")
+    if {leadership(leader), leadership(follower)} != {(term, leader)}:
+        print("there was an election after term %d" % term)
+        return None
+    expect(is_failing == 1, "the leader's metric reports the failure")
+    are_right = [status.returncode == 0 and "SlowDown" in status.stderr,
+                 doctor.returncode == 1 and "backup is failing" in doctor.stdout]
+    for done, is_right, seconds in zip((status, doctor), are_right, durations):
+        expect(is_right or seconds >= LEADER_TIMEOUT_S, "a report of the failure: %s" % done)
+    return all(are_right) and leader
+
+
 def check_outage(group, s3):
     """Returns a server that survives."""
-    leader = wait_for("there is a leader", lambda: group.status(1)["leader"])
-    other = leader % 3 + 1
     s3.fault = lambda *_: s3_server.SLOW_DOWN
     create(group, 1, "during-outage")
-    wait_for("a follower tells of the failure", lambda: group.status(other)["backup"] == "failing")
-    expect("SlowDown" in group.run(other, "status").stderr, "status names the cause")
-    doctor = group.run(other, "doctor", check=False)
-    expect(doctor.returncode == 1 and "backup is failing" in doctor.stdout, doctor)
-    expect(metric(leader, "reckon_backup_failing") == 1, "the metric tells of the failure")
-    wait_for("the backup ages", lambda: metric(leader, "reckon_backup_age_seconds") > 0)
+    leader = wait_for("the failure is reported", lambda: check_failure_reports(group))
+    other = leader % 3 + 1
     with open("%s/%d.log" % (group.folder, leader), encoding="utf-8") as log:
         expect("SlowDown" in log.read(), "the log names the cause")
     group.kill(leader)
