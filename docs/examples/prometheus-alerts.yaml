@@ -71,10 +71,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} has repaired damage to its storage. Check the disk."
+  # An idle server flushes so rarely that one slow flush raises the mean, so several must be slow.
   - alert: ReckonDiskSlow
     expr: >-
       max by (cluster, instance)
       (rate(reckon_store_sync_seconds_sum[5m]) / rate(reckon_store_sync_seconds_count[5m])) > 0.1
+      and max by (cluster, instance) (increase((reckon_store_sync_seconds_count
+      - ignoring (le) reckon_store_sync_seconds_bucket{le="0.065536"})[5m:30s])) >= 5
     for: 10m
     labels: {severity: warning}
     annotations:

@@ -13,6 +13,7 @@ from tests.programs.harness import expect, wait_for
 from tests.programs.prometheus import RULES
 
 MONTH_S = 30 * 86400
+FAST_FLUSHES = 'reckon_store_sync_seconds_bucket{le="0.065536"}'
 
 # For each alert, series that make it fire: a value per minute for two hours.
 CAUSES = {
@@ -28,7 +29,7 @@ CAUSES = {
     "ReckonDiskDamaged": {"reckon_store_damaged": "1x120"},
     "ReckonDiskRepaired": {"reckon_store_repairs_total": "1x120"},
     "ReckonDiskSlow": {"reckon_store_sync_seconds_sum": "0+30x120",
-                       "reckon_store_sync_seconds_count": "0+100x120"},
+                       "reckon_store_sync_seconds_count": "0+100x120", FAST_FLUSHES: "0+80x120"},
     "ReckonStateQuotaNear": {"reckon_state_size_bytes": "90x120",
                              "reckon_state_quota_bytes": "100x120"},
     "ReckonStateQuotaExceeded": {"reckon_state_quota_exceeded": "1x120"},
@@ -62,6 +63,19 @@ def each_alert_fires_alone(cluster):
     } for alert, series in CAUSES.items()], "evaluation_interval": "10m"}))
     cluster.run("promtool", "check", "rules", RULES, says="SUCCESS")
     cluster.run("promtool", "test", "rules", "tests.json", says="SUCCESS")
+
+
+def one_slow_flush_raises_no_alert(cluster):
+    """It takes 5 s, on a server that is otherwise idle. No alert may even be pending."""
+    series = {"reckon_log_has_leader": "1x12", "reckon_store_sync_seconds_sum": "0 5x11",
+              "reckon_store_sync_seconds_count": "20 21x11", FAST_FLUSHES: "20x12"}
+    (cluster.folder / "idle.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [{
+        "interval": "30s",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "promql_expr_test": [{"expr": "ALERTS", "eval_time": "%ds" % seconds, "exp_samples": []}
+                             for seconds in range(0, 360, 30)],
+    }], "evaluation_interval": "30s"}))
+    cluster.run("promtool", "test", "rules", "idle.json", says="SUCCESS")
 
 
 def jobs(cluster):
@@ -114,6 +128,7 @@ def main():
                                "--journal-size", "16")
         with cluster:
             each_alert_fires_alone(cluster)
+            one_slow_flush_raises_no_alert(cluster)
             with prometheus.running(cluster.folder, jobs(cluster)) as query:
                 every_panel_has_data(query)
                 alerts_follow_the_cluster(cluster, query)
