@@ -10,13 +10,15 @@ set(test_timeout 900)
 set(computes TIMEOUT ${test_timeout} RESOURCE_GROUPS cores:1)
 set(cluster_load ${computes} COST -2)
 set(waits TIMEOUT ${test_timeout} RESOURCE_GROUPS waits:1 COST 100)
-# For a test that depends on its own seeds, and must not get the one that ./check exports.
-set(fixed_seed ENVIRONMENT_MODIFICATION RECKON_SEED=unset:)
 
 set(RECKON_SEEDS 15 CACHE STRING "How many seeds each simulation test runs, at most 50")
 option(RECKON_LONG "Also run the slow cases of tests/e2e/limits, and the full static analysis" OFF)
+# These properties hide the seed that ./check exports, so that a test uses its own.
+set(fixed_seed ENVIRONMENT_MODIFICATION RECKON_SEED=unset:)
+set(fixed_seed_unless_long ${fixed_seed})
 set(length "")
 if(RECKON_LONG)
+    set(fixed_seed_unless_long "")
     set(length --long)
 endif()
 

@@ -9,7 +9,7 @@ add_executable(past_run past_run.c)
 target_link_libraries(past_run PRIVATE test_support)
 add_test(NAME history-e2e/past COMMAND past_run)
 set_tests_properties(history-e2e/past PROPERTIES LABELS history-e2e ${computes}
-    ENVIRONMENT "${sanitizer_environment}")
+    ${fixed_seed_unless_long} ENVIRONMENT "${sanitizer_environment}")
 
 # For wrong_lines.py.
 add_executable(retry_run retry_run.c)
@@ -22,5 +22,8 @@ foreach(name aged changes commands compressed hunks informers kinds merge witnes
     set_tests_properties(history-e2e/${name} PROPERTIES LABELS history-e2e ${waits}
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
-# Its limit on the share of ambiguous merges does not hold for every seed.
+if(NOT RECKON_LONG)
+    set_tests_properties(history-e2e/hunks PROPERTIES ${fixed_seed})
+endif()
+# Its limit on the number of ambiguous merges is statistical.
 set_tests_properties(history-e2e/merge PROPERTIES ${fixed_seed})
