@@ -28,6 +28,7 @@ static void destroy_task(struct task *task)
     crew_release_notes(task, 0, 0, false, 0);
     crew_thaw(task);
     crew_retry_reset(task);
+    crew_retry_pass_on(task);
     list_remove(&task->link);
     heap_remove(&task->station->alarms, &task->alarm);
     (void)map_remove(&task->station->tasks, crew_task_key(task));
@@ -92,6 +93,7 @@ void crew_release_notes(
 /* Nothing is under way for `task` any more, and the view shows it all: what next? */
 static void settle(struct task *task, uint64_t now_ms)
 {
+    crew_retry_pass_on(task);
     if (crew_settle_run(task)) {
         crew_set_ready(task);
         return;
@@ -100,7 +102,7 @@ static void settle(struct task *task, uint64_t now_ms)
         uint64_t wait_ms = crew_retry_failed(task, now_ms);
 
         if (wait_ms == 0) {
-            crew_set_ready(task);
+            crew_retry_resume(task);
         } else {
             set_delayed(task, now_ms + wait_ms);
         }
@@ -216,7 +218,7 @@ static void wake_delayed(struct crew *crew, uint64_t now_ms)
         while ((first = heap_first(alarms)) != NULL && (is_back || first->at <= now_ms)) {
             struct task *task = LIST_ITEM(first, struct task, alarm);
             task->trigger = ORIGIN_TIME;
-            crew_set_ready(task);
+            crew_retry_resume(task);
         }
     }
 }
@@ -249,6 +251,9 @@ static void run_jobs(struct crew *crew, uint64_t now_ms)
         }
         task->station->weight = crew_job_reconcile(task, now_ms);
         decisions += task->station->weight;
+        if (task->frozen != NULL && task->frozen->is_calling) {
+            crew_retry_pass_on(task); /* A webhook can take long. */
+        }
     }
     settle_landed(crew, crew->seen, now_ms);
     for (uint32_t i = 0; i < crew->stations_count; i++) {
@@ -373,6 +378,7 @@ static enum err make_station(struct crew *crew, const struct reactor *reactor)
     crew->ops->random(crew->data, seed, sizeof seed);
     *station = (struct station){.crew = crew, .reactor = reactor};
     list_init(&station->ready);
+    list_init(&station->losers);
     list_init(&station->stalled);
     map_init(&station->tasks, seed, CREW_TASKS_MAX);
     map_init(&station->timers, seed, CREW_TASKS_MAX);

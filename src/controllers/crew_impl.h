@@ -40,8 +40,10 @@ struct station {
     uint32_t weight;    /* Decisions of its last look. */
     struct map timers;  /* By key; see crew_timers.c. */
     bool has_timers;
-    uint64_t skipped_ms; /* Like task.heard_ms, for the last input that it skipped. */
-    struct list stalled; /* Of struct task; see retry/crew_retry.h. */
+    uint64_t skipped_ms;   /* Like task.heard_ms, for the last input that it skipped. */
+    struct list losers;    /* Of struct task: ready, but behind `retrying`. */
+    struct task *retrying; /* The one loser that runs; NULL: none. */
+    struct list stalled;   /* Of struct task; see retry/crew_retry.h. */
     uint32_t stalled_count;
     uint64_t conflicts; /* Reconciles that ended in one. */
     struct recorder *recorder;
@@ -74,9 +76,9 @@ struct frozen_run {
     uint8_t is_handled[REACTOR_DECISIONS_MAX / CHAR_BIT + 1];
 };
 
-/* A key of a reactor. Invariants: `link` is in station.ready exactly in TASK_READY, in crew.landing
- * exactly in TASK_LANDING; `alarm` is in the heap exactly in TASK_DELAYED; `flying` is above 0
- * exactly in TASK_FLYING. */
+/* A key of a reactor. Invariants: `link` is in station.ready or station.losers exactly in
+ * TASK_READY, in crew.landing exactly in TASK_LANDING; `alarm` is in the heap exactly in
+ * TASK_DELAYED; `flying` is above 0 exactly in TASK_FLYING. */
 struct task {
     struct list link;
     struct list stalled_link; /* In station.stalled, or in no list. */
@@ -205,6 +207,12 @@ uint64_t crew_retry_backoff_ms(uint32_t failures);
 
 /* Count a failed reconcile. Returns how long the task waits before the next. */
 uint64_t crew_retry_failed(struct task *task, uint64_t now_ms);
+
+/* The task's wait is over. Make it ready, or queue it behind the other losers of races. */
+void crew_retry_resume(struct task *task);
+
+/* If the task is the loser that runs, let the next one run. */
+void crew_retry_pass_on(struct task *task);
 
 /* Forget the task's failures. */
 void crew_retry_reset(struct task *task);

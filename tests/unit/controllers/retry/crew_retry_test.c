@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
+#include "state/object_doc.h"
 #include "support/case_text.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"
@@ -13,6 +14,7 @@ enum { KEYS = 50 };
 static struct crew_rig rig;
 static enum err result;     /* What every reconcile returns. */
 static bool has_shared_key; /* The key names no object. */
+static bool has_pool;       /* All keys write one object. */
 static unsigned reconciles;
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
@@ -24,12 +26,29 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
+/* Leave the key's name in the ConfigMap "pool", unless it is there. */
+static enum err join_pool(const struct reactor_input *input, struct reaction *reaction)
+{
+    struct tree tree = {.arena = input->arena};
+    struct object_key key, pool = object_key_of("", "configmaps", "default", "pool");
+    struct doc doc, *data;
+
+    assert_int_equal(object_key_decode(input->key, &key), ERR_OK);
+    assert_int_equal(object_doc_of(view_get(input->view, &pool), builtin_kind(KIND_CONFIG_MAP), 0,
+                         input->arena, &doc),
+        ERR_OK);
+    data = tree_object_in(&tree, &doc, "data");
+    if (text_is(key.name, "pool") || doc_get(data, key.name) != NULL) {
+        return ERR_OK;
+    }
+    tree_set_bytes(&tree, data, key.name, doc_text("taken"));
+    return reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_CONFIG_MAP), doc);
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *reaction)
 {
-    (void)input;
-    (void)reaction;
     reconciles++;
-    return result;
+    return has_pool ? join_pool(input, reaction) : result;
 }
 
 static int setup(void **cmocka_state)
@@ -39,7 +58,7 @@ static int setup(void **cmocka_state)
 
     (void)cmocka_state;
     result = ERR_CONFLICT;
-    has_shared_key = false;
+    has_shared_key = has_pool = false;
     reconciles = 0;
     crew_rig_lead(&rig, (const struct reactor *[]){&reactor}, 1);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Namespace, metadata: {name: kube-system}}");
@@ -96,6 +115,19 @@ TEST_WITH(losers_of_a_race_come_back_within_a_second_and_not_together, setup, te
     assert_int_equal(report().controllers[0].conflicts, reconciles);
     assert_int_equal(report().stalled, 0);
     assert_int_equal(crew_rig_count(&rig, "events"), 0);
+}
+
+TEST_WITH(keys_that_compete_for_one_object_take_turns_without_waiting, setup, teardown)
+{
+    struct doc pool;
+
+    has_pool = true;
+    crew_rig_put(
+        &rig, "{apiVersion: v1, kind: ConfigMap, metadata: {namespace: default, name: pool}}");
+    start(KEYS);
+    pool = crew_rig_get(&rig, "configmaps", "pool");
+    assert_int_equal(tree_count(tree_at(&pool, "data")), KEYS);
+    assert_in_range(report().controllers[0].conflicts, KEYS - 1, 4 * KEYS);
 }
 
 TEST_WITH(a_minute_of_conflicts_is_reported_until_a_reconcile_succeeds, setup, teardown)
