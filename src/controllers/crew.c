@@ -23,12 +23,40 @@ enum {
 
 /* -- Tasks ------------------------------------------------------------------------------------- */
 
+static void start_next_loser(struct station *station)
+{
+    if (station->retrying == NULL && !list_is_empty(&station->losers)) {
+        station->retrying = LIST_ITEM(station->losers.next, struct task, link);
+        crew_set_ready(station->retrying);
+    }
+}
+
+/* The task's wait is over. Make it ready, or queue it behind the other losers of races. */
+static void resume(struct task *task)
+{
+    crew_set_ready(task);
+    if (crew_retry_takes_turns(task)) {
+        list_remove(&task->link);
+        list_push_back(&task->station->losers, &task->link);
+        start_next_loser(task->station);
+    }
+}
+
+/* If the task is the loser that runs, let the next one run. */
+static void pass_turn_on(struct task *task)
+{
+    if (task->station->retrying == task) {
+        task->station->retrying = NULL;
+        start_next_loser(task->station);
+    }
+}
+
 static void destroy_task(struct task *task)
 {
     crew_release_notes(task, 0, 0, false, 0);
     crew_thaw(task);
     crew_retry_reset(task);
-    crew_retry_pass_on(task);
+    pass_turn_on(task);
     list_remove(&task->link);
     heap_remove(&task->station->alarms, &task->alarm);
     (void)map_remove(&task->station->tasks, crew_task_key(task));
@@ -93,7 +121,7 @@ void crew_release_notes(
 /* Nothing is under way for `task` any more, and the view shows it all: what next? */
 static void settle(struct task *task, uint64_t now_ms)
 {
-    crew_retry_pass_on(task);
+    pass_turn_on(task);
     if (crew_settle_run(task)) {
         crew_set_ready(task);
         return;
@@ -102,7 +130,7 @@ static void settle(struct task *task, uint64_t now_ms)
         uint64_t wait_ms = crew_retry_failed(task, now_ms);
 
         if (wait_ms == 0) {
-            crew_retry_resume(task);
+            resume(task);
         } else {
             set_delayed(task, now_ms + wait_ms);
         }
@@ -218,7 +246,7 @@ static void wake_delayed(struct crew *crew, uint64_t now_ms)
         while ((first = heap_first(alarms)) != NULL && (is_back || first->at <= now_ms)) {
             struct task *task = LIST_ITEM(first, struct task, alarm);
             task->trigger = ORIGIN_TIME;
-            crew_retry_resume(task);
+            resume(task);
         }
     }
 }
@@ -252,7 +280,7 @@ static void run_jobs(struct crew *crew, uint64_t now_ms)
         task->station->weight = crew_job_reconcile(task, now_ms);
         decisions += task->station->weight;
         if (task->frozen != NULL && task->frozen->is_calling) {
-            crew_retry_pass_on(task); /* A webhook can take long. */
+            pass_turn_on(task); /* A webhook can take long. */
         }
     }
     settle_landed(crew, crew->seen, now_ms);

@@ -208,11 +208,8 @@ uint64_t crew_retry_backoff_ms(uint32_t failures);
 /* Count a failed reconcile. Returns how long the task waits before the next. */
 uint64_t crew_retry_failed(struct task *task, uint64_t now_ms);
 
-/* The task's wait is over. Make it ready, or queue it behind the other losers of races. */
-void crew_retry_resume(struct task *task);
-
-/* If the task is the loser that runs, let the next one run. */
-void crew_retry_pass_on(struct task *task);
+/* Whether the task has lost so many races that it waits for the losers before it. */
+bool crew_retry_takes_turns(const struct task *task);
 
 /* Forget the task's failures. */
 void crew_retry_reset(struct task *task);

@@ -81,30 +81,9 @@ uint64_t crew_retry_failed(struct task *task, uint64_t now_ms)
                                          : crew_retry_backoff_ms(task->failures);
 }
 
-static void start_next_loser(struct station *station)
+bool crew_retry_takes_turns(const struct task *task)
 {
-    if (station->retrying == NULL && !list_is_empty(&station->losers)) {
-        station->retrying = LIST_ITEM(station->losers.next, struct task, link);
-        crew_set_ready(station->retrying);
-    }
-}
-
-void crew_retry_resume(struct task *task)
-{
-    crew_set_ready(task);
-    if (task->is_conflict && task->failures > CONFLICTS_PARALLEL) {
-        list_remove(&task->link);
-        list_push_back(&task->station->losers, &task->link);
-        start_next_loser(task->station);
-    }
-}
-
-void crew_retry_pass_on(struct task *task)
-{
-    if (task->station->retrying == task) {
-        task->station->retrying = NULL;
-        start_next_loser(task->station);
-    }
+    return task->is_conflict && task->failures > CONFLICTS_PARALLEL;
 }
 
 void crew_retry_reset(struct task *task)
