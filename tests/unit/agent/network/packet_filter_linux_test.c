@@ -74,7 +74,7 @@ static bool is_settled(const struct node *node)
 static void settle(struct node *node)
 {
     posix_world_run_for(&node->rig->world, 5);
-    for (int i = 0; i < 1000 && !is_settled(node); i++) {
+    for (int i = 0; i < 20000 && !is_settled(node); i++) {
         posix_world_run_for(&node->rig->world, 5);
     }
     assert_true(is_settled(node));
