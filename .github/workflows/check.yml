@@ -22,6 +22,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # The tests build earlier releases from the history.
+          fetch-depth: 0
           persist-credentials: false
 
       - name: Prepare the kernel
@@ -46,6 +48,7 @@ jobs:
       #   --sysctl         tests listen on ::1
       #   --shm-size       Chromium needs more than the default of 64 MiB
       #   --env CI         a skipped test is a failure
+      #   --env GIT_...    the clone belongs to the runner's user, so git would refuse it
       - name: Build and test on Debian 12
         env:
           SUITE: ${{ github.event_name == 'pull_request' && '--full' || '--long' }}
@@ -55,6 +58,8 @@ jobs:
             --sysctl net.ipv6.conf.all.disable_ipv6=0 \
             --shm-size 1g \
             --env CI=true \
+            --env GIT_CONFIG_COUNT=1 \
+            --env GIT_CONFIG_KEY_0=safe.directory --env GIT_CONFIG_VALUE_0=/src \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             --volume "$PWD:/src" --workdir /src \
             debian:12 ./check "$SUITE"

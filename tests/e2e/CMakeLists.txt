@@ -29,8 +29,27 @@ foreach(cluster one_node two_nodes three_servers)
     e2e_test(shared_${cluster} fixtures/shared_cluster ${cluster})
 endforeach()
 
+# Add e2e/NAME, the dual-stack cluster with one node of RELEASE. ctest first builds that release.
+function(old_node_test name release)
+    add_test(NAME upgrade/build-${release} COMMAND ${Python3_EXECUTABLE}
+        ${PROJECT_SOURCE_DIR}/tests/upgrade/releases.py ${release})
+    set_tests_properties(upgrade/build-${release} PROPERTIES LABELS e2e ${computes} TIMEOUT 3600
+        COST 1000 FIXTURES_SETUP release-${release} ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
+    e2e_test(${name} fixtures/shared_cluster dual_stack --old-node ${release})
+    set_tests_properties(e2e/${name} PROPERTIES FIXTURES_REQUIRED release-${release} TIMEOUT 1800)
+endfunction()
+if(RECKON_CHECK)
+    old_node_test(shared_dual_stack previous)
+else()
+    e2e_test(shared_dual_stack fixtures/shared_cluster dual_stack)
+    set_property(TEST e2e/shared_dual_stack APPEND PROPERTY LABELS core)
+endif()
+if(RECKON_LONG)
+    old_node_test(shared_dual_stack_0.7.0 0.7.0)
+endif()
+
 # Tests that take no further arguments. Each script's docstring says what it covers.
-foreach(name past up streams debug mistakes lost_node cut_off slow_clients services names
+foreach(name past up streams debug mistakes lost_node cut_off slow_clients
         pull_secrets sealed renewal rollback node history autoscaling)
     e2e_test(${name} ${name})
 endforeach()
@@ -139,7 +158,7 @@ foreach(name subnets repair flows cni)
 endforeach()
 
 # ./package --all runs these on the release binaries.
-foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)
+foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback recover)
     set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
 endforeach()
 

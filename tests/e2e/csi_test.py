@@ -11,6 +11,7 @@ import subprocess
 import threading
 
 from tests.e2e import machine
+from tests.profile import production
 from tests.support import https
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
@@ -218,12 +219,17 @@ def moves(here):
                "nothing is attached any more")
 
 
+@production.without("pod-security", "the baseline standard forbids the privileged driver")
+def start_driver(here):
+    install(here, podInfoOnMount=True, volumeLifecycleModes=["Persistent", "Ephemeral"])
+    registers(here)
+
+
 def run(here):
     if subprocess.run([PYTHON, "-c", "import grpc"], check=False).returncode != 0:
         print("not tested: Python's gRPC is not installed")
         return
-    install(here, podInfoOnMount=True, volumeLifecycleModes=["Persistent", "Ephemeral"])
-    registers(here)
+    start_driver(here)
     attacher = Attacher(here)
     put(here, "StorageClass", "grows", "storage.k8s.io/v1", provisioner=DRIVER,
         allowVolumeExpansion=True)

@@ -119,6 +119,7 @@ class Machine:
         self.config = os.path.join(folder, "kubeconfig")
         self.servers, self.nodes, self.port = servers, nodes, registry
         self.flags = list(flags)  # Of `reckon up`, besides.
+        self.executable = None  # Of `reckon up`, if it is not `reckon`.
         self.kubectl = None
         self.registry = None
         self.network = traces.network()
@@ -152,7 +153,8 @@ class Machine:
         if self.port is not None:
             flags += ["--registry", str(self.port)]
         self.up = daemon.start([self.reckon, "up", "--data", self.data, *flags],
-                               os.path.join(self.folder, "up.trace"), daemon.CLUSTER)
+                               os.path.join(self.folder, "up.trace"), daemon.CLUSTER,
+                               executable=self.executable)
         print(self.up.output, end="")
         self.text += self.up.output
         if self.port is not None and self.registry is None:

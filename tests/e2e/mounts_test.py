@@ -13,6 +13,7 @@ import subprocess
 
 from tests.e2e import machine
 from tests.e2e.devices_test import restart_agent
+from tests.profile import production
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 WAITING = "trap exit TERM; while :; do sleep 1; done"
@@ -200,6 +201,7 @@ def mounts_inside_read_only_volumes(here):
     here.k("delete", "pod/nested", "configmap/outer", "secret/inner", expect="deleted")
 
 
+@production.without("pod-security", "the baseline standard forbids privileged and hostNetwork")
 def the_container_sees_what_it_does_on_a_kubelet(here):
     """The expected values are those of a kubelet with containerd."""
     def expect(script, text):

@@ -1,14 +1,9 @@
-#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """Cluster DNS from real containers: short and full Service names, headless Services, external
 names, reverse lookups, updates, and an agent restart while no server responds.
-
-    names_test.py RECKON
-
-Runs one server, two nodes and an upstream resolver, with a private network namespace and /etc.
-Exits 77 (ctest: skipped) without root or kubectl.
 """
 
+import contextlib
 import json
 import os
 import signal
@@ -16,7 +11,6 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import threading
 
 from tests.e2e import machine
@@ -24,7 +18,6 @@ from tests.e2e import machine
 PORT = 5000  # The registry's port in the test's network namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT
 SERVER = "10.96.0.10"
-RANGES = "10.96.0.0/12,fd00:10:96::/112"
 BOTH = {"ipFamilyPolicy": "PreferDualStack"}
 DOMAIN = ".default.svc.cluster.local"
 SLOW = b"\4slow\7example\3com\0"
@@ -33,18 +26,10 @@ OUTSIDE = {b"\5store\7example\3com\0": "192.0.2.7", SLOW: "192.0.2.8"}
 LOOPBACK = "127.0.0.1"
 
 
-def cover_etc(folder):
-    """Mount an overlay on /etc, so that only this test and its children see changes to it."""
-    for name in ("upper", "work"):
-        os.mkdir(os.path.join(folder, name))
-    subprocess.run(["mount", "-t", "overlay", "overlay", "-o",
-                    "lowerdir=/etc,upperdir=%s/upper,workdir=%s/work" % (folder, folder), "/etc"],
-                   check=True)
-
-
 def resolve(address):
     """Run a DNS server that knows only the names in OUTSIDE, until the test exits."""
     server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # For a second cluster.
     server.bind((address, 53))
 
     def serve():
@@ -205,35 +190,31 @@ def go_on_alone(here, web):
         os.kill(server, signal.SIGCONT)
 
 
-def main():
-    machine.enter()
-    if not machine.kubectls():
-        print("no kubectl is installed")
-        return 77
-    if os.environ.get("RECKON_MOUNTS") is None:
-        os.environ["RECKON_MOUNTS"] = "yes"
-        os.execvp("unshare", ["unshare", "--mount", *sys.orig_argv])
-    with tempfile.TemporaryDirectory(prefix="reckon-names-") as folder:
-        cover_etc(folder)
+@contextlib.contextmanager
+def prepare_host(folder):
+    """The host's resolver is on loopback. An overlay keeps the changes to /etc private."""
+    for name in ("upper", "work"):
+        os.mkdir(os.path.join(folder, name))
+    subprocess.run(["mount", "-t", "overlay", "overlay", "-o",
+                    "lowerdir=/etc,upperdir=%s/upper,workdir=%s/work" % (folder, folder), "/etc"],
+                   check=True)
+    try:
         with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
             file.write("nameserver %s\nsearch .\n" % LOOPBACK)
         resolve(LOOPBACK)
-        with machine.Machine(sys.argv[1], folder, servers=1, nodes=2, registry=PORT,
-                             flags=["--service-cidr", RANGES]) as here:
-            here.kubectl = machine.kubectls()[-1]
-            pods = start_pods(here)
-            pods[0].expect("store.example.com", "192.0.2.7")
-            resolve(here.gateway())
-            with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
-                file.write("nameserver %s\n" % here.gateway())
-            web = look_up(here, pods)
-            answers_without_agent(here, web)
-            answers_across_restart(here, web)
-            go_on_alone(here, web)
-            change(here, pods[0])
+        yield
+    finally:
         subprocess.run(["umount", "/etc"], check=True)
-    return 0
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    pods = start_pods(here)
+    pods[0].expect("store.example.com", "192.0.2.7")
+    resolve(here.gateway())
+    with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
+        file.write("nameserver %s\n" % here.gateway())
+    web = look_up(here, pods)
+    answers_without_agent(here, web)
+    answers_across_restart(here, web)
+    go_on_alone(here, web)
+    change(here, pods[0])

@@ -7,6 +7,7 @@ import json
 import os
 
 from tests.e2e import machine, services_test
+from tests.profile import production
 
 
 def create(here, *objects):
@@ -54,6 +55,7 @@ def too_many_volumes_are_reported(here):
     here.k("delete", "pod/many-volumes", expect="deleted")
 
 
+@production.without("network-policies", "its allow rule would open the pods")
 def policies_work_beside_large_pods(here):
     """Control characters take six bytes each in JSON: all pods together exceed 64 MiB."""
     for number in range(26):

@@ -9,6 +9,7 @@ import subprocess
 
 from tests.e2e.csi_test import WAIT, WAITING, put, ready
 from tests.e2e.devices_test import container, inside, restart_agent, same
+from tests.profile import production
 
 LIMITS = """cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes
 { cat cpu.max 2>/dev/null || cat cpu/cpu.cfs_quota_us; } | cut -d' ' -f1"""
@@ -88,6 +89,7 @@ def resizes(here):
     here.k("delete", "pod", "sized", "small")
 
 
+@production.without("limits", "default requests would change the amounts that it compares")
 def pod_level_resizes(here):
     def resize_pod(name, resources, **options):
         here.k("patch", "pod", name, "--subresource=resize", "-p",
@@ -129,6 +131,7 @@ def pod_level_resizes(here):
     here.k("delete", "pod/whole", "pod/added", "quota/pod-level")
 
 
+@production.without("limits", "default requests would change the amounts that it compares")
 def deferred_resizes_go_in_order(here):
     def sized(name, cpu):
         return size(cpu, "32Mi") if name == "guaranteed" else {"requests": {"cpu": cpu}}
@@ -234,6 +237,7 @@ def seccomp(here):
     here.k("delete", "pod", "no-mkdir", "missing")
 
 
+@production.without("pod-security", "the baseline standard forbids host ports")
 def like_the_kubelet(here):
     for name in ("port", "same-port"):
         pod(here, name, {"ports": [{"containerPort": 80, "hostPort": 21099}]}, nodeName="node1")

@@ -12,6 +12,7 @@ import os
 import subprocess
 
 from tests.e2e import machine
+from tests.profile import production
 
 PODS = 7
 CLIENTS = 24
@@ -84,6 +85,7 @@ def an_owner_makes_what_fits(here):
     here.until(lambda: used(here, "pods") == "0", "nothing counts that is gone")
 
 
+@production.without("limits", "the defaults of two LimitRanges apply in no defined order")
 def containers_get_what_they_lack(here):
     limits = {"limits": [{"type": "Container", "default": {"cpu": "200m"}, "max": {"cpu": "500m"}}]}
     here.k("apply", "-f", write(here, "bounds", made("LimitRange", "bounds", limits)),

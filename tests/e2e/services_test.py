@@ -1,13 +1,7 @@
-#!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """IPv4 and IPv6 Services on two nodes with real containers, reached from pods, from nodes and
 through node ports. The nftables rules must match the API after agents are killed and after a node
 reboots.
-
-    services_test.py RECKON [KILLS]
-
-KILLS is the number of times that an agent is killed (default 5). Exits 77 (ctest: skipped) if a
-prerequisite is missing.
 """
 
 import itertools
@@ -18,15 +12,15 @@ import re
 import signal
 import subprocess
 import sys
-import tempfile
 
 from tests.e2e import machine, packet_filter
+from tests.profile import production
 from tests.support import seeds
 
 NAME = "deployment/httpd-deploy1"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
 FAMILIES = ("IPv4", "IPv6")
-RANGES = "10.96.0.0/12,fd00:10:96::/112"
+AGENT_KILLS = 5
 
 
 def service(name, port, number, **spec):
@@ -187,6 +181,7 @@ def expect_equal(here):
                    "the kernel of node%d has what the API says" % node)
 
 
+@production.without("pod-security", "the baseline standard forbids host ports")
 def serves_while_terminating(here):
     """The last pod of a Service serves during its preStop hook, until its readiness probe fails."""
     busybox = "/bin/busybox"
@@ -296,9 +291,11 @@ def loses_no_request(here):
     """All pods are replaced while both nodes send requests. The preStop sleep is needed because
     this web server drops requests in flight when it stops, and a busy machine responds slowly."""
     container = {"name": "httpd", "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}}
-    here.k("patch", NAME, "-p",
-           json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}}),
-           expect="patched")
+    spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname",
+              "whenUnsatisfiable": "DoNotSchedule", "matchLabelKeys": ["pod-template-hash"],
+              "labelSelector": {"matchLabels": {"app": "httpd"}}}
+    here.k("patch", NAME, "-p", json.dumps({"spec": {"template": {"spec": {
+        "containers": [container], "topologySpreadConstraints": [spread]}}}}), expect="patched")
     here.k("rollout", "status", NAME, expect="successfully rolled out")
     apply(here, service("front", 80, 102, selector={"app": "httpd"}))
     addresses = here.get("service", "front")["spec"]["clusterIPs"]
@@ -321,6 +318,7 @@ def loses_no_request(here):
             raise SystemExit("requests failed while pods were replaced")
 
 
+@production.without("network-policies", "its allow rule would open the pods")
 def obeys_policies(here):
     """A NetworkPolicy for the Service's pods first denies all clients, then allows them
     by label."""
@@ -391,28 +389,15 @@ def survives_a_restart(here):
     print("after a restart of the node its kernel has what the API says", flush=True)
 
 
-def main():
-    machine.enter()
-    kubectls = machine.kubectls()
-    if not kubectls:
-        print("no kubectl is installed")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="reckon-services-") as folder, \
-            machine.Machine(sys.argv[1], folder, servers=1, flags=["--service-cidr", RANGES],
-                            registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
-        here.k("apply", "-f", machine.MANIFEST, expect="created")
-        here.k("rollout", "status", NAME, expect="successfully rolled out")
-        loses_no_request(here)
-        serves_while_terminating(here)
-        reaches_services(here)
-        leads_sctp(here)
-        obeys_policies(here)
-        survives_agents(here, int(sys.argv[2]) if len(sys.argv) > 2 else 5)
-        survives_a_restart(here)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def run(here):
+    here.k("apply", "-f", machine.MANIFEST, expect="created")
+    here.k("rollout", "status", NAME, expect="successfully rolled out")
+    loses_no_request(here)
+    if len({pod["spec"]["nodeName"] for pod in here.pods()}) != here.nodes:
+        raise SystemExit("a node has no pod of " + NAME)
+    serves_while_terminating(here)
+    reaches_services(here)
+    leads_sctp(here)
+    obeys_policies(here)
+    survives_agents(here, AGENT_KILLS)
+    survives_a_restart(here)

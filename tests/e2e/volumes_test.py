@@ -14,6 +14,7 @@ from tests.e2e import machine
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 WAITING = "trap exit TERM; while :; do sleep 1; done"
+DATABASES = ("db-0", "db-1")
 SIZE = {"requests": {"storage": "10Mi"}}
 
 
@@ -66,7 +67,10 @@ def data_comes_back(here):
 
 
 def a_set_keeps_its_data(here):
-    """Each pod of a StatefulSet has its own volume, which survives scaling down and up."""
+    """Each pod of a StatefulSet has its own volume, which survives scaling down and up.
+
+    The pods run on different nodes, which may be of different releases.
+    """
     write = "test -e /data/name || hostname > /data/name; "
     put(here, "StatefulSet", "db", "apps/v1", spec={
         "replicas": 2, "serviceName": "db", "selector": {"matchLabels": {"app": "db"}},
@@ -75,6 +79,9 @@ def a_set_keeps_its_data(here):
             "accessModes": ["ReadWriteOnce"], "resources": SIZE}}],
         "template": {"metadata": {"labels": {"app": "db"}}, "spec": {
             "terminationGracePeriodSeconds": 1,
+            "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{
+                "topologyKey": "kubernetes.io/hostname",
+                "labelSelector": {"matchLabels": {"app": "db"}}}]}},
             "containers": [{"name": "main", "image": machine.image()[0] + ":1",
                             "command": ["sh", "-c", write + WAITING],
                             "volumeMounts": [{"name": "data", "mountPath": "/data"}]}]}}})
@@ -84,12 +91,13 @@ def a_set_keeps_its_data(here):
     here.k("get", "pvc", expect="data-db-0 +Bound.*data-db-1 +Bound")
     here.k("scale", "statefulset/db", "--replicas=2", expect="scaled")
     here.k("rollout", "status", "statefulset/db", WAIT, expect="complete")
-    here.await_output("exec", "db-1", "--", "cat", "/data/name", expect="db-1")
+    for name in DATABASES:
+        here.await_output("exec", name, "--", "cat", "/data/name", expect=name)
     here.k("delete", "statefulset/db", expect="deleted")
 
 
 def undelete_brings_the_data_back(here):
-    """A mounted claim is rescued. A namespace's volume returns from the trash of a new agent."""
+    """A mounted claim is rescued. A namespace's volumes return from the trash of new agents."""
     def k(*words, **options):
         return here.k("-n", "orders", *words, **options)
 
@@ -99,18 +107,24 @@ def undelete_brings_the_data_back(here):
     here.k("create", "namespace", "orders")
     k("create", "-f", os.path.join(here.folder, "db.json"))
     k("rollout", "status", "statefulset/db", WAIT)
-    k("exec", "db-0", "--", "sh", "-c", "echo committed > /data/row")
-    node = k("get", "pod", "db-0", "-o", "jsonpath={.spec.nodeName}")
+    nodes = {name: k("get", "pod", name, "-o", "jsonpath={.spec.nodeName}") for name in DATABASES}
+    for name in DATABASES:
+        k("exec", name, "--", "sh", "-c", "echo committed > /data/row")
     k("delete", "pvc", "data-db-0", "--wait=false")
     undelete("pvc/data-db-0", "-n", "orders")
     k("get", "pvc", "data-db-0", expect="Bound")
 
     here.k("delete", "namespace", "orders", WAIT)
-    here.await_output("get", "trashedvolumes", expect="orders/data-db-0 +" + node)
-    os.kill(here.agent(int(node[-1])), signal.SIGKILL)
-    if "with its data, which is in the trash of node " + node not in undelete("ns/orders"):
-        raise SystemExit("the plan does not mention the trash")
-    here.await_output("-n", "orders", "exec", "db-0", "--", "cat", "/data/row", expect="committed")
+    for name, node in nodes.items():
+        here.await_output("get", "trashedvolumes", expect="orders/data-%s +%s" % (name, node))
+        os.kill(here.agent(int(node[-1])), signal.SIGKILL)
+    plan = undelete("ns/orders")
+    for name, node in nodes.items():
+        if "with its data, which is in the trash of node " + node not in plan:
+            raise SystemExit("the plan does not mention the trash")
+        here.await_output("-n", "orders", "exec", name, "--", "cat", "/data/row",
+                          expect="committed")
+    here.profile.expect_in_effect("orders")
     here.k("delete", "namespace", "orders", "--wait=false")
 
 

@@ -11,6 +11,7 @@ import os
 import signal
 
 from tests.e2e import machine
+from tests.profile import production
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 
@@ -100,6 +101,7 @@ def kubectl_says_what_it_says_of_kubernetes(here):
 
 # -- Jobs -----------------------------------------------------------------------------------------
 
+@production.without("pod-security", "the baseline standard forbids hostPath volumes")
 def a_job_succeeds_after_failures(here):
     """Index 1 fails only on its first attempt, which it records in a file on the node."""
     script = ("n=$JOB_COMPLETION_INDEX; echo index $n; [ $n != 1 ] || [ -e /kept/seen ] || "
@@ -212,6 +214,7 @@ def three_keep_names_and_order(here):
 
 # -- Budgets --------------------------------------------------------------------------------------
 
+@production.without("budgets", "a pod with two budgets cannot be evicted")
 def a_drain_waits_for_the_budget(here):
     labels = {"app": "kept"}
     put(here, "Deployment", "kept", {"replicas": 2, "selector": {"matchLabels": labels},

@@ -96,6 +96,11 @@ spec:
     - ipBlock:
         cidr: "::/0"
         except: ["fd00:10:244::/48"]
+    # The two nodes of `reckon up` have no IPv6 default route, so they reach Services from these.
+    - ipBlock:
+        cidr: "fd00:10:244::1/128"
+    - ipBlock:
+        cidr: "fd00:10:244:1::1/128"
   egress:
   - to:
     - namespaceSelector: {}

@@ -11,6 +11,7 @@ import subprocess
 
 from tests.e2e import machine
 from tests.e2e.host import workload
+from tests.profile import production
 
 
 def check_learning(here):
@@ -35,6 +36,7 @@ def across_nodes(here):
     return "%(state)s: %(text)s" % found
 
 
+@production.without("network-policies", "doctor skips namespaces that have a NetworkPolicy")
 def check_doctor(here):
     image = {"image": machine.image()[0] + ":1"}
     manifest = pathlib.Path(here.folder, "pods.json")

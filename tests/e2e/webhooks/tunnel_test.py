@@ -10,6 +10,7 @@ import subprocess
 
 from tests.e2e import machine
 from tests.e2e.webhooks import webhook_cluster, webhook_server
+from tests.profile import production
 
 SERVICE = {"namespace": "default", "name": "hook"}
 
@@ -21,6 +22,7 @@ def create(here, kind, version, body):
     here.k("create", "-f", path)
 
 
+@production.without("pod-security", "the baseline standard forbids hostPath volumes")
 def start_pod(here):
     """The pod runs this machine's Python, which the image lacks. Returns the caBundle."""
     folder = os.path.join(here.folder, "hook")
