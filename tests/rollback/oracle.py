@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges a rollback by the test's own record and by docs/history/rollback.md.
+"""Judges a rollback by the test's own record and by docs/reference/rollback-rules.md.
 
 Every difference from the target that a user or tool made in the scope is undone, or has a `keep`
 line. Nothing else changes. A `keep` line or a refusal counts only if the record shows a reason for
