@@ -2,7 +2,6 @@
 #include "api/exchange_impl.h"
 
 #include "api/health/exchange_activity.h"
-#include "schema/builtin.h"
 
 /* After repeated conflicts, a request pauses for a random time. Otherwise N writers of one object
  * would all retry after each success, and write N * N / 2 entries. All pauses together take about
@@ -71,10 +70,7 @@ static void pause_attempt(struct exchange *exchange)
     env_timer_start(attempt->pause, chance % max_ms, 0);
 }
 
-/* Count a conflict, if that is why the request is repeated. Returns whether to pause.
- *
- * A write to a ResourceQuota never does. It has made the charges behind it wait, so the best time
- * to repeat it is now (state/quota/quota_ledger.h). */
+/* Count a conflict, if that is why the request is repeated. Returns whether to pause. */
 static bool count_conflict(struct exchange *exchange)
 {
     if (!exchange->write.is_committed || exchange->write.result == ERR_OK) {
@@ -83,8 +79,7 @@ static bool count_conflict(struct exchange *exchange)
     exchange->write.is_committed = false;
     exchange->attempt.conflicts++;
     return exchange->attempt.conflicts > CONFLICTS_FREE &&
-           exchange->attempt.conflicts <= CONFLICTS_FREE + PAUSES_MAX &&
-           exchange->route.kind != builtin_kind(KIND_RESOURCE_QUOTA);
+           exchange->attempt.conflicts <= CONFLICTS_FREE + PAUSES_MAX;
 }
 
 bool exchange_try_again(struct exchange *exchange)

@@ -17,9 +17,11 @@
 #include "state/size_quota.h"
 
 enum { ANSWER_SIZE_MAX = 4 << 20 }; /* A list ends when its answer is this long. */
+enum { UNPACKED_MAX = 16 << 20 };   /* Larger commands are not read before they enter the log. */
 
 struct state_machine {
     struct machine machine;
+    struct env *env; /* May be NULL. */
     struct state *state;
     struct clearance *clearance; /* NULL: old states are freed at once, */
     struct ahead *ahead;         /* and every entry is applied at once. */
@@ -157,7 +159,7 @@ static enum err admit_charges(struct state_machine *self, const struct machine_c
     AUTO(command_body_deinit) struct command_body body = {0};
     bool is_packed = command->kind == COMMAND_PACKED;
 
-    if (is_packed && command_pack_size(command->body) > COMMAND_SIZE_MAX) {
+    if (is_packed && command_pack_size(command->body) > UNPACKED_MAX) {
         quota_ledger_skip(&self->ledger, command->term, command->index);
         return ERR_OK;
     }
@@ -166,6 +168,7 @@ static enum err admit_charges(struct state_machine *self, const struct machine_c
         &(struct quota_ledger_command){.term = command->term,
             .index = command->index,
             .applied = command->applied,
+            .now_ms = self->env != NULL ? env_now_ms(self->env) : 0,
             .body = body.bytes},
         is_packed ? NULL : command->replacement);
 }
@@ -393,6 +396,7 @@ enum err state_machine_create(struct env *env, struct state_machine **out_machin
         return err;
     }
     machine->machine.ops = &ops;
+    machine->env = env;
     list_init(&machine->listeners);
     machine->state = state_create();
     *out_machine = machine;

@@ -8,7 +8,13 @@
 #include "state/object_peek.h"
 #include "state/quota/quota_charge.h"
 
-enum { PACKED_NIL = 0xc0 };
+enum {
+    PACKED_NIL = 0xc0,
+    HOLD_MIN_MS = 250,
+    HOLD_FACTOR = 4,
+    HOLD_MAX_MS = 4000,
+    RETRY_MS = 30000 /* A write that loses within this time of a hold counts as its retry. */
+};
 
 enum verdict { VERDICT_REMOVE, VERDICT_KEEP, VERDICT_FAIL };
 
@@ -23,7 +29,8 @@ struct line {
 struct account {
     /* Only charges have changed the quota since this revision; 0: not known. */
     uint64_t base_revision;
-    uint32_t charges, writes; /* Pending charges, and other pending operations. */
+    uint32_t charges, writes;        /* Pending charges, and other pending operations. */
+    uint64_t hold_ms, held_until_ms; /* Of the last hold on charges; 0: a write has ended it. */
     struct line *lines;
     size_t key_size;
     uint8_t key[];
@@ -89,7 +96,8 @@ static struct account *open_account(
 
 static void close_if_unused(struct quota_ledger *ledger, struct account *account)
 {
-    if (account->base_revision == 0 && account->charges == 0 && account->writes == 0) {
+    if (account->base_revision == 0 && account->charges == 0 && account->writes == 0 &&
+        account->hold_ms == 0) {
         destroy_account(ledger, account);
     }
 }
@@ -256,20 +264,46 @@ static enum verdict judge(struct account *account, const struct object *quota,
                : VERDICT_FAIL;
 }
 
+/* Hold charges back if they are the only reason why the write will fail. */
+static void judge_write(struct account *account, const struct object *quota,
+    const struct operation *write, uint64_t now_ms)
+{
+    bool is_current = quota == NULL || !write->is_expecting ||
+                      (write->expected_revision == object_revision(quota) && account->charges == 0);
+
+    if (is_current) {
+        account->hold_ms = account->held_until_ms = 0;
+    } else if (now_ms != 0 && account->base_revision != 0 &&
+               write->expected_revision >= account->base_revision) {
+        uint64_t hold_ms = account->hold_ms != 0 && now_ms < account->held_until_ms + RETRY_MS
+                               ? account->hold_ms * HOLD_FACTOR
+                               : HOLD_MIN_MS;
+
+        account->hold_ms = hold_ms < HOLD_MAX_MS ? hold_ms : HOLD_MAX_MS;
+        account->held_until_ms = now_ms + account->hold_ms;
+    }
+}
+
 /* Record an operation on a quota. `is_charge`: it is a charge whose precondition can be changed. */
 static enum err record(struct quota_ledger *ledger, const struct state *state,
     const struct quota_ledger_command *command, const struct operation *operation, bool is_charge,
     enum verdict *out_verdict)
 {
     struct account *account = open_account(ledger, state, &operation->key);
+    const struct object *quota = state_get(state, &operation->key);
     enum err err = ERR_OK;
 
     if (account == NULL) {
         return ERR_NO_MEMORY;
     }
-    *out_verdict = !is_charge ? VERDICT_KEEP
-                              : judge(account, state_get(state, &operation->key), operation,
-                                    ledger->unknown_until <= command->applied);
+    if (!is_charge) {
+        judge_write(account, quota, operation, command->now_ms);
+        *out_verdict = VERDICT_KEEP;
+    } else if (command->now_ms < account->held_until_ms) {
+        *out_verdict = VERDICT_FAIL;
+    } else {
+        *out_verdict = judge(account, quota, operation, ledger->unknown_until <= command->applied);
+    }
     if (*out_verdict != VERDICT_FAIL) {
         err = reserve(
             ledger, account, command->index, is_charge ? operation->payload : bytes_of(NULL, 0));

@@ -11,6 +11,10 @@
  *   kept      no other charge is ahead of it, or the leader does not know what is
  *   failing   otherwise; the writer then builds its command again, as after any conflict
  *
+ * Any other write to a quota needs its exact revision, which a stream of charges never leaves it.
+ * If such a write loses to charges, further charges fail until it is repeated, but for at most 250
+ * ms. That time grows to 4 s if it keeps losing.
+ *
  * The outcome of an entry thus still follows from revisions alone, also after a purge
  * (docs/internals/decisions/0370-quota-charges.md).
  *
@@ -43,6 +47,7 @@ struct quota_ledger_command {
     uint64_t term;     /* Above 0. */
     uint64_t index;    /* Its place in the log. If it does not get there, the next one does. */
     uint64_t applied;  /* The last entry that the state shows. */
+    uint64_t now_ms;   /* Of a monotonic clock; 0: there is none, and charges never give way. */
     struct bytes body; /* Without the salt. */
 };
 

@@ -118,13 +118,8 @@ static uint64_t patch_ms(const char *path, unsigned conflicts)
     return env_now_ms(rig.world.env) - start_ms;
 }
 
-TEST_WITH(repeated_conflicts_pause_a_request_unless_it_writes_a_quota, setup, teardown)
+TEST_WITH(repeated_conflicts_pause_a_request_for_a_limited_time, setup, teardown)
 {
-    static const char quotas[] = "/api/v1/namespaces/one/resourcequotas";
-    struct api_answer answer = ask("POST", quotas, "", "{\"metadata\":{\"name\":\"q\"}}", 201);
-
-    api_answer_deinit(&answer);
     assert_in_range(patch_ms(MAPS "/a", 30), 5000, 30000);
     assert_in_range(patch_ms(MAPS "/a", 300), 15000, 60000);
-    assert_in_range(patch_ms("/api/v1/namespaces/one/resourcequotas/q", 30), 0, 1000);
 }

@@ -19,7 +19,7 @@ static struct {
     struct state *state;
     struct quota_ledger ledger;
     struct buffer log[LOG_MAX];
-    uint64_t term, last, applied;
+    uint64_t term, last, applied, now_ms;
     struct buffer payloads[3];
     unsigned payloads_used;
 } rig;
@@ -91,6 +91,7 @@ static enum err admit(const struct buffer *body, struct buffer *out_body)
         &(struct quota_ledger_command){.term = rig.term,
             .index = rig.last,
             .applied = rig.applied,
+            .now_ms = rig.now_ms,
             .body = buffer_bytes(body)},
         out_body);
 }
@@ -237,6 +238,61 @@ TEST_WITH(another_write_fails_the_charges_that_did_not_see_it, setup, teardown)
     append(charge("q", revision_of("q"), 1));
     append(charge("q", revision_of("q"), 1));
     assert_outcomes("-++");
+}
+
+static struct operation edit_at(uint64_t revision)
+{
+    struct operation operation = put("q", 100, 0);
+
+    operation.is_expecting = true;
+    operation.expected_revision = revision;
+    return operation;
+}
+
+static void assert_charge_after(uint64_t ms, const char *outcome)
+{
+    rig.now_ms += ms;
+    append(charge("q", revision_of("q"), 0));
+    assert_outcomes(outcome);
+}
+
+static void lose_to_a_charge(void)
+{
+    append(charge("q", revision_of("q"), 0));
+    append(edit_at(revision_of("q")));
+    assert_outcomes("+-");
+}
+
+TEST_WITH(charges_give_way_to_a_write_that_lost_to_them, setup, teardown)
+{
+    static const uint64_t holds_ms[] = {250, 1000, 4000, 4000};
+
+    rig.now_ms = 1;
+    FOR_ROWS (holds_ms) {
+        lose_to_a_charge();
+        assert_charge_after(holds_ms[row] - 1, "-");
+        assert_charge_after(1, "+");
+    }
+    rig.now_ms += 30000;
+    lose_to_a_charge();
+    assert_charge_after(250, "+");
+    lose_to_a_charge();
+    append(edit_at(revision_of("q")));
+    assert_outcomes("+");
+    assert_charge_after(0, "+");
+}
+
+TEST_WITH(a_write_that_lost_to_another_write_holds_nothing_back, setup, teardown)
+{
+    uint64_t seen = revision_of("q");
+
+    rig.now_ms = 1;
+    append(edit_at(seen));
+    assert_outcomes("+");
+    assert_charge_after(0, "+");
+    append(edit_at(seen));
+    assert_outcomes("-");
+    assert_charge_after(0, "+");
 }
 
 TEST_WITH(a_new_leader_keeps_preconditions_until_its_log_is_applied, setup, teardown)
