@@ -27,6 +27,8 @@ static void on_written(struct exchange *exchange)
             exchange_answer_object(exchange, 201, &exchange->doc);
         }
     } else if ((write->result == ERR_STALE ||
+                   /* A quota or a reservation that the command also writes was deleted. */
+                   (write->is_committed && write->result == ERR_NOT_FOUND) ||
                    (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint))) &&
                exchange_try_again(exchange)) {
         return; /* What there was none of is there now, or what came with it went to another. */

@@ -19,7 +19,7 @@ static void on_written(struct exchange *exchange)
     const struct core_write *write = &exchange->write;
     bool is_conflict =
         write->is_committed && (write->result == ERR_EXISTS || write->result == ERR_CONFLICT ||
-                                   write->result == ERR_STALE);
+                                   write->result == ERR_NOT_FOUND || write->result == ERR_STALE);
 
     if (write->result == ERR_OK) {
         exchange_answer(exchange, 200, &exchange->doc);
