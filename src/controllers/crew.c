@@ -136,8 +136,11 @@ static void settle(struct task *task, uint64_t now_ms)
         }
         return;
     }
-    crew_retry_reset(task);
-    task->refusals = task->is_refused || task->is_partial ? task->refusals + 1 : 0;
+    if (task->is_refused || task->is_partial) {
+        crew_retry_refused(task);
+    } else {
+        crew_retry_reset(task);
+    }
     if (task->is_touched && (task->refusals <= REFUSALS_FREE || task->is_partial)) {
         crew_set_ready(task);
     } else if (task->refusals > 0) {

@@ -208,6 +208,9 @@ uint64_t crew_retry_backoff_ms(uint32_t failures);
 /* Count a failed reconcile. Returns how long the task waits before the next. */
 uint64_t crew_retry_failed(struct task *task, uint64_t now_ms);
 
+/* Count a reconcile of which some writes were refused. Those have their own events. */
+void crew_retry_refused(struct task *task);
+
 /* Whether the task has lost so many races that it waits for the losers before it. */
 bool crew_retry_takes_turns(const struct task *task);
 

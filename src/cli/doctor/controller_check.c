@@ -19,13 +19,13 @@ void controller_check_run(const struct console *console, const struct status_rec
     } else if (!leader.controllers.is_known) {
         return;
     } else if (leader.controllers.stalled > 0) {
-        finding.state = DOCTOR_ERROR;
+        finding.state = DOCTOR_WARNING;
         (void)snprintf(finding.text, sizeof finding.text,
             "%u %s been failing for a minute or longer, such as %s", leader.controllers.stalled,
             leader.controllers.stalled == 1 ? "reconcile has" : "reconciles have",
             leader.controllers.example);
         (void)snprintf(finding.next, sizeof finding.next,
-            "kubectl get events -A --field-selector reason=FailedReconcile");
+            "kubectl get events -A --field-selector type=Warning");
     }
     on_finding(data, &finding);
 }

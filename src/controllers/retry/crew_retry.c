@@ -12,6 +12,7 @@ enum {
     CONFLICTS_PARALLEL = 2,
     CONFLICTS_FREE = 4,
     CONFLICT_WAIT_MAX_MS = 1000,
+    CONFLICTS_STALLED = 12, /* With fewer, the minute has passed in queues. */
     EXAMPLE_KEY_MAX = 140,
 };
 
@@ -49,36 +50,54 @@ static uint64_t conflict_wait_ms(const struct task *task)
     return jitter_ms(task, max_ms < CONFLICT_WAIT_MAX_MS ? max_ms : CONFLICT_WAIT_MAX_MS);
 }
 
-static void mark_stalled(struct task *task, uint64_t now_ms)
+static void mark_stalled(struct task *task)
 {
-    struct note *warning = task->is_warned ? NULL : crew_stall_warning(task);
-
-    if (warning != NULL) {
-        recorder_put(task->station->recorder, warning, 0, now_ms);
-    }
     if (list_is_empty(&task->stalled_link)) {
         list_push_back(&task->station->stalled, &task->stalled_link);
         task->station->stalled_count++;
     }
 }
 
-uint64_t crew_retry_failed(struct task *task, uint64_t now_ms)
+/* Call it before the failure or refusal is counted. */
+static bool has_failed_long(struct task *task)
 {
     const struct crew *crew = task->station->crew;
     uint64_t running_ms = crew->ops->now(crew->data);
-    bool is_long;
 
-    if (task->failures++ == 0) {
+    if (task->failures == 0 && task->refusals == 0) {
         task->failing_ms = running_ms;
     }
+    return running_ms - task->failing_ms >= CREW_RETRY_STALLED_MS;
+}
+
+uint64_t crew_retry_failed(struct task *task, uint64_t now_ms)
+{
+    bool is_long =
+        has_failed_long(task) && (!task->is_conflict || task->failures >= CONFLICTS_STALLED);
+    struct note *warning;
+
+    task->failures++;
     task->station->conflicts += task->is_conflict;
-    is_long = running_ms - task->failing_ms >= CREW_RETRY_STALLED_MS;
-    /* A terminating namespace forbids creations until its contents are deleted. */
-    if (is_long && task->error != ERR_FORBIDDEN) {
-        mark_stalled(task, now_ms);
+    /* Without an event, ERR_FORBIDDEN means that a terminating namespace accepts no creations. */
+    if (is_long && (task->is_warned || task->error != ERR_FORBIDDEN)) {
+        mark_stalled(task);
+        warning = task->is_warned ? NULL : crew_stall_warning(task);
+        if (warning != NULL) {
+            recorder_put(task->station->recorder, warning, 0, now_ms);
+        }
     }
     return task->is_conflict && !is_long ? conflict_wait_ms(task)
                                          : crew_retry_backoff_ms(task->failures);
+}
+
+void crew_retry_refused(struct task *task)
+{
+    if (has_failed_long(task)) {
+        mark_stalled(task);
+    }
+    task->error = ERR_FORBIDDEN;
+    task->failures = 0;
+    task->refusals++;
 }
 
 bool crew_retry_takes_turns(const struct task *task)
@@ -88,7 +107,7 @@ bool crew_retry_takes_turns(const struct task *task)
 
 void crew_retry_reset(struct task *task)
 {
-    task->failures = 0;
+    task->failures = task->refusals = 0;
     if (!list_is_empty(&task->stalled_link)) {
         list_remove(&task->stalled_link);
         task->station->stalled_count--;
@@ -112,7 +131,8 @@ void crew_retry_report(const struct crew *crew, struct crew_retry_report *out_re
 
             crew_retry_name(crew_task_key(task), name);
             (void)snprintf(out_report->example, sizeof out_report->example, "%s: %.*s: %s",
-                station->reactor->name, EXAMPLE_KEY_MAX, name, err_text(task->error));
+                station->reactor->name, EXAMPLE_KEY_MAX, name,
+                task->error == ERR_FORBIDDEN ? "a write is refused" : err_text(task->error));
         }
         out_report->stalled += station->stalled_count;
     }

@@ -4,9 +4,9 @@
  *
  * A conflict means that another writer was faster, and is retried at once. From the third in a row,
  * the losers among a controller's keys run one at a time, so that each sees the write before it.
- * From the fifth, a loser first waits for a random time of at most a second. Other failures back
- * off exponentially to 30 s. A key that has failed for a minute is stalled: it gets a Warning
- * event, and backs off whatever the cause.
+ * From the fifth, a loser first waits for a random time of at most a second. Other failures and
+ * refused writes back off exponentially to 30 s. A key that has failed for a minute is stalled: it
+ * has a Warning event, and backs off whatever the cause.
  *
  * Thread   the crew's.
  */

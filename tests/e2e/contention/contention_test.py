@@ -59,18 +59,39 @@ def apply_and_rollback_beside_a_flood(lab, _count):
         done = lab.group.run(1, *words, "-n", lab.namespace, check=False)
         expect(done.returncode == 0, done.stdout + done.stderr)
 
-    lab.limit({"pods": "1000", "count/secrets": "1000"})
-    manifests = lab.group.folder + "/secrets.json"
-    with open(manifests, "w", encoding="utf-8") as file:
-        for number in range(50):
-            print(json.dumps({"apiVersion": "v1", "kind": "Secret",
-                              "metadata": {"name": "s-%d" % number}}), file=file)
+    def apply(*objects):
+        path = lab.group.folder + "/manifests.json"
+        with open(path, "w", encoding="utf-8") as file:
+            for kind, name, fields in objects:
+                print(json.dumps({"apiVersion": "v1", "kind": kind, "metadata": {"name": name},
+                                  **fields}), file=file)
+        reckon("apply", "-f", path, "--force-conflicts")
+
+    def secrets(first, count, size):
+        return [("Secret", "s-%d" % number, {"stringData": {"a": "x" * size}})
+                for number in range(first, first + count)]
+
+    hard = {"pods": "999", "count/secrets": "999"}
+    quota = "ResourceQuota", "all", {"spec": {"hard": {**hard, "pods": "998"}}}
+    lab.limit(hard)
     with flood(lab):
-        reckon("apply", "-f", manifests)
+        apply(*secrets(0, 20, 1))
         lab.client.ask("DELETE", lab.path("secrets/s-0"))
         reckon("undelete", "secret/s-0")
-        lab.client.ask("PATCH", lab.path("resourcequotas/all"), {"spec": {"hard": {"pods": "999"}}})
-    expect(lab.used() == {"pods": str(lab.count("pods")), "count/secrets": "50"}, lab.used())
+        apply(*secrets(20, 3, 400000))  # This command is compressed.
+        apply(*secrets(23, 7, 1), quota)
+        lab.client.ask("PATCH", lab.path("resourcequotas/all"), {"spec": {"hard": hard}})
+    expect(lab.used() == {"pods": str(lab.count("pods")), "count/secrets": "30"}, lab.used())
+
+
+def creations_beside_a_quota_that_is_replaced(lab, count):
+    quota = {"metadata": {"name": "all"}, "spec": {"hard": {"pods": "9999"}}}
+    with lab.connected(FLOOD_CLIENTS) as send, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        codes = pool.submit(send, pools.idle_pods(lab, 2 * count))
+        while not codes.done():
+            lab.client.ask("POST", lab.path("resourcequotas"), quota)
+            lab.client.ask("DELETE", lab.path("resourcequotas/all"))
+    expect(codes.result() == {201: 2 * count}, codes.result())
 
 
 def a_full_quota_while_leaders_are_killed(lab, _count):
@@ -106,7 +127,8 @@ def main():
     server_group.enter()
     names = [word for word in sys.argv[2:] if word != "--long"]
     count = 500 if "--long" in sys.argv else 60
-    cases = [*pools.CASES, apply_and_rollback_beside_a_flood, a_full_quota_while_leaders_are_killed]
+    cases = [*pools.CASES, apply_and_rollback_beside_a_flood,
+             creations_beside_a_quota_that_is_replaced, a_full_quota_while_leaders_are_killed]
     with tempfile.TemporaryDirectory() as folder, \
             server_group.Group(sys.argv[1], folder, *burst.SERVER_FLAGS) as group:
         group.begin(SERVERS)

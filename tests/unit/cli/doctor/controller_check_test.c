@@ -19,12 +19,12 @@ static struct doctor_finding check(uint64_t leader_id, struct status_controllers
     return finding;
 }
 
-TEST(a_stalled_reconcile_is_an_error_that_names_it)
+TEST(a_stalled_reconcile_is_a_warning_that_names_it)
 {
     struct doctor_finding finding = check(1,
         (struct status_controllers){.is_known = true, .stalled = 2, .example = "job: a: conflict"});
 
-    assert_int_equal(finding.state, DOCTOR_ERROR);
+    assert_int_equal(finding.state, DOCTOR_WARNING);
     assert_string_equal(finding.text,
         "2 reconciles have been failing for a minute or longer, such as job: a: conflict");
 }

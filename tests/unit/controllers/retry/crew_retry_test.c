@@ -15,6 +15,7 @@ static struct crew_rig rig;
 static enum err result;     /* What every reconcile returns. */
 static bool has_shared_key; /* The key names no object. */
 static bool has_pool;       /* All keys write one object. */
+static bool creates_secret;
 static unsigned reconciles;
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
@@ -48,6 +49,12 @@ static enum err join_pool(const struct reactor_input *input, struct reaction *re
 static enum err react(const struct reactor_input *input, struct reaction *reaction)
 {
     reconciles++;
+    if (creates_secret) {
+        return input->refusal.size > 0
+                   ? ERR_OK
+                   : reaction_decide(reaction, DECISION_CREATE, builtin_kind(KIND_SECRET),
+                         *yaml_doc("{metadata: {namespace: default, name: s}}"));
+    }
     return has_pool ? join_pool(input, reaction) : result;
 }
 
@@ -58,7 +65,7 @@ static int setup(void **cmocka_state)
 
     (void)cmocka_state;
     result = ERR_CONFLICT;
-    has_shared_key = has_pool = false;
+    has_shared_key = has_pool = creates_secret = false;
     reconciles = 0;
     crew_rig_lead(&rig, (const struct reactor *[]){&reactor}, 1);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Namespace, metadata: {name: kube-system}}");
@@ -174,6 +181,22 @@ TEST_WITH(a_failure_with_its_own_event_gets_no_second_one, setup, teardown)
     pass_seconds(90);
     assert_int_equal(report().stalled, 1);
     assert_int_equal(crew_rig_count(&rig, "events"), 1);
+}
+
+TEST_WITH(a_write_that_stays_refused_is_stalled_until_it_is_allowed, setup, teardown)
+{
+    creates_secret = true;
+    crew_rig_put(&rig, "{apiVersion: v1, kind: ResourceQuota, metadata: {namespace: default, name: "
+                       "q}, spec: {hard: {secrets: '0'}}}");
+    start(1);
+    pass_seconds(50);
+    assert_int_equal(report().stalled, 0);
+    pass_seconds(50);
+    assert_string_equal(report().example, "test: /configmaps/default/m0: a write is refused");
+    crew_rig_drop(&rig, "resourcequotas", "q");
+    pass_seconds(31);
+    assert_int_equal(crew_rig_count(&rig, "secrets"), 1);
+    assert_int_equal(report().stalled, 0);
 }
 
 TEST_WITH(a_terminating_namespace_stalls_nothing, setup, teardown)
