@@ -45,6 +45,14 @@ struct quota_reservation {
     uint8_t payload[];
 };
 
+/* What is known of the command that is being admitted. */
+struct judgment {
+    const struct state *state;
+    const struct quota_ledger_command *command;
+    bool has_stale_write; /* An operation that is no charge will probably fail. */
+    uint64_t hold_ms;     /* Not 0: it has lost to charges. */
+};
+
 /* -- Accounts ---------------------------------------------------------------------------------- */
 
 static void destroy_account(struct quota_ledger *ledger, struct account *account)
@@ -264,40 +272,54 @@ static enum verdict judge(struct account *account, const struct object *quota,
                : VERDICT_FAIL;
 }
 
-/* Hold charges back if they are the only reason why the write will fail. */
-static void judge_write(struct account *account, const struct object *quota,
-    const struct operation *write, uint64_t now_ms)
+/* Note whether the write will fail, and whether charges are the only reason. */
+static void judge_write(struct judgment *judgment, const struct account *account,
+    const struct object *quota, const struct operation *write)
 {
-    bool is_current = quota == NULL || !write->is_expecting ||
-                      (write->expected_revision == object_revision(quota) && account->charges == 0);
+    const uint64_t now_ms = judgment->command->now_ms;
+    uint64_t hold_ms = account->hold_ms != 0 && now_ms < account->held_until_ms + RETRY_MS
+                           ? account->hold_ms * HOLD_FACTOR
+                           : HOLD_MIN_MS;
 
-    if (is_current) {
-        account->hold_ms = account->held_until_ms = 0;
-    } else if (now_ms != 0 && account->base_revision != 0 &&
-               write->expected_revision >= account->base_revision) {
-        uint64_t hold_ms = account->hold_ms != 0 && now_ms < account->held_until_ms + RETRY_MS
-                               ? account->hold_ms * HOLD_FACTOR
-                               : HOLD_MIN_MS;
+    if (quota == NULL || !write->is_expecting ||
+        (write->expected_revision == object_revision(quota) && account->charges == 0)) {
+        return;
+    }
+    judgment->has_stale_write = true;
+    if (now_ms != 0 && account->base_revision != 0 &&
+        write->expected_revision >= account->base_revision && hold_ms > judgment->hold_ms) {
+        judgment->hold_ms = hold_ms < HOLD_MAX_MS ? hold_ms : HOLD_MAX_MS;
+    }
+}
 
-        account->hold_ms = hold_ms < HOLD_MAX_MS ? hold_ms : HOLD_MAX_MS;
-        account->held_until_ms = now_ms + account->hold_ms;
+/* Start or end the hold on every quota that the command writes. Its retry needs all of them. */
+static void set_holds(const struct judgment *judgment, const struct quota_reservation *first)
+{
+    if (judgment->has_stale_write && judgment->hold_ms == 0) {
+        return;
+    }
+    for (const struct quota_reservation *at = first; at != NULL; at = at->next) {
+        if (at->payload_size == 0) {
+            at->account->hold_ms = judgment->hold_ms;
+            at->account->held_until_ms = judgment->command->now_ms + judgment->hold_ms;
+        }
     }
 }
 
 /* Record an operation on a quota. `is_charge`: it is a charge whose precondition can be changed. */
-static enum err record(struct quota_ledger *ledger, const struct state *state,
-    const struct quota_ledger_command *command, const struct operation *operation, bool is_charge,
-    enum verdict *out_verdict)
+static enum err record(struct quota_ledger *ledger, struct judgment *judgment,
+    const struct operation *operation, bool is_charge, enum verdict *out_verdict)
 {
-    struct account *account = open_account(ledger, state, &operation->key);
-    const struct object *quota = state_get(state, &operation->key);
+    const struct quota_ledger_command *command = judgment->command;
+    struct account *account = open_account(ledger, judgment->state, &operation->key);
+    const struct object *quota = state_get(judgment->state, &operation->key);
     enum err err = ERR_OK;
 
     if (account == NULL) {
         return ERR_NO_MEMORY;
     }
     if (!is_charge) {
-        judge_write(account, quota, operation, command->now_ms);
+        judge_write(judgment, account, quota, operation);
         *out_verdict = VERDICT_KEEP;
     } else if (command->now_ms < account->held_until_ms) {
         *out_verdict = VERDICT_FAIL;
@@ -342,6 +364,7 @@ void quota_ledger_deinit(struct quota_ledger *ledger)
 enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *state,
     const struct quota_ledger_command *command, struct buffer *out_body)
 {
+    struct judgment judgment = {.state = state, .command = command};
     struct bytes rest = command->body;
     struct quota_reservation *earlier;
     struct command_reader reader;
@@ -363,7 +386,7 @@ enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *sta
         enum err err = ERR_OK;
 
         if (quota_charge_is_quota(&operation.key)) {
-            err = record(ledger, state, command, &operation,
+            err = record(ledger, &judgment, &operation,
                 out_body != NULL && quota_charge_is(&operation), &verdict);
         }
         if (err == ERR_OK && verdict != VERDICT_KEEP) {
@@ -379,6 +402,7 @@ enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *sta
             break;
         }
     }
+    set_holds(&judgment, earlier == NULL ? ledger->first : earlier->next);
     return rest.size == command->body.size ? ERR_OK : buffer_append(out_body, rest.base, rest.size);
 }
 

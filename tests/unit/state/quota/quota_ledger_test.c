@@ -282,6 +282,22 @@ TEST_WITH(charges_give_way_to_a_write_that_lost_to_them, setup, teardown)
     assert_charge_after(0, "+");
 }
 
+TEST_WITH(a_command_that_lost_one_quota_holds_all_that_it_writes, setup, teardown)
+{
+    struct operation other;
+
+    append(put("other", 3, 0));
+    assert_outcomes("+");
+    rig.now_ms = 1;
+    append(charge("other", revision_of("other"), 1));
+    other = put("other", 9, 0);
+    other.is_expecting = true;
+    other.expected_revision = revision_of("other");
+    append_all((struct operation[]){edit_at(revision_of("q")), other}, 2);
+    assert_outcomes("+-");
+    assert_charge_after(249, "-");
+}
+
 TEST_WITH(a_write_that_lost_to_another_write_holds_nothing_back, setup, teardown)
 {
     uint64_t seen = revision_of("q");
