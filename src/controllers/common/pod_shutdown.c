@@ -12,7 +12,10 @@ bool pod_shutdown_is_complete(const struct object *pod)
 bool pod_shutdown_releases(const struct object *pod, const struct object *claim)
 {
     struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
-    uint32_t count = pod_shutdown_is_complete(pod) ? object_peek_owners(claim, owners) : 0;
+    uint32_t count =
+        pod_shutdown_is_complete(pod) && object_peek_has(claim, "metadata", "deletionTimestamp")
+            ? object_peek_owners(claim, owners)
+            : 0;
 
     for (uint32_t i = 0; i < count; i++) {
         if (memcmp(owners[i].uid, object_uid(pod), OBJECT_UID_SIZE) == 0) {

@@ -15,7 +15,8 @@
 /* Whether the pod is in that state. False for NULL. */
 bool pod_shutdown_is_complete(const struct object *pod);
 
-/* Whether the pod is in that state and owns `claim`, which it then no longer protects. */
+/* Whether the pod is in that state and owns `claim`, which is being deleted. It then no longer
+ * protects the claim. */
 bool pod_shutdown_releases(const struct object *pod, const struct object *claim);
 
 #endif

@@ -45,3 +45,26 @@ TEST(only_a_pod_that_is_shut_down_and_owns_the_claim_stops_protecting_it)
         crew_rig_deinit(&rig);
     }
 }
+
+/* Such a pod may still run, and must keep its devices. */
+TEST(a_claim_that_nobody_deletes_is_not_released)
+{
+    const struct object_key pod = object_key_of("", "pods", "default", "a");
+    const struct object_key claim =
+        object_key_of("resource.k8s.io", "resourceclaims", "default", "device");
+    static const char *const rows[] = {"", DELETED};
+    struct crew_rig rig;
+
+    FOR_ROWS (rows) {
+        crew_rig_init(&rig, NULL, 0);
+        put_pod(&rig, "a", '1', GRACE(0));
+        crew_rig_put(&rig,
+            PRINTED("{apiVersion: resource.k8s.io/v1, kind: ResourceClaim, metadata: {name: "
+                    "device, %s ownerReferences: [{apiVersion: v1, kind: Pod, name: a, uid: " UID
+                    "1}]}}",
+                rows[row]));
+        ASSERT_ROW(pod_shutdown_releases(
+                       state_get(rig.state, &pod), state_get(rig.state, &claim)) == (row == 1));
+        crew_rig_deinit(&rig);
+    }
+}
