@@ -13,7 +13,9 @@ import time
 import types
 from typing import Any, Callable, Iterator, NamedTuple
 
+from bench.growth.growth_objects import NAMESPACE
 from bench.support.servers import Json, Server
+from tests.profile import production
 from tests.programs.harness import TIMEOUT_S, expect
 from tests.support import daemon, https
 
@@ -51,9 +53,12 @@ def wait_until(what: str, condition: Callable[[], bool]) -> None:
 
 
 class Cluster(contextlib.ExitStack):
-    """`reckon simulate`: a server, whose CPU time is measured, and simulated nodes."""
+    """`reckon simulate`: a server, whose CPU time is measured, and simulated nodes.
 
-    def __init__(self, reckon: str) -> None:
+    It has the production profile, and unless `is_empty`, the namespace "shop" under that profile.
+    """
+
+    def __init__(self, reckon: str, is_empty: bool = False) -> None:
         super().__init__()
         self.reckon = reckon
         self.folder = pathlib.Path(self.enter_context(
@@ -67,6 +72,10 @@ class Cluster(contextlib.ExitStack):
         child = types.SimpleNamespace(pid=int(command("pgrep", "-P", str(process.pid))),
                                       args="reckon server")
         self.server = Server(types.SimpleNamespace(tls=tls, processes={1: child}), port, 1)
+        self.profile = self.enter_context(production.Profile(self.server.connect, self.folder))
+        if not is_empty:
+            self.server.must("POST", "/api/v1/namespaces", NAMESPACE)
+            self.profile.apply(NAMESPACE["metadata"]["name"])
 
     def run(self, *words: str, stdin: str | None = None) -> str:
         return command(self.reckon, *words, "--data", self.data, stdin=stdin)

@@ -128,14 +128,17 @@ class Profile:
                 message = client.ask("POST", pods, refused, codes=[403, 422])["message"]
                 assert text in message, message
 
-    @contextlib.contextmanager
-    def without(self, part, reason, namespace="default"):
-        """Remove a part for the duration of a with statement."""
+    def opt_out(self, part, reason, namespace):
         if part not in PARTS or not reason:
             raise SystemExit("to opt out, give a reason and one of these parts: %s" % PARTS)
-        print("without the profile's part %s: %s" % (part, reason), flush=True)
         for scope in (namespace, None):
             self.delete([part], scope)
+
+    @contextlib.contextmanager
+    def without(self, part, reason, namespace="default"):
+        """Opt out of a part for the duration of a with statement."""
+        print("without the profile's part %s: %s" % (part, reason), flush=True)
+        self.opt_out(part, reason, namespace)
         yield
         for scope in (None, namespace):
             self.create([part], scope)
