@@ -199,3 +199,18 @@ TEST_WITH(a_plan_that_names_a_namespace_needs_get_on_it, setup, access_teardown)
         403);
     assert_says("cannot get resource \\\"namespaces", true);
 }
+
+TEST_WITH(a_restart_needs_update_on_the_workload, setup, access_teardown)
+{
+    (void)grant_in_shop(RULE("get", "'*'") "," RULE("update", "configmaps"));
+    rollback_rig_create("deployments/web",
+        "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, "
+        "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}}}");
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"w\"}}");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"restart\":true", 403);
+    assert_says("cannot update resource", true);
+    assert_says("deployments", true);
+    (void)grant_everywhere(RULE("update", "deployments"));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"restart\":true", 200);
+}
