@@ -55,7 +55,7 @@ static void on_pod_changed(
         if (pod_worker_spec(worker)->is_deleted || !pod_drain_hold(agent->pod_drain, key, now)) {
             pod_worker_update(worker, now);
         }
-    } else if (agent->shutdown == NULL) {
+    } else if (agent->shutdown == NULL && !orphans_is_removing(agent->found_orphans, uid_of(now))) {
         agent_workers_add(agent, now, false);
     }
 }
@@ -288,6 +288,7 @@ static void begin(struct agent *agent)
             agent_workers_add(agent, pod, false);
         }
     }
+    orphans_set_on_removed(agent->found_orphans, agent_workers_add_returned);
     orphans_clean(agent->found_orphans, is_known, agent);
     pod_output_remove_orphans(agent->options.env, agent->options.data_dir, is_known, agent);
     agent_routes_update(agent);

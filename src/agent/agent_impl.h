@@ -97,6 +97,10 @@ struct agent {
 /* Start a worker for the pod. `is_adopted` is as in pod_worker_start(). */
 void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted);
 
+/* Start the worker of a pod that came back while its orphaned resources were being removed. `data`
+ * is the agent. */
+void agent_workers_add_returned(void *data, const char *pod_uid);
+
 /* The callback for a worker that has ended; `data` is the agent. */
 void agent_workers_remove(void *data, struct pod_worker *worker);
 

@@ -29,6 +29,21 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
     pod_worker_start(worker, is_adopted);
 }
 
+void agent_workers_add_returned(void *data, const char *pod_uid)
+{
+    struct agent *agent = data;
+    const struct doc *pod;
+    struct bytes key;
+
+    for (uint32_t cursor = 0; reflector_next(agent->pods, &cursor, &key, &pod);) {
+        if (TEXT_IS(pod, Pod.metadata.uid, pod_uid) && agent->shutdown == NULL &&
+            map_get(&agent->workers, bytes_of_string(pod_uid)) == NULL) {
+            agent_workers_add(agent, pod, false);
+            return;
+        }
+    }
+}
+
 /* The worker's pod, if a restore has brought it back. */
 static const struct doc *find_restored(const struct agent *agent, const struct pod_worker *worker)
 {

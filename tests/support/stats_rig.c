@@ -15,14 +15,6 @@
 
 void stats_rig_init(struct stats_rig *rig)
 {
-    static const struct host_facts host = {
-        .cpu_millis = 2000, .memory = INT64_C(4) << 30, .pods = 110, .architecture = "amd64"};
-    struct agent_options options = {.data_dir = "/data",
-        .name = "n1",
-        .address = "192.0.2.1",
-        .pod_cidr = "10.244.1.0/24",
-        .resolv_conf = "/dev/null",
-        .host = &host};
     const char *address;
 
     api_rig_init_simulated(&rig->api);
@@ -37,6 +29,20 @@ void stats_rig_init(struct stats_rig *rig)
                          &rig->client),
         ERR_OK);
     rig->paper = runtime_paper_create();
+    stats_rig_start_agent(rig);
+}
+
+void stats_rig_start_agent(struct stats_rig *rig)
+{
+    static const struct host_facts host = {
+        .cpu_millis = 2000, .memory = INT64_C(4) << 30, .pods = 110, .architecture = "amd64"};
+    struct agent_options options = {.data_dir = "/data",
+        .name = "n1",
+        .address = "192.0.2.1",
+        .pod_cidr = "10.244.1.0/24",
+        .resolv_conf = "/dev/null",
+        .host = &host};
+
     rig->runtime = runtime_paper_open(rig->paper, rig->api.world.env);
     rig->network = network_paper_create(rig->api.world.env);
     rig->volumes = volumes_paper_create(rig->api.world.env);

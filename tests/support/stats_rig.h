@@ -24,6 +24,9 @@ struct stats_rig {
 void stats_rig_init(struct stats_rig *rig);
 void stats_rig_deinit(struct stats_rig *rig);
 
+/* Start another agent after stats_rig_end_agent(). It finds the containers of the last one. */
+void stats_rig_start_agent(struct stats_rig *rig);
+
 /* Destroy the agent and its runtime, network and volume backends. */
 void stats_rig_end_agent(struct stats_rig *rig);
 

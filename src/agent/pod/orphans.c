@@ -41,6 +41,7 @@ struct orphans {
     int lists_due;         /* Number of listings still pending. */
     unsigned failures;     /* Pods that could not be removed. */
     void (*on_listed)(void *data);
+    void (*on_removed)(void *data, const char *pod_uid); /* May be NULL. */
     void *data;
 };
 
@@ -184,9 +185,12 @@ static void on_volumes_removed(void *data, const struct error *error)
     if (orphan->is_kept) {
         orphan->is_kept = false;
         list_push_back(&orphan->orphans->pods, &orphan->link);
-    } else {
-        free(orphan);
+        return;
     }
+    if (orphan->orphans->on_removed != NULL) {
+        orphan->orphans->on_removed(orphan->orphans->data, orphan->uid);
+    }
+    free(orphan);
 }
 
 static void on_network_stopped(void *data, const struct error *error)
@@ -311,6 +315,26 @@ void orphans_clean(
         stop(orphan);
     }
     free_found(orphans);
+}
+
+bool orphans_is_removing(const struct orphans *orphans, struct bytes pod_uid)
+{
+    const struct list *cleanings = &orphans->cleanings;
+
+    for (struct list *link = cleanings->next; link != cleanings; link = link->next) {
+        const struct orphan *orphan = LIST_ITEM(link, struct orphan, link);
+
+        if (!orphan->is_kept && text_is(pod_uid, orphan->uid)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void orphans_set_on_removed(
+    struct orphans *orphans, void (*on_removed)(void *data, const char *pod_uid))
+{
+    orphans->on_removed = on_removed;
 }
 
 bool orphans_are_gone(const struct orphans *orphans)

@@ -46,6 +46,15 @@ void orphans_release_addresses(struct orphans *orphans);
 void orphans_clean(
     struct orphans *orphans, bool (*is_known)(void *data, const char *pod_uid), void *data);
 
+/* Whether orphans_clean() is still removing the pod's resources. A worker for the same UID must not
+ * start until then, or it would lose its own. */
+bool orphans_is_removing(const struct orphans *orphans, struct bytes pod_uid);
+
+/* Call `on_removed` with the `data` of orphans_create() whenever such a removal has ended, even if
+ * it has failed. */
+void orphans_set_on_removed(
+    struct orphans *orphans, void (*on_removed)(void *data, const char *pod_uid));
+
 /*
  * Whether clean-up has finished, and how many pods could not be removed. The reasons were logged.
  */
