@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/front.h"
 #include "base/auto.h"
 #include "base/beacon.h"
 #include "base/check.h"
@@ -17,7 +18,6 @@
 #include "controllers/scheduler/scheduler.h"
 #include "log/client.h"
 #include "log/entry.h"
-#include "server/api_host.h"
 #include "server/seal_file.h"
 #include "state/object_peek.h"
 
@@ -432,11 +432,8 @@ static enum err send_decided(struct reactor_host *host, struct deciding *decidin
     if (deciding->calls.cache == NULL) {
         return replica_propose(options->replica, &deciding->proposal);
     }
-    if (options->api == NULL || *options->api == NULL) {
-        return ERR_UNAVAILABLE;
-    }
-    api_host_call_webhooks(*options->api, &deciding->calls);
-    return ERR_OK;
+    return options->call_webhooks == NULL ? ERR_UNAVAILABLE
+                                          : options->call_webhooks(options->data, &deciding->calls);
 }
 
 /* Propose some of what was decided; returns whether that was all. What was decided before the

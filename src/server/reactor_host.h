@@ -21,7 +21,7 @@
 #include "server/scheduler_metrics.h"
 #include "server/state_machine.h"
 
-struct api_host;
+struct front_webhook_job;
 struct reactor_host;
 
 struct reactor_host_options {
@@ -29,8 +29,10 @@ struct reactor_host_options {
     struct replica *replica;
     struct state_machine *machine;
     const struct authority *authority; /* Outlives the host. */
-    struct api_host *const *api;       /* Makes webhook calls. NULL, or NULL inside: they fail. */
-    const char *dir;                   /* The data directory, for its root keys; may be NULL. */
+    /* Starts webhook calls; after an error the job's on_done is not called. NULL: they fail. */
+    enum err (*call_webhooks)(void *data, struct front_webhook_job *job);
+    void *data;
+    const char *dir;      /* The data directory, for its root keys; may be NULL. */
     const char *disabled; /* Controllers that do not run, separated by commas; may be NULL. */
     bool is_api_only;     /* Run only the controllers that kube-apiserver runs itself. */
 };

@@ -601,12 +601,24 @@ static enum err make_api(struct server *server, struct error *error)
     return err;
 }
 
+static enum err call_webhooks(void *data, struct front_webhook_job *job)
+{
+    struct server *server = data;
+
+    if (server->api == NULL) {
+        return ERR_UNAVAILABLE;
+    }
+    api_host_call_webhooks(server->api, job);
+    return ERR_OK;
+}
+
 /* Controllers would take the nodes of a mirror's source for dead. */
 static enum err make_reactors(struct server *server, struct error *error)
 {
     AUTO(view_release) struct view *view = state_view(state_machine_state(server->machine));
     struct reactor_host_options options = {.env = server->env,
-        .api = &server->api,
+        .call_webhooks = call_webhooks,
+        .data = server,
         .dir = server->options.dir,
         .disabled = server->options.disabled_controllers,
         .is_api_only = server->options.is_api_only,
