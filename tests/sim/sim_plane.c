@@ -126,6 +126,17 @@ static struct machine *create_tenant(void *data, struct sim_server *server)
     return state_machine_of(tenant->machine);
 }
 
+static enum err call_webhooks(void *data, struct front_webhook_job *job)
+{
+    struct sim_tenant *tenant = data;
+    const struct sim_plane_options *options = &tenant->plane->options;
+
+    if (options->guest == NULL || options->guest->call_webhooks == NULL) {
+        return ERR_UNAVAILABLE;
+    }
+    return options->guest->call_webhooks(options->guest_data, tenant->server, job);
+}
+
 static void on_replica_changed(void *data, struct sim_server *server)
 {
     struct sim_plane *plane = data;
@@ -135,6 +146,8 @@ static void on_replica_changed(void *data, struct sim_server *server)
         struct reactor_host_options options = {.env = env_sim_host_env(server->host),
             .replica = server->replica,
             .machine = tenant->machine,
+            .call_webhooks = call_webhooks,
+            .data = tenant,
             .authority = &plane->authority};
 
         CHECK(reactor_host_create(&options, &tenant->reactors) == ERR_OK);
@@ -153,6 +166,11 @@ static void on_tenant_closing(void *data, struct sim_server *server)
         reactor_host_stop(tenant->reactors);
     }
     if (tenant->front != NULL) {
+        const struct sim_plane_options *options = &tenant->plane->options;
+
+        if (options->guest->on_server_closing != NULL) {
+            options->guest->on_server_closing(options->guest_data, server);
+        }
         core_close(tenant->core.core);
         past_host_stop(tenant->past_read);
     }
@@ -271,13 +289,12 @@ void sim_plane_propose(struct sim_plane *plane, enum command_kind kind, struct v
     }
 }
 
-/* As a new cluster begins: with all that this version writes. */
-static void raise_level(struct sim_plane *plane)
+void sim_plane_raise_level(struct sim_plane *plane, unsigned wanted)
 {
     AUTO(buffer_deinit) struct buffer payload = {.size_max = BODY_MAX};
     AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
     static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[ENTRY_SALT_SIZE];
-    struct level_record level = {.version = bytes_of_string("test"), .level = LEVEL_NEWEST};
+    struct level_record level = {.version = bytes_of_string("test"), .level = wanted};
     struct operation operation = {.kind = OPERATION_PUT,
         .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER),
         .uid = uid};
@@ -299,8 +316,8 @@ static void found(struct sim_plane *plane)
     if (view == NULL) {
         return;
     }
-    if (view_level(view) < LEVEL_NEWEST) {
-        raise_level(plane);
+    if (view_level(view) < plane->options.level) {
+        sim_plane_raise_level(plane, plane->options.level);
         return;
     }
     buffer_init(&body, BODY_MAX);
@@ -507,6 +524,7 @@ struct sim_plane *sim_plane_create(const struct sim_plane_options *options)
 
     CHECK(plane != NULL);
     plane->options = *options;
+    plane->options.level = options->level != 0 ? options->level : LEVEL_NEWEST;
     plane->servers_count = options->servers_count == 0 ? SIM_PLANE_SERVERS : options->servers_count;
     CHECK(env_sim_create(options->seed, &plane->sim) == ERR_OK);
     plane->oracle = oracle_create();

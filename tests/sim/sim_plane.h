@@ -32,6 +32,10 @@ struct sim_plane_guest {
     void (*check)(void *data, const struct view *view, const struct change_list *changes);
     /* What one moment brings. */
     void (*act)(void *data, bool is_calm);
+    /* Make webhook calls for a server's controllers, as in reactor_host_options. May be NULL. */
+    enum err (*call_webhooks)(void *data, struct sim_server *server, struct front_webhook_job *job);
+    /* The server stops, so its webhook calls must end now. May be NULL. */
+    void (*on_server_closing)(void *data, struct sim_server *server);
 };
 
 struct sim_plane_options {
@@ -42,6 +46,7 @@ struct sim_plane_options {
     const struct sim_plane_guest *guest; /* NULL: users and agents on paper. */
     void *guest_data;
     uint64_t journal_size; /* Bytes; 0: too few for the largest objects, so that it wraps often. */
+    unsigned level;        /* The cluster level at the start; 0: the newest. */
 };
 
 /* What runs on one server. */
@@ -84,6 +89,9 @@ void sim_plane_run(struct sim_plane *plane, uint64_t ms, bool is_calm);
 
 /* Where guests find the API: a server each. */
 extern const char *const sim_plane_addresses[SIM_PLANE_SERVERS];
+
+/* Ask for this cluster level. The request may get lost. */
+void sim_plane_raise_level(struct sim_plane *plane, unsigned wanted);
 
 /* Kill the leader now, unless another server is down. Returns whether it was there. */
 bool sim_plane_kill_leader(struct sim_plane *plane);

@@ -42,6 +42,7 @@ static void on_written(void *data, enum err result)
 static void respond(struct connection *connection, struct bytes request)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MEMORY_MAX};
+    const struct fake_webhook *webhook = connection->webhook;
     struct bytes body, text;
     struct doc review;
     char *copy;
@@ -50,7 +51,10 @@ static void respond(struct connection *connection, struct bytes request)
     body = text_format(&arena,
         "{\"apiVersion\":\"%.*s\",\"kind\":\"%.*s\",\"response\":{\"uid\":\"%.*s\",%s}}",
         TEXT_OF(tree_text(&review, "apiVersion")), TEXT_OF(tree_text(&review, "kind")),
-        TEXT_OF(tree_text(tree_at(&review, "request"), "uid")), connection->webhook->response);
+        TEXT_OF(tree_text(tree_at(&review, "request"), "uid")),
+        webhook->build_response != NULL
+            ? webhook->build_response(tree_at(&review, "request"), &arena)
+            : webhook->response);
     text = text_format(
         &arena, "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\n\r\n%.*s", body.size, TEXT_OF(body));
     copy = strdup((const char *)text.base);

@@ -8,6 +8,7 @@
 #define SUPPORT_FAKE_WEBHOOK_H
 
 #include "base/buffer.h"
+#include "base/doc.h"
 #include "base/env_sim.h"
 
 /* Its URL is https://webhook:8443/PATH. A call to /hang is never answered. */
@@ -18,6 +19,8 @@ struct fake_webhook {
     const char *response; /* The members of each response, after its uid. */
     bool drops_next;      /* Close the connection of the next request without a response. */
     int accepted, requests;
+    /* If set, its result replaces `response`. */
+    const char *(*build_response)(const struct doc *request, struct arena *arena);
 };
 
 void fake_webhook_init(struct fake_webhook *webhook, struct env_sim *sim);

@@ -726,8 +726,10 @@ void runtime_paper_destroy(struct runtime_paper **paper)
         return;
     }
     CHECK(old->handle == NULL);
-    for (unsigned i = 0; i < RUNTIME_PAPER_THINGS_MAX; i++) {
+    for (unsigned i = 0; i < old->sandboxes_count; i++) {
         arena_deinit(&old->sandboxes[i].arena);
+    }
+    for (unsigned i = 0; i < old->containers_count; i++) {
         arena_deinit(&old->containers[i].arena);
     }
     for (unsigned i = 0; i < old->images_count; i++) {

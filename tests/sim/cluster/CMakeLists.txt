@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Whole clusters, agents and users included, on virtual time.
-file(GLOB kube_sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB_RECURSE kube_sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 list(FILTER kube_sim_sources EXCLUDE REGEX "(_test|_run)\\.c$")
 add_library(kube_sim STATIC ${kube_sim_sources})
 target_link_libraries(kube_sim PUBLIC sim agent api controllers cli)
+target_compile_definitions(kube_sim PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
+if(CMOCKA_LIBRARY)
+    target_link_libraries(kube_sim PUBLIC ${CMOCKA_LIBRARY}) # For support/fake_webhook.c.
+endif()
 
 add_executable(kube_sim_run kube_sim_run.c)
 target_link_libraries(kube_sim_run PRIVATE kube_sim)

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/rolling.h"
+#include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -118,7 +119,16 @@ struct bytes kube_sim_node_of(const struct doc *pod)
     return node.size == 0 && fields != NULL ? doc_bytes(fields) : node;
 }
 
-int64_t kube_sim_count_ready(struct cluster_queries *look, struct bytes name)
+int64_t kube_sim_seconds_of(struct bytes timestamp)
+{
+    struct moment moment = {0};
+
+    CHECK(moment_parse(timestamp, &moment) == ERR_OK);
+    return moment.seconds;
+}
+
+int64_t kube_sim_count_ready(
+    struct cluster_queries *look, struct bytes namespace, struct bytes name)
 {
     struct view_list list;
     struct object *object;
@@ -132,10 +142,18 @@ int64_t kube_sim_count_ready(struct cluster_queries *look, struct bytes name)
         if (facts.is_ready && pod_facts_is_active(&facts)) {
             struct doc pod = kube_sim_read(look, object);
 
-            count += bytes_are_equal(kube_sim_label(&pod, "app"), name);
+            count +=
+                bytes_are_equal(tree_text(tree_at(&pod, "metadata"), "namespace"), namespace) &&
+                (name.size == 0 || bytes_are_equal(kube_sim_label(&pod, "app"), name));
         }
     }
     return count;
+}
+
+int64_t kube_sim_count_healthy(struct cluster_queries *look, const struct doc *budget)
+{
+    return kube_sim_count_ready(look, tree_text(tree_at(budget, "metadata"), "namespace"),
+        tree_text(tree_at(budget, "spec.selector.matchLabels"), "app"));
 }
 
 struct object *kube_sim_next_pod(struct index_walk *walk)

@@ -54,8 +54,15 @@ bool kube_sim_job_is(const struct doc *job, const char *condition);
 /* Returns the pod's node, or the target node of a DaemonSet pod that is not bound yet. */
 struct bytes kube_sim_node_of(const struct doc *pod);
 
-/* Ready pods in the namespace "default" with the label app=`name`. */
-int64_t kube_sim_count_ready(struct cluster_queries *look, struct bytes name);
+/* The Unix time of a timestamp in an object. */
+int64_t kube_sim_seconds_of(struct bytes timestamp);
+
+/* Ready pods in `namespace` with the label app=`name`; with any label if `name` is empty. */
+int64_t kube_sim_count_ready(
+    struct cluster_queries *look, struct bytes namespace, struct bytes name);
+
+/* Ready pods that a PodDisruptionBudget selects. */
+int64_t kube_sim_count_healthy(struct cluster_queries *look, const struct doc *budget);
 
 /* The next object that is a pod; NULL: none. */
 struct object *kube_sim_next_pod(struct index_walk *walk);

@@ -8,15 +8,16 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "sim/cluster/cluster_queries.h"
+#include "sim/cluster/profile/quota_oracle.h"
+#include "sim/cluster/stalls/stall_detector.h"
 #include "state/object_peek.h"
 
-enum { STILL_MS = 20000, REVISIONS_MAX = 64 };
+enum { STILL_MS = 20000, REVISIONS_MAX = 64, REASON_SIZE = 256 };
 
-/* A convergence check; `reason` gets its first failure. */
+/* A convergence check; `reason` gets the first failure of the current object. */
 struct rest {
     struct cluster_queries look;
-    char *reason;
-    size_t size;
+    char reason[REASON_SIZE];
 };
 
 __attribute__((format(printf, 2, 3))) static void miss(struct rest *rest, const char *format, ...)
@@ -25,7 +26,7 @@ __attribute__((format(printf, 2, 3))) static void miss(struct rest *rest, const 
 
     if (rest->reason[0] == '\0') {
         va_start(arguments, format);
-        vsnprintf(rest->reason, rest->size, format, arguments);
+        vsnprintf(rest->reason, sizeof rest->reason, format, arguments);
         va_end(arguments);
     }
 }
@@ -225,7 +226,7 @@ static void look_at_budget(struct rest *rest, const struct object *object)
     struct doc doc = kube_sim_read(&rest->look, object);
     const struct doc *status = tree_at(&doc, "status");
     struct bytes name = tree_text(tree_at(&doc, "metadata"), "name");
-    int64_t ready = kube_sim_count_ready(&rest->look, name);
+    int64_t ready = kube_sim_count_healthy(&rest->look, &doc);
 
     if (tree_int(status, "currentHealthy") != ready ||
         tree_int(status, "observedGeneration") !=
@@ -240,7 +241,7 @@ static void look_at_service(struct rest *rest, const struct object *object)
 {
     struct doc doc = kube_sim_read(&rest->look, object);
     struct bytes name = tree_text(tree_at(&doc, "spec.selector"), "app");
-    int64_t ready = kube_sim_count_ready(&rest->look, name), count = 0;
+    int64_t ready = kube_sim_count_ready(&rest->look, bytes_of_string("default"), name), count = 0;
     struct index_walk walk;
     struct object *slice;
 
@@ -297,20 +298,10 @@ static void look_at_claim(struct rest *rest, const struct object *object)
 
 static void look_at_quota(struct rest *rest, const struct object *object)
 {
-    struct doc doc = kube_sim_read(&rest->look, object);
-    struct view_list list;
-    uint64_t used = 0, count = 0;
+    const char *drift = quota_oracle_find_drift(&rest->look, object);
 
-    kube_sim_list(&rest->look, "pods", &list);
-    while ((object = view_list_next(&list)) != NULL) {
-        struct pod_facts facts;
-
-        pod_facts_read(object, &facts);
-        count += !facts.is_finished;
-    }
-    if (!text_read_uint(tree_text(tree_at(&doc, "status.used"), "pods"), &used) || used != count) {
-        miss(rest, "the quota %.*s counts %" PRIu64 " pods of %" PRIu64,
-            TEXT_OF(tree_text(tree_at(&doc, "metadata"), "name")), used, count);
+    if (drift != NULL) {
+        miss(rest, "%s", drift);
     }
 }
 
@@ -376,28 +367,45 @@ static const struct {
     {"pods", look_at_owned},
 };
 
-bool kube_sim_has_converged(struct kube_sim *kube, char *out_reason, size_t size)
+bool kube_sim_has_converged(struct kube_sim *kube, struct stall_detector *stalls)
 {
     AUTO(view_release) struct view *view = sim_plane_view(kube->plane);
-    struct rest rest = {.reason = out_reason, .size = size};
+    struct rest rest = {0};
+    char first_reason[REASON_SIZE] = "something is still being written";
+    const bool is_still = kube->last_entry_ms + STILL_MS <= kube_sim_now_ms(kube);
+    bool has_converged = true;
 
-    out_reason[0] = '\0';
+    if (!is_still && kube_sim_wall_s(kube) < stalls->recovered_s) {
+        return false; /* No deadline runs yet. */
+    }
     if (view == NULL) {
+        stall_detector_note_cluster(stalls, kube, "no server is up");
         return false;
     }
     cluster_queries_init(&rest.look, kube, view);
+    stall_detector_begin_round(stalls, &rest.look);
     for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++) {
         struct view_list list;
         struct object *object;
 
         kube_sim_list(&rest.look, looks[i].resource, &list);
         while ((object = view_list_next(&list)) != NULL) {
+            rest.reason[0] = '\0';
             looks[i].look_at(&rest, object);
+            if (rest.reason[0] == '\0') {
+                continue;
+            }
+            stall_detector_note_object(stalls, &rest.look, object, rest.reason);
+            if (has_converged) {
+                memcpy(first_reason, rest.reason, sizeof first_reason);
+            }
+            has_converged = false;
         }
     }
-    if (kube->last_entry_ms + STILL_MS > kube_sim_now_ms(kube)) {
-        miss(&rest, "something is still being written");
-    }
     cluster_queries_deinit(&rest.look);
-    return out_reason[0] == '\0';
+    if (has_converged && is_still) {
+        return true;
+    }
+    stall_detector_note_cluster(stalls, kube, first_reason);
+    return false;
 }

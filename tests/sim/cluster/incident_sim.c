@@ -147,6 +147,7 @@ static void set_up(struct incident_sim *run, const struct kube_sim_scenario *sce
     }
     kube_sim_run(kube, 5000, true);
     incident_sim_ask(run, "POST", "/api/v1/namespaces", "{'metadata':{'name':'shop'}}");
+    production_profile_apply(kube, "shop");
     if (scenario->prepare != NULL) {
         scenario->prepare(run);
     }
@@ -371,6 +372,7 @@ struct incident_sim_result incident_sim_run(
     struct incident_sim *run = calloc(1, sizeof *run);
     struct kube_sim *kube = kube_sim_create(options);
     struct incident_sim_result result;
+    char profile[PROFILE_TEXT_SIZE];
 
     CHECK(run != NULL);
     arena_init(&run->client.arena, ARENA_MAX);
@@ -386,8 +388,9 @@ struct incident_sim_result incident_sim_run(
         result = (struct incident_sim_result){0};
     }
     if (!result.is_first_right || result.right < result.incidents || !result.is_undone) {
-        printf("seed %" PRIu64 ": %s (kind %d): %u of %u incidents are right\n", options->seed,
-            scenario->name, (int)run->web.kind, result.right, result.incidents);
+        printf("seed %" PRIu64 " (%s): %s (kind %d): %u of %u incidents are right\n", options->seed,
+            production_profile_describe(&kube->profile, profile), scenario->name,
+            (int)run->web.kind, result.right, result.incidents);
     }
     kube_sim_destroy(&kube);
     arena_deinit(&run->client.arena);

@@ -132,6 +132,7 @@ static void create_other(struct incident_sim *run, int other)
 void incident_sim_populate(struct incident_sim *run)
 {
     ASK("POST", "/api/v1/namespaces", "{'metadata':{'name':'other'}}");
+    production_profile_apply(run->kube, "other");
     ASK("POST", "/api/v1" SHOP "serviceaccounts", "{'metadata':{'name':'web'}}");
     ASK("POST", "/api/v1" SHOP "configmaps",
         "{'metadata':{'name':'settings'},'data':{'mode':'fast','unused':'0'}}");

@@ -41,8 +41,11 @@ static bool read_options(int argc, char **argv, struct options *out_options)
         {"undo", no_argument, NULL, 'u'}, {"verbose", no_argument, NULL, 'v'}, {NULL, 0, NULL, 0}};
     int option;
 
-    *out_options =
-        (struct options){.kube = {.seed = 1, .servers_count = 1, .nodes_count = 3}, .count = 1};
+    *out_options = (struct options){.kube = {.seed = 1,
+                                        .servers_count = 1,
+                                        .nodes_count = 3,
+                                        .profile_scope = PROFILE_SCOPE_SETTINGS},
+        .count = 1};
     while ((option = getopt_long(argc, argv, "", known, NULL)) != -1 && option != '?') {
         if (option == 's' || option == 'c') {
             *(option == 's' ? &out_options->kube.seed : &out_options->count) =

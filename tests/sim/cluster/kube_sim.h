@@ -15,6 +15,7 @@
 #define SIM_CLUSTER_KUBE_SIM_H
 
 #include "agent/agent.h"
+#include "sim/cluster/profile/production_profile.h"
 #include "sim/sim_plane.h"
 #include "support/runtime_paper.h"
 
@@ -26,16 +27,19 @@ struct kube_sim;
 struct incident_sim;
 struct rollback_sim;
 struct network_paper;
+struct profile_webhook;
+struct stall_detector;
 struct volumes_paper;
 
 struct kube_sim_options {
     uint64_t seed;
     uint32_t servers_count;
     uint32_t nodes_count;
-    bool is_back;          /* Focus on rollbacks, and kill leaders during them. */
-    bool is_rollback;      /* Check the rollback property instead (rollback_sim.h). */
-    bool is_restore;       /* Restore the server under running nodes (restore_sim.h). */
-    uint64_t journal_size; /* See sim_plane_options. */
+    bool is_back;                     /* Focus on rollbacks, and kill leaders during them. */
+    bool is_rollback;                 /* Check the rollback property instead (rollback_sim.h). */
+    bool is_restore;                  /* Restore the server under running nodes (restore_sim.h). */
+    enum profile_scope profile_scope; /* What the seed may select. */
+    uint64_t journal_size;            /* See sim_plane_options. */
     bool is_verbose;
 };
 
@@ -95,7 +99,10 @@ struct kube_sim {
     struct simulated_node nodes[KUBE_SIM_NODES_MAX];
     struct env_sim_host *desk; /* The users' client machine. */
     struct api_client *user;
+    struct production_profile profile;
+    struct profile_webhook *webhook; /* NULL unless the profile has one. */
     bool is_calm;
+    bool are_users_paused;
     uint64_t next_user_ms, next_node_ms;
     uint64_t last_entry_ms;                         /* When the last entry was applied. */
     struct kube_sim_fall falls[KUBE_SIM_FALLS_MAX]; /* Ring buffer of the most recent. */
@@ -115,12 +122,15 @@ void kube_sim_destroy(struct kube_sim **kube);
 /* Run the simulation for `ms`. With `is_calm` there are no faults and no random requests. */
 void kube_sim_run(struct kube_sim *kube, uint64_t ms, bool is_calm);
 
-/* Whether the cluster has converged. If not, `out_reason` (`size` bytes) gets the reason. */
-bool kube_sim_has_converged(struct kube_sim *kube, char *out_reason, size_t size);
+/* Whether the cluster has converged. If that takes longer than `stalls` allows, the run fails. */
+bool kube_sim_has_converged(struct kube_sim *kube, struct stall_detector *stalls);
 
 /* -- Internal functions ------------------------------------------------------------------------ */
 
 uint64_t kube_sim_now_ms(const struct kube_sim *kube);
+
+/* The wall-clock time of all machines, in Unix seconds. */
+int64_t kube_sim_wall_s(const struct kube_sim *kube);
 
 /* Returns a random number below `bound`. */
 uint64_t kube_sim_random(struct kube_sim *kube, uint64_t bound);

@@ -9,29 +9,24 @@
 #include "base/check.h"
 #include "base/compression.h"
 #include "sim/cluster/kube_sim.h"
+#include "sim/cluster/profile/workload_burst.h"
 #include "sim/cluster/restore_sim.h"
 #include "sim/cluster/rollback_sim.h"
+#include "sim/cluster/stalls/stall_detector.h"
 
-enum {
-    TROUBLE_MS = 50000,
-    LONG_MS = 150000,
-    LONG_EVERY = 10,
-    SLICE_MS = 2000,
-    CALM_MS = 1200000,
-    REASON_MAX = 512
-};
+enum { TROUBLE_MS = 50000, LONG_MS = 150000, LONG_EVERY = 10, SLICE_MS = 2000 };
 
 struct run_options {
     struct kube_sim_options kube;
     uint64_t count;
-    bool is_twice;
+    bool is_twice, is_bare;
     const char *log; /* A file that gets the log of the first seed; NULL: none. */
     const char *program;
 };
 
 static const char usage[] =
     "usage: kube_sim_run [--seed N] [--count N] [--servers N] [--nodes N] [--back]\n"
-    "                 [--rollback] [--restore] [--twice] [--log FILE] [--verbose]\n"
+    "                 [--rollback] [--restore] [--bare] [--twice] [--log FILE] [--verbose]\n"
     "\n"
     "Runs a whole cluster per seed: servers, nodes and users in one process on virtual time.\n"
     "\n"
@@ -42,6 +37,7 @@ static const char usage[] =
     "  --back       little but ways back, each with a leader that may die before its answer\n"
     "  --rollback   check that rollbacks do what their plans say, and nothing else\n"
     "  --restore    restore the only server to earlier points while the nodes keep running\n"
+    "  --bare       without the production settings and bursts that the seed selects\n"
     "  --twice      run each seed twice and compare the hashes\n"
     "  --log FILE   write the log, packed: tests/golden/decisions-1.bin is that of --seed 49\n"
     "  --verbose    tell what happens\n";
@@ -63,37 +59,38 @@ static void write_log(struct sim_plane *plane, const char *path)
 static uint64_t run(const struct kube_sim_options *options, const char *log, bool *out_is_well)
 {
     struct kube_sim *kube = kube_sim_create(options);
-    char reason[REASON_MAX] = "";
+    struct stall_detector stalls;
+    char profile[PROFILE_TEXT_SIZE];
     uint64_t calm_ms = 0, hash, decisions;
 
     /* Some seeds run long enough for CronJobs to create several Jobs. */
     kube_sim_run(kube, options->seed % LONG_EVERY == 0 ? LONG_MS : TROUBLE_MS, false);
-    while (sim_plane_fault(kube->plane) == NULL && calm_ms < CALM_MS &&
-           !kube_sim_has_converged(kube, reason, sizeof reason)) {
+    stall_detector_init(&stalls, kube, true);
+    while (sim_plane_fault(kube->plane) == NULL && !kube_sim_has_converged(kube, &stalls)) {
         kube_sim_run(kube, SLICE_MS, true);
         calm_ms += SLICE_MS;
     }
+    workload_burst_check(kube);
     hash = env_sim_hash(kube->plane->sim);
     decisions = sim_plane_fault(kube->plane) == NULL ? sim_plane_retry(kube->plane) : 0;
     if (sim_plane_fault(kube->plane) == NULL) {
         rollback_client_check(kube);
     }
-    if (sim_plane_fault(kube->plane) != NULL) {
-        snprintf(reason, sizeof reason, "%s", sim_plane_fault(kube->plane));
-    }
-    *out_is_well = reason[0] == '\0';
+    *out_is_well = sim_plane_fault(kube->plane) == NULL;
     if (log != NULL) {
         write_log(kube->plane, log);
     }
-    printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %" PRIu64 " requests, %" PRIu64
+    printf("seed %" PRIu64 " (%s): %s%s%" PRIu64 " entries, %" PRIu64 " requests, %" PRIu64
            " refused, %" PRIu64 " containers ended, %" PRIu64 " nodes harmed, %" PRIu64
            " ways back, %" PRIu64 " leaders killed meanwhile, %" PRIu64
            " entries that led back, %" PRIu64
            " decisions made again, origins %.1f%% of the log, at rest after %" PRIu64
            " s, hash %016" PRIx64 "\n",
-        options->seed, *out_is_well ? "" : reason, *out_is_well ? "" : "; ", kube->plane->entries,
-        kube->requests, kube->refusals, kube->exits, kube->harms, kube->returns, kube->kills,
-        kube->backs, decisions, (double)kube->plane->origins_permille / 10, calm_ms / 1000, hash);
+        options->seed, production_profile_describe(&kube->profile, profile),
+        *out_is_well ? "" : sim_plane_fault(kube->plane), *out_is_well ? "" : "; ",
+        kube->plane->entries, kube->requests, kube->refusals, kube->exits, kube->harms,
+        kube->returns, kube->kills, kube->backs, decisions,
+        (double)kube->plane->origins_permille / 10, calm_ms / 1000, hash);
     fflush(stdout);
     if (!*out_is_well && options->is_verbose) {
         sim_plane_tell(kube->plane);
@@ -119,6 +116,10 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
     uint64_t hash;
 
     kube.seed = seed;
+    kube.profile_scope = options->is_bare   ? PROFILE_SCOPE_NONE
+                         : kube.is_back     ? PROFILE_SCOPE_SETTINGS
+                         : kube.is_rollback ? PROFILE_SCOPE_BURSTS
+                                            : PROFILE_SCOPE_ALL;
     hash = run_either(&kube, options->log, &is_well);
     if (options->is_twice && run_either(&kube, NULL, &is_well_again) != hash) {
         printf("seed %" PRIu64 ": two runs differ\n", seed);
@@ -126,12 +127,13 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
     }
     if (!is_well) {
         printf("replay: %s --seed %" PRIu64 " --servers %" PRIu32 " --nodes %" PRIu32
-               "%s --verbose\n",
+               "%s%s --verbose\n",
             options->program, seed, kube.servers_count, kube.nodes_count,
             kube.is_rollback  ? " --rollback"
             : kube.is_restore ? " --restore"
             : kube.is_back    ? " --back"
-                              : "");
+                              : "",
+            options->is_bare ? " --bare" : "");
     }
     return is_well;
 }
@@ -143,7 +145,7 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
         {"nodes", required_argument, NULL, 'n'}, {"twice", no_argument, NULL, 't'},
         {"back", no_argument, NULL, 'b'}, {"log", required_argument, NULL, 'l'},
         {"rollback", no_argument, NULL, 'r'}, {"verbose", no_argument, NULL, 'v'},
-        {"restore", no_argument, NULL, 'R'}, {NULL, 0, NULL, 0}};
+        {"restore", no_argument, NULL, 'R'}, {"bare", no_argument, NULL, 'B'}, {NULL, 0, NULL, 0}};
     int option;
 
     *out_options = (struct run_options){
@@ -175,6 +177,9 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
             break;
         case 'R':
             out_options->kube.is_restore = true;
+            break;
+        case 'B':
+            out_options->is_bare = true;
             break;
         case 'l':
             out_options->log = optarg;

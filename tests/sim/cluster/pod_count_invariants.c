@@ -172,7 +172,7 @@ static void check_eviction(
     if (taken == 0) {
         return;
     }
-    ready = kube_sim_count_ready(look, name);
+    ready = kube_sim_count_healthy(look, &after);
     if (allowed != tree_int(status, "disruptionsAllowed") - taken || allowed < 0) {
         kube_sim_report(look, "the budget %.*s allows %" PRId64 " evictions after one of %" PRId64,
             TEXT_OF(name), allowed, tree_int(status, "disruptionsAllowed"));
@@ -260,45 +260,10 @@ static void check_preemption(
     }
 }
 
-/* -- Quotas ------------------------------------------------------------------------------------ */
-
-/* Check that new pods exceed no quota. Quotas ignore pods past their grace period, so this check
- * ignores all terminating pods. */
-static void check_quotas(struct cluster_queries *look)
-{
-    struct view_list list;
-    struct object *object;
-    int64_t count = 0;
-
-    kube_sim_list(look, "pods", &list);
-    while ((object = view_list_next(&list)) != NULL) {
-        struct pod_facts facts;
-
-        pod_facts_read(object, &facts);
-        count += pod_facts_is_active(&facts);
-    }
-    kube_sim_list(look, "resourcequotas", &list);
-    while ((object = view_list_next(&list)) != NULL) {
-        struct doc quota = kube_sim_read(look, object);
-        struct quantity most = {0};
-
-        CHECK(quantity_parse(tree_text(tree_at(&quota, "spec.hard"), "pods"), &most) == ERR_OK);
-        /* A pod that was admitted before a quota's creation may be stored just after it. */
-        if (object_revision(object) > object_created_revision(object) &&
-            count * 1000 > quantity_millis(&most)) {
-            kube_sim_report(look, "there are %" PRId64 " pods, and %.*s allows %.*s", count,
-                TEXT_OF(tree_text(tree_at(&quota, "metadata"), "name")),
-                TEXT_OF(tree_text(tree_at(&quota, "spec.hard"), "pods")));
-        }
-    }
-}
-
 /* -- An entry ---------------------------------------------------------------------------------- */
 
 void kube_sim_check_bounds(struct cluster_queries *look, const struct change_list *changes)
 {
-    bool has_new = false;
-
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
 
@@ -306,7 +271,6 @@ void kube_sim_check_bounds(struct cluster_queries *look, const struct change_lis
             continue;
         }
         if (kube_sim_is_of(change->after, "pods")) {
-            has_new = has_new || change->before == NULL;
             check_place(look, change);
             check_preemption(look, change->after, changes);
         } else if (change->before != NULL && (kube_sim_is_of(change->after, "daemonsets") ||
@@ -317,8 +281,5 @@ void kube_sim_check_bounds(struct cluster_queries *look, const struct change_lis
                    kube_sim_is_of(change->after, "poddisruptionbudgets")) {
             check_eviction(look, change, changes);
         }
-    }
-    if (has_new) {
-        check_quotas(look);
     }
 }

@@ -11,7 +11,8 @@
 #include "cli/recovery/new_cluster.h"
 #include "schema/field/field.h"
 #include "server/data_dir.h"
-#include "sim/cluster/cluster_queries.h"
+#include "sim/cluster/profile/workload_burst.h"
+#include "sim/cluster/stalls/stall_detector.h"
 
 #define BACKUP_DIR "backup"
 
@@ -19,7 +20,7 @@ enum {
     RESTORES = 3,
     PHASE_MS = 40000,
     STEP_MS = 500,
-    CALM_MS = 1200000,
+    CHECK_EVERY = 4, /* Steps between two checks of convergence. */
     FINISHED_MAX = 1024,
     TEXT_SIZE = 512,
     UID_SIZE = 37
@@ -228,28 +229,27 @@ uint64_t restore_sim_run(const struct kube_sim_options *options, bool *out_is_we
 {
     AUTO(kube_sim_destroy) struct kube_sim *kube = kube_sim_create(options);
     struct run run = {.kube = kube};
-    char reason[TEXT_SIZE] = "";
+    struct stall_detector stalls;
+    char profile[PROFILE_TEXT_SIZE];
     bool has_converged = false;
     const char *fault;
 
     for (int i = 0; i < RESTORES; i++) {
         run_round(&run);
     }
-    for (int ms = 0; ms < CALM_MS && !has_converged && sim_plane_fault(kube->plane) == NULL;
-         ms += STEP_MS) {
+    stall_detector_init(&stalls, kube, true);
+    for (int step = 1; !has_converged && sim_plane_fault(kube->plane) == NULL; step++) {
         kube_sim_run(kube, STEP_MS, true);
-        has_converged = ms % (10 * STEP_MS) == 0 && ms > 0 &&
-                        kube_sim_has_converged(kube, reason, sizeof reason);
+        has_converged = step % CHECK_EVERY == 0 && kube_sim_has_converged(kube, &stalls);
         check_pods(&run, has_converged);
     }
+    workload_burst_check(kube);
     fault = sim_plane_fault(kube->plane);
-    *out_is_well = has_converged && fault == NULL;
-    printf("seed %" PRIu64 ": %" PRIu64
+    *out_is_well = fault == NULL;
+    printf("seed %" PRIu64 " (%s): %" PRIu64
            " entries, %zu finished pods, %zu of them restored as unfinished; %s\n",
-        options->seed, kube->plane->entries, run.finished_count, run.returned_count,
-        fault != NULL   ? fault
-        : has_converged ? "ok"
-                        : reason);
+        options->seed, production_profile_describe(&kube->profile, profile), kube->plane->entries,
+        run.finished_count, run.returned_count, fault != NULL ? fault : "ok");
     (void)fflush(stdout);
     if (!*out_is_well && options->is_verbose) {
         sim_plane_tell(kube->plane);

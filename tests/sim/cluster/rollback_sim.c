@@ -11,6 +11,9 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "sim/cluster/profile/quota_oracle.h"
+#include "sim/cluster/profile/workload_burst.h"
+#include "sim/cluster/stalls/stall_detector.h"
 #include "state/object_peek.h"
 
 enum {
@@ -21,7 +24,6 @@ enum {
     STEP_MS = 5,
     QUIET_MS = 2000,
     AUTOSCALER_MS = 16000, /* Longer than the period of an autoscaler. */
-    SETTLE_MS = 300000,
     TEXT_MAX = 2048,
     ARENA_MAX = 64 << 20
 };
@@ -84,40 +86,64 @@ void rollback_sim_ask(
 
 /* -- Time -------------------------------------------------------------------------------------- */
 
-/* Whether a pod is about to start or end. A pod that cannot be scheduled is not. */
-static bool has_moving_pods(struct cluster_queries *look)
+/* Whether the pod is about to start or end. A pod that cannot be scheduled is not. */
+static bool is_moving(const struct object *pod)
 {
-    struct view_list pods;
-    struct object *pod;
+    struct pod_facts facts;
+    struct bytes job;
 
-    kube_sim_list(look, "pods", &pods);
-    while ((pod = view_list_next(&pods)) != NULL) {
-        struct pod_facts facts;
-        struct bytes job;
-
-        pod_facts_read(pod, &facts);
-        if (facts.is_deleted ||
-            (facts.node.size > 0 && !facts.is_finished &&
-                (!facts.is_ready || object_peek_label(pod, bytes_of_string("job-name"), &job)))) {
-            return true;
-        }
-    }
-    return false;
+    pod_facts_read(pod, &facts);
+    return facts.is_deleted ||
+           (facts.node.size > 0 && !facts.is_finished &&
+               (!facts.is_ready || object_peek_label(pod, bytes_of_string("job-name"), &job)));
 }
 
-static bool is_quiet(struct rollback_sim *run, uint64_t since_ms, uint64_t quiet_ms)
+/* Whether a pod is moving, or a quota's status is wrong. */
+static bool has_pending_work(struct cluster_queries *look, struct stall_detector *stalls)
+{
+    struct view_list list;
+    struct object *object;
+    bool is_pending = false;
+
+    stall_detector_begin_round(stalls, look);
+    kube_sim_list(look, "pods", &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        if (is_moving(object)) {
+            char reason[TEXT_MAX];
+
+            (void)snprintf(reason, sizeof reason, "the pod %.*s neither starts nor ends",
+                TEXT_OF(object_peek_text(object, "metadata", "name")));
+            stall_detector_note_object(stalls, look, object, reason);
+            is_pending = true;
+        }
+    }
+    kube_sim_list(look, "resourcequotas", &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        const char *drift = quota_oracle_find_drift(look, object);
+
+        if (drift != NULL) {
+            stall_detector_note_object(stalls, look, object, drift);
+            is_pending = true;
+        }
+    }
+    return is_pending;
+}
+
+static bool is_quiet(
+    struct rollback_sim *run, struct stall_detector *stalls, uint64_t since_ms, uint64_t quiet_ms)
 {
     AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     AUTO(cluster_queries_deinit) struct cluster_queries look = {0};
     uint64_t now_ms = kube_sim_now_ms(run->kube);
     struct view_list autoscalers;
 
-    if (view == NULL || now_ms < since_ms + quiet_ms || now_ms < run->last_change_ms + quiet_ms) {
+    if (view == NULL || now_ms < since_ms + quiet_ms) {
         return false;
     }
     cluster_queries_init(&look, run->kube, view);
     kube_sim_list(&look, "horizontalpodautoscalers", &autoscalers);
-    return !has_moving_pods(&look) && (autoscalers.left == 0 || now_ms > since_ms + AUTOSCALER_MS);
+    return !has_pending_work(&look, stalls) && now_ms >= run->last_change_ms + quiet_ms &&
+           (autoscalers.left == 0 || now_ms > since_ms + AUTOSCALER_MS);
 }
 
 /* Run without faults until nothing has changed for a while. Back-offs after faults take longer. */
@@ -125,13 +151,13 @@ static void settle(struct rollback_sim *run)
 {
     uint64_t start_ms = kube_sim_now_ms(run->kube);
     uint64_t quiet_ms = run->kube->is_calm ? QUIET_MS : 20 * QUIET_MS;
+    struct stall_detector stalls;
 
+    stall_detector_init(&stalls, run->kube, !run->kube->is_calm);
     do {
+        stall_detector_note_cluster(&stalls, run->kube, "objects are still changing");
         kube_sim_run(run->kube, QUIET_MS / 4, true);
-        if (kube_sim_now_ms(run->kube) > start_ms + SETTLE_MS) {
-            oracle_report(run->kube->plane->oracle, "the cluster does not settle");
-        }
-    } while (!is_faulty(run) && !is_quiet(run, start_ms, quiet_ms));
+    } while (!is_faulty(run) && !is_quiet(run, &stalls, start_ms, quiet_ms));
 }
 
 static void make_history(struct rollback_sim *run, uint64_t changes, bool has_faults)
@@ -283,6 +309,7 @@ uint64_t rollback_sim_run(const struct kube_sim_options *options, bool *out_is_w
 {
     struct rollback_sim *run = calloc(1, sizeof *run);
     struct kube_sim *kube = kube_sim_create(options);
+    char profile[PROFILE_TEXT_SIZE];
     uint64_t hash;
 
     CHECK(run != NULL);
@@ -294,11 +321,14 @@ uint64_t rollback_sim_run(const struct kube_sim_options *options, bool *out_is_w
     for (int round = 0; round < ROUNDS && !is_faulty(run); round++) {
         run_round(run, round == 0 && options->seed % FAULTS_EVERY == 0);
     }
+    workload_burst_check(kube);
     *out_is_well = !is_faulty(run);
     hash = env_sim_hash(kube->plane->sim);
-    printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %u rollbacks applied, %u of them with data "
+    printf("seed %" PRIu64 " (%s): %s%s%" PRIu64
+           " entries, %u rollbacks applied, %u of them with data "
            "loss, %u declined, hash %016" PRIx64 "\n",
-        options->seed, *out_is_well ? "" : sim_plane_fault(kube->plane), *out_is_well ? "" : "; ",
+        options->seed, production_profile_describe(&kube->profile, profile),
+        *out_is_well ? "" : sim_plane_fault(kube->plane), *out_is_well ? "" : "; ",
         kube->plane->entries, run->applied, run->destructive, run->declined, hash);
     (void)fflush(stdout);
     kube_sim_destroy(&kube);

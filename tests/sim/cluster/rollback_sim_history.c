@@ -99,13 +99,14 @@ static void change_job(struct edit *edit)
     PATCH("{\"spec\":{\"suspend\":%s}}", below(edit, 2) == 0 ? "true" : "false");
 }
 
-/* Pods request no memory, so the autoscaler has no metric and only enforces its bounds. */
+/* No pod has the container "none", so the autoscaler has no metric and only enforces its bounds. */
 static void create_autoscaler(struct edit *edit)
 {
     int least = 1 + below(edit, 2);
 
     CREATE(NAMED "\"spec\":{\"minReplicas\":%d,\"maxReplicas\":%d,\"metrics\":[{\"type\":"
-                 "\"Resource\",\"resource\":{\"name\":\"memory\",\"target\":{\"type\":"
+                 "\"ContainerResource\",\"containerResource\":{\"container\":\"none\",\"name\":"
+                 "\"memory\",\"target\":{\"type\":"
                  "\"Utilization\",\"averageUtilization\":50}}}],\"scaleTargetRef\":{\"apiVersion\":"
                  "\"apps/v1\",\"kind\":\"%s\",\"name\":\"%s\"}}}",
         edit->name, least, least + below(edit, 2),
@@ -245,6 +246,9 @@ void rollback_sim_change(struct rollback_sim *run)
     } else if (view_get(view, &key) == NULL) {
         if (choice < 20) {
             rollback_sim_ask(run, "POST", "/api/v1/namespaces", NAMED "\"spec\":{}}", namespace);
+            if (run->code == 201) {
+                production_profile_apply(run->kube, namespace);
+            }
             change_object(&edit, view, namespace);
         }
     } else if (choice == 6) {

@@ -199,6 +199,7 @@ static void soothe(struct simulated_node *node)
     runtime_paper_ignore_term(node->paper, false);
     for (size_t i = 0; i < CALLS; i++) {
         runtime_paper_delay(node->paper, calls[i], 0);
+        runtime_paper_refuse(node->paper, calls[i], 0, ERR_IO, "");
     }
 }
 

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "sim/cluster/cluster_queries.h"
+#include "sim/cluster/profile/workload_burst.h"
 
 enum {
     BODY_MAX = 4096,
@@ -428,6 +429,7 @@ void simulated_user_act(struct kube_sim *kube)
         }
         return;
     }
+    workload_burst_act(kube, view);
     switch (below(kube, 16)) {
     case 0:
         act_on_node(kube);
@@ -475,7 +477,8 @@ static void settle_all(struct kube_sim *kube, const struct view *view, const cha
     cluster_queries_deinit(&look);
 }
 
-/* Raise all quotas so that they block no pod. */
+/* Raise the quotas so that they block no pod. The profile's stay as they are, because a change
+ * would make the controller count again, and so hide a wrong status. */
 static void widen_quotas(struct kube_sim *kube, const struct view *view)
 {
     struct cluster_queries look;
@@ -486,12 +489,15 @@ static void widen_quotas(struct kube_sim *kube, const struct view *view)
     kube_sim_list(&look, "resourcequotas", &list);
     while ((object = view_list_next(&list)) != NULL) {
         struct doc doc = kube_sim_read(&look, object);
+        const struct doc *hard = tree_at(&doc, "spec.hard");
         char target[TARGET_MAX];
 
-        if (!text_is(tree_text(tree_at(&doc, "spec.hard"), "pods"), "1k")) {
+        if (kube_sim_label(&doc, PROFILE_PART_LABEL).size == 0 &&
+            !text_is(tree_text(hard, "pods"), "1k")) {
             snprintf(target, sizeof target, "/api/v1/namespaces/default/resourcequotas/%.*s",
                 TEXT_OF(tree_text(tree_at(&doc, "metadata"), "name")));
-            EDIT("{\"spec\":{\"hard\":{\"pods\":\"1k\"}}}");
+            EDIT("{\"spec\":{\"hard\":{\"pods\":\"1k\"%s}}}",
+                tree_text(hard, "requests.cpu").size > 0 ? ",\"requests.cpu\":\"1k\"" : "");
         }
     }
     cluster_queries_deinit(&look);
