@@ -35,7 +35,7 @@ if(NOT RECKON_FUZZ)
         foreach(first 1 101)
             add_test(NAME sim/rollback-${first}
                 COMMAND ${kube_sim_program} --rollback --nodes 2 --seed ${first}
-                    --count $<IF:$<BOOL:${RECKON_LONG}>,100,30>)
+                    --count 100)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
         add_test(NAME sim/restore
