@@ -90,16 +90,22 @@ static void record_response(struct buffer *results, const char *method, const ch
     api_answer_deinit(&answer);
 }
 
-/* Encode a command that stores `object`. */
-static void encode_put(const struct object *object, struct buffer *command)
+/* Encode a command that stores the marked pod, and its quota if that has changed. */
+static void encode_mark(const struct change *changes, uint32_t count, struct buffer *command)
 {
     static const uint8_t salt[SALT_SIZE];
-    struct operation put = {
-        .kind = OPERATION_PUT, .uid = object_uid(object), .payload = object_body(object)};
+    struct operation puts[2];
 
-    assert_int_equal(object_key_decode(object_key_encoded(object), &put.key), ERR_OK);
+    assert_in_range(count, 1, 2);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct object *object = changes[i].after;
+
+        puts[i] = (struct operation){
+            .kind = OPERATION_PUT, .uid = object_uid(object), .payload = object_body(object)};
+        assert_int_equal(object_key_decode(object_key_encoded(object), &puts[i].key), ERR_OK);
+    }
     record(command, bytes_of(salt, sizeof salt));
-    assert_int_equal(command_encode(&put, 1, command), ERR_OK);
+    assert_int_equal(command_encode(puts, count, command), ERR_OK);
 }
 
 /* Delete the pod on a new server, and record the response, the calls of the webhook, the watch
@@ -108,7 +114,7 @@ static void encode_put(const struct object *object, struct buffer *command)
 static uint32_t run(struct dice *dice, struct buffer *mark, struct buffer *results)
 {
     struct api_rig *api = &webhook_rig.api;
-    uint32_t changes;
+    uint32_t changes, first = 0;
     struct bytes watch;
 
     (void)webhook_rig_setup(NULL);
@@ -127,16 +133,18 @@ static uint32_t run(struct dice *dice, struct buffer *mark, struct buffer *resul
     record_response(results, "GET", (const char *)watch.base);
     record(results, bytes_of(&webhook_rig.server.requests, sizeof(int)));
     changes = api->log.count;
-    for (uint32_t i = 0; i < changes; i++) {
+    if (api->writes == 2) {
+        assert_int_equal(mark->size, 0);
+        while (api->log.items[first].after != NULL) {
+            first++;
+        }
+        encode_mark(api->log.items, first, mark);
+    }
+    for (uint32_t i = first; i < changes; i++) {
         const struct change *change = &api->log.items[i];
 
-        if (i == 0 && api->writes == 2) {
-            assert_int_equal(mark->size, 0);
-            encode_put(change->after, mark);
-        } else {
-            record(results, change_key(change));
-            record(results, change->after == NULL ? bytes_of(NULL, 0) : object_body(change->after));
-        }
+        record(results, change_key(change));
+        record(results, change->after == NULL ? bytes_of(NULL, 0) : object_body(change->after));
     }
     (void)webhook_rig_teardown(NULL);
     return changes;
@@ -152,11 +160,12 @@ TEST(the_deletion_shortcut_changes_no_result)
         AUTO(buffer_deinit) struct buffer full = {.size_max = DOC_SIZE_MAX};
         AUTO(buffer_deinit) struct buffer mark = {.size_max = DOC_SIZE_MAX};
         struct dice same = dice;
+        uint32_t changes = run(&dice, &mark, &fast);
 
-        (void)run(&dice, &mark, &fast);
         if (mark.size > 0) {
             removed++;
-            with_quota += run(&same, &mark, &full) > 1;
+            with_quota += changes > 2;
+            (void)run(&same, &mark, &full);
             assert_non_null(memmem(fast.base, fast.size, "\"DELETED\"", 9));
             assert_int_equal(fast.size, full.size);
             assert_memory_equal(fast.base, full.base, full.size);
