@@ -32,7 +32,7 @@ def measure(reckon: str, case: Callable[[Any, int], None], rounds: int) -> Figur
                 burst.Lab(server.group, 1, "shop", server.total_cpu) as lab:
             case(lab, WRITERS)
             costs.append(lab.cost)
-    seconds, cpu, entries = map(statistics.median, zip(*costs))
+    seconds, cpu, entries = (float(statistics.median(values)) for values in zip(*costs))
     return {"time": 1000 * seconds, "CPU": 1000 * cpu, "entries": entries / WRITERS}
 
 
