@@ -261,6 +261,7 @@ static enum err undelete(struct rollback_planner *planner, const struct rollback
     if (step.verb == ROLLBACK_REFUSE) {
         return refuse(planner, subject, step.why);
     }
+    rollback_replicas_limit(planner, subject, &step);
     rollback_owner_trim(
         planner->tree, planner->source, planner->scope, subject->key.namespace, &step.wanted);
     return add_step(planner, subject, step);

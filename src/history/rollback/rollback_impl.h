@@ -237,6 +237,10 @@ struct bytes rollback_claim_advice(
 void rollback_replicas_keep(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *target, struct rollback_step *step);
 
+/* rollback_replicas.c: a recreated workload gets no more replicas than its autoscaler allows. */
+void rollback_replicas_limit(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step);
+
 /* rollback_service.c: replace addresses and node ports that another Service has taken since. */
 void rollback_service_reallocate(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *service, struct rollback_step *step);

@@ -139,3 +139,21 @@ void rollback_replicas_keep(struct rollback_planner *planner,
                 planner->source->arena, "the replica count is left to %.*s", TEXT_OF(scaler)));
     }
 }
+
+/* The autoscaler would remove the excess at once, and could pick pods that were already running. */
+void rollback_replicas_limit(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step)
+{
+    const struct doc *replicas = doc_path_get(&step->wanted, "spec replicas");
+    const struct doc *autoscaler = replicas != NULL && !planner->options->is_exact
+                                       ? planned_autoscaler(planner, subject)
+                                       : NULL;
+    const struct doc *limit = GET(autoscaler, HorizontalPodAutoscalerSpec.maxReplicas);
+
+    if (limit != NULL && GET_INT(&step->wanted, Workload.spec.replicas) >
+                             GET_INT(autoscaler, HorizontalPodAutoscalerSpec.maxReplicas)) {
+        doc_path_set(planner->tree, &step->wanted, "spec replicas", limit);
+        rollback_add_note(planner->tree, step,
+            bytes_of_string("the replica count is the maximum of its HorizontalPodAutoscaler"));
+    }
+}
