@@ -15,7 +15,7 @@ from tests import ROOT
 from tests.e2e import server_group
 from tests.e2e.contention import burst, pools
 
-WRITERS = 500
+WRITERS, QUICK_WRITERS = 500, 100
 # A case with a quota, the same without one, and the highest ratio of one metric.
 TARGETS = (("deployments_with_quota", "deployments", "time", 1.5),
            ("api_pods_with_quota", "api_pods", "CPU", 2.0))
@@ -25,15 +25,15 @@ ROW = "%-28s%10s%10s%20s"
 Figures = dict[str, float]
 
 
-def measure(reckon: str, case: Callable[[Any, int], None], rounds: int) -> Figures:
-    costs = []
-    for _ in range(rounds):
+def measure(reckon: str, case: Callable[[Any, int], None], is_quick: bool) -> Figures:
+    costs, writers = [], QUICK_WRITERS if is_quick else WRITERS
+    for _ in range(1 if is_quick else 5):
         with reckon_server(reckon, *burst.SERVER_FLAGS) as server, \
                 burst.Lab(server.group, 1, "shop", server.total_cpu) as lab:
-            case(lab, WRITERS)
+            case(lab, writers)
             costs.append(lab.cost)
     seconds, cpu, entries = (float(statistics.median(values)) for values in zip(*costs))
-    return {"time": 1000 * seconds, "CPU": 1000 * cpu, "entries": entries / WRITERS}
+    return {"time": 1000 * seconds, "CPU": 1000 * cpu, "entries": entries / writers}
 
 
 def report(name: str, results: dict[str, Figures], out: TextIO) -> None:
@@ -52,7 +52,8 @@ def report(name: str, results: dict[str, Figures], out: TextIO) -> None:
 def main() -> None:
     cases = {case.__name__: case for case in pools.CASES}
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="one round, and no limit on ratios")
+    parser.add_argument("--quick", action="store_true",
+                        help="100 writers, one round, and no limit on the ratios")
     parser.add_argument("--reckon", default=str(ROOT / "build/release/reckon"))
     parser.add_argument("--only", choices=cases, action="append")
     parser.add_argument("--out", default="/dev/null")
@@ -62,7 +63,7 @@ def main() -> None:
     print(ROW % ("case", "time, ms", "CPU, ms", "entries per writer"))
     with open(options.out, "w", encoding="utf-8") as out:
         for name in options.only or cases:
-            results[name] = measure(options.reckon, cases[name], 1 if options.quick else 5)
+            results[name] = measure(options.reckon, cases[name], options.quick)
             report(name, results, out)
     missed = ["%s (%s)" % (name, metric) for name, control, metric, ratio in TARGETS
               if {name, control} <= set(results)
