@@ -28,9 +28,9 @@ static void undelete_with_maximum(const char *patch, const char *replicas)
 {
     rollback_rig_create("deployments/web", SPEC);
     rollback_rig_patch("deployments/web", "{\"spec\":{\"replicas\":3}}");
-    rollback_rig_create(
-        "horizontalpodautoscalers/web", "spec: {maxReplicas: 9, scaleTargetRef: {apiVersion: "
-                                        "apps/v1, kind: Deployment, name: web}}");
+    rollback_rig_create("horizontalpodautoscalers/web",
+        "spec: {maxReplicas: 9, scaleTargetRef: {apiVersion: "
+        "apps/v1, kind: Deployment, name: web}}");
     rollback_rig_mark();
     rollback_rig_delete("deployments/web");
     rollback_rig_patch("horizontalpodautoscalers/web", patch);
