@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "support/own_network.h"
 #include "support/polling.h"
 
 enum { WORDS_MAX = 34 };
@@ -30,8 +31,20 @@ static void remove_tree(const char *path)
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
+/* A stopped server must find its port free again, so other tests must not share the ports. */
+static void isolate_ports(void)
+{
+    static bool is_tried;
+
+    if (!is_tried && geteuid() == 0) {
+        (void)own_network_enter();
+    }
+    is_tried = true;
+}
+
 void reckon_rig_init(struct reckon_rig *rig, const char *program)
 {
+    isolate_ports();
     memset(rig, 0, sizeof *rig);
     rig->program = program;
     snprintf(rig->dir, sizeof rig->dir, "/tmp/reckon-rig-XXXXXX");
@@ -110,11 +123,25 @@ int reckon_rig_await_end(struct reckon_rig *rig, int number)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
+static void print_daemon_log(const struct reckon_rig *rig, int number)
+{
+    char text[400];
+    FILE *file;
+
+    snprintf(text, sizeof text, "%s/%d.trace", rig->dir, number);
+    file = fopen(text, "r");
+    assert_non_null(file);
+    while (fgets(text, sizeof text, file) != NULL) {
+        fputs(text, stderr);
+    }
+    fclose(file);
+}
+
 int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
 {
     /* With the default of 150 ms, a busy machine causes elections that the tests do not expect. */
     const char *words[WORDS_MAX] = {"--election-ms", "1000"};
-    int count = 2;
+    int count = 2, code;
     int ends[2];
     bool has_metrics = false, has_api = false;
     va_list flags;
@@ -148,8 +175,12 @@ int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
         exec_server(rig, number, ends[1], words);
     }
     close(ends[1]);
-    return await_serving(rig, number, ends[0], has_metrics) ? RECKON_RIG_SERVING
-                                                            : reckon_rig_await_end(rig, number);
+    if (await_serving(rig, number, ends[0], has_metrics)) {
+        return RECKON_RIG_SERVING;
+    }
+    code = reckon_rig_await_end(rig, number);
+    print_daemon_log(rig, number);
+    return code;
 }
 
 /* Wait until a server has stored the membership with `voter`, and is connected to its peers. */
@@ -185,20 +216,6 @@ void reckon_rig_start_cluster(struct reckon_rig *rig, int count)
     for (int i = 1; count > 1 && i <= count; i++) {
         await_membership(rig, i, voter);
     }
-}
-
-static void print_daemon_log(const struct reckon_rig *rig, int number)
-{
-    char text[400];
-    FILE *file;
-
-    snprintf(text, sizeof text, "%s/%d.trace", rig->dir, number);
-    file = fopen(text, "r");
-    assert_non_null(file);
-    while (fgets(text, sizeof text, file) != NULL) {
-        fputs(text, stderr);
-    }
-    fclose(file);
 }
 
 int reckon_rig_stop(struct reckon_rig *rig, int number, int signal)
