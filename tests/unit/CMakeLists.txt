@@ -28,7 +28,7 @@ string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_li
 # under ./check --long.
 string(JOIN "|" any_seed "^base/(heap|doc_json_property)$" "^state/(state|image|index|occupancy)$"
     "^log/(inflight|store_tail|journal|recent|link_sim|columns/entry_columns)$"
-    "/(query_why|node_cache|log_outcome)$")
+    "/(query_why|node_cache|log_outcome|rolling)$")
 
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
 include_directories(${tests_dir})
@@ -116,9 +116,6 @@ foreach(source ${sources})
     set(seed ${fixed_seed_unless_long})
     if(name MATCHES ${any_seed})
         set(seed "")
-    elseif(name STREQUAL "controllers/rolling")
-        # With other seeds, some runs never settle, or miss a bound of the rollout by one pod.
-        set(seed ${fixed_seed})
     endif()
     add_test(NAME ${name} COMMAND ${command})
     set_tests_properties(${name} PROPERTIES LABELS "unit;quick" ${computes} ${seed}
