@@ -12,10 +12,10 @@
  * the IPAddress of a new Service; all take effect together or not at all.
  *
  * The module reads an immutable view and takes no locks. Each write requires its object to be as
- * the view shows it, so the second of two conflicting commands fails and is rebuilt. It does no I/O
- * either: a write that needs a webhook returns ERR_PENDING, and the caller repeats it once the
- * response is cached. Times and random values are fixed here, which keeps applying the log
- * deterministic.
+ * the view shows it, so the second of two conflicting commands fails and is rebuilt. Only charges
+ * to a quota are exempt (admission/admission_quota.h). The module does no I/O either: a write that
+ * needs a webhook returns ERR_PENDING, and the caller repeats it once the response is cached. Times
+ * and random values are fixed here, which keeps applying the log deterministic.
  *
  * Owner    the caller's storage; all results belong to the arena.
  * Thread   any: pure functions of their input, which includes the random seed.

@@ -2,11 +2,11 @@
 /*
  * ResourceQuota admission: tracks the quota that a command consumes and releases.
  *
- * A command that creates, updates or deletes an object counted by a ResourceQuota also writes the
- * quota's new usage, on condition that the quota is still as the view shows it. If two commands
- * rely on the same remaining quota, the second fails and is rebuilt from a newer view. A quota is
- * therefore never exceeded, and its status is updated in the same log entry. Nothing is counted in
- * a terminating namespace.
+ * A command that creates, updates or deletes an object counted by a ResourceQuota also adds the
+ * difference to the quota's usage. The leader lets concurrent charges pass while all of them fit
+ * (state/quota/quota_ledger.h); otherwise the later one fails and is rebuilt from a newer view. A
+ * quota is therefore never exceeded, and its status is updated in the same log entry. Nothing is
+ * counted in a terminating namespace.
  *
  * Owner    the command (writing.h); recorded usage belongs to its arena.
  * Thread   any: a function of its input.

@@ -4,7 +4,8 @@
  * is built, admitted and validated as if it had been committed.
  *
  * The merged command writes each object once, in its final form. It requires every object that any
- * of the commands wrote or guarded to be as it was before the first.
+ * of the commands wrote or guarded to be as it was before the first. A quota that they only charged
+ * gets one charge for the sum, which the leader may exempt from that (state/quota/quota_ledger.h).
  *
  * Owner    the caller's storage; init/deinit. Operations point into the batch's objects.
  * Thread   any: pure functions.
