@@ -15,6 +15,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/selector_index.h"
+#include "state/view_owner.h"
 
 /* -- Change handlers --------------------------------------------------------------------------- */
 
@@ -224,7 +225,7 @@ enum err claims_find(struct claims *out_claims, const struct claims_query *query
     enum err err = ERR_OK;
 
     *out_claims = (struct claims){0};
-    view_find(&walk, query->input->view, INDEX_BY_OWNER, lookup_uid(query->object));
+    view_find_dependents(&walk, query->input->view, query->object);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
         if (!is_of_kind(object, query->member_kind) ||
             !lookup_is_controlled_by(object, query->object)) {

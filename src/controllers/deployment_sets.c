@@ -14,6 +14,7 @@
 #include "schema/label_selector.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 /* As Kubernetes: how long the list of a ReplicaSet's earlier revisions may grow. */
 enum { REVISIONS_BEFORE_MAX = 2000 };
@@ -442,7 +443,7 @@ static enum err find_unavailable(struct deployment_pass *pass, const struct depl
     struct owned_pod pod;
     uint32_t room = 0;
 
-    view_find(&walk, pass->input->view, INDEX_BY_OWNER, lookup_uid(set->object));
+    view_find_dependents(&walk, pass->input->view, set->object);
     while (next_pod(&walk, set->object, &pod)) {
         room++;
     }
@@ -452,7 +453,7 @@ static enum err find_unavailable(struct deployment_pass *pass, const struct depl
     if (out_pods->items == NULL) {
         return arena_refusal(pass->tree.arena, (room + 1) * sizeof *out_pods->items);
     }
-    view_find(&walk, pass->input->view, INDEX_BY_OWNER, lookup_uid(set->object));
+    view_find_dependents(&walk, pass->input->view, set->object);
     while (next_pod(&walk, set->object, &pod)) {
         if (pod_facts_is_active(&pod.facts)) {
             ++*out_active;
@@ -617,7 +618,7 @@ static bool has_running_pod(const struct deployment_pass *pass, const struct obj
     struct index_walk walk;
     struct owned_pod pod;
 
-    view_find(&walk, pass->input->view, INDEX_BY_OWNER, lookup_uid(set));
+    view_find_dependents(&walk, pass->input->view, set);
     while (next_pod(&walk, set, &pod)) {
         if (!pod.facts.is_finished) {
             return true;

@@ -21,6 +21,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_owner.h"
 
 #define FOREGROUND "foregroundDeletion"
 #define ORPHAN "orphan"
@@ -116,7 +117,7 @@ static bool owns_anything(const struct object *object, const struct view *view)
 {
     struct index_walk walk;
 
-    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&walk, view, object);
     return index_walk_next(&walk) != NULL;
 }
 
@@ -127,7 +128,7 @@ static void touch_dependents(
     struct index_walk walk;
     const struct object *dependent;
 
-    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(owner));
+    view_find_dependents(&walk, view, owner);
     while ((dependent = index_walk_next(&walk)) != NULL) {
         if (owns_anything(dependent, view)) {
             reactor_touch_first(touch, object_key_encoded(dependent));
@@ -252,7 +253,7 @@ static enum err push_waiter(
         return arena_refusal(looking->input->arena, sizeof *waiter);
     }
     *waiter = (struct waiter){.object = object, .before = *last};
-    view_find(&waiter->walk, looking->input->view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&waiter->walk, looking->input->view, object);
     *last = waiter;
     return ERR_OK;
 }
@@ -375,7 +376,7 @@ static enum err orphan_dependents(struct looking *looking)
     size_t size = 0;
     enum err err = ERR_OK;
 
-    view_find(&walk, looking->input->view, INDEX_BY_OWNER, lookup_uid(looking->object));
+    view_find_dependents(&walk, looking->input->view, looking->object);
     while (err == ERR_OK && looking->reaction->decisions_count < DEPENDENTS_MAX &&
            size <= REACTION_BATCH_SIZE_MAX && (dependent = index_walk_next(&walk)) != NULL) {
         uint32_t earlier = looking->reaction->decisions_count;
@@ -493,7 +494,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor garbage_reactor = {.name = "generic-garbage-collector",
-    .version = 4,
+    .version = 5,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

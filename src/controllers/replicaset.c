@@ -12,6 +12,7 @@
 #include "schema/tree.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 enum {
     CREATE_MAX = 200, /* Of one command; the next follows at once. */
@@ -179,7 +180,7 @@ static void count_pods_of(struct sync *sync, const struct object *set)
     struct index_walk walk;
     const struct object *object;
 
-    view_find(&walk, sync->input->view, INDEX_BY_OWNER, bytes_of(object_uid(set), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, sync->input->view, set);
     while ((object = index_walk_next(&walk)) != NULL) {
         if (is_pod_here(sync, object)) {
             count_neighbour(sync, object);
@@ -198,7 +199,7 @@ static void count_neighbours(struct sync *sync)
         count_pods_of(sync, sync->object);
         return;
     }
-    view_find(&walk, sync->input->view, INDEX_BY_OWNER, bytes_of(owner.uid, OBJECT_UID_SIZE));
+    view_find_siblings(&walk, sync->input->view, object_namespace(sync->object), owner.uid);
     while ((object = index_walk_next(&walk)) != NULL) {
         struct object_key key;
         if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
@@ -397,7 +398,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor replicaset_reactor = {.name = "replicaset-controller",
-    .version = 3,
+    .version = 4,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -12,16 +12,21 @@
 #include "state/rbac/rbac_usage.h"
 #include "state/selector_index.h"
 #include "state/view_deletion.h"
+#include "state/view_owner.h"
 
 enum {
     PREFIX_MAX = OBJECT_KEY_NAME_MAX + 2,
     PRIORITY_SIZE = 8,
+    BY_OWNER = 1,
+    OWNER_SIZE = OBJECT_UID_SIZE + 8, /* The UID, and the hash of the dependent's namespace. */
     PLACES_MAX = OBJECT_PEEK_OWNERS_MAX + INDEX_LABELS_MAX + 5
 };
 
 _Static_assert(
     PREFIX_MAX + INDEX_ORDER_SIZE <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
-_Static_assert(1 + OBJECT_UID_SIZE <= PREFIX_MAX, "a prefix has room for a uid");
+_Static_assert(1 + OWNER_SIZE <= PREFIX_MAX, "a prefix has room for an owner");
+
+static const uint8_t seed[SIPHASH_KEY_SIZE];
 
 /* What an entry is found by. */
 struct place {
@@ -91,7 +96,6 @@ static bool read_key(
 struct bytes index_label(struct bytes namespace, struct bytes key, struct bytes value,
     uint8_t out_text[INDEX_LABEL_SIZE])
 {
-    static const uint8_t seed[SIPHASH_KEY_SIZE];
     uint8_t parts[3 * INDEX_LABEL_SIZE];
 
     bytes_put_key_u64(parts, siphash(seed, namespace));
@@ -173,15 +177,34 @@ static void add_waiting(struct places *places, int64_t number)
     add_place(places, INDEX_WAITING, bytes_of(priority, sizeof priority));
 }
 
-/* Returns whether one of them controls the object. */
-static bool add_owners(struct places *places, struct bytes packed)
+static struct bytes owner_value(
+    const uint8_t uid[OBJECT_UID_SIZE], struct bytes namespace, uint8_t out_value[OWNER_SIZE])
 {
+    memcpy(out_value, uid, OBJECT_UID_SIZE);
+    bytes_put_key_u64(out_value + OBJECT_UID_SIZE, siphash(seed, namespace));
+    return bytes_of(out_value, OWNER_SIZE);
+}
+
+void index_owner_id(
+    const uint8_t uid[OBJECT_UID_SIZE], struct bytes namespace, uint8_t out_id[OBJECT_UID_SIZE])
+{
+    uint8_t value[OWNER_SIZE];
+
+    memcpy(out_id, uid, OBJECT_UID_SIZE / 2);
+    bytes_put_key_u64(
+        out_id + OBJECT_UID_SIZE / 2, siphash(seed, owner_value(uid, namespace, value)));
+}
+
+/* Returns whether one of them controls the object. */
+static bool add_owners(struct places *places, struct bytes packed, struct bytes namespace)
+{
+    uint8_t value[OWNER_SIZE];
     struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
     uint32_t count = object_peek_owners_in(packed, owners);
     bool is_managed = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        add_place(places, INDEX_BY_OWNER, bytes_of(owners[i].uid, OBJECT_UID_SIZE));
+        add_place(places, (enum index_by)BY_OWNER, owner_value(owners[i].uid, namespace, value));
         is_managed = is_managed || owners[i].is_controller;
     }
     return is_managed;
@@ -221,7 +244,7 @@ static void add_metadata(struct places *places, const struct object *object)
             continue;
         }
         if (bytes_are_equal(name, bytes_of_string("ownerReferences"))) {
-            add_owners(places, value);
+            add_owners(places, value, object_namespace(object));
         } else if (bytes_are_equal(name, bytes_of_string("finalizers"))) {
             add_mark(places, object, VIEW_DELETION_FINALIZERS);
         } else if (bytes_are_equal(name, bytes_of_string("deletionTimestamp"))) {
@@ -240,7 +263,7 @@ static void find_places_of_pod(
     if (pod == NULL) {
         return;
     }
-    is_managed = add_owners(out_places, pod->owners);
+    is_managed = add_owners(out_places, pod->owners, namespace);
     add_place(out_places, INDEX_BY_NODE, pod->node);
     add_labels(out_places, pod->labels, namespace);
     if (pod->node.size == 0 && !pod->is_finished && !pod->has_gates && !pod->is_ending) {
@@ -400,6 +423,16 @@ void index_walk_init(struct index_walk *walk, const struct index *index,
         (uint16_t)(place.size + INDEX_ORDER_SIZE + (by == INDEX_WAITING ? PRIORITY_SIZE : 0));
     memcpy(walk->prefix, place.base, place.size);
     object_map_seek(&walk->cursor, &index->map, bytes_of(walk->prefix, walk->prefix_size));
+}
+
+void index_walk_owned(struct index_walk *walk, const struct index *index,
+    const struct object_map *map, const uint8_t uid[OBJECT_UID_SIZE], const struct bytes *namespace)
+{
+    uint8_t value[OWNER_SIZE];
+
+    index_walk_init(walk, index, map, (enum index_by)BY_OWNER,
+        namespace == NULL ? bytes_of(uid, OBJECT_UID_SIZE) : owner_value(uid, *namespace, value));
+    walk->key_size = 1 + OWNER_SIZE + INDEX_ORDER_SIZE;
 }
 
 struct object *index_walk_next(struct index_walk *walk)

@@ -27,8 +27,8 @@ struct index {
 
 /* How objects are found. */
 enum index_by {
-    INDEX_BY_OWNER = 1, /* Objects with an owner reference to a uid: its 16 bytes. */
-    INDEX_BY_NODE,      /* Pods by spec.nodeName; "" finds those that are on none. */
+    /* 1 is the index by owner, which only view_owner.h reads. */
+    INDEX_BY_NODE = 2,  /* Pods by spec.nodeName; "" finds those that are on none. */
     INDEX_BY_NOBODY,    /* Pods without a controller, by their namespace. */
     INDEX_BY_LABEL,     /* Pods by their labels, as index_label() writes one; index_labels_all()
                            finds those that have too many. Some others may be found as well. */
@@ -81,6 +81,16 @@ struct index_walk {
 /* Walk the objects of `map` that `value` finds; a value that is too long finds none. */
 void index_walk_init(struct index_walk *walk, const struct index *index,
     const struct object_map *map, enum index_by by, struct bytes value);
+
+/* Walk the objects in `namespace` that have an owner reference to `uid`, or with NULL those in all
+ * namespaces and outside of them, one namespace after the other. Use view_owner.h. */
+void index_walk_owned(struct index_walk *walk, const struct index *index,
+    const struct object_map *map, const uint8_t uid[OBJECT_UID_SIZE],
+    const struct bytes *namespace);
+
+/* An ID for the owner `uid` that differs between namespaces, for counting its pods. */
+void index_owner_id(
+    const uint8_t uid[OBJECT_UID_SIZE], struct bytes namespace, uint8_t out_id[OBJECT_UID_SIZE]);
 
 /* The next object, which is the map's; NULL at the end. */
 struct object *index_walk_next(struct index_walk *walk);

@@ -232,7 +232,7 @@ static void classify_pod(const struct update *update, struct arena *arena)
         return;
     }
     if (object_peek_controller(update->pod->pod, &controller)) {
-        memcpy(id, controller.uid, OBJECT_UID_SIZE);
+        index_owner_id(controller.uid, update->namespace, id);
     }
     bytes_put_u64(
         id + OBJECT_UID_SIZE, XXH3_64bits_withSeed(packed.base, packed.size,
@@ -399,10 +399,10 @@ bool occupancy_next_kin(struct occupancy_walk *walk, struct occupancy_kin *out_c
 }
 
 void occupancy_walk_places(
-    struct occupancy_walk *walk, const struct index *index, struct bytes class_or_uid)
+    struct occupancy_walk *walk, const struct index *index, struct bytes class_or_owner)
 {
     walk->prefix = begin_key(TABLE_PLACEMENT);
-    add_bytes(&walk->prefix, class_or_uid);
+    add_bytes(&walk->prefix, class_or_owner);
     begin_walk(walk, index);
 }
 

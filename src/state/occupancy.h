@@ -65,8 +65,8 @@ bool occupancy_next_other(struct occupancy_walk *walk, struct footprint_amount *
 
 struct occupancy_kin {
     struct bytes namespace;
-    /* The class ID, OCCUPANCY_KIN_SIZE bytes. It starts with the controller's UID, or with zeros if
-     * the pods have no controller. */
+    /* The class ID, OCCUPANCY_KIN_SIZE bytes. It starts with the controller's index_owner_id(), or
+     * with zeros if the pods have no controller. */
     struct bytes id;
     struct bytes packed; /* A MessagePack pod with only its labels, ports and pod affinity. */
 };
@@ -84,9 +84,9 @@ struct occupancy_place {
 };
 
 /* Iterate over the nodes that have pods of a class, given its ID, or of a controller, given its
- * UID. */
+ * index_owner_id(). */
 void occupancy_walk_places(
-    struct occupancy_walk *walk, const struct index *index, struct bytes class_or_uid);
+    struct occupancy_walk *walk, const struct index *index, struct bytes class_or_owner);
 bool occupancy_next_place(struct occupancy_walk *walk, struct occupancy_place *out_placement);
 
 #endif

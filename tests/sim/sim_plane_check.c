@@ -17,6 +17,7 @@
 #include "schema/tree.h"
 #include "sim/sim_plane.h"
 #include "state/object_doc.h"
+#include "state/view_owner.h"
 
 enum { ARENA_MAX = 64 << 20 };
 
@@ -55,7 +56,7 @@ static struct counts count_pods(struct look *look, const struct object *set)
     struct index_walk walk;
     struct object *object;
 
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(set), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, set);
     while ((object = index_walk_next(&walk)) != NULL) {
         struct pod_facts facts;
 
@@ -166,7 +167,7 @@ static struct counts count_all(struct look *look, const struct object *deploymen
     struct index_walk walk;
     struct object *set;
 
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(deployment), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, deployment);
     while ((set = index_walk_next(&walk)) != NULL) {
         struct counts counts = count_pods(look, set);
 

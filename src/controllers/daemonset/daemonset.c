@@ -689,7 +689,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor daemonset_reactor = {.name = "daemonset-controller",
-    .version = 5,
+    .version = 6,
     .user = "system:serviceaccount:kube-system:daemon-set-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

@@ -20,6 +20,7 @@
 #include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 #define SCHEDULED_FOR "batch.kubernetes.io/cronjob-scheduled-timestamp"
 
@@ -123,7 +124,7 @@ static enum err find_children(struct visit *visit, const struct object *object)
     uint32_t capacity = 0;
     enum err err = ERR_OK;
 
-    view_find(&walk, visit->input->view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&walk, visit->input->view, object);
     while (index_walk_next(&walk) != NULL) {
         capacity++;
     }
@@ -131,7 +132,7 @@ static enum err find_children(struct visit *visit, const struct object *object)
     if (visit->children == NULL && capacity > 0) {
         return ERR_NO_MEMORY;
     }
-    view_find(&walk, visit->input->view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&walk, visit->input->view, object);
     while (err == ERR_OK && visit->count < capacity && (job = index_walk_next(&walk)) != NULL) {
         struct child *child = &visit->children[visit->count];
 
@@ -487,4 +488,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor cron_job_reactor = {
-    .name = "cronjob-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "cronjob-controller", .version = 4, .on_change = on_change, .react = react};

@@ -12,6 +12,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 #define OWN_NAME "kubernetes.io/job-controller"
 
@@ -49,7 +50,7 @@ static void enqueue_orphans(
     struct index_walk walk;
     const struct object *object;
 
-    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(job));
+    view_find_dependents(&walk, view, job);
     while ((object = index_walk_next(&walk)) != NULL) {
         if (text_is(lookup_key(object).resource, "pods")) {
             reactor_touch(touch, object_key_encoded(object));
@@ -295,4 +296,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor job_reactor = {
-    .name = "job-controller", .version = 5, .on_change = on_change, .react = react};
+    .name = "job-controller", .version = 6, .on_change = on_change, .react = react};

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 #include "state/view_resource.h"
 
 void lookup_list_resource(struct view_list *list, const struct view *view, const char *group,
@@ -100,5 +101,5 @@ bool lookup_is_controlled_by(const struct object *object, const struct object *o
     struct object_owner reference;
 
     return object_peek_controller(object, &reference) &&
-           memcmp(reference.uid, object_uid(owner), OBJECT_UID_SIZE) == 0;
+           object_is_owner(owner, object, reference.uid);
 }

@@ -47,7 +47,7 @@ bool lookup_is_finished(const struct object *pod);
 bool lookup_mentions(
     const struct object *object, const char *first, const char *second, const char *text);
 
-/* Whether the object's controller reference has the UID of `owner`. */
+/* Whether the object's controller reference means `owner`. */
 bool lookup_is_controlled_by(const struct object *object, const struct object *owner);
 
 #endif

@@ -153,7 +153,7 @@ enum err placement_read_pod(struct placement *placement, const struct object *ob
     out_pod->has_devices = tree_count(tree_at(out_pod->spec, "resourceClaims")) > 0;
     out_pod->has_owner = object_peek_controller(object, &controller);
     if (out_pod->has_owner) {
-        memcpy(out_pod->owner, controller.uid, sizeof out_pod->owner);
+        index_owner_id(controller.uid, key.namespace, out_pod->owner);
     }
     out_pod->kin.namespace = key.namespace;
     err = read_requests(placement, arena, out_pod);

@@ -182,7 +182,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor endpoint_reactor = {.name = "endpointslice-controller",
-    .version = 4,
+    .version = 5,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -17,6 +17,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 enum { SLICE_MAX = 100 };
 
@@ -217,7 +218,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     memcpy(&seed, object_uid(mirror.object), sizeof seed);
     name_suffix_init(&mirror.suffix, seed);
-    view_find(&mirror.existing, input->view, INDEX_BY_OWNER, lookup_uid(mirror.object));
+    view_find_dependents(&mirror.existing, input->view, mirror.object);
     mirror.labels = slice_labels_make(&mirror.tree, &mirror.endpoints, SLICE_LABELS_MIRROR);
     out_reaction->is_separate = true;
     subsets = should_mirror(&mirror) ? GET(&mirror.endpoints, Endpoints.subsets) : NULL;
@@ -235,7 +236,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor endpoint_mirror_reactor = {.name = "endpointslicemirroring-controller",
-    .version = 1,
+    .version = 2,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -19,6 +19,7 @@
 #include "schema/field/field.h"
 #include "schema/places.h"
 #include "state/object_doc.h"
+#include "state/view_owner.h"
 
 enum { SLICE_MAX = 100 }; /* Endpoints in one slice. */
 
@@ -173,7 +174,7 @@ static enum err read_slices(struct slices *slices)
     struct index_walk walk;
     enum err err = ERR_OK;
 
-    view_find(&walk, set->input->view, INDEX_BY_OWNER, lookup_uid(set->object));
+    view_find_dependents(&walk, set->input->view, set->object);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
         struct object_key key = lookup_key(object);
         struct slice *slice;

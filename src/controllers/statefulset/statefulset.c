@@ -594,7 +594,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor statefulset_reactor = {.name = "statefulset-controller",
-    .version = 7,
+    .version = 8,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

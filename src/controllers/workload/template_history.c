@@ -17,6 +17,7 @@
 #include "schema/schema_default.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 #define STATEFUL_HASH_LABEL "controller.kubernetes.io/hash"
 
@@ -49,7 +50,7 @@ static enum err adopt_revisions(
     struct index_walk walk;
     struct claims claims;
 
-    view_find(&walk, owner->input->view, INDEX_BY_OWNER, lookup_uid(owner->object));
+    view_find_dependents(&walk, owner->input->view, owner->object);
     while ((found = index_walk_next(&walk)) != NULL) {
         if (is_revision(found)) {
             return ERR_OK;
@@ -104,7 +105,7 @@ static enum err collect(struct template_history *history, const struct object *o
     uint32_t capacity = 0;
     enum err err = ERR_OK;
 
-    view_find(&walk, history->input->view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&walk, history->input->view, object);
     while ((found = index_walk_next(&walk)) != NULL) {
         capacity += is_revision(found);
     }
@@ -113,7 +114,7 @@ static enum err collect(struct template_history *history, const struct object *o
     if (history->items == NULL && capacity > 0) {
         return ERR_NO_MEMORY;
     }
-    view_find(&walk, history->input->view, INDEX_BY_OWNER, lookup_uid(object));
+    view_find_dependents(&walk, history->input->view, object);
     while (err == ERR_OK && history->count < capacity && (found = index_walk_next(&walk)) != NULL) {
         struct template_revision *revision = &history->items[history->count];
 

@@ -8,6 +8,7 @@
 #include "schema/groups/metrics/measurement.h"
 #include "state/footprint.h"
 #include "state/object_figures.h"
+#include "state/view_owner.h"
 
 enum { MILLICORES_MAX = 10000000, MEBIBYTE = 1 << 20, PODS_MAX = 256, OWNER_DEPTH_MAX = 2 };
 
@@ -97,7 +98,7 @@ static void measure(struct peak *peak, const struct object *object, int depth)
         measure_pod(peak, object);
         return;
     }
-    view_find(&owned, peak->view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&owned, peak->view, object);
     while (depth < OWNER_DEPTH_MAX && peak->pods < PODS_MAX &&
            (object = index_walk_next(&owned)) != NULL) {
         measure(peak, object, depth + 1);

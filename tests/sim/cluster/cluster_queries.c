@@ -11,6 +11,7 @@
 #include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 enum { ARENA_MAX = 64 << 20, TEXT_MAX = 512, FALL_MS = 2000 };
 
@@ -234,7 +235,7 @@ struct kube_sim_counts kube_sim_count(struct cluster_queries *look, const struct
     struct index_walk walk;
     struct object *object;
 
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(owner), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, owner);
     while ((object = kube_sim_next_pod(&walk)) != NULL) {
         struct pod_facts facts;
 
@@ -279,7 +280,7 @@ struct kube_sim_rollout kube_sim_rollout_of(
         rollout.most = replicas + rolling.surge;
         rollout.least = replicas - rolling.unavailable;
     }
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(owner), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, owner);
     while ((object = index_walk_next(&walk)) != NULL) {
         struct doc set = kube_sim_read(look, object);
         struct kube_sim_counts counts = kube_sim_count(look, object);

@@ -11,6 +11,7 @@
 #include "sim/cluster/profile/quota_oracle.h"
 #include "sim/cluster/stalls/stall_detector.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 enum { STILL_MS = 20000, REVISIONS_MAX = 64, REASON_SIZE = 256 };
 
@@ -47,8 +48,7 @@ static void look_at_deployment(struct rest *rest, const struct object *object)
         (!tree_is_true(spec, "paused") && tree_int(status, "updatedReplicas") != replicas)) {
         miss(rest, "the Deployment %.*s is not complete", TEXT_OF(name));
     }
-    view_find(
-        &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, rest->look.view, object);
     while ((set = index_walk_next(&walk)) != NULL) {
         struct doc other = kube_sim_read(&rest->look, set);
 
@@ -108,8 +108,7 @@ static void look_at_cron_job(struct rest *rest, const struct object *object)
     int64_t count = 0;
     struct index_walk walk;
 
-    view_find(
-        &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, rest->look.view, object);
     while (index_walk_next(&walk) != NULL) {
         count++;
     }
@@ -199,8 +198,7 @@ static void look_at_history(struct rest *rest, const struct object *object)
     } else {
         most++; /* A DaemonSet's status does not name its newest revision. */
     }
-    view_find(
-        &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, rest->look.view, object);
     while ((other = index_walk_next(&walk)) != NULL) {
         struct object_key key;
         struct bytes name;
@@ -245,8 +243,7 @@ static void look_at_service(struct rest *rest, const struct object *object)
     struct index_walk walk;
     struct object *slice;
 
-    view_find(
-        &walk, rest->look.view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, rest->look.view, object);
     while ((slice = index_walk_next(&walk)) != NULL) {
         struct doc other = kube_sim_read(&rest->look, slice);
 

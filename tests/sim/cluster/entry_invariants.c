@@ -8,6 +8,7 @@
 #include "base/uuid.h"
 #include "sim/cluster/cluster_queries.h"
 #include "sim/cluster/rollback_sim.h"
+#include "state/view_owner.h"
 
 /* -- Pod uniqueness ---------------------------------------------------------------------------- */
 
@@ -42,7 +43,7 @@ static void check_slot(struct cluster_queries *look, const struct object *contro
     struct object *object;
     int64_t count = 0;
 
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(controller), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, controller);
     while ((object = kube_sim_next_pod(&walk)) != NULL) {
         struct pod_facts facts;
 
@@ -110,7 +111,7 @@ static void check_new_job(struct cluster_queries *look, const struct object *obj
         return;
     }
     owner = kube_sim_read(look, controller);
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(controller), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, controller);
     while ((other = index_walk_next(&walk)) != NULL) {
         struct doc doc = kube_sim_read(look, other);
 

@@ -7,6 +7,7 @@
 #include "schema/quantity.h"
 #include "sim/cluster/cluster_queries.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 static bool is_owned_by(const struct object *object, const struct object *owner)
 {
@@ -82,8 +83,7 @@ static bool is_taken_over(
     struct object *object;
     bool is_found = false;
 
-    view_find(
-        &walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(roster->object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, roster->object);
     while (!is_found && (object = kube_sim_next_pod(&walk)) != NULL) {
         struct doc other = kube_sim_read(look, object);
         struct pod_facts facts;
@@ -115,7 +115,7 @@ static void check_update(
     if (taken == 0) {
         return;
     }
-    view_find(&walk, look->view, INDEX_BY_OWNER, bytes_of(object_uid(object), OBJECT_UID_SIZE));
+    view_find_dependents(&walk, look->view, object);
     while ((pod = kube_sim_next_pod(&walk)) != NULL) {
         left += kube_sim_is_serving(pod) && is_rostered(look, &roster, pod);
     }

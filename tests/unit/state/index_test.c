@@ -84,14 +84,12 @@ static void make_body(char *out_text, size_t size, unsigned owner, bool is_contr
                     : "ab");
 }
 
-static unsigned count(const struct pair *pair, enum index_by by, struct bytes value)
+static unsigned count_walk(struct index_walk walk)
 {
-    struct index_walk walk;
     const struct object *object;
     uint64_t last = 0;
     unsigned found = 0;
 
-    index_walk_init(&walk, &pair->index, &pair->map, by, value);
     while ((object = index_walk_next(&walk)) != NULL) {
         assert_true(object_created_revision(object) > last);
         last = object_created_revision(object);
@@ -101,12 +99,23 @@ static unsigned count(const struct pair *pair, enum index_by by, struct bytes va
     return found;
 }
 
+static unsigned count(const struct pair *pair, enum index_by by, struct bytes value)
+{
+    struct index_walk walk;
+
+    index_walk_init(&walk, &pair->index, &pair->map, by, value);
+    return count_walk(walk);
+}
+
 static unsigned count_owned(const struct pair *pair, unsigned owner)
 {
+    const struct bytes namespace = bytes_of_string("default");
     uint8_t uid[OBJECT_UID_SIZE];
+    struct index_walk walk;
 
     uid_of(owner, uid);
-    return count(pair, INDEX_BY_OWNER, bytes_of(uid, sizeof uid));
+    index_walk_owned(&walk, &pair->index, &pair->map, uid, &namespace);
+    return count_walk(walk);
 }
 
 static void deinit(struct pair *pair)

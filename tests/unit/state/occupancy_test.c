@@ -208,9 +208,9 @@ TEST(equivalent_pods_share_one_group)
     "{'metadata': {'labels': {'n': '" label "'}, 'ownerReferences': [{'controller': true, "        \
     "'uid': '00000000-0000-4000-8000-000000000007'}]}, 'spec': {'nodeName': '" node "'}}"
 
-TEST(pods_of_one_controller_are_found_by_its_uid)
+TEST(pods_of_one_controller_are_found_only_in_its_namespace)
 {
-    uint8_t uid[OBJECT_UID_SIZE] = {[6] = 0x40, [8] = 0x80, [15] = 7};
+    uint8_t uid[OBJECT_UID_SIZE] = {[6] = 0x40, [8] = 0x80, [15] = 7}, id[OBJECT_UID_SIZE];
     struct occupancy_walk walk;
     struct occupancy_place place;
     struct world world = {0};
@@ -219,7 +219,9 @@ TEST(pods_of_one_controller_are_found_by_its_uid)
     put(&world, "x", "p1", OWNED("1", "a"));
     put(&world, "x", "p2", OWNED("2", "b"));
     put(&world, "x", "p3", ASKING("b") "}");
-    occupancy_walk_places(&walk, &world.index, bytes_of(uid, sizeof uid));
+    put(&world, "y", "p1", OWNED("1", "a"));
+    index_owner_id(uid, bytes_of_string("x"), id);
+    occupancy_walk_places(&walk, &world.index, bytes_of(id, sizeof id));
     while (occupancy_next_place(&walk, &place)) {
         count += (unsigned)place.pods;
     }

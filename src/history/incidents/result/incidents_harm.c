@@ -10,6 +10,7 @@
 #include "base/text_match.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
 static bool is_healthy(const struct object *object, struct arena *arena)
 {
@@ -53,7 +54,7 @@ static bool is_owned_by(const struct object *object, const struct object *owner)
     struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
 
     for (uint32_t count = object_peek_owners(object, owners); count-- > 0;) {
-        if (memcmp(owners[count].uid, object_uid(owner), OBJECT_UID_SIZE) == 0) {
+        if (object_is_owner(owner, object, owners[count].uid)) {
             return true;
         }
     }

@@ -17,6 +17,7 @@
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
+#include "state/view_owner.h"
 
 /* Collect the last versions of the recreated owners, by uid. */
 static enum err find_owners(const struct rollback_planner *planner, struct map *owners)
@@ -106,7 +107,8 @@ static bool is_deleted_with_owner(
     for (uint32_t i = 0; i < count; i++) {
         const struct object *owner = map_get(owners, bytes_of(references[i].uid, OBJECT_UID_SIZE));
 
-        if (owner != NULL && object_revision(owner) < released) {
+        if (owner != NULL && object_is_owner(owner, claim, references[i].uid) &&
+            object_revision(owner) < released) {
             return true;
         }
     }

@@ -6,12 +6,13 @@
 #include "history/rollback/plan/doc_path.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
+#include "state/view_owner.h"
 
-static bool has_others(const struct view *now, const uint8_t uid[UUID_SIZE])
+static bool has_others(const struct view *now, const struct doc *set, const uint8_t uid[UUID_SIZE])
 {
     struct index_walk walk;
 
-    view_find(&walk, now, INDEX_BY_OWNER, bytes_of(uid, UUID_SIZE));
+    view_find_siblings(&walk, now, GET_TEXT(set, Object.metadata.namespace), uid);
     return index_walk_next(&walk) != NULL;
 }
 
@@ -42,7 +43,8 @@ void rollback_siblings_shrink(
 
         if (GET_BOOL(owner, OwnerReference.controller) &&
             uuid_read(GET_TEXT(owner, OwnerReference.uid), uid) &&
-            (has_others(now, uid) || !is_sized(then, set, GET_TEXT(owner, OwnerReference.name)))) {
+            (has_others(now, set, uid) ||
+                !is_sized(then, set, GET_TEXT(owner, OwnerReference.name)))) {
             doc_path_set(tree, set, "spec replicas", &none);
             return;
         }

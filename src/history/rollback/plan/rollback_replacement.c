@@ -14,6 +14,7 @@
 #include "schema/field/field.h"
 #include "schema/schema_validate.h"
 #include "state/object_custom.h"
+#include "state/view_owner.h"
 
 enum { MESSAGE_MAX = 120, OWNER_DEPTH_MAX = 4 };
 
@@ -124,7 +125,7 @@ static bool has_dependents(const struct rollback_planner *planner, const struct 
     const struct object *object;
     struct index_walk walk;
 
-    view_find(&walk, planner->source->now, INDEX_BY_OWNER, lookup_uid(owner));
+    view_find_dependents(&walk, planner->source->now, owner);
     while ((object = index_walk_next(&walk)) != NULL) {
         if (!may_linger(planner, object)) {
             return true;

@@ -8,6 +8,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/view_owner.h"
 
 enum { SCRATCH_MAX = 64 << 20, OWNER_DEPTH_MAX = 6 };
 
@@ -67,7 +68,7 @@ static enum err add_claims(struct search *search)
     unsigned depth = 1;
     enum err err = ERR_OK;
 
-    view_find(&walks[0], view, INDEX_BY_OWNER, lookup_uid(search->step->now));
+    view_find_dependents(&walks[0], view, search->step->now);
     while (err == ERR_OK && depth > 0) {
         struct object *object = index_walk_next(&walks[depth - 1]);
         struct object_key key;
@@ -85,7 +86,7 @@ static enum err add_claims(struct search *search)
         } else if (key.group.size == 0 && text_is(key.resource, "pods")) {
             err = add_claims_of_pod(search, object);
         } else if (depth < OWNER_DEPTH_MAX) {
-            view_find(&walks[depth++], view, INDEX_BY_OWNER, lookup_uid(object));
+            view_find_dependents(&walks[depth++], view, object);
         }
     }
     return err;
@@ -111,7 +112,7 @@ static enum err examine_step(struct search *search)
     struct index_walk dependents;
     enum err err;
 
-    view_find(&dependents, search->outcome->before, INDEX_BY_OWNER, lookup_uid(step->now));
+    view_find_dependents(&dependents, search->outcome->before, step->now);
     if (tree_count(GET(&step->old, Object.status)) == 0 && index_walk_next(&dependents) == NULL) {
         return ERR_OK;
     }

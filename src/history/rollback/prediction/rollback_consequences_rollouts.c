@@ -6,6 +6,7 @@
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/view_owner.h"
 
 struct search {
     struct rollback *plan;
@@ -81,7 +82,7 @@ static enum err add_pods(const struct search *search, const struct object *owner
     struct index_walk walk;
     enum err err = ERR_OK;
 
-    view_find(&walk, search->outcome->settled, INDEX_BY_OWNER, lookup_uid(owner));
+    view_find_dependents(&walk, search->outcome->settled, owner);
     while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
         const struct object_key key = lookup_key(pod);
 
@@ -107,7 +108,7 @@ static enum err examine(struct search *search, const struct rollback_step *step)
     if (step->kind->builtin != KIND_DEPLOYMENT) {
         return add_pods(search, workload);
     }
-    view_find(&walk, search->outcome->settled, INDEX_BY_OWNER, lookup_uid(workload));
+    view_find_dependents(&walk, search->outcome->settled, workload);
     while (err == ERR_OK && (set = index_walk_next(&walk)) != NULL) {
         err = add_pods(search, set);
     }

@@ -12,6 +12,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/view_owner.h"
 
 #define CLAIMS "persistentvolumeclaims"
 #define VOLUMES "persistentvolumes"
@@ -209,7 +210,7 @@ static enum err add_postponed(const struct search *search, const struct object *
     if (!TEXT_IS(spec, StatefulSetSpec.persistentVolumeClaimRetentionPolicy.whenScaled, "Delete")) {
         return ERR_OK;
     }
-    view_find(&pods, settled, INDEX_BY_OWNER, lookup_uid(set));
+    view_find_dependents(&pods, settled, set);
     while (err == ERR_OK && (pod = index_walk_next(&pods)) != NULL) {
         if (text_is(lookup_key(pod).resource, "pods") && is_surplus(spec, pod)) {
             err = add_claims_of_pod(search, GET(spec, StatefulSetSpec.volumeClaimTemplates), pod);

@@ -19,6 +19,7 @@
 #include "state/quota/quota_ledger.h"
 #include "state/registry/type_registry.h"
 #include "state/state.h"
+#include "state/view_owner.h"
 #include "state/view_resource.h"
 
 enum {
@@ -163,7 +164,7 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
     struct view_list pods;
     struct object *object;
 
-    view_find(&dependents, view, INDEX_BY_OWNER, lookup_uid(owner));
+    view_find_dependents(&dependents, view, owner);
     while ((object = index_walk_next(&dependents)) != NULL) {
         wake(simulation, object, out_woken);
     }
