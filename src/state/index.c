@@ -12,7 +12,6 @@
 #include "state/rbac/rbac_usage.h"
 #include "state/selector_index.h"
 #include "state/view_deletion.h"
-#include "state/view_owner.h"
 
 enum {
     PREFIX_MAX = OBJECT_KEY_NAME_MAX + 2,
@@ -244,7 +243,11 @@ static void add_metadata(struct places *places, const struct object *object)
             continue;
         }
         if (bytes_are_equal(name, bytes_of_string("ownerReferences"))) {
-            add_owners(places, value, object_namespace(object));
+            struct object_key key;
+
+            if (object_key_decode(object_key_encoded(object), &key) == ERR_OK) {
+                add_owners(places, value, key.namespace);
+            }
         } else if (bytes_are_equal(name, bytes_of_string("finalizers"))) {
             add_mark(places, object, VIEW_DELETION_FINALIZERS);
         } else if (bytes_are_equal(name, bytes_of_string("deletionTimestamp"))) {
