@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/stream/node_request.h"
 
+#include "agent/c_string.h"
 #include "api/http/url.h"
 #include "base/text.h"
 
@@ -107,20 +108,15 @@ static enum err read_command(
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     for (unsigned i = 0; i < url->parameters_count; i++) {
-        struct bytes value = url->parameters[i].value;
-        char *word;
+        enum err err;
+
         if (!text_is(url->parameters[i].name, "command")) {
             continue;
         }
-        word = (char *)arena_alloc_text(arena, value.size + 1);
-        if (word == NULL) {
-            return error_set(error, ERR_NO_MEMORY, "out of memory");
+        err = c_string_copy(url->parameters[i].value, "command", arena, &words[count++], error);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (value.size > 0) {
-            memcpy(word, value.base, value.size);
-        }
-        word[value.size] = '\0';
-        words[count++] = word;
     }
     words[count] = NULL;
     request->command = words;
@@ -219,6 +215,9 @@ static bool is_figures(const struct url *url, enum stats_export_form *out_form)
 static enum err read_path(const struct http_head *head, const struct url *url,
     struct node_request *request, struct error *error)
 {
+    bool is_slis = url->segments_count == 2 && text_is(url->segments[0], "metrics") &&
+                   text_is(url->segments[1], "slis");
+
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (url->segments_count != paths[i].segments || !text_is(url->segments[0], paths[i].name)) {
             continue;
@@ -231,9 +230,8 @@ static enum err read_path(const struct http_head *head, const struct url *url,
                    ? ERR_OK
                    : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
-    if (text_is(url->segments[0], "logs") || text_is(url->path, "/metrics/slis") ||
-        is_figures(url, &request->form)) {
-        request->kind = text_is(url->path, "/metrics/slis") ? NODE_REQUEST_SLIS
+    if (text_is(url->segments[0], "logs") || is_slis || is_figures(url, &request->form)) {
+        request->kind = is_slis                             ? NODE_REQUEST_SLIS
                         : text_is(url->segments[0], "logs") ? NODE_REQUEST_HOST_LOG
                                                             : NODE_REQUEST_FIGURES;
         return text_is(head->method, "GET")
@@ -258,25 +256,45 @@ static enum err read_log_path(
     return path.size > 0 ? ERR_OK : error_set(error, ERR_NO_MEMORY, "out of memory");
 }
 
-const char *node_request_right(const struct http_head *head, const char *out_parts[2])
+static bool is_stream(enum node_request_kind kind)
 {
-    static const struct {
-        const char *path, *part, *other;
-        bool is_command;
-    } rights[] = {{"/metrics", "metrics", NULL, false}, {"/stats", "stats", NULL, false},
-        {"/healthz", "healthz", "proxy", false}, {"/pods", "pods", "proxy", false},
-        {"/configz", "configz", "proxy", false}, {"/logs", "log", NULL, false},
-        {"/exec/", "proxy", NULL, true}, {"/attach/", "proxy", NULL, true},
-        {"/portForward/", "proxy", NULL, true}, {"/tunnel/", "proxy", NULL, true},
-        {"", "proxy", NULL, false}};
-    size_t i = 0;
+    return kind == NODE_REQUEST_EXEC || kind == NODE_REQUEST_ATTACH ||
+           kind == NODE_REQUEST_FORWARD || kind == NODE_REQUEST_TUNNEL;
+}
 
-    while (!text_begins(head->target, rights[i].path)) {
-        i++;
+/* NULL if the request has no subresource of its own. */
+static const char *subresource_of(const struct node_request *request)
+{
+    switch (request->kind) {
+    case NODE_REQUEST_HEALTH:
+        return "healthz";
+    case NODE_REQUEST_PODS:
+        return "pods";
+    case NODE_REQUEST_CONFIG:
+        return "configz";
+    case NODE_REQUEST_HOST_LOG:
+        return "log";
+    case NODE_REQUEST_SLIS:
+        return "metrics";
+    case NODE_REQUEST_FIGURES:
+        return request->form == STATS_EXPORT_SUMMARY ? "stats" : "metrics";
+    default:
+        return NULL;
     }
-    out_parts[0] = rights[i].part;
-    out_parts[1] = rights[i].other;
-    return rights[i].is_command || text_is(head->method, "POST") ? "create" : "get";
+}
+
+const char *node_request_right(
+    struct bytes method, const struct node_request *request, const char *out_parts[2])
+{
+    const char *own = request == NULL ? NULL : subresource_of(request);
+    bool is_also_proxy = own != NULL && (request->kind == NODE_REQUEST_HEALTH ||
+                                            request->kind == NODE_REQUEST_PODS ||
+                                            request->kind == NODE_REQUEST_CONFIG);
+
+    out_parts[0] = own != NULL ? own : "proxy";
+    out_parts[1] = is_also_proxy ? "proxy" : NULL;
+    return text_is(method, "POST") || (request != NULL && is_stream(request->kind)) ? "create"
+                                                                                    : "get";
 }
 
 enum err node_request_decode(const struct http_head *head, uint64_t wall_ms, struct arena *arena,

@@ -61,9 +61,11 @@ struct node_request {
     struct ip ip; /* TUNNEL */
 };
 
-/* What it takes to ask that, as RBAC names it: the verb, and the parts of the node of which one is
- * enough. Constants; NULL behind the last part. */
-const char *node_request_right(const struct http_head *head, const char *out_parts[2]);
+/* The RBAC verb that a decoded request needs, and the node's subresources, of which one is enough.
+ * They are constants; the second may be NULL. `request` is NULL if decoding has failed: the right
+ * is then that to see the error. */
+const char *node_request_right(
+    struct bytes method, const struct node_request *request, const char *out_parts[2]);
 
 /* Read the target and the method of `head`; `wall_ms` is now. The error names what is wrong:
  * ERR_NOT_FOUND the path, ERR_UNSUPPORTED the method, ERR_INVALID a parameter; ERR_MALFORMED,

@@ -31,6 +31,11 @@ struct node_connection {
     struct buffer input;     /* Until it is served: the head, as far as it has come, and more. */
     size_t head_size;        /* Once it is whole. */
     struct node_plea *plea;  /* While ASKING. */
+    /* The request is decoded once, so that the one which is served is the one that was authorized.
+     */
+    struct node_request request;
+    struct error invalid; /* Why there is no `request`. Only an authorized client is told. */
+    struct arena arena;   /* Holds the request's strings until it is served. */
     enum phase phase;
     struct session *session;
 };
@@ -51,6 +56,7 @@ void node_connection_end(struct node_connection *connection)
     tls_pipe_destroy(&connection->pipe);
     env_timer_destroy(&connection->timer);
     buffer_deinit(&connection->input);
+    arena_deinit(&connection->arena);
     free(connection);
 }
 
@@ -167,35 +173,31 @@ static enum err begin_session(struct node_connection *connection, const struct h
 static enum err serve(
     struct node_connection *connection, const struct http_head *head, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct node_request request;
-    enum err err;
+    const struct node_request *request = &connection->request;
 
-    arena_init(&arena, ARENA_MAX);
-    err = node_request_decode(
-        head, env_wall_ms(connection->server->options.env), &arena, &request, error);
-    if (err == ERR_OK && request.kind == NODE_REQUEST_HEALTH) {
+    if (connection->invalid.code != ERR_OK) {
+        *error = connection->invalid;
+        return error->code;
+    }
+    if (request->kind == NODE_REQUEST_HEALTH) {
         health_metrics_record(&connection->server->health, HEALTH_HEALTHZ, HEALTH_PING, true);
         answer_health(connection);
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
     connection->phase = SERVING;
-    switch (request.kind) {
+    switch (request->kind) {
     case NODE_REQUEST_FIGURES:
     case NODE_REQUEST_SLIS:
-        return begin_figures(connection, &request, error);
+        return begin_figures(connection, request, error);
     case NODE_REQUEST_PODS:
     case NODE_REQUEST_CONFIG:
-        return begin_document(connection, &request, error);
+        return begin_document(connection, request, error);
     case NODE_REQUEST_HOST_LOG:
         return host_log_session_create(
-            &(struct session_options){.request = &request, .pipe = connection->pipe},
+            &(struct session_options){.request = request, .pipe = connection->pipe},
             connection->server->options.logs_dir, &connection->session, error);
     default:
-        return begin_session(connection, head, &request, error);
+        return begin_session(connection, head, request, error);
     }
 }
 
@@ -209,6 +211,7 @@ static void admit(struct node_connection *connection, const struct http_head *he
 
     connection->input = (struct buffer){0};
     err = serve(connection, head, &error);
+    arena_deinit(&connection->arena);
     if (err != ERR_OK) {
         refuse(connection, &error);
     } else if (size < input.size) {
@@ -257,7 +260,6 @@ static enum err look_at(const struct node_connection *connection, const struct h
                                        strcmp(peer->common_name, NODE_SERVER_CLIENT) == 0));
     question->peer = has_certificate ? peer : NULL;
     question->token = token_of(head);
-    question->verb = node_request_right(head, question->parts);
     return node_connection_is_revoked(connection) ||
                    (!*out_may && !has_certificate && question->token.size == 0)
                ? ERR_UNAUTHORIZED
@@ -275,6 +277,10 @@ static enum err authorize(
     if (err != ERR_OK) {
         return error_set(error, err, "Unauthorized");
     }
+    err = node_request_decode(head, env_wall_ms(connection->server->options.env),
+        &connection->arena, &connection->request, &connection->invalid);
+    question.verb = node_request_right(
+        head->method, err == ERR_OK ? &connection->request : NULL, question.parts);
     if (may) {
         admit(connection, head);
         return ERR_OK;
@@ -383,6 +389,7 @@ void node_connection_begin(struct node_server *server, struct env_stream *stream
         return;
     }
     connection->server = server;
+    arena_init(&connection->arena, ARENA_MAX);
     buffer_init(&connection->input, 2 * HTTP_HEAD_SIZE_MAX);
     list_push_back(&server->connections, &connection->link);
     server->connections_count++;

@@ -142,25 +142,35 @@ static void what_is_wrong_is_named(void **cmocka_state)
     }
 }
 
-static void the_right_follows_from_the_path(void **cmocka_state)
+static void the_right_follows_from_the_decoded_path(void **cmocka_state)
 {
     static const struct {
         const char *method, *target, *verb, *part, *other;
     } cases[] = {{"GET", "/metrics", "get", "metrics", NULL},
         {"GET", "/metrics/cadvisor", "get", "metrics", NULL},
+        {"GET", "/%6detrics/slis", "get", "metrics", NULL},
         {"GET", "/stats/summary", "get", "stats", NULL},
-        {"GET", "/healthz", "get", "healthz", "proxy"},
+        {"GET", "/healthz", "get", "healthz", "proxy"}, {"GET", "/pods", "get", "pods", "proxy"},
+        {"GET", "/configz", "get", "configz", "proxy"}, {"GET", "/%6cogs/", "get", "log", NULL},
         {"GET", "/containerLogs/a/b/c", "get", "proxy", NULL},
-        {"GET", "/exec/a/b/c", "create", "proxy", NULL},
+        {"GET", "/exec/a/b/c?command=a&output=1", "create", "proxy", NULL},
+        {"GET", "/%65xec/a/b/c?command=a&output=1", "create", "proxy", NULL},
+        {"GET", "/%61ttach/a/b/c?output=1", "create", "proxy", NULL},
+        {"GET", "/%70ortForward/a/b", "create", "proxy", NULL},
+        {"GET", "/%74unnel/a/b?ip=10.0.0.1&port=1", "create", "proxy", NULL},
+        {"GET", "/metrics/../exec/a/b/c", "get", "proxy", NULL},
         {"POST", "/anything", "create", "proxy", NULL}};
+    struct node_request request;
+    struct error error;
     const char *parts[2];
     (void)cmocka_state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        const struct http_head head = {
-            .method = bytes_of_string(cases[i].method), .target = bytes_of_string(cases[i].target)};
+        bool is_valid = decode(cases[i].method, cases[i].target, &request, &error) == ERR_OK;
 
-        assert_string_equal(node_request_right(&head, parts), cases[i].verb);
+        assert_string_equal(
+            node_request_right(bytes_of_string(cases[i].method), is_valid ? &request : NULL, parts),
+            cases[i].verb);
         assert_string_equal(parts[0], cases[i].part);
         assert_true(cases[i].other == NULL ? parts[1] == NULL : parts[1] != NULL);
     }
@@ -174,7 +184,7 @@ int main(void)
             a_command_keeps_its_words_and_loses_stderr_to_a_terminal, setup, teardown),
         cmocka_unit_test_setup_teardown(ports_come_one_by_one_or_in_a_list, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_wrong_is_named, setup, teardown),
-        cmocka_unit_test(the_right_follows_from_the_path),
+        cmocka_unit_test_setup_teardown(the_right_follows_from_the_decoded_path, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -93,9 +93,25 @@ static void a_client_that_follows_a_log_does_not_keep_the_server(void **cmocka_s
     node_rig_deinit(&rig);
 }
 
+static void there_is_no_profiling_endpoint(void **cmocka_state)
+{
+    struct node_rig rig;
+    (void)cmocka_state;
+
+    node_rig_init(&rig, true, NULL);
+    node_rig_ask(&rig, "/debug/pprof/profile", "", false);
+    assert_answer(&rig, 401, "Unauthorized");
+    node_rig_ask(&rig, "/debug/pprof/profile", "system:node:n", false);
+    assert_answer(&rig, 403, "only the API server may access");
+    node_rig_ask(&rig, "/debug/pprof/profile", "", true);
+    assert_answer(&rig, 404, "404 page not found");
+    node_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(there_is_no_profiling_endpoint),
         cmocka_unit_test(members_and_api_servers_are_served_and_others_refused),
         cmocka_unit_test(what_a_revoked_member_opened_is_closed),
         cmocka_unit_test(what_cannot_be_served_is_said),
