@@ -101,7 +101,9 @@ static bool receive(struct env_udp *udp)
         udp->on_received(udp->data, &peers[0], bytes_of(NULL, 0));
     }
     for (int i = 0; i < count && !udp->is_destroyed; i++) {
-        if ((headers[i].msg_hdr.msg_flags & MSG_TRUNC) == 0) {
+        bool looks_like_error = headers[i].msg_len == 0 && udp->outgoing == NULL;
+
+        if ((headers[i].msg_hdr.msg_flags & MSG_TRUNC) == 0 && !looks_like_error) {
             udp->world->has_happened = true;
             udp->on_received(udp->data, &peers[i], bytes_of(parts[i].iov_base, headers[i].msg_len));
         }

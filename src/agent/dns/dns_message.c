@@ -105,6 +105,23 @@ static void read_query(const ldns_pkt *packet, struct dns_query *query)
     }
 }
 
+/* Name compression lets one message expand to megabytes, so the section counts are checked before
+ * it is parsed. A query needs one question, and room for EDNS, a signature and IXFR's SOA record.
+ */
+static bool has_few_records(struct bytes message)
+{
+    static const unsigned counts_max[] = {1, 1, 1, 2};
+
+    for (size_t i = 0; i < sizeof counts_max / sizeof *counts_max; i++) {
+        const uint8_t *count = message.base + 4 + 2 * i;
+
+        if ((unsigned)(count[0] << 8 | count[1]) > counts_max[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum err dns_message_decode(struct bytes message, struct dns_query *out_query)
 {
     ldns_pkt *packet = NULL;
@@ -119,7 +136,8 @@ enum err dns_message_decode(struct bytes message, struct dns_query *out_query)
     out_query->room = DNS_DATAGRAM_MIN;
     out_query->refusal = DNS_MALFORMED;
     out_query->has_bad_version = false;
-    status = ldns_wire2pkt(&packet, message.base, message.size);
+    status = has_few_records(message) ? ldns_wire2pkt(&packet, message.base, message.size)
+                                      : LDNS_STATUS_ERR;
     if (status == LDNS_STATUS_OK) {
         read_query(packet, out_query);
     } else { /* Keep the ID, so that the client gets FORMERR. */

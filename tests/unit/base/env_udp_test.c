@@ -85,6 +85,20 @@ TEST(oversized_datagrams_are_dropped)
     echo_deinit(&echo);
 }
 
+/* Its owner would take it for a closed port, and stop waiting for the real reply. */
+TEST(a_connected_socket_drops_empty_datagrams)
+{
+    struct echo echo;
+
+    echo_init(&echo, "127.0.0.1:0");
+    echo.expected = bytes_of_string("real");
+    env_udp_send(echo.client, NULL, bytes_of("", 0));
+    env_udp_send(echo.client, NULL, echo.expected);
+    posix_world_run_until(&echo.world, &echo.answered, 1);
+    assert_int_equal(echo.asked, 2);
+    echo_deinit(&echo);
+}
+
 TEST(a_socket_can_send_and_close_in_its_own_callback)
 {
     struct echo echo;

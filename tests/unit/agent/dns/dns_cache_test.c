@@ -78,3 +78,18 @@ TEST(large_answers_share_the_cache_size_limit)
     assert_int_equal(count, DNS_CACHE_SIZE_MAX / sizeof large);
     dns_cache_destroy(&cache);
 }
+
+TEST(an_unvalidated_answer_is_not_served_to_other_clients)
+{
+    struct dns_upstream_query question = ask("example.com");
+    struct dns_upstream upstream;
+    struct dns_cache *cache;
+
+    assert_int_equal(dns_cache_create(seed, &cache), ERR_OK);
+    question.flags = DNS_CHECKING_DISABLED;
+    dns_cache_put(cache, &question, bytes_of_string("bogus"), 10, 1000);
+    assert_true(dns_cache_get(cache, &question, 1000, &upstream));
+    question.flags = 0;
+    assert_false(dns_cache_get(cache, &question, 1000, &upstream));
+    dns_cache_destroy(&cache);
+}

@@ -278,3 +278,63 @@ TEST(names_of_any_bytes_go_to_upstreams_and_back)
     assert_string_equal(talk.query.name, "");
     talk_deinit(&talk);
 }
+
+TEST(a_reply_must_match_the_id_and_the_question)
+{
+    const struct dns_upstream_query questions[] = {{.id = 4711, .question = {"a.example", DNS_A}},
+        {.id = 4712, .question = {"a.example", DNS_A}},
+        {.id = 4711, .question = {"b.example", DNS_A}},
+        {.id = 4711, .question = {"a.example", DNS_ANY}}};
+    struct dns_reply_info info;
+    struct talk talk;
+
+    talk_init(&talk);
+    ask(&talk, "a.example", DNS_A);
+    make_upstream(&talk, (const char *const[]){NULL}, 0);
+    for (size_t i = 0; i < sizeof questions / sizeof *questions; i++) {
+        assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &questions[i], &info),
+            i == 0 ? ERR_OK : ERR_MALFORMED);
+    }
+    talk_deinit(&talk);
+}
+
+TEST(a_query_with_many_records_is_refused_unparsed)
+{
+    /* An A record without data, whose name points to the question's. */
+    static const uint8_t record[] = {0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0};
+    enum { OPT_SIZE = 11, QUESTION_SIZE = 6, COUNT = 3 };
+
+    for (size_t section = 0; section < 4; section++) {
+        struct talk talk;
+        ldns_pkt *reply;
+
+        talk_init(&talk);
+        ask(&talk, WEB, DNS_A);
+        talk.message.size -= OPT_SIZE;
+        talk.message.base[11] = 0;
+        talk.message.base[5 + 2 * section] += COUNT;
+        for (int i = 0; i < COUNT; i++) {
+            assert_int_equal(
+                buffer_append(&talk.message, record, section == 0 ? QUESTION_SIZE : sizeof record),
+                ERR_OK);
+        }
+        decode(&talk);
+        reply = answer(&talk, DNS_DATAGRAM_MIN);
+        assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_FORMERR);
+        assert_int_equal(ldns_pkt_qdcount(reply), 0);
+        ldns_pkt_free(reply);
+        talk_deinit(&talk);
+    }
+}
+
+TEST(an_update_is_refused)
+{
+    struct talk talk;
+
+    talk_init(&talk);
+    ask(&talk, "example.com", DNS_A);
+    talk.message.base[2] = LDNS_PACKET_UPDATE << 3;
+    decode(&talk);
+    assert_int_equal(talk.query.refusal, DNS_UNSUPPORTED);
+    talk_deinit(&talk);
+}
