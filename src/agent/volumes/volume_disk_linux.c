@@ -221,12 +221,15 @@ static int open_inside(int root, const char *path, uint64_t flags)
 /* Who may write to the volume may write to a folder that is made in it, too. */
 static int make_inside(int root, int parent, const char *name)
 {
+    AUTO(close_file) int made = -1;
     struct stat about;
 
     if (fstat(root, &about) != 0 || mkdirat(parent, name, 0750) != 0) {
         return errno == EEXIST ? 0 : -1;
     }
-    return fchmodat(parent, name, about.st_mode & 07777, 0);
+    /* A running container may have replaced it with a link to a file of the host. */
+    made = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return made < 0 ? -1 : fchmod(made, about.st_mode & 07777);
 }
 
 /* What `path` names, made of folders where it is missing. */
