@@ -2,6 +2,7 @@
 #include "agent/probes/handler.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -479,9 +480,61 @@ static void variables_are_expanded_in_probes_only(void **cmocka_state)
     runtime_paper_destroy(&paper);
 }
 
+static void the_output_of_a_command_is_bounded(void **cmocka_state)
+{
+    static char flood[4 * HANDLER_TEXT_MAX];
+    struct runtime_paper *paper = runtime_paper_create();
+    struct runtime *runtime = runtime_paper_open(paper, world.env);
+
+    (void)cmocka_state;
+    memset(flood, 'x', sizeof flood - 1);
+    paper_container_run(runtime, &world);
+    runtime_paper_on_exec(paper, on_exec, &(struct act){1, flood});
+    run("{\"exec\":{\"command\":[\"look\"]}}", runtime, 20000);
+    assert_int_not_equal(result, ERR_OK);
+    assert_in_range(strspn(text, "x"), HANDLER_TEXT_MAX / 2, HANDLER_TEXT_MAX - 1);
+    runtime->ops->destroy(runtime);
+    runtime_paper_destroy(&paper);
+}
+
+/* The command succeeds, and a process that it has started keeps its output open. */
+static int on_exec_with_child(
+    void *data, const struct runtime_exec *exec, struct runtime_exec_io *io)
+{
+    int ends[2];
+
+    (void)exec;
+    assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
+    io->out = ends[0];
+    *(int *)data = ends[1];
+    return 0;
+}
+
+static void output_that_a_background_process_holds_is_released(void **cmocka_state)
+{
+    struct runtime_paper *paper = runtime_paper_create();
+    struct runtime *runtime = runtime_paper_open(paper, world.env);
+    int held = -1;
+
+    (void)cmocka_state;
+    paper_container_run(runtime, &world);
+    runtime_paper_on_exec(paper, on_exec_with_child, &held);
+    run("{\"exec\":{\"command\":[\"look\"]}}", runtime, 20000);
+    assert_int_equal(result, ERR_OK);
+    while (poll(&(struct pollfd){.fd = held}, 1, 0) == 0) { /* Until the pipe has no reader. */
+        posix_world_run_for(&world, 1);
+    }
+    close(held);
+    runtime->ops->destroy(runtime);
+    runtime_paper_destroy(&paper);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            output_that_a_background_process_holds_is_released, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_output_of_a_command_is_bounded, setup, teardown),
         cmocka_unit_test_setup_teardown(pages_are_judged_by_their_code, setup, teardown),
         cmocka_unit_test_setup_teardown(redirects_are_followed_on_the_same_host, setup, teardown),
         cmocka_unit_test_setup_teardown(fields_of_the_probe_replace_the_defaults, setup, teardown),

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 
 #include <cmocka.h>
@@ -302,6 +303,101 @@ static void a_volume_keeps_the_options_of_the_hosts_mount(void **cmocka_state)
     assert_int_equal(umount(source), 0);
 }
 
+static void every_attempt_has_the_images_user_and_only_its_own_variables(void **cmocka_state)
+{
+    static const char *const options[] = {"--config.user=33", NULL};
+    static const struct runtime_sandbox alone = {.pod_uid = "user-pod", .name = "user"};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
+    struct runtime_rig *rig = *cmocka_state;
+    char reference[160];
+    char log[256];
+
+    image_rig_push(&rig->images, "user", "1", NULL, options, reference);
+    assert_int_equal(runtime_rig_sandbox(rig, &alone), ERR_OK);
+    for (uint32_t attempt = 0; attempt < 2; attempt++) {
+        const char *name = attempt == 0 ? "first" : "again";
+        struct runtime_container container = {.pod_uid = alone.pod_uid,
+            .name = "user",
+            .attempt = attempt,
+            .command = (const char *const[]){"/bin/sh", "-c", "echo $(id -u) [$OWN] done", NULL},
+            .env = (const char *const[]){attempt == 0 ? "OWN=x" : NULL, NULL},
+            .log_path = log,
+            .security = {.user = -1, .group = -1}};
+
+        assert_int_equal(runtime_rig_image(rig, reference, RUNTIME_PULL_MISSING), ERR_OK);
+        assert_int_equal(rig->was_pulled, attempt == 0);
+        container.image_id = rig->image_id;
+        runtime_rig_log_path(rig, name, log);
+        assert_int_equal(runtime_rig_create(rig, &container), ERR_OK);
+        assert_int_equal(runtime_rig_start(rig, rig->id), ERR_OK);
+        runtime_rig_await_output(rig, name, " done\n", &text);
+        assert_non_null(attempt == 0 ? memmem(text.base, text.size, " 33 [x] ", 8)
+                                     : memmem(text.base, text.size, " 33 [] ", 7));
+        runtime_rig_await_exit(rig);
+    }
+    assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
+}
+
+static void images_and_containers_are_closed_to_other_users(void **cmocka_state)
+{
+    static const char *const names[] = {"images", "runtime"};
+    const struct runtime_rig *rig = *cmocka_state;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        struct stat status;
+        char path[256];
+
+        snprintf(path, sizeof path, "%s/%s", rig->data, names[i]);
+        assert_int_equal(stat(path, &status), 0);
+        assert_int_equal(status.st_mode & 077, 0);
+    }
+}
+
+static void count_name(void *data, const char *name)
+{
+    (void)name;
+    ++*(int *)data;
+}
+
+/* The agent's descriptors, and the directories of its commands. */
+static int count_resources(const struct runtime_rig *rig)
+{
+    struct error error;
+    char path[256];
+    int count = 0;
+
+    snprintf(path, sizeof path, "%s/runtime/execs", rig->data);
+    assert_int_equal(folder_list(path, count_name, &count, &error), ERR_OK);
+    assert_int_equal(folder_list("/proc/self/fd", count_name, &count, &error), ERR_OK);
+    return count;
+}
+
+static void a_command_with_a_terminal_that_cannot_start_leaks_nothing(void **cmocka_state)
+{
+    static const struct runtime_sandbox alone = {.pod_uid = "leak-pod", .name = "leak"};
+    struct runtime_rig *rig = *cmocka_state;
+    char id[RUNTIME_ID_MAX + 1];
+    const struct runtime_exec exec = {.id = id,
+        .command = (const char *const[]){"/no/such/command", NULL},
+        .has_stdin = true,
+        .has_stdout = true,
+        .has_tty = true};
+    int before;
+
+    assert_int_equal(runtime_rig_sandbox(rig, &alone), ERR_OK);
+    assert_int_equal(runtime_rig_run(rig, alone.pod_uid, "leak",
+                         (const char *const[]){"/bin/sleep", "1000", NULL}),
+        ERR_OK);
+    snprintf(id, sizeof id, "%s", rig->id);
+    assert_int_equal(runtime_rig_exec(rig, &exec), ERR_IO);
+    before = count_resources(rig);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(runtime_rig_exec(rig, &exec), ERR_IO);
+    }
+    assert_true(count_resources(rig) <= before);
+    assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
+}
+
 static int run(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(containers_may_share_their_processes),
@@ -309,7 +405,10 @@ static int run(void)
         cmocka_unit_test(a_volume_keeps_the_options_of_the_hosts_mount),
         cmocka_unit_test(folders_that_the_image_declares_as_volumes_can_be_written),
         cmocka_unit_test(the_environment_is_not_written_to_disk),
-        cmocka_unit_test(an_image_may_have_as_many_layers_as_the_kernel_stacks)};
+        cmocka_unit_test(an_image_may_have_as_many_layers_as_the_kernel_stacks),
+        cmocka_unit_test(every_attempt_has_the_images_user_and_only_its_own_variables),
+        cmocka_unit_test(images_and_containers_are_closed_to_other_users),
+        cmocka_unit_test(a_command_with_a_terminal_that_cannot_start_leaks_nothing)};
 
     return cmocka_run_group_tests(tests, open_rig, close_rig);
 }

@@ -381,9 +381,56 @@ static void a_device_is_allowed_as_it_was_given(void **cmocka_state)
     assert_int_equal(doc_lookup(&scene->doc, "linux.resources.devices")->count, 1);
 }
 
+static void no_capability_is_inheritable_or_ambient(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    for (int i = 0; i < 2; i++) {
+        scene->container.security.is_privileged = i == 1;
+        assert_int_equal(write_config(scene), ERR_OK);
+        assert_true(has(scene, "process.capabilities.permitted", "CAP_CHOWN"));
+        assert_null(doc_lookup(&scene->doc, "process.capabilities.inheritable"));
+        assert_null(doc_lookup(&scene->doc, "process.capabilities.ambient"));
+    }
+}
+
+static void the_power_counters_are_masked(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_true(has(scene, "linux.maskedPaths", "/sys/devices/virtual/powercap"));
+}
+
+static void a_user_namespace_changes_neither_cgroup_nor_limits(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    scene->sandbox.has_user_namespace = true;
+    scene->config.user_namespace = "/pod/user";
+    scene->container.memory_max = 1 << 20;
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_non_null(doc_lookup(&scene->doc, "linux.uidMappings"));
+    assert_true(is_at(scene, "linux.cgroupsPath", "/a/b"));
+    assert_int_equal(doc_lookup(&scene->doc, "linux.resources.memory.limit")->integer, 1 << 20);
+}
+
+static void a_tmpfs_hides_the_dev_directory_of_the_image(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_true(is_at(scene, "mounts.1.destination", "/dev"));
+    assert_true(is_at(scene, "mounts.1.type", "tmpfs"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_tmpfs_hides_the_dev_directory_of_the_image),
+        TEST(a_user_namespace_changes_neither_cgroup_nor_limits),
+        TEST(the_power_counters_are_masked),
+        TEST(no_capability_is_inheritable_or_ambient),
         TEST(the_primary_group_is_also_a_supplementary_group),
         TEST(the_apparmor_profile_is_passed_on),
         TEST(commands_and_arguments_go_together),

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -381,9 +382,28 @@ static void what_is_no_upgrade_is_refused(void **cmocka_state)
     rig_deinit(&rig);
 }
 
+static void an_attach_is_released_when_its_client_leaves(void **cmocka_state)
+{
+    struct rig rig;
+    (void)cmocka_state;
+
+    rig_init(&rig, 0);
+    for (int i = 0; i < 3; i++) {
+        upgrade(&rig, "/attach/n/p/c?output=1", "v5.channel.k8s.io");
+        posix_world_run_until(&rig.node.world, &rig.in, 0);
+        env_stream_destroy(&rig.node.stream);
+        while (poll(&(struct pollfd){.fd = rig.in}, 1, 0) == 0) { /* Until POLLHUP. */
+            posix_world_run_for(&rig.node.world, 1);
+        }
+        shut(&rig.in);
+    }
+    rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_attach_is_released_when_its_client_leaves),
         cmocka_unit_test(a_command_speaks_and_ends_with_its_exit_code),
         cmocka_unit_test(input_reaches_the_command_and_ends),
         cmocka_unit_test(a_terminal_has_the_clients_size),
