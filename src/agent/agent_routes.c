@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "agent/c_string.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/field/field.h"
@@ -64,7 +65,7 @@ static void on_repair_failed(void *data, const char *text)
 /* Returns a NUL-terminated copy of `text`, or NULL if `text` is empty. */
 static const char *copy_text(struct arena *arena, struct bytes text)
 {
-    return text.size == 0 ? NULL : (const char *)text_format(arena, "%.*s", TEXT_OF(text)).base;
+    return text.size == 0 ? NULL : c_string_of(arena, text);
 }
 
 /* Build the route to a node's pods for one IP family. Returns false if there is none. */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container_config.h"
 
+#include "agent/c_string.h"
 #include "agent/expansion.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/pod/pod_resources.h"
+#include "schema/schema.h"
 #include "schema/tree.h"
 
 #define ARMOR_ANNOTATION "container.apparmor.security.beta.kubernetes.io/"
@@ -15,20 +17,6 @@ enum {
     SHARES_PER_CPU = 1024,
     HOSTNAME_MAX = 64 /* Of Linux. */
 };
-
-const char *container_config_text(struct arena *arena, struct bytes text)
-{
-    char *copy = (char *)arena_alloc_text(arena, text.size + 1);
-
-    if (copy == NULL) {
-        return NULL;
-    }
-    if (text.size > 0) {
-        memcpy(copy, text.base, text.size);
-    }
-    copy[text.size] = '\0';
-    return copy;
-}
 
 enum err container_config_list(const struct doc *array, const char *const *env, size_t env_count,
     struct arena *arena, const char *const **out_list)
@@ -200,9 +188,7 @@ static enum err read_apparmor(const struct pod_spec *spec, const struct doc *con
             "invalid AppArmor profile \"%.*s\": it names no profile", TEXT_OF(type));
     }
     security->apparmor = RUNTIME_APPARMOR_LOCALHOST;
-    security->apparmor_profile = container_config_text(arena, name);
-    return security->apparmor_profile != NULL ? ERR_OK
-                                              : error_set(error, ERR_NO_MEMORY, "out of memory");
+    return c_string_copy(name, "the AppArmor profile", arena, &security->apparmor_profile, error);
 }
 
 bool container_config_needs_apparmor(const struct pod_spec *spec)
@@ -228,31 +214,28 @@ static const char *message_path_of(struct arena *arena, struct bytes path)
         .base;
 }
 
+/* The API refuses a path with "..", but earlier releases stored them. */
 static enum err read_local_seccomp(const struct doc *own, const struct doc *pod,
-    struct arena *arena, struct runtime_security *security)
+    struct arena *arena, struct runtime_security *security, struct error *error)
 {
     const struct doc *profile =
         tree_at(tree_at(own, "seccompProfile") != NULL ? own : pod, "seccompProfile");
+    const struct bytes path = tree_text(profile, "localhostProfile");
+    struct bytes rest = path, part;
 
     if (!tree_is_word(tree_text(profile, "type"), "Localhost")) {
         return ERR_OK;
     }
-    security->seccomp_profile =
-        container_config_text(arena, tree_text(profile, "localhostProfile"));
-    return security->seccomp_profile == NULL ? ERR_NO_MEMORY : ERR_OK;
-}
-
-/* The API refuses such paths too, but earlier releases stored them. */
-static enum err check_local_seccomp(const char *profile, struct error *error)
-{
-    struct bytes rest = bytes_of_string(profile == NULL ? "" : profile), part;
-
+    if (path.size == 0) {
+        return error_set(
+            error, ERR_INVALID, "localhostProfile must be set if seccompProfile type is Localhost");
+    }
     while (text_next(&rest, '/', &part)) {
         if (text_is(part, "..")) {
             return error_set(error, ERR_INVALID, "localhostProfile must not contain '..'");
         }
     }
-    return ERR_OK;
+    return c_string_copy(path, "localhostProfile", arena, &security->seccomp_profile, error);
 }
 
 static enum err read_security(const struct pod_spec *spec, const struct doc *container,
@@ -277,9 +260,6 @@ static enum err read_security(const struct pod_spec *spec, const struct doc *con
         .has_seccomp = tree_is_word(read_profile(own, pod, "seccompProfile"), "RuntimeDefault")};
     err = read_groups(pod, arena, security);
     if (err == ERR_OK) {
-        err = read_local_seccomp(own, pod, arena, security);
-    }
-    if (err == ERR_OK) {
         err = container_config_list(
             tree_at(own, "capabilities.add"), NULL, 0, arena, &security->add_capabilities);
     }
@@ -289,6 +269,27 @@ static enum err read_security(const struct pod_spec *spec, const struct doc *con
 }
 
 /* -- The whole --------------------------------------------------------------------------------- */
+
+enum err container_config_check_pod(const struct pod_spec *spec, struct error *error)
+{
+    static const char *const checked_later[] = {
+        "containers", "ephemeralContainers", "initContainers", "volumes", NULL};
+    const struct doc *doc = tree_at(spec->pod, "spec");
+    const struct location ports = location_field(NULL, "ports");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(doc) && err == ERR_OK; i++) {
+        const struct location at = {.name = doc_key(&doc->members[i]), .kind = LOCATION_FIELD};
+
+        if (!schema_list_has(checked_later, at.name)) {
+            err = c_string_check(&doc->members[i].value, &at, error);
+        }
+    }
+    for (uint32_t i = 0; i < spec->count && err == ERR_OK; i++) {
+        err = c_string_check(tree_at(spec->containers[i].doc, "ports"), &ports, error);
+    }
+    return err;
+}
 
 enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const char *const *env,
     size_t env_count, struct arena *arena, struct runtime_container *out_container,
@@ -302,10 +303,10 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     struct runtime_container *out = out_container;
     enum err err;
 
-    *out = (struct runtime_container){.pod_uid = container_config_text(arena, spec->uid),
-        .name = container_config_text(arena, spec->containers[i].name),
+    *out = (struct runtime_container){.pod_uid = c_string_of(arena, spec->uid),
+        .name = c_string_of(arena, spec->containers[i].name),
         .env = env,
-        .dir = dir.size == 0 ? NULL : container_config_text(arena, dir),
+        .dir = dir.size == 0 ? NULL : c_string_of(arena, dir),
         .message_path = message.size == 0 ? NULL : message_path_of(arena, message),
         .runs_once = spec->containers[i].restart != POD_RESTART_ALWAYS,
         .tells_output =
@@ -313,11 +314,12 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
         .cpu_shares = limits.cpu_shares,
         .cpu_quota_us = limits.cpu_quota_us,
         .memory_max = limits.memory_max,
-        .stop_signal = signal.size == 0 ? NULL : container_config_text(arena, signal),
+        .stop_signal = signal.size == 0 ? NULL : c_string_of(arena, signal),
         .has_stdin = tree_is_true(container, "stdin"),
         .is_stdin_once = tree_is_true(container, "stdinOnce"),
         .has_tty = tree_is_true(container, "tty")};
-    err = out->pod_uid == NULL || out->name == NULL || (dir.size > 0 && out->dir == NULL)
+    err = out->pod_uid == NULL || out->name == NULL || (dir.size > 0 && out->dir == NULL) ||
+                  (signal.size > 0 && out->stop_signal == NULL)
               ? ERR_NO_MEMORY
               : container_config_list(
                     tree_at(container, "command"), env, env_count, arena, &out->command);
@@ -330,7 +332,8 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = check_local_seccomp(out->security.seccomp_profile, error);
+    err = read_local_seccomp(tree_at(container, "securityContext"),
+        tree_at(spec->pod, "spec.securityContext"), arena, &out->security, error);
     return err == ERR_OK ? read_apparmor(spec, container, arena, &out->security, error) : err;
 }
 
@@ -436,7 +439,7 @@ static enum err name_host(
             "(%d characters is the max, %zu characters requested)",
             TEXT_OF(name), HOSTNAME_MAX, name.size);
     }
-    *out_name = name.base == NULL ? NULL : container_config_text(arena, name);
+    *out_name = name.base == NULL ? NULL : c_string_of(arena, name);
     return *out_name == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
@@ -451,9 +454,9 @@ enum err container_config_fill_sandbox(const struct pod_spec *spec, struct arena
     if (err != ERR_OK) {
         return err;
     }
-    *out_sandbox = (struct runtime_sandbox){.pod_uid = container_config_text(arena, spec->uid),
-        .namespace = container_config_text(arena, spec->namespace),
-        .name = container_config_text(arena, spec->name),
+    *out_sandbox = (struct runtime_sandbox){.pod_uid = c_string_of(arena, spec->uid),
+        .namespace = c_string_of(arena, spec->namespace),
+        .name = c_string_of(arena, spec->name),
         .hostname = hostname,
         .is_host_ipc = tree_is_true(doc, "hostIPC"),
         .is_host_pid = tree_is_true(doc, "hostPID"),

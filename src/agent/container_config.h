@@ -31,8 +31,9 @@ struct runtime_limits container_config_pod_limits(const struct doc *spec);
 /* Whether a container of the pod asks for an AppArmor profile other than Unconfined. */
 bool container_config_needs_apparmor(const struct pod_spec *spec);
 
-/* A NUL-ended copy. NULL without memory. */
-const char *container_config_text(struct arena *arena, struct bytes text);
+/* c_string_check() of all that the pod's network and sandbox are made from. Volumes and containers
+ * are checked when they are set up, so that the error shows where a kubelet's would. */
+MUST_USE enum err container_config_check_pod(const struct pod_spec *spec, struct error *error);
 
 /* A copy of an array of texts, ended by NULL, with $(NAME) expanded from `env`; NULL in `out_list`
  * where there is none. */

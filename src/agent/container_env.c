@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/c_string.h"
 #include "agent/expansion.h"
 #include "agent/pod/env_file.h"
 #include "agent/pod/service_env.h"
@@ -70,13 +71,6 @@ void container_env_refs(const struct doc *container,
 
 /* -- Fields ------------------------------------------------------------------------------------ */
 
-static const char *copy_text(struct arena *arena, struct bytes text)
-{
-    struct bytes copy = text_format(arena, "%.*s%c", TEXT_OF(text), '\0');
-
-    return copy.size == 0 ? NULL : (const char *)copy.base;
-}
-
 /* "metadata.labels['app']" */
 static bool read_subscript(struct bytes path, const char *field, struct bytes *out_key)
 {
@@ -137,8 +131,7 @@ enum err container_env_field(struct bytes path, const struct container_env_sourc
     if (!is_known) {
         return error_set(error, ERR_INVALID, "unsupported fieldPath: %.*s", TEXT_OF(path));
     }
-    *out_text = copy_text(arena, text);
-    return *out_text == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+    return c_string_copy(text, "the field of a fieldRef", arena, out_text, error);
 }
 
 /* -- Resources --------------------------------------------------------------------------------- */
@@ -179,7 +172,7 @@ static enum err resource_text(struct maker *maker, const struct doc *ref, const 
             TEXT_OF(divisor_text));
     }
     units = (value.nanos + divisor.nanos - 1) / divisor.nanos;
-    *out_text = copy_text(maker->arena, text_format(maker->arena, "%lld", (long long)units));
+    *out_text = (const char *)text_format(maker->arena, "%lld", (long long)units).base;
     return *out_text == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
@@ -245,11 +238,13 @@ static int digit_of(uint8_t letter)
     return at == NULL ? -1 : (int)(at - digits);
 }
 
-/* The program would see only the part before a NUL byte. */
-static enum err refuse_nul(struct maker *maker, struct bytes name, struct bytes value)
+static enum err copy_value(
+    struct maker *maker, struct bytes name, struct bytes value, const char **out_text)
 {
-    if (value.size == 0 || memchr(value.base, 0, value.size) == NULL) {
-        return ERR_OK;
+    enum err err = c_string_copy(value, "a variable", maker->arena, out_text, maker->error);
+
+    if (err != ERR_INVALID) {
+        return err;
     }
     return error_set(maker->error, ERR_INVALID,
         "the value of %.*s contains a NUL byte, which an environment variable cannot hold",
@@ -280,9 +275,7 @@ static enum err decode(
             bytes[size++] = (uint8_t)(bits >> bits_count);
         }
     }
-    bytes[size] = '\0';
-    *out_text = (const char *)bytes;
-    return refuse_nul(maker, key, bytes_of(bytes, size));
+    return copy_value(maker, key, bytes_of(bytes, size), out_text);
 }
 
 static enum err value_text(struct maker *maker, bool is_secret, struct bytes key,
@@ -294,9 +287,7 @@ static enum err value_text(struct maker *maker, bool is_secret, struct bytes key
     if (is_secret) {
         return decode(maker, key, doc_bytes(value), out_text);
     }
-    *out_text = copy_text(maker->arena, doc_bytes(value));
-    return *out_text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory")
-                             : refuse_nul(maker, key, doc_bytes(value));
+    return copy_value(maker, key, doc_bytes(value), out_text);
 }
 
 static enum err add_all(struct maker *maker, const struct doc *from, bool is_secret)
@@ -405,9 +396,12 @@ static enum err add_one(struct maker *maker, const struct doc *item)
         err = error_set(maker->error, ERR_INVALID, "invalid valueFrom of environment variable %.*s",
             TEXT_OF(tree_text(item, "name")));
     } else {
-        text = expansion_make(maker->arena, tree_text(item, "value"), maker->env, maker->count);
-        err = text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory")
-                           : refuse_nul(maker, tree_text(item, "name"), tree_text(item, "value"));
+        err = copy_value(maker, tree_text(item, "name"), tree_text(item, "value"), &text);
+        if (err != ERR_OK) {
+            return err;
+        }
+        text = expansion_make(maker->arena, bytes_of_string(text), maker->env, maker->count);
+        err = text == NULL ? error_set(maker->error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
     }
     return err == ERR_OK ? add(maker, tree_text(item, "name"), text) : err;
 }

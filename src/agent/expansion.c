@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/expansion.h"
 
+#include "agent/c_string.h"
 #include "base/buffer.h"
 
 const char *expansion_find(struct bytes name, const char *const *env, size_t count)
@@ -49,20 +50,14 @@ const char *expansion_make(
 {
     struct buffer out;
     enum err err = ERR_OK;
-    uint8_t *copy;
+    const char *copy;
 
     buffer_init(&out, EXPANSION_TEXT_MAX);
     while (text.size > 0 && err == ERR_OK) {
         size_t used = append_next(&out, text, env, count, &err);
         text = bytes_of(text.base + used, text.size - used);
     }
-    copy = arena_alloc_text(arena, out.size + 1);
-    if (copy != NULL) {
-        if (out.size > 0) {
-            memcpy(copy, out.base, out.size);
-        }
-        copy[out.size] = '\0';
-    }
+    copy = c_string_of(arena, buffer_bytes(&out));
     buffer_deinit(&out);
-    return (const char *)copy;
+    return copy;
 }

@@ -15,7 +15,8 @@
 
 #define EXPANSION_TEXT_MAX (1u << 20) /* Bytes of a result; what goes beyond it is cut. */
 
-/* `env` is a list of "NAME=value"; later ones win. NULL without memory. */
+/* `env` is a list of "NAME=value"; later ones win. NULL without memory, or if `text` contains NUL.
+ */
 const char *expansion_make(
     struct arena *arena, struct bytes text, const char *const *env, size_t count);
 

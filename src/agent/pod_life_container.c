@@ -531,16 +531,32 @@ void pod_life_on_probed(struct step *step)
 
 /* -- Adoption ---------------------------------------------------------------------------------- */
 
+/* A NUL would end the stored name early, and the spec would seem to have changed at every step. */
+static char shown_character(uint8_t character)
+{
+    return (char)(character == 0 ? '?' : character);
+}
+
 static void set_image(struct pod_life_container *container, struct bytes image)
 {
-    snprintf(container->image, sizeof container->image, "%.*s", TEXT_OF(image));
+    size_t size = 0;
+
+    for (; size < image.size && size < sizeof container->image - 1; size++) {
+        container->image[size] = shown_character(image.base[size]);
+    }
+    container->image[size] = '\0';
 }
 
 static bool has_image(const struct pod_life_container *container, struct bytes image)
 {
-    size_t size = image.size < sizeof container->image ? image.size : sizeof container->image - 1;
+    size_t size = 0;
 
-    return text_is(bytes_of(image.base, size), container->image);
+    for (; size < image.size && size < sizeof container->image - 1; size++) {
+        if (container->image[size] != shown_character(image.base[size])) {
+            return false;
+        }
+    }
+    return container->image[size] == '\0';
 }
 
 /* What the pod's status calls the image of a container; the spec may say otherwise by now. */

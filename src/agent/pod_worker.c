@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/container_config.h"
+#include "agent/c_string.h"
 #include "agent/pod/lost_container.h"
 #include "agent/pod_output.h"
 #include "agent/pod_worker_impl.h"
@@ -592,7 +592,7 @@ static void past_read(const struct pod_worker *worker, struct pod_input *input, 
                 memcmp(known.base + known.size - id.size, id.base, id.size) == 0) {
                 input->was_started = tree_is_true(status, "started");
                 input->was_ready = tree_is_true(status, "ready");
-                input->repo_digest = container_config_text(arena, tree_text(status, "imageID"));
+                input->repo_digest = c_string_of(arena, tree_text(status, "imageID"));
             }
         }
     }

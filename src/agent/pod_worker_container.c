@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/c_string.h"
 #include "agent/container_config.h"
 #include "agent/devices/device_manager.h"
 #include "agent/huge_pages/huge_pages.h"
@@ -359,8 +360,8 @@ static void fetch_object(
 {
     const struct volumes_source *source = &call->worker->shared.volumes->source;
     const struct volumes_ask ask = {.kind = ref->is_secret ? VOLUMES_SECRET : VOLUMES_CONFIG_MAP,
-        .namespace = container_config_text(&call->arena, call->copy->spec.namespace),
-        .name = container_config_text(&call->arena, ref->name)};
+        .namespace = c_string_of(&call->arena, call->copy->spec.namespace),
+        .name = c_string_of(&call->arena, ref->name)};
 
     source->fetch(source->data, &ask, on_answered, call);
 }
@@ -467,9 +468,9 @@ static void cache_next(struct pod_call *call)
 void pod_worker_fill_env_cache(struct pod_worker *worker)
 {
     for (uint32_t i = 0; i < worker->copy->spec.count; i++) {
-        struct pod_call *call = worker->life.containers[i].stage == CONTAINER_RUNNING
-                                    ? begin_with_refs(worker, POD_ORDERS, i)
-                                    : NULL;
+        bool is_needed = worker->life.containers[i].stage == CONTAINER_RUNNING &&
+                         c_string_check(worker->copy->spec.containers[i].doc, NULL, NULL) == ERR_OK;
+        struct pod_call *call = is_needed ? begin_with_refs(worker, POD_ORDERS, i) : NULL;
 
         if (call != NULL) {
             cache_next(call);
@@ -490,7 +491,9 @@ void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
         pod_worker_fail_later(worker, POD_INPUT_CREATED, container, &error, "CreateContainerError");
         return;
     }
-    if (!device_manager_has(worker->shared.devices, worker->uid)) {
+    if (c_string_check(doc, NULL, &error) != ERR_OK) {
+        fail_create(call, &error, "CreateContainerConfigError");
+    } else if (!device_manager_has(worker->shared.devices, worker->uid)) {
         fetch_next(call);
     } else if (device_manager_pre_start(
                    worker->shared.devices, worker->uid, doc, on_devices_ready, call) != ERR_OK) {
@@ -546,7 +549,7 @@ void pod_worker_kill_container(struct pod_worker *worker, uint32_t container, in
 void pod_worker_remove_container(struct pod_worker *worker, uint32_t container, struct bytes id)
 {
     struct pod_call *call = pod_worker_begin_call(worker, POD_ORDER_REMOVE, container);
-    const char *text = call == NULL ? NULL : container_config_text(&call->arena, id);
+    const char *text = call == NULL ? NULL : c_string_of(&call->arena, id);
 
     pod_output_trim(worker->shared.env, worker->shared.data_dir, &worker->copy->spec, container,
         worker->life.containers[container].attempt);

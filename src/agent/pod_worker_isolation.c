@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "agent/container_config.h"
+#include "agent/c_string.h"
 #include "agent/network/isolation/pod_isolation.h"
 #include "base/check.h"
 
@@ -51,7 +51,7 @@ bool pod_worker_hold_container(struct pod_call *call, const struct pod_input *cr
     *user = created->user != NULL ? *created->user : (struct process_user){0};
     *call->held = *created;
     call->held->user = user;
-    call->held->id = container_config_text(&call->arena, bytes_of_string(created->id));
+    call->held->id = c_string_of(&call->arena, bytes_of_string(created->id));
     env_timer_destroy(&call->patience);
     if (env_timer_create(worker->shared.env, on_warning_due, worker, &call->patience) == ERR_OK) {
         env_timer_start(call->patience, WARNING_FIRST_MS, WARNING_EVERY_MS);

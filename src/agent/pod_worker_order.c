@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "agent/c_string.h"
 #include "agent/container_config.h"
 #include "agent/devices/device_manager.h"
 #include "agent/huge_pages/huge_pages.h"
@@ -71,7 +72,7 @@ static size_t list_ports(struct pod_call *call, struct network_port ports[NETWOR
                                                                                    : NETWORK_TCP,
                     .host_port = (uint16_t)tree_int(port, "hostPort"),
                     .container_port = (uint16_t)tree_int(port, "containerPort"),
-                    .host_ip = container_config_text(arena, tree_text(port, "hostIP"))};
+                    .host_ip = c_string_of(arena, tree_text(port, "hostIP"))};
         }
     }
     return count;
@@ -137,8 +138,8 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     }
     network = call->worker->shared.network;
     pod.pod_uid = call->worker->uid;
-    pod.namespace = container_config_text(&call->arena, spec->namespace);
-    pod.name = container_config_text(&call->arena, spec->name);
+    pod.namespace = c_string_of(&call->arena, spec->namespace);
+    pod.name = c_string_of(&call->arena, spec->name);
     pod.ports_count = list_ports(call, ports);
     network->ops->pod_start(network, &pod, on_network_started, call);
 }
@@ -180,6 +181,12 @@ void pod_worker_prepare(struct pod_worker *worker)
 
     if (call == NULL) {
         pod_worker_fail_later(worker, POD_INPUT_PREPARED, 0, &error, "FailedMount");
+        return;
+    }
+    if (!worker->life.has_sandbox &&
+        container_config_check_pod(&call->copy->spec, &error) != ERR_OK) {
+        pod_worker_end_call(call);
+        pod_worker_fail_later(worker, POD_INPUT_PREPARED, 0, &error, "FailedCreatePodSandBox");
         return;
     }
     if (!device_manager_is_needed(worker->shared.devices, &call->copy->doc)) {
@@ -367,13 +374,18 @@ static void start_sandbox_with(struct pod_call *call, const char *handler)
 static void on_class_found(void *data, const struct error *error, const struct doc *doc)
 {
     struct pod_call *call = data;
+    struct error invalid = {0};
+    const char *handler = NULL;
 
     if (call->worker == NULL) {
         pod_worker_end_call(call);
     } else if (error->code != ERR_OK) {
         on_sandbox_started(call, error);
+    } else if (c_string_copy(tree_text(doc, "handler"), "the RuntimeClass's handler", &call->arena,
+                   &handler, &invalid) != ERR_OK) {
+        on_sandbox_started(call, &invalid);
     } else {
-        start_sandbox_with(call, container_config_text(&call->arena, tree_text(doc, "handler")));
+        start_sandbox_with(call, handler);
     }
 }
 
@@ -382,12 +394,17 @@ static void start_sandbox(struct pod_call *call)
     const struct volumes_source *source = &call->worker->shared.volumes->source;
     struct bytes class = tree_text(tree_at(call->copy->spec.pod, "spec"), "runtimeClassName");
     struct volumes_ask ask = {.kind = VOLUMES_RUNTIME_CLASS, .namespace = ""};
+    struct error error = {0};
 
     if (class.size == 0) {
         start_sandbox_with(call, NULL);
         return;
     }
-    ask.name = container_config_text(&call->arena, class);
+    if (c_string_copy(class, "runtimeClassName", &call->arena, &ask.name, &error) != ERR_OK) {
+        call->is_done = true;
+        pod_worker_fail_later(call->worker, POD_INPUT_SANDBOX, 0, &error, "FailedCreatePodSandBox");
+        return;
+    }
     source->fetch(source->data, &ask, on_class_found, call);
 }
 

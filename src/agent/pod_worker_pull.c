@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/pod_worker_impl.h"
 
-#include "agent/container_config.h"
+#include "agent/c_string.h"
 #include "agent/eviction/eviction_rank.h"
 #include "base/text.h"
 #include "schema/field/field.h"
@@ -47,18 +47,17 @@ static void pull(struct pod_call *call)
         [POD_PULL_NEVER] = RUNTIME_PULL_NEVER};
     struct pod_spec_image image = pod_spec_image(&call->copy->spec, call->container, call->volume);
     struct runtime *runtime = call->worker->shared.runtime;
-    struct error error = {.code = ERR_NO_MEMORY, .text = "out of memory"};
-    struct runtime_image_request request = {
-        .reference = container_config_text(&call->arena, image.reference),
-        .pull = pulls[image.pull],
+    struct error error = {0};
+    struct runtime_image_request request = {.pull = pulls[image.pull],
         .credentials = call->keyring.credentials,
         .credentials_count = call->keyring.count,
         .on_pull_begun = on_pull_begun,
         .stop = &call->stop,
         .budget = &runtime->budget,
-        .is_critical = eviction_rank_is_critical(&call->copy->spec)};
+        .is_critical = eviction_rank_may_use_reserve(&call->copy->spec)};
 
-    if (request.reference == NULL) {
+    if (c_string_copy(image.reference, "the image name", &call->arena, &request.reference,
+            &error) != ERR_OK) {
         call->is_done = true;
         pod_worker_fail_later(call->worker, POD_INPUT_PULLED, call->container, &error, NULL);
         return;
@@ -157,13 +156,17 @@ static void fetch_secret(struct pod_call *call)
     struct bytes name = next_name(call);
     struct volumes_ask ask = {.kind = VOLUMES_SECRET};
 
+    while (name.size > 0 && (ask.name = c_string_of(&call->arena, name)) == NULL) {
+        add_unread(call, name, "invalid name");
+        call->refs_done++;
+        name = next_name(call);
+    }
     if (name.size == 0) {
         report_unread(call);
         pull(call);
         return;
     }
-    ask.namespace = container_config_text(&call->arena, call->copy->spec.namespace);
-    ask.name = container_config_text(&call->arena, name);
+    ask.namespace = c_string_of(&call->arena, call->copy->spec.namespace);
     source->fetch(source->data, &ask, on_secret, call);
 }
 

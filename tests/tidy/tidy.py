@@ -688,6 +688,16 @@ def no_bare_todo(tree):
 
 
 @rule
+def c_strings(tree):
+    """The agent copies bytes to C strings with agent/c_string.h: printf stops at a NUL."""
+    copy = re.compile(r'char \*\)(text_format)\(\s*[^,]+,\s*"%\.\*s(?:%c)?",\s*TEXT_OF')
+    for source in tree.c_files("src"):
+        if source.module == "agent":
+            yield from source.findings(copy, "{}() truncates at NUL; use c_string_copy()",
+                                       source.text)
+
+
+@rule
 def no_sleeps(tree):
     """Tests wait for what they wait for, not for time to pass."""
     c_sleep = calls(r"sleep usleep nanosleep clock_nanosleep uv_sleep thrd_sleep")

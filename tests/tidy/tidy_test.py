@@ -226,6 +226,8 @@ BAD = [
     ("checks-are-on", "tests/CMakeLists.txt", "set_tests_properties(x DISABLED 1)\n", "DISABLED"),
     ("no-bare-todo", "src/base/new.c", "/* TODO: later */\n", "bare TODO"),
     ("no-bare-todo", "src/base/new.c", "/* FIXME */\n", "bare FIXME"),
+    ("c-strings", "src/agent/new.c", 'x = (char *)text_format(a, "%.*s", TEXT_OF(b)).base;\n',
+     "c_string_copy"),
     ("no-sleeps", "tests/unit/base/new_test.c", "    usleep(100);\n", "usleep()"),
     ("no-sleeps", "tests/e2e/new.sh", "    sleep 1\n", "sleep as"),
     ("no-sleeps", "tests/e2e/new.py", "    time.sleep(1)\n", "time.sleep()"),

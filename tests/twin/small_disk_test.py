@@ -26,6 +26,10 @@ CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims"
 TRASH = "/apis/reckon.dev/v1/trashedvolumes"
 
 
+def pods_of(name):
+    return "/api/v1/namespaces/kube-system/pods" if name == "critical" else nodes.PODS
+
+
 class SmallAgent(nodes.Agent):
     disk_size = "200M"
 
@@ -77,7 +81,8 @@ class Scenario:
             "name": "main", "image": image, "command": ["sh", "-c", script],
             "volumeMounts": [{"name": "v", "mountPath": "/v"}]}], restartPolicy="OnFailure",
             volumes=[{"name": "v", **(volume or {"emptyDir": {}})}], nodeName="",
-            priorityClassName="system-node-critical" if name == "critical" else "")
+            pods=pods_of(name),
+            priorityClassName="system-node-critical" if name.endswith("critical") else "")
 
     def await_phase(self, name, phase):
         def has_phase():
@@ -88,7 +93,7 @@ class Scenario:
         wait_for("%s is %s" % (name, phase), has_phase)
 
     def delete(self, name):
-        path = "%s/%s" % (nodes.PODS, name)
+        path = "%s/%s" % (pods_of(name), name)
         self.cluster.api.ask("DELETE", path)
         wait_for(name + " is gone", lambda: self.cluster.api.fetch("GET", path)[0] == 404)
 
@@ -119,11 +124,14 @@ class Scenario:
         trash = wait_for("the volume is in the trash", self.trash)
         for name, layer in (("large", Layer([file("a", bytes(80 * MIB))], bytes, "")),
                             ("expanding", Layer([file("b", bytes(190 * MIB))])),
+                            ("tenant-critical", Layer([file("d", bytes(200 * MIB))])),
                             ("critical", Layer([file("c", bytes(210 * MIB))]))):
             sizes = " 2 MiB must stay free" if name == "critical" else "MiB are free"
             self.start(name, self.push(name, layer))
             wait_for("the pull fails with the sizes", lambda: any(
                 sizes in one["message"] for one in self.events(name)))
+            expect(name == "critical" or " 2 MiB must stay free" not in str(self.events(name)),
+                   "only kube-system may use the reserve")
             self.delete(name)
         self.check_estimate()
         expect(self.free() > self.baseline - 102 * MIB, "failed pulls leave nothing")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/dns/call_reporter.h"
 
+#include "agent/c_string.h"
 #include "base/auto.h"
 #include "base/siphash.h"
 #include "base/text.h"
@@ -98,14 +99,10 @@ void call_reporter_note(struct call_reporter *reporter, const struct doc *pod, c
         return;
     }
     if (controller != NULL) {
-        about.kind = (const char *)text_format(
-            &arena, "%.*s", TEXT_OF(GET_TEXT(controller, OwnerReference.kind)))
-                         .base;
-        about.api_version = (const char *)text_format(
-            &arena, "%.*s", TEXT_OF(GET_TEXT(controller, OwnerReference.apiVersion)))
-                                .base;
+        about.kind = c_string_of(&arena, GET_TEXT(controller, OwnerReference.kind));
+        about.api_version = c_string_of(&arena, GET_TEXT(controller, OwnerReference.apiVersion));
     }
-    if (about.kind != NULL) {
+    if (about.kind != NULL && (controller == NULL || about.api_version != NULL)) {
         event_recorder_tell(reporter->recorder, &about, false, "ServiceLookup",
             text_format(&arena, "Resolved %.*s.svc", TEXT_OF(service)));
     }

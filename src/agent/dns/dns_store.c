@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/c_string.h"
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/trace.h"
@@ -80,16 +81,6 @@ static void end_block(struct buffer *buffer, size_t at)
     bytes_put_u64(buffer->base + at + 4, checksum(content));
 }
 
-static bool copy_text(struct bytes text, char out[DNS_TEXT_MAX])
-{
-    if (text.size >= DNS_TEXT_MAX || memchr(text.base, '\0', text.size) != NULL) {
-        return false;
-    }
-    memcpy(out, text.base, text.size);
-    out[text.size] = '\0';
-    return true;
-}
-
 /* Decode and apply one change. Returns false if it is malformed or cannot be applied. */
 static bool read_change(struct pack_reader *reader, struct dns_zone *zone)
 {
@@ -111,8 +102,8 @@ static bool read_change(struct pack_reader *reader, struct dns_zone *zone)
     } else {
         pack_read_nil(reader);
     }
-    if (pack_reader_result(reader) != ERR_OK || !copy_text(name_text, name) ||
-        (has_target && !copy_text(target_text, target))) {
+    if (pack_reader_result(reader) != ERR_OK || !c_string_fill(name_text, name, DNS_TEXT_MAX) ||
+        (has_target && !c_string_fill(target_text, target, DNS_TEXT_MAX))) {
         return false;
     }
     value.target = has_target ? target : NULL;

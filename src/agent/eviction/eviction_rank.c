@@ -23,6 +23,11 @@ bool eviction_rank_is_critical(const struct pod_spec *spec)
     return priority_of(spec) >= CRITICAL_PRIORITY;
 }
 
+bool eviction_rank_may_use_reserve(const struct pod_spec *spec)
+{
+    return eviction_rank_is_critical(spec) && tree_is_word(spec->namespace, "kube-system");
+}
+
 static int64_t amount_of(enum pressure_kind kind, const struct runtime_use *use)
 {
     return (int64_t)(kind == PRESSURE_MEMORY ? use->memory

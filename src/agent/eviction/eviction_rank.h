@@ -30,6 +30,10 @@ int eviction_rank_choose_by_inodes(const struct eviction_rank_pod *pods, size_t 
 /* Whether the pod is critical (priority system-cluster-critical or above). */
 bool eviction_rank_is_critical(const struct pod_spec *spec);
 
+/* Whether the pod's pulls may use the disk reserve, at the cost of other tenants' trash. Any pod
+ * can name a system priority class, so it must also be in kube-system. */
+bool eviction_rank_may_use_reserve(const struct pod_spec *spec);
+
 /* The eviction message, in the kubelet's wording. */
 void eviction_rank_describe(enum pressure_kind kind, const struct host_load *load,
     const struct eviction_rank_pod *pod, char out_message[POD_MESSAGE_MAX]);

@@ -15,7 +15,7 @@
 
 #include "base/auto.h"
 
-enum { CHUNK = 64 << 10 };
+enum { CHUNK = 64 << 10, LOOKUP_TRIES_MAX = 32 };
 
 enum err folder_fail(struct error *error, const char *what, const char *path)
 {
@@ -71,13 +71,8 @@ enum err folder_make(const char *path, struct error *error)
     }
 }
 
-enum err folder_read(const char *path, struct buffer *out, struct error *error)
+static enum err read_all(int fd, const char *path, struct buffer *out, struct error *error)
 {
-    AUTO(folder_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0) {
-        return folder_fail(error, "open", path);
-    }
     for (;;) {
         size_t room = out->size_max - out->size;
         size_t wanted = room < CHUNK ? room + 1 : CHUNK;
@@ -101,25 +96,72 @@ enum err folder_read(const char *path, struct buffer *out, struct error *error)
     }
 }
 
+enum err folder_read(const char *path, struct buffer *out, struct error *error)
+{
+    AUTO(folder_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    return fd < 0 ? folder_fail(error, "open", path) : read_all(fd, path, out, error);
+}
+
+int folder_reopen(int path_fd)
+{
+    char link[64];
+
+    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", path_fd);
+    return open(link, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+/* A rename or mount anywhere on the machine makes the lookup of ".." fail with EAGAIN. */
+static int find_inside(int root, const char *name)
+{
+    struct open_how how = {
+        .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    int fd = -1;
+
+    for (int i = 0; i < LOOKUP_TRIES_MAX; i++) {
+        fd = (int)syscall(SYS_openat2, root, name, &how, sizeof how);
+        if (fd >= 0 || errno != EAGAIN) {
+            break;
+        }
+    }
+    return fd;
+}
+
+enum err folder_open_inside(int root, const char *name, int *out_fd, struct error *error)
+{
+    AUTO(folder_close) int found = find_inside(root, name);
+    struct stat status;
+    int fd;
+
+    if (found < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+        return error_set(error, ERR_NOT_FOUND, "%.300s: no such file", name);
+    }
+    if (found < 0 || fstat(found, &status) != 0) {
+        return folder_fail(error, "open", name);
+    }
+    if (!S_ISREG(status.st_mode)) {
+        return error_set(error, ERR_MALFORMED, "%.300s is not a regular file", name);
+    }
+    fd = folder_reopen(found);
+    if (fd < 0) {
+        return folder_fail(error, "open", name);
+    }
+    *out_fd = fd;
+    return ERR_OK;
+}
+
 enum err folder_read_inside(
     const char *root, const char *name, struct buffer *out, struct error *error)
 {
-    struct open_how how = {.flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC,
-        .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
     AUTO(folder_close) int folder = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
     AUTO(folder_close) int fd = -1;
-    struct stat status;
-    char link[64];
+    enum err err;
 
     if (folder < 0) {
         return folder_fail(error, "open", root);
     }
-    fd = (int)syscall(SYS_openat2, folder, name, &how, sizeof how);
-    if (fd < 0 || fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return error_set(error, ERR_NOT_FOUND, "%.300s: no such file", name);
-    }
-    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    return folder_read(link, out, error);
+    err = folder_open_inside(folder, name, &fd, error);
+    return err == ERR_OK ? read_all(fd, name, out, error) : err;
 }
 
 enum err folder_write_all(int fd, struct bytes content)

@@ -21,8 +21,15 @@ MUST_USE enum err folder_make(const char *path, struct error *error);
 /* Append the file to `out`, whose bound is that of the file. ERR_NOT_FOUND, ERR_TOO_BIG, ... */
 MUST_USE enum err folder_read(const char *path, struct buffer *out, struct error *error);
 
-/* The same of what `name` says inside of the folder `root`, whose links lead around in it alone.
- * ERR_NOT_FOUND: there is none, or it is no file. */
+/* Open for reading the file of an O_PATH descriptor. Returns -1 and sets errno on failure. */
+int folder_reopen(int path_fd);
+
+/* Open a file of an image or a volume for reading. Symbolic links resolve within `root`. The type
+ * is checked first, because opening a FIFO or a device has effects. ERR_NOT_FOUND; ERR_MALFORMED
+ * if it is not a regular file. */
+MUST_USE enum err folder_open_inside(int root, const char *name, int *out_fd, struct error *error);
+
+/* Like folder_read(), for a file that folder_open_inside() opens. */
 MUST_USE enum err folder_read_inside(
     const char *root, const char *name, struct buffer *out, struct error *error);
 

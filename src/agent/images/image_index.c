@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/images/image_index.h"
 
+#include "agent/c_string.h"
 #include "agent/images/manifest.h"
 #include "agent/images/plain_text.h"
 #include "base/doc_json.h"
@@ -246,7 +247,7 @@ static enum err add(struct arena *arena, const char *text, const char *const **l
         return ERR_TOO_MANY;
     }
     longer = arena_alloc_array(arena, count + 2, sizeof *longer);
-    copy = plain_text_copy(bytes_of_string(text), arena);
+    copy = c_string_of(arena, bytes_of_string(text));
     if (longer == NULL || copy == NULL) {
         return ERR_NO_MEMORY;
     }

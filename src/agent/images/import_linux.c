@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/c_string.h"
 #include "agent/images/content/digest_linux.h"
 #include "agent/images/content/image_reader.h"
 #include "agent/images/plain_text.h"
@@ -42,21 +43,12 @@ struct import {
 /* Links in the archive lead around inside of it. */
 static enum err open_inside(struct import *import, const char *path, int *out_fd)
 {
-    struct open_how how = {.flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC,
-        .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-    int fd = (int)syscall(SYS_openat2, import->root, path, &how, sizeof how);
-    struct stat status;
+    enum err err = folder_open_inside(import->root, path, out_fd, import->error);
 
-    if (fd < 0) {
-        return folder_fail(import->error, "open archive member", path);
+    if (err != ERR_OK) {
+        error_prefix(import->error, "open archive member");
     }
-    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        (void)close(fd);
-        return error_set(
-            import->error, ERR_MALFORMED, "%.200s in the archive is not a regular file", path);
-    }
-    *out_fd = fd;
-    return ERR_OK;
+    return err;
 }
 
 static enum err read_inside(struct import *import, const char *path, struct buffer *out)
@@ -311,7 +303,7 @@ static enum err take_oci_image(struct import *import, const struct manifest *ind
     struct manifest_entry entries[IMPORT_IMAGES_MAX];
     struct manifest platforms = {.entries = entries};
     const struct bytes name = name_of(&index->entries[first]);
-    const char *names[] = {plain_text_copy(name, &import->arena), NULL};
+    const char *names[] = {c_string_of(&import->arena, name), NULL};
     enum err err;
 
     for (size_t i = 0; i < index->entries_count; i++) {
@@ -322,7 +314,11 @@ static enum err take_oci_image(struct import *import, const struct manifest *ind
             entries[platforms.entries_count++] = index->entries[i];
         }
     }
-    if (names[0] != NULL && is_tag(names[0])) {
+    if (names[0] == NULL) {
+        return error_set(
+            import->error, ERR_MALFORMED, "an image in the archive has an invalid name");
+    }
+    if (is_tag(names[0])) {
         names[0] = NULL;
     }
     err = platforms.entries_count == 1

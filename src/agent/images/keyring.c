@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 
+#include "agent/c_string.h"
 #include "agent/images/plain_text.h"
 #include "base/auto.h"
 #include "base/base64.h"
@@ -98,16 +99,11 @@ static enum err read_entry(
         user = bytes_of(plain.base, (size_t)(colon - plain.base));
         password = bytes_of(colon + 1, plain.size - user.size - 1);
     }
-    if ((user.size > 0 && memchr(user.base, '\0', user.size) != NULL) ||
-        (password.size > 0 && memchr(password.base, '\0', password.size) != NULL)) {
-        return ERR_MALFORMED;
+    out->password = c_string_of(arena, password);
+    if (user.size > 0) {
+        out->user = c_string_of(arena, user);
     }
-    if (user.size == 0) {
-        return ERR_OK;
-    }
-    out->user = plain_text_copy(user, arena);
-    out->password = plain_text_copy(password, arena);
-    return out->user == NULL || out->password == NULL ? ERR_NO_MEMORY : ERR_OK;
+    return out->password == NULL || (user.size > 0 && out->user == NULL) ? ERR_MALFORMED : ERR_OK;
 }
 
 /* Copy the credentials into a new array with room for `more`. */

@@ -1,39 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/images/plain_text.h"
 
-const char *plain_text_copy(struct bytes text, struct arena *arena)
-{
-    uint8_t *copy = arena_alloc_text(arena, text.size + 1);
-
-    if (copy == NULL) {
-        return NULL;
-    }
-    if (text.size > 0) {
-        memcpy(copy, text.base, text.size);
-    }
-    copy[text.size] = '\0';
-    return (const char *)copy;
-}
+#include "agent/c_string.h"
 
 static enum err copy(const struct doc *value, const char *path, struct arena *arena,
     const char **out_text, struct error *error)
 {
-    struct bytes text;
-    const char *made;
+    enum err err;
 
     if (value->type != DOC_STRING) {
         return error_set(error, ERR_MALFORMED, "%s: not a string", path);
     }
-    text = doc_bytes(value);
-    if (text.size > 0 && memchr(text.base, '\0', text.size) != NULL) {
+    err = c_string_copy(doc_bytes(value), path, arena, out_text, NULL);
+    if (err == ERR_INVALID) {
         return error_set(error, ERR_MALFORMED, "%s: contains a NUL byte", path);
     }
-    made = plain_text_copy(text, arena);
-    if (made == NULL) {
-        return error_set(error, arena_refusal(arena, text.size + 1), "%s: too long", path);
-    }
-    *out_text = made;
-    return ERR_OK;
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: too long", path);
 }
 
 enum err plain_text_get(const struct doc *doc, const char *path, struct arena *arena,

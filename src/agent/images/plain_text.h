@@ -27,7 +27,4 @@ MUST_USE enum err plain_text_list(const struct doc *doc, const char *path, size_
 MUST_USE enum err plain_text_keys(const struct doc *doc, const char *path, size_t count_max,
     struct arena *arena, const char *const **out_texts, struct error *error);
 
-/* A copy with a NUL at its end; NULL where the arena has no room. */
-const char *plain_text_copy(struct bytes text, struct arena *arena);
-
 #endif

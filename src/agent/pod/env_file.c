@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/c_string.h"
 #include "base/text.h"
 
 struct reader {
@@ -109,8 +110,7 @@ enum err env_file_find(struct bytes text, struct bytes name, struct arena *arena
             return err;
         }
         if (bytes_are_equal(found, name)) {
-            *out_value = (const char *)text_format(arena, "%.*s%c", TEXT_OF(value), '\0').base;
-            return *out_value == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+            return c_string_copy(value, "a value in the env file", arena, out_value, error);
         }
     }
     return ERR_OK;

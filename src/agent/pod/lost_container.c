@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/pod/lost_container.h"
 
-#include "agent/container_config.h"
+#include "agent/c_string.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
@@ -54,11 +54,11 @@ bool lost_container_recover(
         (end == NULL && !HAS(status, ContainerStatus.state.running))) {
         return false;
     }
-    url = container_config_text(arena, GET_TEXT(status, ContainerStatus.containerID));
+    url = c_string_of(arena, GET_TEXT(status, ContainerStatus.containerID));
     *out_input = (struct pod_input){.kind = POD_INPUT_FOUND,
         .container = i,
         .id = url == NULL || strchr(url, '/') == NULL ? "" : strrchr(url, '/') + 1,
-        .repo_digest = container_config_text(arena, GET_TEXT(status, ContainerStatus.imageID)),
+        .repo_digest = c_string_of(arena, GET_TEXT(status, ContainerStatus.imageID)),
         .attempt = (uint32_t)GET_INT(status, ContainerStatus.restartCount),
         .is_exited = true,
         .started_ms = wall_ms_of(GET_TEXT(status, ContainerStatus.state.running.startedAt)),
@@ -70,8 +70,7 @@ bool lost_container_recover(
         out_input->finished_ms = wall_ms_of(GET_TEXT(end, ContainerStateTerminated.finishedAt));
         out_input->exit_code = (int)GET_INT(end, ContainerStateTerminated.exitCode);
         out_input->reason = reason_of(end);
-        out_input->text =
-            container_config_text(arena, GET_TEXT(end, ContainerStateTerminated.message));
+        out_input->text = c_string_of(arena, GET_TEXT(end, ContainerStateTerminated.message));
     }
     return true;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/c_string.h"
 #include "agent/expansion.h"
 #include "agent/probes/grpc_check.h"
 #include "agent/probes/probe_target.h"
@@ -257,10 +258,9 @@ static enum err begin_exec(struct handler *handler, const struct doc *exec)
     list_push_back(handler->options.commands, &handler->command->link);
     for (uint32_t i = 0; i < tree_count(list); i++) {
         struct bytes word = doc_bytes(&list->elements[i]);
-        words[i] =
-            handler->options.is_hook
-                ? (const char *)text_format(&arena, "%.*s", TEXT_OF(word)).base
-                : expansion_make(&arena, word, variables, tree_count(handler->options.variables));
+        words[i] = handler->options.is_hook ? c_string_of(&arena, word)
+                                            : expansion_make(&arena, word, variables,
+                                                  tree_count(handler->options.variables));
         if (words[i] == NULL) {
             return ERR_NO_MEMORY;
         }

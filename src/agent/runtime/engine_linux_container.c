@@ -40,7 +40,10 @@ static enum err read_inside(
     struct error cause = {0};
     enum err err = folder_read_inside(rootfs, path, out, &cause);
 
-    return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK : error_set(error, err, "%s", cause.text);
+    if (err == ERR_OK || err == ERR_NOT_FOUND) {
+        return ERR_OK;
+    }
+    return error_set(error, err, "cannot read the image's users: %s", cause.text);
 }
 
 static enum err find_user(const char *rootfs, const struct runtime_security *security,

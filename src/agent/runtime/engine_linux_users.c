@@ -6,7 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/images/plain_text.h"
+#include "agent/c_string.h"
 #include "agent/runtime/user_namespace_linux.h"
 
 static enum err ranges_path(
@@ -102,7 +102,7 @@ static enum err map_volumes(
         mounts[i].is_nosuid = (status.f_flag & ST_NOSUID) != 0;
         mounts[i].is_nodev = (status.f_flag & ST_NODEV) != 0;
         mounts[i].is_noexec = (status.f_flag & ST_NOEXEC) != 0;
-        mounts[i].source = plain_text_copy(bytes_of_string(path), arena);
+        mounts[i].source = c_string_of(arena, bytes_of_string(path));
         if (mounts[i].source == NULL) {
             return error_set(error, ERR_NO_MEMORY, "volumes: out of memory");
         }

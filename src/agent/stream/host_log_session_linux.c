@@ -143,24 +143,30 @@ enum err host_log_session_create(const struct session_options *options, const ch
     struct session **out_session, struct error *error)
 {
     const char *path = options->request->path;
-    struct open_how how = {.flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
-        .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+    struct open_how how = {
+        .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     AUTO(folder_close) int root = open(directory == NULL ? "" : directory, O_PATH | O_CLOEXEC);
     AUTO(folder_close)
-    int file = root < 0 ? -1 : (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    int found = root < 0 ? -1 : (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    AUTO(folder_close) int file = -1;
     struct stat status;
-    enum err err = ERR_FORBIDDEN;
+    enum err err;
 
-    if (file < 0 || fstat(file, &status) != 0) {
+    if (found < 0 || fstat(found, &status) != 0) {
         return errno == EXDEV
                    ? error_set(
                          error, ERR_FORBIDDEN, "%.300s points outside the log directory", path)
                    : error_set(error, ERR_NOT_FOUND, "%.300s: %s", path, strerrordesc_np(errno));
     }
-    if (S_ISDIR(status.st_mode)) {
-        err = send_listing(options, file, out_session, error);
-    } else if (S_ISREG(status.st_mode)) {
-        err = send_file(options->pipe, &file, (uint64_t)status.st_size, out_session);
+    if (!S_ISDIR(status.st_mode) && !S_ISREG(status.st_mode)) {
+        return error_set(error, ERR_FORBIDDEN, "%.300s is not a regular file", path);
     }
+    file = folder_reopen(found);
+    if (file < 0) {
+        return folder_fail(error, "open", path);
+    }
+    err = S_ISDIR(status.st_mode)
+              ? send_listing(options, file, out_session, error)
+              : send_file(options->pipe, &file, (uint64_t)status.st_size, out_session);
     return err == ERR_OK ? err : error_set(error, err, "%.300s: %s", path, err_text(err));
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "agent/c_string.h"
 #include "agent/runtime/command_linux.h"
 #include "agent/volumes/csi_call_linux.h"
 #include "base/auto.h"
@@ -50,12 +51,6 @@ struct csi_registry {
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-static bool copy_text(struct bytes text, char *out, size_t size)
-{
-    return text.size < size && memchr(text.base, 0, text.size) == NULL &&
-           snprintf(out, size, "%.*s", TEXT_OF(text)) >= 0;
-}
-
 /* Invalid labels are rejected here. Otherwise the API would reject the Node update for all
  * drivers. */
 static enum err read_topology(struct bytes topology, struct csi_driver *driver, struct error *error)
@@ -73,8 +68,8 @@ static enum err read_topology(struct bytes topology, struct csi_driver *driver, 
         }
         if (!syntax_is_right(SCHEMA_FORMAT_qualified_name, key) ||
             !syntax_is_right(SCHEMA_FORMAT_label_value, value) ||
-            !copy_text(key, own->key, sizeof own->key) ||
-            !copy_text(value, own->value, sizeof own->value)) {
+            !c_string_fill(key, own->key, sizeof own->key) ||
+            !c_string_fill(value, own->value, sizeof own->value)) {
             return error_set(
                 error, ERR_PROTOCOL, "the driver's topology is not a valid node label");
         }
@@ -103,7 +98,7 @@ static enum err read_node(const struct csi_registry *registry, struct csi_driver
     answer = buffer_bytes(&call.answer);
     driver->volumes_max = (int64_t)csi_call_find(answer, 2).integer;
     name = csi_call_find(answer, 1).bytes;
-    return copy_text(name, driver->node_id, sizeof driver->node_id) && name.size > 0 &&
+    return c_string_fill(name, driver->node_id, sizeof driver->node_id) && name.size > 0 &&
                    utf8_is_valid(name) && driver->volumes_max >= 0
                ? read_topology(csi_call_find(answer, 3).bytes, driver, error)
                : error_set(error, ERR_PROTOCOL, "the driver returned an invalid node ID");
@@ -147,7 +142,7 @@ static enum err read_device_plugin(
     struct protobuf_item item;
 
     if (!resource_name_is_extended(name) ||
-        !copy_text(name, driver->resource, sizeof driver->resource)) {
+        !c_string_fill(name, driver->resource, sizeof driver->resource)) {
         return error_set(error, ERR_INVALID, "the device plugin has no valid resource name");
     }
     (void)snprintf(driver->name, sizeof driver->name, "%.*s", TEXT_OF(name));
@@ -165,7 +160,7 @@ static enum err read_info(
     struct bytes type = csi_call_find(info, 1).bytes, name = csi_call_find(info, 2).bytes;
     struct bytes endpoint = csi_call_find(info, 3).bytes;
 
-    if (!copy_text(endpoint.size > 0 ? endpoint : bytes_of_string(socket), driver->socket,
+    if (!c_string_fill(endpoint.size > 0 ? endpoint : bytes_of_string(socket), driver->socket,
             sizeof driver->socket)) {
         return error_set(error, ERR_TOO_BIG, "the path of the driver's socket is too long");
     }
@@ -186,7 +181,7 @@ static enum err read_info(
         return error_set(error, ERR_UNSUPPORTED, "the driver does not support CSI version 1");
     }
     if (name.size == 0 || !syntax_is_right(SCHEMA_FORMAT_label_value, name) ||
-        !copy_text(name, driver->name, sizeof driver->name)) {
+        !c_string_fill(name, driver->name, sizeof driver->name)) {
         return error_set(error, ERR_INVALID, "the driver has no valid name");
     }
     return ERR_OK;

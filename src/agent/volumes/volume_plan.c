@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/c_string.h"
 #include "agent/huge_pages/huge_pages.h"
 #include "agent/volumes/volume_downward.h"
 #include "base/base64.h"
@@ -20,11 +21,7 @@ const char *volume_text(const struct doc *doc, const char *path, struct arena *a
 {
     const struct doc *value = doc_lookup(doc, path);
 
-    if (value == NULL || value->type != DOC_STRING ||
-        memchr(doc_bytes(value).base, 0, doc_bytes(value).size) != NULL) {
-        return NULL;
-    }
-    return (const char *)text_format(arena, "%.*s", TEXT_OF(doc_bytes(value))).base;
+    return value == NULL || value->type != DOC_STRING ? NULL : c_string_of(arena, doc_bytes(value));
 }
 
 static const char *text_or_empty(const struct doc *doc, const char *path, struct arena *arena)
@@ -285,8 +282,11 @@ enum err volume_plan_make(const struct doc *pod, const struct doc *volume, struc
     struct volume_plan plan = {.name = volume_text(volume, "name", arena)};
     const struct doc *empty = doc_lookup(volume, "emptyDir");
     const struct doc *host = doc_lookup(volume, "hostPath");
-    enum err err = ERR_OK;
+    enum err err = c_string_check(volume, NULL, error);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     if (plan.name == NULL || plan.name[0] == '\0' || plan.name[0] == '.' ||
         strchr(plan.name, '/') != NULL || strlen(plan.name) > 63) {
         return error_set(error, ERR_INVALID, "a volume has no valid name");
@@ -432,7 +432,7 @@ static enum err add_file(
     if (file == NULL) {
         file = &collector->files[collector->count++];
     }
-    file->path = (const char *)text_format(collector->arena, "%.*s", TEXT_OF(path)).base;
+    file->path = c_string_of(collector->arena, path);
     file->mode = mode & 0777;
     file->user = 0;
     file->content = content;

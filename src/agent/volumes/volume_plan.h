@@ -106,7 +106,8 @@ int64_t volume_storage(const struct doc *resources);
 MUST_USE enum err volume_plan_files(const struct doc *pod, const struct volume_plan *plan,
     struct arena *arena, struct volume_file **out_files, size_t *out_count, struct error *error);
 
-/* A text of the document; NULL where it is missing or none. */
+/* A string of the document; NULL if there is none. The document must have passed c_string_check(),
+ * or an invalid string would count as missing. */
 const char *volume_text(const struct doc *doc, const char *path, struct arena *arena);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/c_string.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "agent/volumes/volume_plan.h"
 #include "agent/volumes/volumes_host_impl.h"
@@ -236,10 +237,10 @@ static void read_text(struct volumes *volumes, const struct doc *pod, struct byt
     call->on_read = on_read;
     read_pod(call, pod);
     buffer_init(&call->text, VOLUMES_TEXT_MAX);
-    call->folder = (const char *)text_format(&call->arena, "%.*s", TEXT_OF(volume)).base;
-    call->file = (const char *)text_format(&call->arena, "%.*s", TEXT_OF(path)).base;
+    call->folder = c_string_of(&call->arena, volume);
+    call->file = c_string_of(&call->arena, path);
     if (call->error.code == ERR_OK && (call->folder == NULL || call->file == NULL)) {
-        error_set(&call->error, ERR_NO_MEMORY, "out of memory");
+        error_set(&call->error, ERR_INVALID, "fileKeyRef has an invalid volumeName or path");
     }
     volumes_host_submit(call);
 }

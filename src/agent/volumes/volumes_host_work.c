@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/c_string.h"
 #include "agent/host/disk_use_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/restore/lost_volume.h"
@@ -99,6 +100,10 @@ static enum err mount_persistent(struct volumes_call *call, const struct volume_
         return error_set(error, ERR_NOT_FOUND, "%s \"%s\" not found",
             part->kind == VOLUME_PART_CLAIM ? "persistentvolumeclaim" : "persistentvolume",
             part->ask.name);
+    }
+    err = c_string_check(mount.source, NULL, error);
+    if (err != ERR_OK) {
+        return err;
     }
     err = check_use(call, plan, mount.source, error);
     if (err == ERR_OK && HAS(mount.source, PersistentVolumeSpec.local)) {
@@ -289,7 +294,7 @@ static enum err expand(
         }
         err = buffer_append(&buffer, at, 1);
     }
-    *out_text = (const char *)text_format(&call->arena, "%.*s", (int)buffer.size, buffer.base).base;
+    *out_text = c_string_of(&call->arena, buffer_bytes(&buffer));
     return err != ERR_OK || *out_text == NULL
                ? error_set(&call->error, ERR_TOO_BIG,
                      "subPathExpr \"%.200s\" is too long after expansion", text)
@@ -318,6 +323,22 @@ static int propagation_of(const char *text)
                                                   : RUNTIME_MOUNT_PRIVATE;
 }
 
+/* The API checks subPath and subPathExpr like this, but cannot know the values of variables. */
+static enum err check_sub_path(const char *path, struct error *error)
+{
+    struct bytes rest = bytes_of_string(path), part;
+
+    if (path[0] == '/') {
+        return error_set(error, ERR_INVALID, "subPath \"%.200s\" is not relative", path);
+    }
+    while (text_next(&rest, '/', &part)) {
+        if (text_is(part, "..")) {
+            return error_set(error, ERR_INVALID, "subPath \"%.200s\" must not contain '..'", path);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err plan_sub_path(
     struct volumes_call *call, const struct doc *mount, size_t place, const char *const *env)
 {
@@ -332,6 +353,10 @@ static enum err plan_sub_path(
     }
     if (err != ERR_OK || wanted->sub_path == NULL || wanted->sub_path[0] == '\0') {
         wanted->sub_path = "";
+        return err;
+    }
+    err = check_sub_path(wanted->sub_path, &call->error);
+    if (err != ERR_OK) {
         return err;
     }
     if (container == NULL || strchr(container, '/') != NULL) {
@@ -441,8 +466,11 @@ enum err volumes_host_plan_mounts(struct volumes_call *call, const char *const *
     const struct doc *devices = doc_lookup(&call->container, "volumeDevices");
     size_t mounts_count = tree_count(list);
     size_t count = mounts_count + tree_count(devices);
-    enum err err = ERR_OK;
+    enum err err = c_string_check(&call->container, NULL, &call->error);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     if (count > VOLUMES_MOUNTS_MAX) {
         return error_set(&call->error, ERR_TOO_MANY, "too many mounts: %zu, the limit is %d", count,
             VOLUMES_MOUNTS_MAX);

@@ -18,8 +18,8 @@ class Lab(lab.Lab):
         self.registry = self.enter_context(Registry(self.folder, machines.ROUTER))
         self.proxy = Proxy(self.registry)
 
-    def create_pod(self, name, node, containers, **spec):
-        self.api.ask("POST", PODS, {"metadata": {"name": name}, "spec": {
+    def create_pod(self, name, node, containers, pods=PODS, **spec):
+        self.api.ask("POST", pods, {"metadata": {"name": name}, "spec": {
             "nodeName": node.name, "restartPolicy": "Never", "terminationGracePeriodSeconds": 1,
             "automountServiceAccountToken": False, "containers": containers, **spec}})
 

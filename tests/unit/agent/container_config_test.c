@@ -299,9 +299,34 @@ static void apparmor_comes_from_the_container_then_its_annotation_then_the_pod(v
         ERR_INVALID);
 }
 
+static void an_invalid_localhost_seccomp_profile_is_refused(void **cmocka_state)
+{
+    static const char *const names[] = {"", "a/../b", "a\\u0000b"};
+    struct runtime_container container;
+    struct error error;
+    char text[256];
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        snprintf(text, sizeof text,
+            "\"securityContext\":{\"seccompProfile\":{\"type\":\"Localhost\","
+            "\"localhostProfile\":\"%s\"}},\"containers\":[{\"name\":\"c\"}]",
+            names[i]);
+        assert_int_equal(fill(text, &container, &error), ERR_INVALID);
+        assert_non_null(strstr(error.text, "localhostProfile"));
+    }
+    assert_int_equal(
+        fill(APPARMOR(
+                 "\"type\":\"Localhost\",\"localhostProfile\":\"a\\u0000\"") ",\"containers\":[{"
+                                                                             "\"name\":\"c\"}]",
+            &container, &error),
+        ERR_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_invalid_localhost_seccomp_profile_is_refused),
         cmocka_unit_test(apparmor_comes_from_the_container_then_its_annotation_then_the_pod),
         cmocka_unit_test(a_container_gets_what_its_spec_says),
         cmocka_unit_test(a_container_that_says_nothing_is_the_images),

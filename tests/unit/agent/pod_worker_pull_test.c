@@ -174,3 +174,78 @@ TEST_WITH(no_image_is_pulled_if_the_pod_is_gone_when_its_secret_arrives, setup, 
     posix_world_run_for(&rig.world, 5);
     assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_IMAGE), 0);
 }
+
+#define MAIN(fields) "\"containers\":[{\"name\":\"c\",\"image\":\"127.0.0.1/c:1\"" fields "}]"
+
+static const struct pod_life_container *await_waiting(void)
+{
+    const struct pod_life_container *container = &pod_worker_life(worker)->containers[0];
+
+    while (container->waiting_reason == NULL) {
+        assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_CONTAINER_CREATE), 0);
+        posix_world_run_for(&rig.world, 1);
+    }
+    return container;
+}
+
+TEST_WITH(an_image_name_with_a_nul_is_invalid_and_backs_off, setup, teardown)
+{
+    const struct pod_life_container *container;
+    uint64_t retry_at_ms;
+
+    start(POD("\"restartPolicy\":\"Never\",\"containers\":[{\"name\":\"c\","
+              "\"image\":\"127.0.0.1/c:1\\u0000@sha256:00\"}]"));
+    container = await_waiting();
+    assert_string_equal(container->waiting_reason, "InvalidImageName");
+    assert_non_null(strstr(container->waiting_message, "the image name contains a NUL byte"));
+    retry_at_ms = container->not_before_ms;
+    pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_TICK});
+    assert_int_equal(container->stage, CONTAINER_WAITING);
+    assert_int_equal(container->not_before_ms, retry_at_ms);
+    assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_IMAGE), 0);
+    vanish();
+}
+
+TEST_WITH(a_container_with_a_nul_in_any_field_is_not_created, setup, teardown)
+{
+    static const char *const cases[][2] = {
+        {POD(MAIN(",\"securityContext\":{\"capabilities\":{\"add\":[\"SYS_NICE\\u0000\"]}}")),
+            "securityContext.capabilities.add[0]"},
+        {POD(MAIN(",\"command\":[\"a\",\"b\\u0000c\"]")), "command[1]"},
+        {POD(MAIN(",\"workingDir\":\"/a\\u0000\"")), "workingDir"},
+        {POD(MAIN(",\"env\":[{\"name\":\"A\\u0000\"}]")), "env[0].name"},
+        {POD(MAIN(",\"lifecycle\":{\"preStop\":{\"exec\":{\"command\":[\"\\u0000\"]}}}")),
+            "lifecycle.preStop.exec.command[0]"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct pod_life_container *container;
+        char expected[128];
+
+        gone = 0;
+        start(cases[i][0]);
+        container = await_waiting();
+        (void)snprintf(expected, sizeof expected, "%s contains a NUL byte", cases[i][1]);
+        assert_string_equal(container->waiting_reason, "CreateContainerConfigError");
+        assert_string_equal(container->waiting_message, expected);
+        vanish();
+    }
+}
+
+TEST_WITH(a_pod_with_a_nul_in_its_own_fields_gets_no_sandbox, setup, teardown)
+{
+    static const char *const pods[] = {
+        POD("\"securityContext\":{\"sysctls\":[{\"name\":\"kernel.shm_rmid_forced\","
+            "\"value\":\"1\\u0000\"}]}," MAIN("")),
+        POD("\"imagePullSecrets\":[{\"name\":\"slow\\u0000\"}]," MAIN("")),
+        POD(MAIN(",\"ports\":[{\"containerPort\":1,\"hostPort\":1,\"hostIP\":\"\\u0000\"}]"))};
+
+    for (size_t i = 0; i < sizeof pods / sizeof *pods; i++) {
+        gone = 0;
+        start(pods[i]);
+        while (pod_worker_life(worker)->failures == 0) {
+            assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_SANDBOX_START), 0);
+            posix_world_run_for(&rig.world, 1);
+        }
+        vanish();
+    }
+}

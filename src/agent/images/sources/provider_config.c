@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/images/sources/provider_config.h"
 
+#include "agent/c_string.h"
 #include "agent/images/plain_text.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
@@ -74,8 +75,8 @@ static enum err read_provider(
     if (GET_COUNT(doc, CredentialProvider.matchImages) == 0) {
         return error_set(error, ERR_INVALID, "matchImages: at least one pattern is needed");
     }
-    provider->name = plain_text_copy(name, arena);
-    provider->api_version = plain_text_copy(version, arena);
+    provider->name = c_string_of(arena, name);
+    provider->api_version = c_string_of(arena, version);
     if (provider->name == NULL || provider->api_version == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }

@@ -4,7 +4,7 @@
 #include <regex.h>
 #include <stdio.h>
 
-#include "agent/images/plain_text.h"
+#include "agent/c_string.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/config/config_shape.h"
@@ -53,7 +53,7 @@ static const struct doc *find(const struct doc *map, const char *host)
 
 static const char *copy_or_null(struct bytes text, struct arena *arena)
 {
-    return text.size == 0 ? NULL : plain_text_copy(text, arena);
+    return text.size == 0 ? NULL : c_string_of(arena, text);
 }
 
 static struct registry_tls tls_of(const struct doc *config, struct arena *arena)
@@ -245,6 +245,10 @@ enum err registry_config_decode(
     enum err err = doc_yaml_decode(text, arena, &doc, error);
 
     err = err == ERR_OK ? config_shape_check(&doc, keys, REGISTRY_CONFIG_LIST_MAX, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = c_string_check(&doc, NULL, error);
     if (err != ERR_OK) {
         return err;
     }

@@ -116,3 +116,13 @@ TEST_WITH(memory_that_an_exited_container_left_in_a_tmpfs_counts, setup, teardow
     uses[1].memory = 300 * MI;
     assert_int_equal(eviction_rank_choose(PRESSURE_MEMORY, pods, count), 1);
 }
+
+TEST_WITH(only_critical_pods_in_kube_system_may_use_the_disk_reserve, setup, teardown)
+{
+    add(2000001000, "", &(struct runtime_use){0});
+    add(1000000000, "", &(struct runtime_use){0});
+    assert_false(eviction_rank_may_use_reserve(&specs[0]));
+    specs[0].namespace = specs[1].namespace = bytes_of_string("kube-system");
+    assert_true(eviction_rank_may_use_reserve(&specs[0]));
+    assert_false(eviction_rank_may_use_reserve(&specs[1]));
+}

@@ -20,10 +20,28 @@ TEST_WITH(only_regular_files_are_read, setup, teardown)
     AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
 
     assert_int_equal(folder_read(at("dir"), &text, &error), err_from_errno(EISDIR));
-    assert_int_equal(folder_read_inside(at(""), "dir", &text, &error), ERR_NOT_FOUND);
+    assert_int_equal(folder_read_inside(at(""), "dir", &text, &error), ERR_MALFORMED);
     assert_int_equal(folder_read_inside(at("missing"), "file", &text, &error), ERR_NOT_FOUND);
     assert_non_null(strstr(error.text, "missing"));
     assert_int_equal(folder_read_inside(at("dir"), "file", &text, &error), ERR_OK);
+}
+
+TEST_WITH(a_special_or_huge_file_of_an_image_or_volume_is_refused, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+
+    assert_int_equal(mkfifo(at("dir/fifo"), 0600), 0);
+    /* This device has no driver: opening it would fail with ENXIO. */
+    assert_int_equal(mknod(at("dir/device"), S_IFCHR | 0600, 0), 0);
+    assert_int_equal(symlink("/fifo", at("dir/link")), 0);
+    assert_int_equal(symlink("loop", at("dir/loop")), 0);
+    assert_int_equal(truncate(at("dir/file"), (off_t)1 << 40), 0);
+    assert_int_equal(folder_read_inside(at("dir"), "fifo", &text, &error), ERR_MALFORMED);
+    assert_string_equal(error.text, "fifo is not a regular file");
+    assert_int_equal(folder_read_inside(at("dir"), "link", &text, &error), ERR_MALFORMED);
+    assert_int_equal(folder_read_inside(at("dir"), "device", &text, &error), ERR_MALFORMED);
+    assert_int_equal(folder_read_inside(at("dir"), "loop", &text, &error), err_from_errno(ELOOP));
+    assert_int_equal(folder_read_inside(at("dir"), "file", &text, &error), ERR_TOO_BIG);
 }
 
 TEST_WITH(a_failed_write_keeps_the_old_content, setup, teardown)

@@ -67,7 +67,6 @@ static void what_is_no_plain_text_is_refused(void **cmocka_state)
     assert_int_equal(plain_text_keys(&doc, "d", 4, &arena, &list, &error), ERR_MALFORMED);
     arena_deinit(&arena);
     arena_init(&arena, 1);
-    assert_null(plain_text_copy(bytes_of_string("abc"), &arena));
 }
 
 int main(void)

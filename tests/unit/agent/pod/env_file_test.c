@@ -52,3 +52,14 @@ TEST(syntax_that_a_shell_would_read_differently_is_refused)
     assert_finds("NAME='a'#b", NULL, "only a comment may follow");
     assert_finds("X='1\n2'\nNAME='a", NULL, "line 3: unterminated quote");
 }
+
+TEST(a_value_with_a_nul_is_refused)
+{
+    static const char text[] = "NAME='a\0b'";
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 16};
+    const char *found;
+
+    assert_int_equal(env_file_find(bytes_of(text, sizeof text - 1), bytes_of_string("NAME"), &arena,
+                         &found, &(struct error){0}),
+        ERR_INVALID);
+}

@@ -251,9 +251,31 @@ static void paths_stay_inside_the_volume(void **cmocka_state)
     assert_int_equal(fill(), ERR_INVALID);
 }
 
+static void a_git_repo_volume_is_refused(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(make("{\"name\":\"v\",\"gitRepo\":{\"repository\":\"/r\"}}"), ERR_UNSUPPORTED);
+    assert_string_equal(error.text, "volumes of type gitRepo are not supported by this node");
+}
+
+static void a_field_with_a_nul_does_not_count_as_unset(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(
+        make("{\"name\":\"v\",\"hostPath\":{\"path\":\"/x\",\"type\":\"File\\u0000\"}}"),
+        ERR_INVALID);
+    assert_string_equal(error.text, "hostPath.type contains a NUL byte");
+    assert_int_equal(make("{\"name\":\"v\",\"projected\":{\"sources\":[{\"serviceAccountToken\":"
+                          "{\"path\":\"t\",\"audience\":\"a\\u0000\"}}]}}"),
+        ERR_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_field_with_a_nul_does_not_count_as_unset, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_git_repo_volume_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(kinds_are_told_apart, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_claim_leads_to_its_volume, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_config_map_gives_all_its_keys, set_up, tear_down),

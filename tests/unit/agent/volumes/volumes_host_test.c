@@ -751,9 +751,27 @@ static void a_local_volume_is_checked_and_expanded(void **cmocka_state)
     assert_int_equal(growths, 1);
 }
 
+static void a_sub_path_is_checked_as_it_is_used(void **cmocka_state)
+{
+#define MOUNT(x) "{\"name\":\"c\",\"volumeMounts\":[{\"name\":\"e\",\"mountPath\":\"/e\"," x "}]}"
+    static const char *const containers[] = {MOUNT("\"subPathExpr\":\"a/$(UP)\""),
+        MOUNT("\"subPathExpr\":\"$(ROOT)\""), MOUNT("\"subPath\":\"a\\u0000\"")};
+    const char *const env[] = {"UP=../b", "ROOT=/b", NULL};
+    struct rig *rig = *cmocka_state;
+    struct doc pod = pod_with(rig, "{\"name\":\"e\",\"emptyDir\":{}}");
+
+    for (size_t i = 0; i < sizeof containers / sizeof *containers; i++) {
+        struct doc container = parse(rig, containers[i]);
+        rig->volumes->ops->mounts(rig->volumes, &pod, &container, env, on_mounts, rig);
+        await(rig);
+        assert_int_equal(rig->error.code, ERR_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_sub_path_is_checked_as_it_is_used, set_up, tear_down),
         cmocka_unit_test_setup_teardown(volumes_are_filled_and_mounted, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_image_is_mounted_by_its_path_inside, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_file_of_an_empty_dir_is_read, set_up, tear_down),
