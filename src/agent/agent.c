@@ -329,7 +329,10 @@ static enum err create_reflectors(struct agent *agent)
         nodes.query = query;
         err = reflector_create(&nodes, &agent->nodes);
     }
-    return err == ERR_OK ? reflector_create(&routes, &agent->routes) : err;
+    if (err == ERR_OK) {
+        err = reflector_create(&routes, &agent->routes);
+    }
+    return err == ERR_OK ? agent_source_check_start(agent) : err;
 }
 
 static enum err create_services(struct agent *agent)
@@ -675,6 +678,8 @@ void agent_destroy(struct agent **pointer)
     reflector_destroy(&agent->pods);
     reflector_destroy(&agent->nodes);
     reflector_destroy(&agent->routes);
+    reflector_destroy(&agent->exempt_namespaces);
+    env_timer_destroy(&agent->exempt_timer);
     host_port_conflict_end(&agent->conflicts);
     pod_drain_destroy(&agent->pod_drain);
     service_source_destroy(&agent->services);

@@ -65,8 +65,10 @@ struct agent {
     uint64_t incarnation;    /* The last one that the workers were told of. */
     struct tls_context *tls; /* TLS context for the pod workers' handlers. */
     struct reflector *pods;
-    struct reflector *nodes;  /* Watches only this node. */
-    struct reflector *routes; /* Watches the NodeRoutes of all nodes. */
+    struct reflector *nodes;             /* Watches only this node. */
+    struct reflector *routes;            /* Watches the NodeRoutes of all nodes. */
+    struct reflector *exempt_namespaces; /* Their pods may send from any address. */
+    struct env_timer *exempt_timer;
     struct service_feed *feed;
     struct host_port_conflict_watch conflicts;
     struct service_range range;      /* The Service CIDRs. */
@@ -116,6 +118,9 @@ void agent_isolation_begin(struct agent *agent);
 void agent_isolation_take_addresses(
     void *data, const char *pod_uid, const struct network_status *status);
 void agent_isolation_wake_pod(void *data, struct bytes pod_uid);
+
+/* Watch which namespaces are exempt from the check of source addresses. ERR_NO_MEMORY. */
+MUST_USE enum err agent_source_check_start(struct agent *agent);
 
 /* Tell the network where the other nodes' pods are, now or once it is ready. */
 void agent_routes_update(struct agent *agent);

@@ -16,7 +16,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 
-enum call_kind { CALL_CONFIGURE, CALL_START, CALL_STOP, CALL_ROUTES, CALL_LIST };
+enum call_kind { CALL_CONFIGURE, CALL_START, CALL_STOP, CALL_ROUTES, CALL_LIST, CALL_EXEMPT };
 
 /* A call that needs CNI plugins leaves the worker for them, and returns to it. */
 enum call_step { STEP_FIRST, STEP_PLUGINS, STEP_LAST };
@@ -39,6 +39,7 @@ struct call {
     struct cni_pod names;
     struct bridge_route *routes;
     size_t routes_count;
+    struct buffer namespaces;
     struct call_pod *pods; /* Result of list() and pod_start(). */
     size_t pods_count;
     union {
@@ -175,6 +176,11 @@ static void run_call(struct env_job *job)
         break;
     case CALL_LIST:
         run_list(call);
+        break;
+    case CALL_EXEMPT:
+        buffer_deinit(&call->bridge->exempt_namespaces);
+        call->bridge->exempt_namespaces = call->namespaces;
+        call->bridge->has_exemptions = true;
         break;
     }
 }
@@ -390,6 +396,22 @@ static void list_pods(struct network *network, network_listed_fn on_listed, void
     call_submit(call);
 }
 
+static void on_exempted(void *data, const struct error *error)
+{
+    (void)error;
+    bridge_repair_links(data);
+}
+
+static void exempt(struct network *network, struct buffer *namespaces)
+{
+    struct call *call = call_create(network, CALL_EXEMPT, "", bridge_of(network));
+
+    call->on_done = on_exempted;
+    call->namespaces = *namespaces;
+    *namespaces = (struct buffer){0};
+    call_submit(call);
+}
+
 static void bridge_destroy(struct bridge **pointer)
 {
     struct bridge *bridge = *pointer;
@@ -408,6 +430,7 @@ static void bridge_destroy(struct bridge **pointer)
     bridge_repair_destroy(bridge);
     free(bridge->routes);
     buffer_deinit(&bridge->filter);
+    buffer_deinit(&bridge->exempt_namespaces);
     while ((link = list_pop_front(&bridge->pods)) != NULL) {
         struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
 
@@ -433,6 +456,7 @@ static const struct network_ops bridge_ops = {
     .pod_stop = pod_stop,
     .routes = set_routes,
     .list = list_pods,
+    .exempt = exempt,
     .destroy = destroy,
 };
 

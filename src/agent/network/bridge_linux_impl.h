@@ -76,6 +76,9 @@ struct bridge {
     bool has_tunnel;      /* Some of them go through it. */
     struct ip dns;        /* The node's address for cluster DNS; `size` 0: not known. */
     struct buffer filter; /* The text of the rules that the kernel has; empty: not known. */
+    struct buffer exempt_namespaces; /* As of network_ops.exempt(), */
+    bool has_exemptions;             /* once that was called. */
+    struct error unchecked;          /* Why the kernel cannot check source addresses. */
 };
 
 /* -- Namespaces (bridge_linux_netns.c) --------------------------------------------------------- */
@@ -157,6 +160,8 @@ struct ip bridge_tunnel_gateway(const struct bridge_route *route);
 
 /* Begin to watch and repair. ERR_NO_MEMORY, ERR_TOO_MANY, errors of host_watch_create(). */
 MUST_USE enum err bridge_repair_start(struct bridge *bridge, struct error *error);
+/* Compare the links with what they should be, soon. Accepts a bridge that was never started. */
+void bridge_repair_links(struct bridge *bridge);
 /* Probe the nodes of these routes. */
 void bridge_repair_set_peers(
     struct bridge *bridge, const struct bridge_route *routes, size_t count);
@@ -177,6 +182,10 @@ MUST_USE enum err bridge_ports_check(struct bridge *bridge, struct error *error)
 /* The port of a new pod; `index` is its link's. */
 MUST_USE enum err bridge_port_add(
     struct bridge *bridge, struct rtnetlink *rtnetlink, uint32_t index, struct error *error);
+/* Attach the pod's source filter to its `port`, or remove it if the pod is exempt. A kernel without
+ * support sets bridge->unchecked, and is no error. */
+MUST_USE enum err bridge_source_check(struct bridge *bridge, struct rtnetlink *rtnetlink,
+    struct pod_record *record, const struct rtnetlink_link *port, struct error *error);
 
 /* -- Freed addresses (bridge_linux_release.c); failures are logged ----------------------------- */
 
@@ -208,7 +217,7 @@ MUST_USE enum err bridge_pod_disconnect(
     const struct bridge *bridge, const char *pod_uid, struct error *error);
 /* Connect a pod that has an address; what is there already stays. */
 MUST_USE enum err bridge_pod_set_up(
-    struct bridge *bridge, const struct pod_record *record, struct error *error);
+    struct bridge *bridge, struct pod_record *record, struct error *error);
 /* The Ethernet address of the pod or node with this IPv4 address. */
 void bridge_hardware_of(uint32_t address, uint8_t out_hardware[RTNETLINK_HARDWARE_SIZE]);
 MUST_USE enum err bridge_pod_stop(struct bridge *bridge, const char *pod_uid, struct error *error);

@@ -254,15 +254,15 @@ static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, s
 
 /* Set up each pod again whose bridge port is missing or misconfigured. Pods without a network
  * namespace, as after a reboot, are skipped; they are set up when the agent starts them. */
-static enum err reconnect_pods(
-    struct bridge *bridge, const struct bridge_snapshot *snapshot, struct error *error)
+static enum err reconnect_pods(struct bridge *bridge, struct rtnetlink *rtnetlink,
+    const struct bridge_snapshot *snapshot, struct error *error)
 {
     const struct rtnetlink_link *master = bridge_snapshot_link(snapshot, bridge->bridge_name);
     struct error later;
     enum err first = ERR_OK;
 
     for (struct list *link = bridge->pods.next; link != &bridge->pods; link = link->next) {
-        const struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
+        struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
         const struct rtnetlink_link *port;
         char name[IF_NAMESIZE], path[NETWORK_PATH_MAX];
         enum err err;
@@ -271,7 +271,8 @@ static enum err reconnect_pods(
         port = bridge_snapshot_link(snapshot, name);
         if (port != NULL && master != NULL && port->is_up && port->master == master->index &&
             port->is_hairpin && port->is_apart == bridge->are_ports_apart &&
-            bridge_ignore_routers(name, &later) == ERR_OK) {
+            bridge_ignore_routers(name, &later) == ERR_OK &&
+            bridge_source_check(bridge, rtnetlink, record, port, &later) == ERR_OK) {
             continue;
         }
         bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
@@ -328,7 +329,8 @@ static enum err reconcile_links(
     if (err != ERR_OK) {
         return err;
     }
-    return bridge->mode != BRIDGE_CNI ? reconnect_pods(bridge, &snapshot, error) : ERR_OK;
+    return bridge->mode != BRIDGE_CNI ? reconnect_pods(bridge, rtnetlink, &snapshot, error)
+                                      : ERR_OK;
 }
 
 /* Each part is repaired even if another one fails. */

@@ -290,7 +290,7 @@ static enum err set_up_inside(const struct bridge *bridge, const struct pod_reco
 }
 
 static enum err add_cable(
-    struct bridge *bridge, const struct pod_record *record, const char *path, struct error *error)
+    struct bridge *bridge, struct pod_record *record, const char *path, struct error *error)
 {
     AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
     char name[IF_NAMESIZE];
@@ -315,6 +315,9 @@ static enum err add_cable(
     }
     if (err == ERR_OK) {
         err = bridge_ignore_routers(name, error);
+    }
+    if (err == ERR_OK) {
+        err = bridge_source_check(bridge, &rtnetlink, record, &port, error);
     }
     /* A link is not isolated when it is attached: its packets would bypass the policies. */
     if (err == ERR_OK && port.is_up && port.master != master) {
@@ -352,8 +355,7 @@ static enum err drain_arp_queue(const struct bridge *bridge, uint32_t address, s
     return err == ERR_OK ? rtnetlink_set_neighbour(&rtnetlink, link, &ip, hardware, error) : err;
 }
 
-enum err bridge_pod_set_up(
-    struct bridge *bridge, const struct pod_record *record, struct error *error)
+enum err bridge_pod_set_up(struct bridge *bridge, struct pod_record *record, struct error *error)
 {
     char path[NETWORK_PATH_MAX];
     enum err err;
@@ -490,6 +492,7 @@ enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record, stru
 
     if (known != NULL) {
         known->has_user_namespace = record->has_user_namespace; /* It is not stored. */
+        memcpy(known->namespace, record->namespace, sizeof known->namespace);
         pod_record_destroy(&record);
         return bridge_pod_set_up(bridge, known, error);
     }

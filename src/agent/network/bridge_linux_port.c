@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 
+#include "agent/network/isolation/source_filter.h"
 #include "base/auto.h"
+#include "base/text.h"
 
 /* Whether bridged frames pass through netfilter (br_netfilter). If so, the kernel delivers packets
  * that were translated to another pod directly on the bridge, so ports must not be isolated. Once
@@ -119,4 +121,66 @@ enum err bridge_port_add(
     }
     return err == ERR_OK ? rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error)
                          : err;
+}
+
+/* -- Source addresses -------------------------------------------------------------------------- */
+
+_Static_assert(sizeof(struct source_filter) <= RTNETLINK_PROGRAM_MAX, "it fits into a request");
+
+static bool is_exempt(const struct bridge *bridge, const struct pod_record *record)
+{
+    struct bytes rest = buffer_bytes(&bridge->exempt_namespaces), name;
+
+    while (text_next(&rest, ',', &name)) {
+        if (text_is(name, record->namespace)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err attach(const struct bridge *bridge, struct rtnetlink *rtnetlink,
+    const struct pod_record *record, uint32_t index, bool replaces, struct error *error)
+{
+    struct source_filter_pod pod = {.address = ip_of_v4(record->address),
+        .address6 = bridge_pod_address6(bridge, record->address)};
+    struct source_filter filter;
+
+    bridge_hardware_of(record->address, pod.mac);
+    source_filter_build(&pod, &filter);
+    return rtnetlink_set_filter(rtnetlink, index,
+        bytes_of(filter.code, filter.length * sizeof filter.code[0]), replaces, error);
+}
+
+enum err bridge_source_check(struct bridge *bridge, struct rtnetlink *rtnetlink,
+    struct pod_record *record, const struct rtnetlink_link *port, struct error *error)
+{
+    bool is_decided = bridge->has_exemptions && record->namespace[0] != '\0';
+    struct error cause = {0};
+    enum err err;
+
+    /* A running pod may route for others, so it stays as it is until that is known. */
+    if (port->is_up && (!is_decided || bridge->unchecked.code != ERR_OK)) {
+        return ERR_OK;
+    }
+    if (is_decided && is_exempt(bridge, record)) {
+        err = rtnetlink_remove_filter(rtnetlink, port->index, &cause);
+    } else {
+        err = attach(bridge, rtnetlink, record, port->index, !record->has_current_filter, &cause);
+        record->has_current_filter = err == ERR_OK;
+    }
+    if (err == ERR_OK) {
+        bridge->unchecked = (struct error){0};
+        return ERR_OK;
+    }
+    /* The kernel reports a missing module and a missing link alike. */
+    if ((err == ERR_NOT_FOUND || err == ERR_UNSUPPORTED) &&
+        rtnetlink_find(rtnetlink, port->name, &(uint32_t){0}, error) == ERR_OK) {
+        (void)error_set(&bridge->unchecked, err,
+            "pods' source addresses are not checked, which needs the kernel modules sch_ingress "
+            "and cls_bpf: %s",
+            cause.text);
+        return ERR_OK;
+    }
+    return error_set(error, err, "%s: %s", port->name, cause.text);
 }

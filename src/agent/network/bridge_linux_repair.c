@@ -29,6 +29,8 @@ struct bridge_repair {
     unsigned failed;  /* Checks to retry after a pause. */
     unsigned ticks;
     struct error error, reported;
+    struct error unchecked; /* The job's copy of bridge.unchecked. */
+    bool has_reported_unchecked;
     struct peer_probe probe;
     char unreachable[PEER_PROBE_TEXT_MAX];
     bool is_isolated;
@@ -48,6 +50,7 @@ static void run_repair(struct env_job *job)
     }
     error->code = repair->running == SYSCTLS ? bridge_node_set_sysctls(bridge, error)
                                              : bridge_node_reconcile(bridge, error);
+    repair->unchecked = bridge->unchecked;
     if (repair->running & HOST_CHANGE_OTHER_RULES) {
         struct error other;
 
@@ -76,12 +79,34 @@ static void schedule(struct bridge_repair *repair, unsigned what)
     repair->due |= what;
 }
 
+static void report_unchecked(struct bridge_repair *repair)
+{
+    const struct network_hooks *hooks = &repair->bridge->network.hooks;
+    bool is_unchecked = repair->unchecked.code != ERR_OK;
+
+    if (is_unchecked && !repair->has_reported_unchecked) {
+        trace(TRACE_WARNING, "network", "%s", repair->unchecked.text);
+        if (repair->soon != NULL && hooks->on_repair_failed != NULL) {
+            hooks->on_repair_failed(hooks->data, repair->unchecked.text);
+        }
+    }
+    repair->has_reported_unchecked = is_unchecked;
+}
+
+void bridge_repair_links(struct bridge *bridge)
+{
+    if (bridge->repair != NULL && bridge->repair->soon != NULL) {
+        schedule(bridge->repair, HOST_CHANGE_LINKS);
+    }
+}
+
 static void on_repaired(struct env_job *job)
 {
     struct bridge_repair *repair = LIST_ITEM(job, struct bridge_repair, job);
     const struct network_hooks *hooks = &repair->bridge->network.hooks;
     bool has_failed = repair->error.code != ERR_OK;
 
+    report_unchecked(repair);
     if (has_failed && strcmp(repair->error.text, repair->reported.text) != 0) {
         trace(TRACE_WARNING, "network", "cannot repair the pod network: %s", repair->error.text);
         if (repair->soon != NULL && hooks->on_repair_failed != NULL) {

@@ -29,6 +29,7 @@ struct connection {
     struct list link;
     struct health_ports *ports;
     struct env_stream *stream;
+    struct env_timer *deadline;
     size_t size;
     char response[RESPONSE_MAX];
 };
@@ -49,7 +50,13 @@ static void close_connection(struct connection *connection)
     list_remove(&connection->link);
     connection->ports->connections_count--;
     env_stream_destroy(&connection->stream);
+    env_timer_destroy(&connection->deadline);
     free(connection);
+}
+
+static void on_deadline_passed(void *data)
+{
+    close_connection(data);
 }
 
 static void on_written(void *data, enum err result)
@@ -122,10 +129,13 @@ static void add_connection(
 {
     struct connection *connection = calloc(1, sizeof *connection);
 
-    if (connection == NULL) {
+    if (connection == NULL || env_timer_create(ports->env, on_deadline_passed, connection,
+                                  &connection->deadline) != ERR_OK) {
         env_stream_destroy(&stream);
+        free(connection);
         return;
     }
+    env_timer_start(connection->deadline, HEALTH_PORTS_DEADLINE_MS, 0);
     if (ports->connections_count == HEALTH_PORTS_CONNECTIONS_MAX) {
         close_connection(LIST_ITEM(ports->connections.next, struct connection, link));
     }

@@ -7,7 +7,7 @@
  * Owner    create/destroy.
  * Thread   loop thread.
  * Limit    HEALTH_PORTS_MAX ports and HEALTH_PORTS_CONNECTIONS_MAX connections in total; a further
- *          connection closes the oldest.
+ *          connection closes the oldest. Each is closed after HEALTH_PORTS_DEADLINE_MS.
  */
 #ifndef AGENT_NETWORK_HEALTH_PORTS_H
 #define AGENT_NETWORK_HEALTH_PORTS_H
@@ -17,6 +17,7 @@
 
 #define HEALTH_PORTS_MAX 4096
 #define HEALTH_PORTS_CONNECTIONS_MAX 256
+#define HEALTH_PORTS_DEADLINE_MS 10000
 
 struct health_ports;
 

@@ -170,7 +170,7 @@ enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data
         watch->files[i].fd =
             i == STOP    ? eventfd(0, EFD_CLOEXEC)
             : i == RULES ? subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1))
-                         : subscribe(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_NEIGH |
+                         : subscribe(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_NEIGH | RTMGRP_TC |
                                                         RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE |
                                                         RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_ROUTE);
         err = watch->files[i].fd < 0 ? err_from_errno(errno) : err;

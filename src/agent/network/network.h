@@ -21,6 +21,7 @@
 #ifndef AGENT_NETWORK_NETWORK_H
 #define AGENT_NETWORK_NETWORK_H
 
+#include "base/buffer.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/error.h"
@@ -115,6 +116,9 @@ struct network_ops {
     void (*routes)(
         struct network *, const struct network_route *, size_t count, network_done_fn, void *);
     void (*list)(struct network *, network_listed_fn, void *);
+    /* Let the pods of these comma-separated namespaces, and no others, send from any address. Takes
+     * the buffer's contents. NULL if the implementation checks no source addresses. */
+    void (*exempt)(struct network *, struct buffer *namespaces);
     /* Calls that wait are carried out and answered first. Pods stay as they are. */
     void (*destroy)(struct network *);
 };

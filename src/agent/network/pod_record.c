@@ -48,6 +48,8 @@ enum err pod_record_create(
     if (record == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory for a pod");
     }
+    (void)snprintf(record->namespace, sizeof record->namespace, "%s",
+        pod->namespace != NULL ? pod->namespace : "");
     for (; record->ports_count < pod->ports_count; record->ports_count++) {
         const struct network_port *from = &pod->ports[record->ports_count];
         struct pod_record_port *to = &record->ports[record->ports_count];

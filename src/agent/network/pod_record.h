@@ -34,6 +34,8 @@ struct pod_record {
     uint32_t address;        /* Host order. */
     struct ip address6;      /* Only if a CNI plugin chose it; else `size` is 0. */
     bool has_user_namespace; /* As of network_pod; not stored. */
+    char namespace[64];      /* Not stored; empty until pod_start() is called. */
+    bool has_current_filter; /* This process has written its source filter; not stored. */
     size_t ports_count;
     struct pod_record_port ports[]; /* ports_count of them. */
 };

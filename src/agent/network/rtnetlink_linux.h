@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
 #include "base/err.h"
 #include "base/error.h"
 #include "base/ip.h"
@@ -153,6 +154,19 @@ MUST_USE enum err rtnetlink_list_routes(
  * none, or it was removed. */
 MUST_USE enum err rtnetlink_reuse(struct rtnetlink *rtnetlink, const char *name,
     const struct ip *address, uint32_t *out_link, struct error *error);
+
+/* -- Traffic control (rtnetlink_linux_tc.c) ---------------------------------------------------- */
+
+#define RTNETLINK_PROGRAM_MAX 896 /* Bytes. */
+
+/* Run a classic BPF program, which returns a tc action, on the frames that the link receives. An
+ * earlier program stays, unless `replaces` is set. ERR_NOT_FOUND also means a missing module. */
+MUST_USE enum err rtnetlink_set_filter(struct rtnetlink *rtnetlink, uint32_t index,
+    struct bytes program, bool replaces, struct error *error);
+
+/* Succeeds if the link has no such program. */
+MUST_USE enum err rtnetlink_remove_filter(
+    struct rtnetlink *rtnetlink, uint32_t index, struct error *error);
 
 /* -- VXLAN (rtnetlink_linux_vxlan.c) ----------------------------------------------------------- */
 

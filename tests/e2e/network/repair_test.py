@@ -30,6 +30,7 @@ BRIDGE_FILTER = "/proc/sys/net/bridge/bridge-nf-call-iptables"
 STATE = """
 ip -o link; ip -o address show scope global; ip route; ip -6 route; ip neighbor show nud permanent
 bridge fdb show dev reckon-vxlan; bridge -d -o link
+for port in $(ip -br link | grep -o '^rk[0-9a-f]*'); do tc filter show dev $port ingress; done
 for family in ip ip6; do for table in reckon reckon-services reckon-guard; do
   nft --stateless list table $family $table
 done; done
@@ -90,7 +91,8 @@ def damages(here, ports):
                   "ip address flush dev %s scope global" % link]
     for port in ports:
         found += ["ip link delete " + port, "ip link set %s down" % port,
-                  "ip link set %s nomaster" % port, "bridge link set dev %s hairpin off" % port]
+                  "ip link set %s nomaster" % port, "bridge link set dev %s hairpin off" % port,
+                  "tc qdisc delete dev %s clsact" % port]
     found += ["nft flush ruleset"] * 4
     for family in ("ip", "ip6"):
         for table in ("reckon", "reckon-services"):

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "base/env_sim.h"
 #include "support/posix_world.h"
 #include "unit/unit.h"
 
@@ -122,4 +123,30 @@ TEST(the_proxy_reports_failures_and_a_node_that_leaves)
     health_ports_destroy(&rig.ports);
     buffer_deinit(&rig.answer);
     posix_world_deinit(&rig.world);
+}
+
+TEST(a_client_that_sends_nothing_is_disconnected_at_the_deadline)
+{
+    const uint64_t deadline_ns = HEALTH_PORTS_DEADLINE_MS * UINT64_C(1000000);
+    const struct health_ports_node node = {.port = 10256, .is_healthy = is_healthy};
+    struct rig rig = {0};
+    struct env_stream *stream;
+    struct env_sim *sim;
+    struct env *env;
+    uint64_t start_ns;
+
+    assert_int_equal(env_sim_create(1, &sim), ERR_OK);
+    env = env_sim_host_env(env_sim_host_create(sim, "node"));
+    assert_int_equal(health_ports_create(env, &rig.ports), ERR_OK);
+    health_ports_set_node(rig.ports, &node);
+    start_ns = env_sim_now_ns(sim);
+    assert_int_equal(env_connect(env, "node:10256", on_connected, &rig, &stream, NULL), ERR_OK);
+    env_stream_read_start(stream, on_read, &rig);
+    env_sim_run_until(sim, start_ns + deadline_ns / 2);
+    assert_false(rig.ended);
+    env_sim_run_until(sim, start_ns + 2 * deadline_ns);
+    assert_true(rig.ended);
+    env_stream_destroy(&stream);
+    health_ports_destroy(&rig.ports);
+    env_sim_destroy(&sim);
 }
