@@ -79,6 +79,8 @@ static bool find_kubelet(
         return false;
     }
     peer->tls = exchange->backend_tls;
+    /* Through nodes/proxy the client also chooses the path (CVE-2022-3294). */
+    peer->may_be_local = !settings.skips_verification && exchange->route.kind->builtin != KIND_NODE;
     peer->has_plain_errors = strcmp(exchange->route.subresource->name, "log") == 0;
     return true;
 }
@@ -98,6 +100,7 @@ static bool find_agent(struct exchange *exchange, struct bytes name, struct exch
     } else if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
     }
+    peer->may_be_local = true; /* Its certificate must have the node's name. */
     return err == ERR_OK;
 }
 

@@ -52,12 +52,6 @@ static bool read_place(struct bytes text, bool is_service, struct place *out_pla
     return true;
 }
 
-/* In tests, where nothing is secured, everybody is here. */
-static bool may_ask(const struct exchange *exchange, struct bytes host)
-{
-    return exchange->shared->node_tls == NULL || backend_is_allowed(host);
-}
-
 /* -- The request ------------------------------------------------------------------------------- */
 
 /* What a node's agent serves behind an upgrade are commands in any pod. */
@@ -118,10 +112,6 @@ static void hand_to_stranger(
         .failure_reason = "ServiceUnavailable",
         .failure_code = 503};
 
-    if (backend->host.size == 0 || !may_ask(exchange, backend->host)) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "address not allowed"));
-        return;
-    }
     hand_on(exchange, &peer);
 }
 
@@ -193,7 +183,7 @@ void exchange_proxy_pod(struct exchange *exchange)
 
 /* One of the ready endpoints, at random. Errors as of backend_find(). */
 static enum err choose_backend(struct exchange *exchange, const struct backend_service *service,
-    struct backend *out_backend, bool *out_is_external_name, struct error *error)
+    bool needs_pod, struct backend *out_backend, bool *out_is_external_name, struct error *error)
 {
     struct backend_list list;
     uint32_t chance;
@@ -202,10 +192,17 @@ static enum err choose_backend(struct exchange *exchange, const struct backend_s
     if (err != ERR_OK) {
         return err;
     }
-    *out_is_external_name = list.is_external_name;
     env_random(exchange->shared->env, &chance, sizeof chance);
-    *out_backend = list.items[chance % list.count];
-    return ERR_OK;
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct backend *backend = &list.items[(chance % list.count + i) % list.count];
+
+        if (!needs_pod || backend_is_pod(exchange->view, backend, &exchange->arena)) {
+            *out_is_external_name = list.is_external_name;
+            *out_backend = *backend;
+            return ERR_OK;
+        }
+    }
+    return ERR_UNAVAILABLE;
 }
 
 static void on_service_read(struct exchange *exchange)
@@ -227,10 +224,8 @@ static void on_service_read(struct exchange *exchange)
     }
     service.name = place.name;
     service.port = place.service;
-    err = choose_backend(exchange, &service, &backend, &is_external_name, &error);
-    if (err == ERR_OK && is_external_name) {
-        err = ERR_UNAVAILABLE; /* Whoever may proxy must not reach any host through the server. */
-    }
+    /* Whoever may write a Service and its endpoints must not reach any host through the server. */
+    err = choose_backend(exchange, &service, true, &backend, &is_external_name, &error);
     if (err == ERR_OK) {
         hand_to_stranger(exchange, &place, &backend);
     } else if (err == ERR_NOT_FOUND) {
@@ -252,10 +247,10 @@ bool exchange_find_service(
     struct backend backend;
     bool is_external_name;
 
-    if (choose_backend(exchange, service, &backend, &is_external_name, NULL) != ERR_OK ||
-        (!is_external_name && !may_ask(exchange, backend.host))) {
+    if (choose_backend(exchange, service, false, &backend, &is_external_name, NULL) != ERR_OK) {
         return false;
     }
+    peer->may_be_local = is_external_name;
     peer->address = backend_address(&exchange->arena, backend.host, backend.port);
     peer->tunnel =
         backend_tunnel(exchange->view, &backend, exchange->shared->node_tls, &exchange->arena);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "api/backend/backend.h"
 #include "api/exchange_impl.h"
 #include "api/http/gzip.h"
 #include "api/http/html_links.h"
@@ -162,6 +163,16 @@ static void fail(struct exchange *exchange, const char *text)
 
     exchange_fail(exchange, failure_make(&exchange->arena, peer->failure_code, peer->failure_reason,
                                 "%s%s", peer->failure, text));
+}
+
+/* As in Kubernetes, a proxy request for a forbidden address is the client's error. */
+static void fail_to_connect(struct exchange *exchange, enum err err, const char *text)
+{
+    if (err == ERR_FORBIDDEN && exchange->relay.peer.prefix != NULL) {
+        exchange_fail(exchange, failure_bad(&exchange->arena, "address not allowed"));
+    } else {
+        fail(exchange, text);
+    }
 }
 
 static struct html_links links_of(struct exchange *exchange)
@@ -366,7 +377,7 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
         return;
     }
     if (!exchange->relay.has_begun) {
-        fail(exchange, text);
+        fail_to_connect(exchange, result, text);
         return;
     }
     if (exchange->relay.is_page) {
@@ -438,9 +449,11 @@ void exchange_relay_begin(
         exchange_fail_err(exchange, err);
         return;
     }
-    err = api_connection_create(&options, &relay->connection, &error);
+    /* Only tests run without TLS, and all their peers are local. */
+    err = backend_connect(
+        &options, peer->may_be_local || shared->node_tls == NULL, &relay->connection, &error);
     if (err != ERR_OK) {
-        fail(exchange, error.text);
+        fail_to_connect(exchange, err, error.text);
         return;
     }
     list_push_back(&shared->relays, &relay->link);

@@ -31,6 +31,7 @@ struct exchange_peer {
     struct tls_context *tls; /* NULL: not secured. */
     const char *name;        /* The common name that its certificate must have; NULL: any. */
     bool is_node;            /* A kubelet or an agent, which trusts the server. */
+    bool may_be_local;       /* See backend_connect(). */
     bool has_plain_errors;   /* The text of an error response becomes the message of a Status. */
     struct api_tunnel tunnel;
     const char *prefix;   /* Under which the client sees its paths; NULL: it sends none. */

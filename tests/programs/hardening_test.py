@@ -161,6 +161,32 @@ def admission(api):
         yield "events", (count >= 3, code, body.get("message"))
 
 
+def proxies(api):
+    """The nodes claim that their kubelet is at the API server's own port."""
+    for name, kind, address in ("ip", "InternalIP", "127.0.0.1"), ("dns", "Hostname", "localhost"):
+        api.ask("/api/v1/nodes", {"metadata": {"name": name}, "status": {
+            "addresses": [{"type": kind, "address": address}],
+            "daemonEndpoints": {"kubeletEndpoint": {"Port": api.port}},
+            "nodeInfo": {"containerRuntimeVersion": "containerd://2"}}})
+        code, body, _ = api.ask("/api/v1/nodes/%s/proxy/version" % name)
+        yield "proxy to a node on loopback", (name, code, body.get("message"))
+    named = {"metadata": {"name": "manual"}}
+    api.ask(NAMESPACES + "/plain/services", {**named, "spec": {"ports": [{"port": 80}]}})
+    api.ask(NAMESPACES + "/plain/endpoints", {**named, "subsets": [{
+        "addresses": [{"ip": "192.0.2.9"}], "ports": [{"port": 80}]}]})
+    code, body, _ = api.ask(NAMESPACES + "/plain/services/manual/proxy/")
+    yield "proxy to an endpoint without a pod", (code, body.get("message"))
+
+
+def only_a_verified_kubelet_may_be_on_loopback(api):
+    api.ask(NAMESPACES + "/plain/pods", {"metadata": {"name": "local"}, "spec": {
+        "nodeName": "ip", "containers": [{"name": "c", "image": "i"}]}})
+    for skips in True, False:
+        code, body, _ = api.ask(
+            NAMESPACES + "/plain/pods/local/log?insecureSkipTLSVerifyBackend=%s" % skips)
+        expect(code == 500 and ("address not allowed" in body["message"]) == skips, body)
+
+
 def controllers_and_other_servers_obey(group, api):
     group.flags = ()
     group.start(2, "--join", group.run(1, "member", "add").stdout.strip())
@@ -212,7 +238,7 @@ def ask_kubernetes(folder, flags):
         peer.start_api(*flags)
         peer.wait_for_path("/readyz")
         api = Api(peer.ports["api"], peer.tls)
-        return [*authentication(api, folder), *admission(api)]
+        return [*authentication(api, folder), *admission(api), *proxies(api)]
 
 
 def main():
@@ -226,10 +252,11 @@ def main():
                 expected = cache.answers(lambda: ask_kubernetes(folder, flags), ssl.OPENSSL_VERSION)
                 group.begin(1)
                 api = Api(6443, group.tls)
-                found = as_json([*authentication(api, folder), *admission(api)])
+                found = as_json([*authentication(api, folder), *admission(api), *proxies(api)])
                 expect(found == expected, "\n".join(
                     "%s, not %s" % pair for pair in zip(expected, found) if pair[0] != pair[1]))
             print("%d equal answers" % len(found))
+            only_a_verified_kubelet_may_be_on_loopback(api)
             controllers_and_other_servers_obey(group, api)
             settings_change_at_a_restart(group, api, folder)
 

@@ -146,7 +146,8 @@ void node_paper_stand_behind(
 
     arena_init(&arena, 1 << 20);
     (void)snprintf(json, sizeof json,
-        "{\"subsets\":[{\"addresses\":[{\"ip\":\"127.0.0.1\"}],\"ports\":[{\"name\":\"%s\","
+        "{\"subsets\":[{\"addresses\":[{\"ip\":\"127.0.0.1\",\"targetRef\":{\"kind\":\"Pod\","
+        "\"namespace\":\"one\",\"name\":\"p\"}}],\"ports\":[{\"name\":\"%s\","
         "\"port\":%u}]}]}",
         port_name, port);
     doc = wire_vector_json(json, &arena);

@@ -2,6 +2,7 @@
 #include "api/backend/backend.h"
 
 #include "api/kubelet/kubelet_endpoint.h"
+#include "base/env_address.h"
 #include "base/ip.h"
 #include "base/text.h"
 #include "schema/builtin.h"
@@ -215,6 +216,31 @@ enum err backend_find(const struct view *view, const struct backend_service *ser
     return ERR_OK;
 }
 
+static bool is_same_ip(const struct ip *ip, struct bytes text)
+{
+    struct ip other;
+
+    return ip_read(text, &other) && ip_compare(ip, &other) == 0;
+}
+
+bool backend_is_pod(const struct view *view, const struct backend *backend, struct arena *arena)
+{
+    const struct object_key key = {.namespace = backend->namespace, .name = backend->pod};
+    const struct arena_mark mark = arena_mark(arena);
+    bool is_found = false;
+    struct doc pod;
+    struct ip ip;
+
+    if (ip_read(backend->host, &ip) && read_object(view, KIND_POD, key, arena, &pod) == ERR_OK) {
+        is_found = is_same_ip(&ip, GET_TEXT(&pod, Pod.status.podIP));
+        FOR_EACH (address, GET_LIST(&pod, Pod.status.podIPs)) {
+            is_found = is_found || is_same_ip(&ip, GET_TEXT(address, PodIP.ip));
+        }
+    }
+    arena_release(arena, mark);
+    return is_found;
+}
+
 /* -- Addresses --------------------------------------------------------------------------------- */
 
 const char *backend_address(struct arena *arena, struct bytes host, int64_t port)
@@ -226,15 +252,26 @@ const char *backend_address(struct arena *arena, struct bytes host, int64_t port
     return text.size == 0 ? "" : (const char *)text.base;
 }
 
-bool backend_is_allowed(struct bytes host)
+bool backend_is_host(struct bytes host)
+{
+    struct ip ip;
+
+    return ip_read(host, &ip) || syntax_is_right(SCHEMA_FORMAT_dns_subdomain, host);
+}
+
+static bool is_remote(const char *address)
 {
     static const char *const refused[] = {"0.0.0.0/32", "127.0.0.0/8", "169.254.0.0/16",
         "224.0.0.0/4", "255.255.255.255/32", "::/127", "fe80::/10", "ff00::/8"};
     static const uint8_t v4_mapped[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, UINT8_MAX, UINT8_MAX};
     struct ip_network network;
+    char host[ENV_HOST_MAX];
+    uint16_t port;
     struct ip ip;
 
-    if (!ip_read(host, &ip) || memcmp(ip.bytes, v4_mapped, sizeof v4_mapped) == 0) {
+    if (env_address_split(address, host, &port, NULL) != ERR_OK ||
+        !ip_read(bytes_of_string(host), &ip) ||
+        memcmp(ip.bytes, v4_mapped, sizeof v4_mapped) == 0) {
         return false;
     }
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
@@ -244,6 +281,28 @@ bool backend_is_allowed(struct bytes host)
         }
     }
     return true;
+}
+
+static bool has_dns_name(const char *address)
+{
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    struct ip ip;
+
+    return env_address_split(address, host, &port, NULL) == ERR_OK &&
+           !ip_read(bytes_of_string(host), &ip) && backend_is_host(bytes_of_string(host));
+}
+
+enum err backend_connect(const struct api_connection_options *options, bool may_be_local,
+    struct api_connection **out_connection, struct error *error)
+{
+    struct api_connection_options checked = *options;
+
+    if (!may_be_local && !has_dns_name(options->address) && !is_remote(options->address)) {
+        return error_set(error, ERR_FORBIDDEN, "%s: address not allowed", options->address);
+    }
+    checked.allows_peer = may_be_local ? NULL : is_remote;
+    return api_connection_create(&checked, out_connection, error);
 }
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
@@ -274,7 +333,7 @@ enum err backend_find_agent(const struct view *view, struct bytes node, struct a
         return ERR_NOT_FOUND;
     }
     port = GET_INT(&doc, Node.status.daemonEndpoints.kubeletEndpoint.Port);
-    if (internal_ip(&doc).size == 0 || port <= 0 || port > UINT16_MAX) {
+    if (!backend_is_host(internal_ip(&doc)) || port <= 0 || port > UINT16_MAX) {
         return ERR_UNAVAILABLE;
     }
     *out_address = backend_address(arena, internal_ip(&doc), port);

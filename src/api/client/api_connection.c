@@ -137,12 +137,12 @@ static void on_written(void *data, enum err result)
 
 static enum err flush(struct api_connection *connection)
 {
+    const bool must_wait = connection->tunnel != NULL || connection->options.allows_peer != NULL;
     struct write *write;
     struct bytes bytes;
     enum err err;
 
-    if (connection->output.size == 0 ||
-        (connection->tunnel != NULL && connection->phase == CONNECTING)) {
+    if (connection->output.size == 0 || (must_wait && connection->phase == CONNECTING)) {
         return ERR_OK;
     }
     if (connection->tunnel != NULL) {
@@ -372,6 +372,10 @@ static void on_connected(void *data, enum err result)
         snprintf(text, sizeof text, "%s: %s%s", connection->address, err_text(result),
             api_connection_tunnel_failure(connection));
         fail(connection, result, text);
+    } else if (connection->stream != NULL && connection->options.allows_peer != NULL &&
+               !connection->options.allows_peer(env_stream_peer(connection->stream))) {
+        snprintf(text, sizeof text, "%s: address not allowed", connection->address);
+        fail(connection, ERR_FORBIDDEN, text);
     } else {
         connection->phase = connection->is_asking ? ASKING : IDLE;
         connection->is_ready = connection->tls == NULL;

@@ -56,6 +56,9 @@ struct api_connection_options {
     const struct api_connection_hooks *hooks;
     struct api_tunnel tunnel; /* Its texts are copied. */
     const char *proxy;        /* URL of an HTTP proxy, used instead of `tunnel`; NULL: none. */
+    /* Whether the "IP:port" that `address` resolves to may be used; NULL: any. If not, nothing is
+     * sent, and the request ends with ERR_FORBIDDEN. */
+    bool (*allows_peer)(const char *address);
 };
 
 /* Begin to connect. ERR_INVALID, ERR_NO_MEMORY. */

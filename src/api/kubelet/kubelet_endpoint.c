@@ -3,12 +3,10 @@
 
 #include "api/backend/backend.h"
 #include "base/env_address.h"
-#include "base/ip.h"
 #include "base/pack.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "schema/syntax.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -35,19 +33,17 @@ bool kubelet_endpoint_exists(const struct object *node)
     return false;
 }
 
-/* Return the Node's first valid address, trying the comma-separated `types` in order. The syntax is
- * checked because the API does not validate it and the host goes into a request header. */
+/* Return the Node's first valid address, trying the comma-separated `types` in order. */
 static struct bytes find_host(const struct doc *node, struct bytes types)
 {
     struct bytes type;
-    struct ip ip;
 
     while (text_next(&types, ',', &type)) {
         FOR_EACH (address, GET_LIST(node, Node.status.addresses)) {
             struct bytes host = GET_TEXT(address, NodeAddress.address);
 
             if (bytes_are_equal(GET_TEXT(address, NodeAddress.type), type) &&
-                (ip_read(host, &ip) || syntax_is_right(SCHEMA_FORMAT_dns_subdomain, host))) {
+                backend_is_host(host)) {
                 return host;
             }
         }

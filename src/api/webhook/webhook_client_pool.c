@@ -255,18 +255,15 @@ static enum err open_connection(
         .proxy = pool->service.name.size == 0 && pool->tls != NULL ? env_proxy_find(address) : NULL,
         .hooks = pool->hooks,
         .tunnel = backend_tunnel(*client->view, backend, client->node_tls, &arena)};
-    struct pool_connection *connection;
+    const bool may_be_local =
+        client->node_tls == NULL || pool->service.name.size == 0 || pool->backends.is_external_name;
+    struct pool_connection *connection = calloc(1, sizeof *connection);
     enum err err;
 
-    if (client->node_tls != NULL && pool->service.name.size > 0 &&
-        !pool->backends.is_external_name && !backend_is_allowed(backend->host)) {
-        return error_set(error, ERR_FORBIDDEN, "%s: address not allowed", options.address);
-    }
-    connection = calloc(1, sizeof *connection);
     if (connection == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = api_connection_create(&options, &connection->connection, error);
+    err = backend_connect(&options, may_be_local, &connection->connection, error);
     if (err != ERR_OK) {
         free(connection);
         return err;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/backend/backend.h"
 #include "api/client/api_connection.h"
 #include "base/auto.h"
 #include "base/base64.h"
@@ -110,9 +111,12 @@ static enum err connect_to(
     disconnect(target);
     snprintf(target->address, sizeof target->address, "%s", address);
     err = kubelet_endpoint_tls(scraper->settings, address, &target->tls, &target->failure);
+    if (err != ERR_OK) {
+        return err;
+    }
     options.tls = target->tls;
-    return err == ERR_OK ? api_connection_create(&options, &target->connection, &target->failure)
-                         : err;
+    return backend_connect(
+        &options, !scraper->settings->skips_verification, &target->connection, &target->failure);
 }
 
 static void scrape(

@@ -200,6 +200,8 @@ static void a_service_is_asked_where_it_leads(void **cmocka_state)
         "no service port \\\"b\\\" found for service \\\"web\\\"", "");
     assert_answer(
         place, "GET", SERVICES "/other/proxy/", "", 404, "services \\\"other\\\" not found", "");
+    assert_answer(place, "DELETE", PODS "/p", "", 200, "", "");
+    assert_answer(place, "GET", SERVICES "/web/proxy/", "", 503, "no endpoints available", "");
 }
 
 static void what_leads_nowhere_is_told(void **cmocka_state)
