@@ -60,6 +60,7 @@ static void on_state_read(struct exchange *exchange)
     enum err err;
 
     if (!exchange_begin_writing(exchange, &writing) || !exchange_begin_signing(exchange) ||
+        !exchange_check_config_source(exchange, NULL) ||
         !exchange_fill_account_secret(exchange, &writing)) {
         return;
     }

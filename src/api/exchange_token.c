@@ -177,6 +177,10 @@ static bool check_node(struct exchange *exchange, const struct account_token *to
         return forbid_node(
             exchange, token, bytes_of_string("node requested token not bound to a pod on it"));
     }
+    if (tree_text(tree_at(&exchange->options, "spec.boundObjectRef"), "uid").size == 0) {
+        return forbid_node(exchange, token,
+            bytes_of_string("node requested token with a pod binding without a uid"));
+    }
     if (tree_count(audiences) > 1) {
         return forbid_node(
             exchange, token, bytes_of_string("node may only request 0 or 1 audiences"));

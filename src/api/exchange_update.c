@@ -161,6 +161,7 @@ static void change_object(
 
     if (!check_expectations(exchange, object) || !check_not_deleted(exchange, old) ||
         !exchange_check_signing(exchange, old) || !exchange_begin_writing(exchange, &writing) ||
+        !exchange_check_config_source(exchange, old) ||
         !exchange_fill_account_secret(exchange, &writing)) {
         return;
     }

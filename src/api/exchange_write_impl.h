@@ -47,6 +47,9 @@ bool exchange_check_grant(struct exchange *exchange, const struct doc *old);
  * exchange_restrict.c. */
 bool exchange_check_node(struct exchange *exchange, const struct doc *old);
 
+/* The same for a Node's spec.configSource. Call it before the write, which drops that field. */
+bool exchange_check_config_source(struct exchange *exchange, const struct doc *old);
+
 /* 422 where there are issues; `name` is the object's. */
 bool exchange_judge(struct exchange *exchange, const struct schema_kind *kind,
     const struct issues *issues, struct bytes name);

@@ -135,12 +135,20 @@ const char *ip_special(const struct ip *ip)
         {"224.0.0.0/24", "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)"},
         {"ff02::/16", "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)"},
     };
+    static const uint8_t v4_mapped[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, UINT8_MAX, UINT8_MAX};
+    struct ip plain = *ip;
 
+    if (ip->size == IP_V6_SIZE && memcmp(ip->bytes, v4_mapped, sizeof v4_mapped) == 0) {
+        plain = (struct ip){.size = IP_V4_SIZE};
+        memcpy(plain.bytes, ip->bytes + sizeof v4_mapped, IP_V4_SIZE);
+    } else if (ip->size == IP_V6_SIZE && ip->bytes[0] == UINT8_MAX) {
+        plain.bytes[1] &= 0x0f; /* The flags of a multicast address do not affect its scope. */
+    }
     for (size_t i = 0; i < sizeof specials / sizeof *specials; i++) {
         struct ip_network network;
 
         CHECK(ip_network_read(bytes_of_string(specials[i].network), &network));
-        if (ip_network_contains(&network, ip)) {
+        if (ip_network_contains(&network, &plain)) {
             return specials[i].words;
         }
     }

@@ -60,6 +60,23 @@ static struct doc merge_spec(
     return spec;
 }
 
+/* Kubernetes' newer resources reset the metadata in an update of the status. */
+static bool status_keeps_metadata(const struct schema_kind *kind)
+{
+    switch (kind->builtin) {
+    case KIND_API_SERVICE:
+    case KIND_FLOW_SCHEMA:
+    case KIND_PRIORITY_LEVEL_CONFIGURATION:
+    case KIND_RESOURCE_CLAIM:
+    case KIND_SERVICE_CIDR:
+    case KIND_VALIDATING_ADMISSION_POLICY:
+    case KIND_VOLUME_ATTACHMENT:
+        return true;
+    default:
+        return kind->custom != NULL;
+    }
+}
+
 void part_merge(struct tree *tree, const struct schema_kind *kind, const char *part,
     const struct doc *old, struct doc *object)
 {
@@ -80,7 +97,7 @@ void part_merge(struct tree *tree, const struct schema_kind *kind, const char *p
         SET_FIELD(tree, object, Object.spec, merge_spec(tree, part, old, &requested));
         return;
     }
-    if (kind->custom != NULL || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+    if (status_keeps_metadata(kind)) {
         take_member(tree, object, &requested, "status");
         return;
     }

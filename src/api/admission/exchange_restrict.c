@@ -227,6 +227,24 @@ static bool check_signing_request(struct exchange *exchange, struct bytes user)
                    &exchange->arena, "can only create a node CSR with CN=%.*s", TEXT_OF(user)));
 }
 
+bool exchange_check_config_source(struct exchange *exchange, const struct doc *old)
+{
+    const struct rbac_user user = exchange_rbac_user(exchange);
+    const struct bytes node = node_rights_name(&user);
+    const struct doc *source;
+
+    if (node.size == 0 || exchange->route.kind->builtin != KIND_NODE) {
+        return true;
+    }
+    source = GET(&exchange->doc, Node.spec.configSource);
+    return source == NULL || doc_is_equal(GET(old, Node.spec.configSource), source) ||
+           forbid(exchange, GET_TEXT(&exchange->doc, Node.metadata.name),
+               text_format(&exchange->arena,
+                   "node \"%.*s\" is not allowed to update configSource to a new non-nil "
+                   "configSource",
+                   TEXT_OF(node)));
+}
+
 bool exchange_check_node(struct exchange *exchange, const struct doc *old)
 {
     struct rbac_user user = exchange_rbac_user(exchange);

@@ -232,6 +232,31 @@ static bool is_joining_node(struct exchange *exchange)
            request_names_decode(buffer_bytes(&request), &names, NULL) == ERR_OK && names.count == 0;
 }
 
+/* Kubernetes' CertificateSubjectRestriction plugin. */
+static bool check_requested_groups(struct exchange *exchange)
+{
+    AUTO(buffer_deinit) struct buffer request = {.size_max = CERTIFICATE_MAX};
+    const struct doc *spec = GET(&exchange->doc, CertificateSigningRequest.spec);
+    struct pki_identity subject;
+
+    /* A request that cannot be read here is never signed either. */
+    if (!text_is(GET_TEXT(spec, CertificateSigningRequestSpec.signerName), SIGNER_CLIENT) ||
+        base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request) != ERR_OK ||
+        pki_identity_read_request(buffer_bytes(&request), &subject, NULL) != ERR_OK) {
+        return true;
+    }
+    for (size_t i = 0; i < subject.organizations_count; i++) {
+        if (strcmp(subject.organizations[i], PKI_ORGANIZATION_MASTERS) == 0) {
+            return exchange_fail_with(exchange,
+                failure_forbidden(&exchange->arena, exchange->route.kind,
+                    GET_TEXT(&exchange->doc, Object.metadata.name),
+                    bytes_of_string("use of " SIGNER_CLIENT " signer with " PKI_ORGANIZATION_MASTERS
+                                    " group is not allowed")));
+        }
+    }
+    return true;
+}
+
 bool exchange_begin_signing(struct exchange *exchange)
 {
     const struct core_actor *actor = &exchange->actor;
@@ -241,6 +266,9 @@ bool exchange_begin_signing(struct exchange *exchange)
 
     if (!is_signing_request(exchange)) {
         return true;
+    }
+    if (!check_requested_groups(exchange)) {
+        return false;
     }
     for (unsigned i = 0; i < actor->groups_count; i++) {
         tree_append(&tree, &groups, doc_string(actor->groups[i]));

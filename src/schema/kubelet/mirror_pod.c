@@ -18,7 +18,7 @@ bool mirror_pod_is(const struct doc *pod)
 
 /* Return the first API resource, such as "secrets", that one of `items` refers to, or NULL. `items`
  * are volumes, the sources of a projected volume, or a container's env or envFrom. */
-static const char *reference_in(const struct doc *items)
+static const char *reference_in(const struct doc *items, bool only_credentials)
 {
     static const struct {
         const char *path, *resource;
@@ -27,28 +27,33 @@ static const char *reference_in(const struct doc *items)
         {"configMapRef", "configmaps"}, {"valueFrom.configMapKeyRef", "configmaps"},
         {"serviceAccountToken", "serviceaccounts"}, {"clusterTrustBundle", "clustertrustbundles"},
         {"podCertificate", "podcertificates"}, {"persistentVolumeClaim", "persistentvolumeclaims"},
-        {"ephemeral", "persistentvolumeclaims"}, {"csi", "csidrivers"}, {"glusterfs", "endpoints"},
-        {"azureFile", "secrets"}, {"cephfs.secretRef", "secrets"}, {"cinder.secretRef", "secrets"},
+        {"ephemeral", "persistentvolumeclaims"}, {"csi.nodePublishSecretRef", "secrets"},
+        {"csi", "csidrivers"}, {"glusterfs", "endpoints"}, {"azureFile", "secrets"},
+        {"cephfs.secretRef", "secrets"}, {"cinder.secretRef", "secrets"},
         {"flexVolume.secretRef", "secrets"}, {"iscsi.secretRef", "secrets"},
         {"rbd.secretRef", "secrets"}, {"scaleIO.secretRef", "secrets"},
         {"storageos.secretRef", "secrets"}};
 
     FOR_EACH (item, items) {
         for (size_t k = 0; k < sizeof references / sizeof references[0]; k++) {
-            if (tree_at(item, references[k].path) != NULL) {
-                return references[k].resource;
+            const char *resource = references[k].resource;
+
+            if (tree_at(item, references[k].path) != NULL &&
+                (!only_credentials || strcmp(resource, "secrets") == 0 ||
+                    strcmp(resource, "serviceaccounts") == 0)) {
+                return resource;
             }
         }
     }
     return NULL;
 }
 
-const char *mirror_pod_reference(const struct doc *pod)
+static const char *find_reference(const struct doc *pod, bool only_credentials)
 {
     static const char *const lists[][2] = {{"volumes", "projected.sources"}, {"containers", "env"},
         {"containers", "envFrom"}, {"initContainers", "env"}, {"initContainers", "envFrom"}};
     const struct doc *spec = GET(pod, Pod.spec);
-    const char *found = reference_in(GET(spec, PodSpec.volumes));
+    const char *found = reference_in(GET(spec, PodSpec.volumes), only_credentials);
 
     if (GET_TEXT(spec, PodSpec.serviceAccountName).size > 0) {
         return "serviceaccounts";
@@ -56,17 +61,27 @@ const char *mirror_pod_reference(const struct doc *pod)
     if (GET_COUNT(spec, PodSpec.imagePullSecrets) > 0) {
         return "secrets";
     }
-    if (GET_COUNT(spec, PodSpec.resourceClaims) > 0) {
+    if (!only_credentials && GET_COUNT(spec, PodSpec.resourceClaims) > 0) {
         return "resourceclaims";
     }
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         const struct doc *list = tree_at(spec, lists[i][0]);
 
         for (uint32_t k = 0; found == NULL && k < tree_count(list); k++) {
-            found = reference_in(tree_at(&list->elements[k], lists[i][1]));
+            found = reference_in(tree_at(&list->elements[k], lists[i][1]), only_credentials);
         }
     }
     return found;
+}
+
+const char *mirror_pod_reference(const struct doc *pod)
+{
+    return find_reference(pod, false);
+}
+
+const char *mirror_pod_credential(const struct doc *pod)
+{
+    return find_reference(pod, true);
 }
 
 void mirror_pod_validate(const struct doc *pod, const struct doc *old, struct issues *issues)

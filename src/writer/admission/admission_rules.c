@@ -6,6 +6,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/batch/job_identity.h"
+#include "schema/kubelet/mirror_pod.h"
 #include "schema/pod/pod_limits.h"
 #include "schema/resize/pod_size.h"
 #include "state/view_resource.h"
@@ -139,6 +140,21 @@ static enum err check_plugins(const struct admission *admission, const struct ad
     return why.size > 0 ? admission_forbid(admission, why) : tree->err;
 }
 
+/* As in Kubernetes' ServiceAccount plugin, this applies whoever creates the mirror pod. */
+static enum err check_mirror_pod(const struct admission *admission)
+{
+    const struct doc *pod = admission->object;
+    const char *resource = mirror_pod_is(pod) ? mirror_pod_credential(pod) : NULL;
+
+    if (resource == NULL) {
+        return ERR_OK;
+    }
+    return admission_forbid(
+        admission, bytes_of_string(strcmp(resource, "secrets") == 0
+                                       ? "a mirror pod may not reference secrets"
+                                       : "a mirror pod may not reference service accounts"));
+}
+
 static enum err check_new_pod(const struct admission *admission)
 {
     AUTO(view_release) struct view *planned = view_with_namespace(admission);
@@ -148,12 +164,18 @@ static enum err check_new_pod(const struct admission *admission)
         .user = writing->source.caller.user};
     enum err err = check_containers(admission);
 
-    if (err == ERR_OK) {
-        err = check_plugins(admission, &pod);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err == ERR_OK
-               ? admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure)
-               : err;
+    err = check_mirror_pod(admission);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = check_plugins(admission, &pod);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
 /* Recheck Pod Security if an update changes or adds containers. */

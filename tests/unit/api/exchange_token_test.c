@@ -30,6 +30,14 @@ static const struct doc *request(unsigned code, const char *headers, const char 
     return rig_post(code, TOKEN, headers, PRINTED("{spec: {%s}}", spec));
 }
 
+/* A reference with the pod's UID, as a node must send it. */
+static const char *bound_pod(const char *name)
+{
+    const struct doc *pod = kubelet_rig_ask(&rig, 200, "GET", PRINTED(ONE "pods/%s", name), "", "");
+
+    return PRINTED(BOUND("Pod", "%s, uid: %s"), name, case_field(pod, "metadata.uid"));
+}
+
 static int64_t lifetime(const char *bound)
 {
     const struct doc claims = rig_claims(case_field(
@@ -41,11 +49,17 @@ static int64_t lifetime(const char *bound)
 /* The node authorizer allows all four requests, because each node has a pod with the account. */
 TEST_WITH(a_node_gets_no_token_for_a_pod_of_another_node, setup, rig_teardown)
 {
-    request(201, AS_NODE("n1"), BOUND("Pod", "p1"));
-    request(201, AS_NODE("n2"), BOUND("Pod", "p2"));
-    request(403, AS_NODE("n2"), BOUND("Pod", "p1"));
-    yaml_doc_assert_text(case_field(request(403, AS_NODE("n1"), BOUND("Pod", "p2")), "message"),
+    request(201, AS_NODE("n1"), bound_pod("p1"));
+    request(201, AS_NODE("n2"), bound_pod("p2"));
+    request(403, AS_NODE("n2"), bound_pod("p1"));
+    yaml_doc_assert_text(case_field(request(403, AS_NODE("n1"), bound_pod("p2")), "message"),
         "not bound to a pod on it");
+}
+
+TEST_WITH(a_node_must_name_the_uid_of_the_pod, setup, rig_teardown)
+{
+    yaml_doc_assert_text(
+        case_field(request(403, AS_NODE("n1"), BOUND("Pod", "p1")), "message"), "without a uid");
 }
 
 TEST_WITH(a_node_gets_only_tokens_that_are_bound_to_a_pod, setup, rig_teardown)
@@ -57,7 +71,7 @@ TEST_WITH(a_node_gets_only_tokens_that_are_bound_to_a_pod, setup, rig_teardown)
     rig_store(object_key_of("", "pods", "one", "twin"),
         "{spec: {nodeName: n1, serviceAccountName: bot, volumes: [{name: v, projected: {sources: "
         "[{serviceAccountToken: {path: t}}]}}]}}");
-    request(201, AS_NODE("n1"), BOUND("Pod", "twin"));
+    request(201, AS_NODE("n1"), bound_pod("twin"));
     request(403, AS_NODE("n1"), BOUND("Node", "twin"));
 }
 
@@ -69,10 +83,10 @@ TEST_WITH(a_node_gets_only_the_audiences_of_volumes_and_their_drivers, setup, ri
         "automountServiceAccountToken: false, volumes: [{name: a, csi: {driver: d}}, {name: b, "
         "projected: {sources: [{configMap: {name: m}}, {serviceAccountToken: {path: t, audience: "
         "vault}}]}}]");
-    request(201, AS_NODE("n1"), BOUND("Pod", "p3") ", audiences: [vault]");
-    request(201, AS_NODE("n1"), BOUND("Pod", "p3") ", audiences: [csi]");
-    request(403, AS_NODE("n1"), BOUND("Pod", "p3") ", audiences: [other]");
-    request(403, AS_NODE("n1"), BOUND("Pod", "p3"));
+    request(201, AS_NODE("n1"), PRINTED("%s, audiences: [vault]", bound_pod("p3")));
+    request(201, AS_NODE("n1"), PRINTED("%s, audiences: [csi]", bound_pod("p3")));
+    request(403, AS_NODE("n1"), PRINTED("%s, audiences: [other]", bound_pod("p3")));
+    request(403, AS_NODE("n1"), bound_pod("p3"));
 }
 
 TEST_WITH(a_token_names_the_pod_of_its_account_and_the_node, setup, rig_teardown)

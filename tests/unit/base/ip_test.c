@@ -93,3 +93,19 @@ TEST(loopback_and_link_local_addresses_are_special)
     ip = ip_of("fd00::1");
     assert_null(ip_special(&ip));
 }
+
+TEST(another_spelling_of_a_special_address_is_special)
+{
+    static const char *const special[] = {
+        "::ffff:127.0.0.1", "::ffff:169.254.0.1", "::ffff:0.0.0.0", "::ffff:224.0.0.1", "ff12::1"};
+    struct ip ip;
+
+    for (size_t i = 0; i < sizeof special / sizeof special[0]; i++) {
+        ip = ip_of(special[i]);
+        assert_non_null(ip_special(&ip));
+    }
+    ip = ip_of("::ffff:10.0.0.1");
+    assert_null(ip_special(&ip));
+    ip = ip_of("ff15::1");
+    assert_null(ip_special(&ip));
+}

@@ -73,6 +73,22 @@ TEST_WITH(each_subresource_changes_only_its_own_fields, setup, teardown)
         "{spec: {containers: [{name: c, image: i, resources: {r: 2}}, {name: d}]}}");
 }
 
+/* The kinds are those for which kube-apiserver 1.34 ignores the annotation. */
+TEST_WITH(a_status_update_keeps_the_metadata_of_newer_kinds, setup, teardown)
+{
+    static const enum builtin kinds[] = {KIND_API_SERVICE, KIND_FLOW_SCHEMA,
+        KIND_PRIORITY_LEVEL_CONFIGURATION, KIND_RESOURCE_CLAIM, KIND_SERVICE_CIDR,
+        KIND_VALIDATING_ADMISSION_POLICY, KIND_VOLUME_ATTACHMENT};
+    static const char old[] = "{metadata: {annotations: {a: 1}}, status: {t: 1}}";
+    static const char wanted[] = "{metadata: {annotations: {a: 2}}, status: {t: 2}}";
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        expect_merged(
+            kinds[i], "status", old, wanted, "{metadata: {annotations: {a: 1}}, status: {t: 2}}");
+    }
+    expect_merged(KIND_CUSTOM_RESOURCE_DEFINITION, "status", old, wanted, wanted);
+}
+
 static uint32_t issues_of(const char *part, const char *old, const char *object)
 {
     struct doc before = doc_of(old), now = doc_of(object);

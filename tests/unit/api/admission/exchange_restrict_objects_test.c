@@ -72,3 +72,42 @@ TEST_WITH(forbidden_labels_are_named_once_and_in_order, rig_setup, rig_teardown)
         "nodes \"n1\" is forbidden: node \"n1\" is not allowed to modify labels: k8s.io/a, "
         "k8s.io/b, k8s.io/c");
 }
+
+#define SOURCE(name)                                                                               \
+    "spec: {configSource: {configMap: {name: " name ", namespace: one, kubeletConfigKey: k}}}"
+
+TEST_WITH(a_node_cannot_set_its_config_source, rig_setup, rig_teardown)
+{
+    rig_post(403, "/api/v1/nodes", AS_NODE("n1"), "{metadata: {name: n1}, " SOURCE("a") "}");
+    rig_store(object_key_of("", "nodes", "", "n1"), "{" SOURCE("a") "}");
+    rig_patch(200, "/api/v1/nodes/n1", AS_NODE("n1"), "{metadata: {labels: {a: b}}}");
+    rig_patch(403, "/api/v1/nodes/n1", AS_NODE("n1"), "{" SOURCE("b") "}");
+    rig_patch(200, "/api/v1/nodes/n1", AS_NODE("n1"), "{spec: {configSource: null}}");
+}
+
+TEST_WITH(no_mirror_pod_refers_to_secrets_or_accounts, rig_setup, rig_teardown)
+{
+    /* A part of the spec, and of the denial. The results are those of kube-apiserver 1.34. */
+    static const char *const rows[][2] = {
+        {"serviceAccountName: default", "may not reference service accounts"},
+        {"volumes: [{name: v, projected: {sources: [{serviceAccountToken: {path: a}}]}}]",
+            "a mirror pod may not"},
+        {"imagePullSecrets: [{name: s}]", "may not reference secrets"},
+        {"volumes: [{name: v, csi: {driver: a, nodePublishSecretRef: {name: s}}}]",
+            "may not reference secrets"},
+        {"volumes: [{name: a, configMap: {name: a}}, {name: b, secret: {secretName: s}}]",
+            "may not reference secrets"},
+        {"volumes: [{name: v, configMap: {name: a}}]", ""},
+    };
+
+    FOR_ROWS (rows) {
+        const char *pod = PRINTED("{metadata: {" MIRROR " name: p}, spec: {nodeName: n1, "
+                                  "containers: [{name: c, image: i}], %s}}",
+            rows[row][0]);
+
+        yaml_doc_assert_text(
+            case_field(
+                rig_post(rows[row][1][0] == '\0' ? 201 : 403, ONE "pods", "", pod), "message"),
+            rows[row][1]);
+    }
+}

@@ -149,9 +149,21 @@ TEST_WITH(a_dry_run_makes_no_certificate, setup, teardown)
     assert_int_equal(paper.signed_count, 0);
 }
 
+TEST_WITH(a_client_certificate_for_the_masters_cannot_be_requested, setup, teardown)
+{
+    struct api_answer answer;
+
+    signer_paper_ask(CLIENT_SIGNER, "ann", "system:masters", &body, NULL);
+    api_rig_request(&rig, "POST", REQUESTS, JSON, buffer_bytes(&body), &answer);
+    assert_int_equal(answer.code, 403);
+    api_answer_deinit(&answer);
+    ask("example.com/signer", "ann", "system:masters", "", &answer);
+    api_answer_deinit(&answer);
+}
+
 TEST_WITH(reserved_subjects_are_not_signed, setup, teardown)
 {
-    static const char *const names[][2] = {{"ann", "system:masters"},
+    static const char *const names[][2] = {
         {"server:1", "reckon:servers"}, {"ann", "reckon:admins"}, {"kube-apiserver", "team"}};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
