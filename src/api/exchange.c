@@ -88,6 +88,7 @@ void exchange_destroy(struct exchange **pointer)
     exchange_watch_deinit(exchange);
     exchange_flow_deinit(exchange);
     exchange_relay_deinit(exchange);
+    buffer_deinit(&exchange->secret_reads.first);
     exchange_conversion_deinit(exchange);
     exchange_webhook_deinit(exchange);
     exchange_attempt_deinit(exchange);

@@ -600,6 +600,13 @@ const struct rbac *exchange_rbac(struct exchange *exchange)
                                   : rights_get(&shared->rights, shared->window.view);
 }
 
+/* The Node authorizer decides by the current state, and relies on the plain API to reduce other
+ * nodes' objects. It therefore grants nothing on any other route, or in the past. */
+static bool is_plain_request(const struct exchange *exchange)
+{
+    return exchange->route.place == ROUTE_OBJECTS && !exchange->past.is_asked;
+}
+
 static bool may(struct exchange *exchange, const struct rbac_user *user,
     const struct rbac_action *action, struct bytes field_selector)
 {
@@ -616,8 +623,9 @@ static bool may(struct exchange *exchange, const struct rbac_user *user,
     rbac = exchange_rbac(exchange);
     return (rbac != NULL && rbac_allows(rbac, user, action)) ||
            kubelet_endpoint_allows(user, action) ||
-           (node.size > 0 && node_rights_allow(shared->window.view, node, action, field_selector,
-                                 &exchange->arena));
+           (node.size > 0 && is_plain_request(exchange) &&
+               node_rights_allow(
+                   shared->window.view, node, action, field_selector, &exchange->arena));
 }
 
 struct rbac_user exchange_rbac_user(const struct exchange *exchange)
@@ -737,7 +745,7 @@ struct rbac_action exchange_action(struct exchange *exchange)
         }
     } else {
         action.verb = lower(&exchange->arena, exchange->head.method);
-        action.path = exchange->url.path;
+        action.path = exchange->url.decoded_path;
     }
     return action;
 }

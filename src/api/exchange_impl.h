@@ -61,6 +61,12 @@ struct exchange_attempt {
     struct exchange_patch patch;
 };
 
+/* The Secrets that were opened for the client, and that the audit log does not have yet. */
+struct exchange_secret_reads {
+    struct buffer first; /* The encoded key; empty: there are none. */
+    bool has_other_names, has_other_namespaces;
+};
+
 struct exchange {
     struct exchange_shared *shared;
     const struct exchange_sink *sink;
@@ -129,6 +135,7 @@ struct exchange {
     struct image_writer *image;                 /* the state that it answers with. */
     struct exchange_stage *stage;               /* It applies one document of /record/apply. */
     const struct rbac *rbac; /* The roles that authorize it; NULL: the current ones. */
+    struct exchange_secret_reads secret_reads;
     struct exchange_relay relay;
     struct exchange_socket socket;
     bool is_body_fed;     /* By exchange_feed(), not in `body`. */

@@ -156,6 +156,56 @@ static bool is_known(const struct core_actor *actor)
     return actor->credential.size > 0 || !text_is(actor->user, "system:anonymous");
 }
 
+void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name)
+{
+    const struct audit_observation event = {.actor = &exchange->actor,
+        .verb = bytes_of_string(name.size > 0 ? "get" : "list"),
+        .subresource = exchange->route.document,
+        .resource = bytes_of_string("secrets"),
+        .namespace = namespace,
+        .name = name};
+
+    if (exchange->shared->audit != NULL) {
+        audit_record(exchange->shared->audit, &event);
+    }
+}
+
+void exchange_audit_open(
+    struct exchange *exchange, const struct schema_kind *kind, const struct object *object)
+{
+    struct exchange_secret_reads *reads = &exchange->secret_reads;
+    const struct bytes encoded = object_key_encoded(object);
+    struct object_key key, first;
+
+    /* Lists and watches were recorded when they started. */
+    if (kind->builtin != KIND_SECRET || exchange->route.verb == ROUTE_LIST ||
+        exchange->route.verb == ROUTE_WATCH || !is_by_person(&exchange->actor) ||
+        object_key_decode(encoded, &key) != ERR_OK) {
+        return;
+    }
+    if (reads->first.size > 0 && object_key_decode(buffer_bytes(&reads->first), &first) == ERR_OK) {
+        reads->has_other_namespaces |= !bytes_are_equal(first.namespace, key.namespace);
+        reads->has_other_names |= !bytes_are_equal(first.name, key.name);
+        return;
+    }
+    buffer_init(&reads->first, sizeof(struct object_key_bytes));
+    if (buffer_append(&reads->first, encoded.base, encoded.size) != ERR_OK) {
+        exchange_audit_secrets(exchange, key.namespace, key.name);
+    }
+}
+
+static void record_opened(struct exchange *exchange)
+{
+    const struct exchange_secret_reads *reads = &exchange->secret_reads;
+    const struct bytes all = {0};
+    struct object_key key;
+
+    if (reads->first.size > 0 && object_key_decode(buffer_bytes(&reads->first), &key) == ERR_OK) {
+        exchange_audit_secrets(exchange, reads->has_other_namespaces ? all : key.namespace,
+            reads->has_other_namespaces || reads->has_other_names ? all : key.name);
+    }
+}
+
 void exchange_audit_answer(struct exchange *exchange, unsigned code)
 {
     AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
@@ -169,6 +219,9 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         .is_unauthorized = exchange->is_unauthorized,
         .verb = bytes_of_string(route_verb_name(route->verb))};
 
+    if (!is_written && !is_read_of_secret(exchange, code)) {
+        record_opened(exchange);
+    }
     /* Pruned fields matter only if something was written, and the write's own entry lists them. */
     if (exchange->admission.annotations.type == DOC_OBJECT) {
         (void)doc_object_remove(&exchange->admission.annotations, bytes_of_string(ORIGIN_PRUNED));
@@ -202,26 +255,6 @@ void exchange_audit_fork(struct exchange *exchange)
         .actor = &exchange->actor, .verb = bytes_of_string("get"), .path = exchange->head.target};
 
     if (exchange->shared->audit != NULL) {
-        audit_record(exchange->shared->audit, &event);
-    }
-}
-
-void exchange_audit_secret_query(struct exchange *exchange, const struct query_subject *subject)
-{
-    bool is_of_secrets = subject->kind != NULL && subject->kind->builtin == KIND_SECRET;
-    bool is_named = is_of_secrets && subject->name.size > 0;
-    const struct audit_observation event = {.actor = &exchange->actor,
-        .verb = bytes_of_string(is_named ? "get" : "list"),
-        .subresource = exchange->route.document,
-        .resource = bytes_of_string("secrets"),
-        .namespace = subject->namespace,
-        .name = is_named ? subject->name : bytes_of(NULL, 0)};
-    /* "why" and "incidents" queries follow causes to other objects, so they can show a Secret
-     * whatever their subject is. */
-    bool may_show = subject->kind == NULL || is_of_secrets || text_is(event.subresource, "why") ||
-                    text_is(event.subresource, "incidents");
-
-    if (may_show && exchange->shared->audit != NULL) {
         audit_record(exchange->shared->audit, &event);
     }
 }

@@ -37,7 +37,12 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code);
 /* Record in the audit log that a whole state is exported for a fork. */
 void exchange_audit_fork(struct exchange *exchange);
 
-/* Record a history query that shows Secret values as a read of the Secrets that it covers. */
-void exchange_audit_secret_query(struct exchange *exchange, const struct query_subject *subject);
+/* Note that `object` is opened for the client. If it is a Secret and the request writes nothing,
+ * exchange_audit_answer() records a read, because even an error can quote a value. */
+void exchange_audit_open(
+    struct exchange *exchange, const struct schema_kind *kind, const struct object *object);
+
+/* Record that the response may show these Secrets. An empty namespace or name stands for all. */
+void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/encryption/exchange_secret.h"
 
+#include "api/audit/exchange_audit.h"
 #include "api/exchange_impl.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -36,6 +37,7 @@ static enum err open_part(struct exchange *exchange, const struct object *object
                        ? secret_open_part(&keys, part, object_uid(object), doc, arena, doc)
                        : ERR_OK;
 
+    exchange_audit_open(exchange, exchange->route.kind, object);
     /* A key is removed once no current object uses it, but a lagging watch may still need it. */
     return err == ERR_UNAVAILABLE && exchange->is_watching ? ERR_GONE : err;
 }
@@ -58,13 +60,7 @@ enum err exchange_unseal(
     return open_part(exchange, object, has_values ? SECRET_ALL : SECRET_METADATA, arena, doc);
 }
 
-enum err exchange_open_secret(
-    struct exchange *exchange, const struct object *object, struct doc *out_doc)
-{
-    return exchange_open_object(exchange, builtin_kind(KIND_SECRET), object, out_doc);
-}
-
-enum err exchange_open_object(struct exchange *exchange, const struct schema_kind *kind,
+static enum err open_object(struct exchange *exchange, const struct schema_kind *kind,
     const struct object *object, struct doc *out_doc)
 {
     struct secret_keys keys = exchange_secret_keys(exchange);
@@ -74,6 +70,19 @@ enum err exchange_open_object(struct exchange *exchange, const struct schema_kin
     return err == ERR_OK && secret_is_in_object(kind, object)
                ? secret_open(&keys, object_uid(object), out_doc, arena, out_doc)
                : err;
+}
+
+enum err exchange_open_secret(
+    struct exchange *exchange, const struct object *object, struct doc *out_doc)
+{
+    return open_object(exchange, builtin_kind(KIND_SECRET), object, out_doc);
+}
+
+enum err exchange_open_object(struct exchange *exchange, const struct schema_kind *kind,
+    const struct object *object, struct doc *out_doc)
+{
+    exchange_audit_open(exchange, kind, object);
+    return open_object(exchange, kind, object, out_doc);
 }
 
 enum err exchange_expose(struct exchange *exchange, struct object *object)

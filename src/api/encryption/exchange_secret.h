@@ -23,12 +23,12 @@ MUST_USE enum err exchange_doc_of(struct exchange *exchange, const struct object
 MUST_USE enum err exchange_unseal(
     struct exchange *exchange, const struct object *object, struct arena *arena, struct doc *doc);
 
-/* Decode and decrypt a Secret, whatever the route's kind. Returns ERR_UNAVAILABLE if its key is
- * missing. */
+/* Decode and decrypt a Secret for the server's own use, such as to verify a token. This is not
+ * audited. Returns ERR_UNAVAILABLE if its key is missing. */
 MUST_USE enum err exchange_open_secret(
     struct exchange *exchange, const struct object *object, struct doc *out_doc);
 
-/* The same for an object of `kind`. */
+/* The same for an object of `kind` that is read for the client; see exchange_audit_open(). */
 MUST_USE enum err exchange_open_object(struct exchange *exchange, const struct schema_kind *kind,
     const struct object *object, struct doc *out_doc);
 

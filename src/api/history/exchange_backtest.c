@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/history/exchange_backtest.h"
 
+#include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
 
@@ -30,8 +32,16 @@ static bool may_read_params(struct exchange *exchange, const struct doc *object)
     }
     kind = registry_kind_typed(exchange->shared->window.view, GET_TEXT(given, ParamKind.apiVersion),
         GET_TEXT(given, ParamKind.kind));
-    return kind != NULL ? may_list(exchange, kind->group, kind->plural)
-                        : may_list(exchange, "*", "*");
+    if (kind == NULL) {
+        return may_list(exchange, "*", "*");
+    }
+    if (!may_list(exchange, kind->group, kind->plural)) {
+        return false;
+    }
+    if (kind->builtin == KIND_SECRET) {
+        exchange_audit_secrets(exchange, bytes_of(NULL, 0), bytes_of(NULL, 0));
+    }
+    return true;
 }
 
 static bool mentions(const struct buffer *json, const char *word)

@@ -43,9 +43,10 @@ void exchange_past_find(struct exchange *exchange)
         return;
     }
     past->is_asked = true;
-    past->path = url->path;
+    past->path = url->decoded_path;
     past->moment = url->segments[1];
     url->path = cut_path(url->path);
+    url->decoded_path = cut_path(url->decoded_path);
     url->segments_count -= SEGMENTS;
     memmove(url->segments, url->segments + SEGMENTS, url->segments_count * sizeof url->segments[0]);
 }

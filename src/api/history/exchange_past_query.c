@@ -34,6 +34,8 @@ struct inquiry {
     struct query_subject subject;
     struct min_revisions *min_revisions; /* For each built-in and custom kind. */
     size_t count;
+    bool shows_values;          /* The query asks for the values of Secrets. */
+    struct object_key recorded; /* The Secrets that it is audited for; no resource: none. */
 };
 
 /* -- Authorization ----------------------------------------------------------------------------- */
@@ -147,6 +149,39 @@ static bool may_see_secrets(const struct inquiry *inquiry)
     return false;
 }
 
+/* Audit a query that shows the values of Secrets. is_allowed() then hides all other Secrets, so a
+ * query cannot show more than its record says. */
+static void record_secrets(struct exchange *exchange, struct inquiry *inquiry)
+{
+    const struct query_subject *subject = &inquiry->subject;
+    const enum query_verb verb = inquiry->core.question.verb;
+    /* These also read objects other than their subject. */
+    const bool is_wide = verb == QUERY_WHY || verb == QUERY_INCIDENTS || verb == QUERY_BACKTEST;
+
+    inquiry->shows_values = text_is(inquiry->core.question.secrets, "true");
+    if (!inquiry->shows_values || !may_see_secrets(inquiry) ||
+        (!is_wide && subject->kind != NULL && subject->kind->builtin != KIND_SECRET)) {
+        return;
+    }
+    inquiry->recorded = (struct object_key){.resource = bytes_of_string("secrets"),
+        .namespace = subject->namespace,
+        .name = is_wide ? bytes_of(NULL, 0) : subject->name};
+    exchange_audit_secrets(exchange, inquiry->recorded.namespace, inquiry->recorded.name);
+}
+
+static bool is_unrecorded_secret(const struct inquiry *inquiry, const struct object_key *key)
+{
+    const struct object_key *recorded = &inquiry->recorded;
+
+    if (!inquiry->shows_values || key->group.size > 0 || !text_is(key->resource, "secrets")) {
+        return false;
+    }
+    return recorded->resource.size == 0 ||
+           (recorded->namespace.size > 0 &&
+               !bytes_are_equal(recorded->namespace, key->namespace)) ||
+           (recorded->name.size > 0 && !bytes_are_equal(recorded->name, key->name));
+}
+
 /* Runs on a worker thread, so it may read only the inquiry. */
 static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, uint64_t revision)
 {
@@ -155,7 +190,7 @@ static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, ui
     bool is_here;
     struct object_key key;
 
-    if (object_key_decode(encoded, &key) != ERR_OK) {
+    if (object_key_decode(encoded, &key) != ERR_OK || is_unrecorded_secret(inquiry, &key)) {
         return false;
     }
     is_here = bytes_are_equal(key.namespace, inquiry->subject.namespace);
@@ -304,9 +339,7 @@ void exchange_tell(struct exchange *exchange)
         return;
     }
     find_min_revisions(exchange, inquiry);
-    if (text_is(inquiry->core.question.secrets, "true") && may_see_secrets(inquiry)) {
-        exchange_audit_secret_query(exchange, &inquiry->subject);
-    }
+    record_secrets(exchange, inquiry);
     inquiry->core.is_allowed = is_allowed;
     inquiry->core.flags |= exchange_may(exchange, &actors) ? QUERY_ACTORS : 0;
     inquiry->core.now_ms = env_wall_ms(exchange->shared->env);

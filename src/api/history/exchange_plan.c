@@ -82,7 +82,8 @@ static bool fill_secret(struct exchange *exchange, const struct rollback_scope *
     const struct object *base, struct doc *document)
 {
     struct doc known = doc_null();
-    enum err err = base == NULL ? ERR_OK : exchange_open_secret(exchange, base, &known);
+    enum err err =
+        base == NULL ? ERR_OK : exchange_open_object(exchange, scope->kind, base, &known);
 
     if (err == ERR_OK) {
         err = secret_fill(document, &known, &exchange->arena, document);
@@ -390,8 +391,8 @@ static bool check_step(struct exchange *exchange, const struct rollback_step *st
         return exchange_fail_with(exchange, failure_forbidden(&exchange->arena, step->kind,
                                                 step->key.name, bytes_of_string(protection)));
     }
-    /* Canceling a deletion overwrites the whole object, and needs only the permission to create it.
-     */
+    /* Canceling a deletion overwrites the whole object, including fields that an update may not
+     * change, and a plan is the client's own text. */
     return !step->cancels_deletion ||
            fail_item(exchange, &(struct rollback_scope){.kind = step->kind, .name = step->key.name},
                "is being deleted");

@@ -399,6 +399,22 @@ void exchange_rollback_predict(struct exchange *exchange)
 
 /* -- Planning ---------------------------------------------------------------------------------- */
 
+/* Planning also opens Secrets that the user may not get. Nothing of them is shown, so that is not
+ * audited as the user's read. */
+static enum err open_object(struct exchange *exchange, const struct object *object,
+    struct arena *arena, struct doc *out_doc)
+{
+    const struct schema_kind *kind = exchange->route.kind;
+    struct object_key key;
+
+    if (kind->builtin == KIND_SECRET &&
+        object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+        !exchange_rollback_may_get(exchange, kind, &key)) {
+        return exchange_open_secret(exchange, object, out_doc);
+    }
+    return exchange_doc_of(exchange, object, 0, arena, out_doc);
+}
+
 /* Decode and decrypt an object with the keys of the target state, falling back to the current keys.
  * An old Secret may use a key that has since been deleted. */
 static enum err decrypt_object(void *data, const struct schema_kind *kind,
@@ -410,9 +426,9 @@ static enum err decrypt_object(void *data, const struct schema_kind *kind,
 
     exchange->route.kind = kind;
     exchange->view = exchange->past.back.then;
-    err = exchange_doc_of(exchange, object, 0, arena, out_doc);
+    err = open_object(exchange, object, arena, out_doc);
     exchange->view = now;
-    return err == ERR_UNAVAILABLE ? exchange_doc_of(exchange, object, 0, arena, out_doc) : err;
+    return err == ERR_UNAVAILABLE ? open_object(exchange, object, arena, out_doc) : err;
 }
 
 struct rollback_source exchange_rollback_source(struct exchange *exchange)

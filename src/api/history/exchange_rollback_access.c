@@ -125,24 +125,48 @@ static struct rbac_action action_of(
     return action;
 }
 
-/* Whether the user may make the change. If not, `out_action` is what is denied. */
+/* A POST has no name, so a rule with resourceNames does not allow it. Such a rule does allow a
+ * server-side apply to create the object, which also needs `patch`. */
+static bool may_create(
+    struct exchange *exchange, const struct rollback_step *step, struct rbac_action *out_action)
+{
+    const struct rbac_action create = action_of(exchange, step, "create");
+    const struct rbac_action patch = action_of(exchange, step, "patch");
+
+    *out_action = create;
+    out_action->name = bytes_of(NULL, 0);
+    if (!step->kind->is_namespaced) {
+        out_action->namespace = bytes_of(NULL, 0);
+    }
+    return exchange_may(exchange, out_action) ||
+           (exchange_may(exchange, &create) && exchange_may(exchange, &patch));
+}
+
+static bool may_use(struct exchange *exchange, const struct rollback_step *step, const char *verb,
+    struct rbac_action *out_action)
+{
+    *out_action = action_of(exchange, step, verb);
+    return exchange_may(exchange, out_action);
+}
+
+/* Whether the user may send the plain requests that equal the step. They follow from what the step
+ * writes, whatever the plan calls it. If not, `out_action` is what is denied. */
 static bool may_change(
     struct exchange *exchange, const struct rollback_step *step, struct rbac_action *out_action)
 {
-    static const char *const verbs[] = {
-        [ROLLBACK_RESTORE] = "update",
-        [ROLLBACK_UNDELETE] = "create",
-        [ROLLBACK_DELETE] = "delete",
-        [ROLLBACK_REPLACE] = "delete",
-        [ROLLBACK_RESTART] = "update",
-        [ROLLBACK_REFUSE] = "get",
-    };
-
-    *out_action = action_of(exchange, step, verbs[step->verb]);
-    if (step->verb == ROLLBACK_REPLACE && exchange_may(exchange, out_action)) {
-        *out_action = action_of(exchange, step, "create");
+    if (step->verb == ROLLBACK_REFUSE) {
+        return may_use(exchange, step, "get", out_action);
     }
-    return exchange_may(exchange, out_action);
+    if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
+        return may_use(exchange, step, "delete", out_action) &&
+               (step->verb == ROLLBACK_DELETE || may_create(exchange, step, out_action));
+    }
+    if (step->now == NULL) {
+        return may_create(exchange, step, out_action);
+    }
+    /* By hand, a terminating object loses its finalizers, and is then created again. */
+    return may_use(exchange, step, "update", out_action) &&
+           (!step->cancels_deletion || may_create(exchange, step, out_action));
 }
 
 /* False if there is no room, or if a shell would interpret the name, as that of a Role allows. */

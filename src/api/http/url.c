@@ -96,7 +96,10 @@ static enum err decode_path(struct arena *arena, struct url *url)
         }
         url->segments_count++;
     }
-    return ERR_OK;
+    url->decoded_path = url->path;
+    return memchr(url->path.base, '%', url->path.size) == NULL
+               ? ERR_OK
+               : unescape(url->path, false, arena, &url->decoded_path);
 }
 
 /* Room for the parameters of a query; NULL without memory. */

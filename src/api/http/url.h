@@ -25,7 +25,8 @@ struct url_parameter {
 };
 
 struct url {
-    struct bytes path; /* As it came, without the query. */
+    struct bytes path;         /* As it came, without the query. */
+    struct bytes decoded_path; /* What the segments spell: the path that is authorized. */
     struct bytes segments[URL_SEGMENTS_MAX];
     unsigned segments_count;
     struct url_parameter *parameters;

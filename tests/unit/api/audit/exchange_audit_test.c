@@ -107,3 +107,17 @@ TEST_WITH(denied_requests_are_audited, begin, end)
     assert_true(is_told("\xa7refused\xcd\x01\x93"));
     ask("GET", "/metrics", "Impersonate-User: system:anonymous\r\n", "", 403);
 }
+
+TEST_WITH(an_error_that_quotes_a_secret_is_audited, begin, end)
+{
+    ask("POST", "/api/v1/namespaces/default/secrets", "",
+        "{\"metadata\":{\"name\":\"db\"},\"data\":{\"k\":\"QUJD\"}}", 201);
+    ask("PATCH", "/api/v1/namespaces/default/secrets/db?dryRun=All",
+        "Content-Type: application/json-patch+json\r\n",
+        "[{\"op\":\"copy\",\"from\":\"/data/k\",\"path\":\"/metadata/generateName\"}]", 422);
+    assert_true(is_told("\xa4verb\xa3get"));
+    assert_true(is_told("\xa4name\xa2"
+                        "db"));
+    assert_false(is_told("\xa4"
+                         "code"));
+}

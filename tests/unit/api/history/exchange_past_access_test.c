@@ -213,3 +213,24 @@ TEST_WITH(a_fork_without_secrets_gets_a_new_key_for_encrypted_resources, setup, 
     (void)grant_everywhere(PATH_RULE("/record/fork"));
     assert_int_equal(fork_keys_size("secrets=false"), SEAL_ID_SIZE + SEAL_SECRET_SIZE);
 }
+
+TEST_WITH(the_node_authorizer_grants_nothing_in_the_history, setup, access_teardown)
+{
+    static const char node[] = AS("system:node:n1") IN("system:nodes");
+
+    (void)grant_to("system:node:n1", true, PATH_RULE("'/at/*', '/record/*'"));
+    request(ADMIN, "DELETE", SHOP "/pods/p?gracePeriodSeconds=0", "", 200);
+    get(node, SHOP "/pods/p", 404);
+    get(node, at(SHOP "/pods/p"), 403);
+    get(node, "/record/history?type=pods&namespace=shop&name=p", 403);
+    get(node, "/api/v1/nodes", 200);
+    get(node, "/record/history?type=nodes", 403);
+    (void)grant_to("system:node:n1", true, RULE("get", "pods"));
+    get(node, at(SHOP "/pods/p"), 200);
+}
+
+TEST_WITH(a_path_is_authorized_as_it_is_routed, setup, access_teardown)
+{
+    get(ANN, "/record/%66ork", 403);
+    assert_says("/record/fork", true);
+}

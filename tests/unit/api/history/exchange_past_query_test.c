@@ -129,6 +129,34 @@ TEST_WITH(a_query_that_can_show_values_is_audited, setup, access_teardown)
     assert_true(is_audited("bob", HISTORY "&secrets=true"));
 }
 
+TEST_WITH(a_query_shows_no_value_that_its_record_omits, setup, access_teardown)
+{
+    (void)grant_everywhere(RULE("get, list", "secrets, configmaps"));
+    expect(HISTORY "&type=configmaps&secrets=true", "a b foreign ");
+    expect(HISTORY "&type=secrets&name=other&secrets=true", "a b foreign ");
+    expect("/record/history?namespace=other&secrets=true", "a b foreign ");
+    expect(HISTORY "&secrets=true", "a b foreign secret ");
+}
+
+static bool is_backtest_audited(const char *parameters, const char *items)
+{
+    api_rig_run_for(&rollback_rig.api, 2000);
+    buffer_clear(&rollback_rig.api.access);
+    request(ADMIN, "POST", FORMAT("/record/backtest?%s", parameters),
+        FORMAT("{\"items\":[%s]}", items), 200);
+    api_rig_run_for(&rollback_rig.api, 2000);
+    return rollback_rig.api.access.size > 0;
+}
+
+TEST_WITH(a_backtest_that_can_read_secrets_is_audited, setup, access_teardown)
+{
+    assert_false(is_backtest_audited("namespace=shop", ""));
+    assert_true(is_backtest_audited("namespace=shop&type=configmaps&secrets=true", ""));
+    assert_true(is_backtest_audited("namespace=shop",
+        "{\"apiVersion\":\"admissionregistration.k8s.io/v1\",\"spec\":{\"paramKind\":"
+        "{\"apiVersion\":\"v1\",\"kind\":\"Secret\"}}}"));
+}
+
 TEST_WITH(who_can_needs_all_roles_and_bindings, setup, access_teardown)
 {
     static const char *const kinds[] = {

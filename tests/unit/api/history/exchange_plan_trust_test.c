@@ -42,7 +42,7 @@ ACCESS_TEST(a_plan_cannot_overwrite_a_terminating_custom_resource)
         "spec: {size: 1}}",
         201);
     grant_everywhere(PATH_RULE("/record/rollback"));
-    grant_in_shop(RULE("get, create", "widgets"));
+    grant_in_shop(RULE("get, create, update", "widgets"));
     rollback_rig_mark();
     request(ADMIN, "DELETE", WIDGETS "/w", "", 200);
     rollback_rig.user = "ann";

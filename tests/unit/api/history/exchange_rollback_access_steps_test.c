@@ -148,7 +148,8 @@ TEST_WITH(breakage_names_only_objects_that_the_user_may_get, setup, access_teard
 
 TEST_WITH(node_restriction_applies_to_a_rollback, setup, access_teardown)
 {
-    (void)grant_to("system:node:n", true, PATH_RULE("/record/rollback"));
+    (void)grant_to(
+        "system:node:n", true, PATH_RULE("/record/rollback") "," RULE("get, update", "nodes"));
     rollback_rig_patch(
         "nodes/n", "{\"metadata\":{\"labels\":{\"node-restriction.kubernetes.io/a\":\"b\"}}}");
     rollback_rig_mark();
@@ -213,4 +214,52 @@ TEST_WITH(a_restart_needs_update_on_the_workload, setup, access_teardown)
     assert_says("deployments", true);
     (void)grant_everywhere(RULE("update", "deployments"));
     rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"restart\":true", 200);
+}
+
+TEST_WITH(create_by_name_undeletes_only_together_with_patch, setup, access_teardown)
+{
+    rollback_rig_mark();
+    rollback_rig_delete("configmaps/a");
+    (void)grant_in_shop(NAMED_RULE("get, create", "configmaps", "a"));
+    rollback_rig_ask(OBJECTS(OBJECT("cm", "a")), 403);
+    (void)grant_in_shop(NAMED_RULE("patch", "configmaps", "a"));
+    rollback_rig_ask(OBJECTS(OBJECT("cm", "a")), 200);
+}
+
+TEST_WITH(canceling_a_deletion_needs_update_and_create, setup, access_teardown)
+{
+    static const char *const verbs[] = {"create", "update", "create, update"};
+
+    rollback_rig_create("persistentvolumeclaims/c",
+        "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}");
+    rollback_rig_mark();
+    rollback_rig_delete("persistentvolumeclaims/c");
+    for (size_t i = 0; i < 3; i++) {
+        const char *binding =
+            grant_everywhere(FORMAT(RULE("get, %s", "persistentvolumeclaims"), verbs[i]));
+
+        rollback_rig_ask(OBJECTS(OBJECT("pvc", "c")), i < 2 ? 403 : 200);
+        rollback_rig_delete(binding);
+    }
+}
+
+static bool has_recorded(const char *text)
+{
+    const struct buffer *access = &rollback_rig.api.access;
+
+    api_rig_run_for(&rollback_rig.api, 10);
+    return access->size > 0 && memmem(access->base, access->size, text, strlen(text)) != NULL;
+}
+
+TEST_WITH(a_dry_run_that_opens_a_secret_is_audited, setup, access_teardown)
+{
+    rollback_rig_create("secrets/db", "data: {k: QUJD}");
+    rollback_rig_mark();
+    rollback_rig_patch("secrets/db", "{\"data\":{\"k\":\"REVG\"}}");
+    (void)grant_everywhere(RULE("get, update", "configmaps"));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 403);
+    assert_false(has_recorded("secrets"));
+    (void)grant_everywhere(RULE("get, update", "secrets"));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 200);
+    assert_true(has_recorded("secrets"));
 }
