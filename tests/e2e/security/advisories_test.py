@@ -87,15 +87,20 @@ def no_spelling_of_a_path_escapes_authorization(cluster):
     cluster.check(200, "GET", "/" + path)
 
 
-def a_watch_stays_in_its_namespace(cluster):
+def lists_and_watches_stay_in_their_namespace(cluster):
+    cluster.call("POST", "/api/v1/namespaces", named("default-2"))
     query = "?watch=true&fieldSelector=metadata.name=watched&resourceVersion=%d" % (
         cluster.revision())
-    for namespace in "other", "default":
+    for namespace in "default-2", "default":
         cluster.call("POST", "/api/v1/namespaces/%s/configmaps" % namespace, named("watched"))
-    for path, first in (MAPS, "default"), ("/api/v1/configmaps", "other"):
+    for path, first, count in (MAPS, "default", 1), ("/api/v1/configmaps", "default-2", 2):
+        listed = cluster.call("GET", path + "?fieldSelector=metadata.name=watched")["items"]
+        expect(len(listed) == count, listed)
         with cluster.connect() as client:
             event = next(client.events(path + query))
         expect(event["object"]["metadata"]["namespace"] == first, event)
+    listed = cluster.call("GET", MAPS)["items"]
+    expect({one["metadata"]["namespace"] for one in listed} == {"default"}, listed)
 
 
 def admission_sees_the_patched_object(cluster):
@@ -294,7 +299,7 @@ def other_users_cannot_read_the_data_directory(cluster):
 
 
 CASES = [logs_come_from_the_pod_in_the_path, no_spelling_of_a_path_escapes_authorization,
-         a_watch_stays_in_its_namespace, a_mirror_pod_has_no_resource_claims,
+         lists_and_watches_stay_in_their_namespace, a_mirror_pod_has_no_resource_claims,
          admission_sees_the_patched_object, admission_sees_the_old_node,
          a_refused_upgrade_leaves_no_tunnel, a_json_patch_has_at_most_10000_operations,
          a_custom_resource_has_one_scope, a_webhook_cannot_redirect_to_another_server,
