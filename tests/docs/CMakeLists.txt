@@ -7,7 +7,10 @@ endif()
 add_test(NAME docs/links COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
 add_test(NAME docs/references COMMAND ${Python3_EXECUTABLE} -B
     ${PROJECT_SOURCE_DIR}/tools/references.py --check)
-set_tests_properties(docs/links docs/references PROPERTIES LABELS "docs;quick" ${computes})
+add_test(NAME docs/advisories COMMAND ${Python3_EXECUTABLE} -B
+    ${CMAKE_CURRENT_SOURCE_DIR}/advisories_test.py)
+set_tests_properties(docs/links docs/references docs/advisories
+    PROPERTIES LABELS "docs;quick" ${computes})
 
 if(RECKON_CHECK)
     foreach(page quickstart install)
