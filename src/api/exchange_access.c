@@ -20,6 +20,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
+#include "schema/syntax.h"
 #include "state/level.h"
 #include "state/mirror.h"
 #include "writer/secret.h"
@@ -399,7 +400,9 @@ static bool split_account(struct bytes user, struct bytes *out_namespace, struct
         return false;
     }
     *out_name = bytes_of(user.base + strlen(prefix), user.size - strlen(prefix));
-    return text_next(out_name, ':', out_namespace) && out_name->size > 0;
+    return text_next(out_name, ':', out_namespace) &&
+           syntax_is_right(SCHEMA_FORMAT_dns_label, *out_namespace) &&
+           syntax_is_right(SCHEMA_FORMAT_dns_subdomain, *out_name);
 }
 
 static bool may_impersonate(struct exchange *exchange, const struct guise *guise, const char *group,

@@ -54,7 +54,6 @@ static bool check_config(
 {
     struct bytes version = tree_text(config, "apiVersion");
     struct bytes name = answer_text_at(config, "metadata", "name");
-    struct bytes namespace = answer_text_at(config, "metadata", "namespace");
     const char *slash =
         memchr(version.base == NULL ? (const uint8_t *)"" : version.base, '/', version.size) == NULL
             ? "/"
@@ -86,14 +85,7 @@ static bool check_config(
                           TEXT_OF(name), TEXT_OF(exchange->route.name)));
         return false;
     }
-    if (namespace.size > 0 && !bytes_are_equal(namespace, exchange->route.namespace)) {
-        exchange_fail(exchange,
-            failure_bad(&exchange->arena,
-                "the namespace of the provided object does not match the namespace sent on the "
-                "request"));
-        return false;
-    }
-    return true;
+    return exchange_check_namespace(exchange, config);
 }
 
 /* What the endpoint does not take: the status, or everything else. */

@@ -137,6 +137,20 @@ void exchange_clear_namespace(const struct exchange *exchange, struct doc *doc)
     }
 }
 
+bool exchange_check_namespace(struct exchange *exchange, const struct doc *doc)
+{
+    struct bytes namespace = tree_text(tree_at(doc, "metadata"), "namespace");
+
+    if (namespace.size == 0 || bytes_are_equal(namespace, exchange->route.namespace)) {
+        return true;
+    }
+    exchange_fail(exchange,
+        failure_bad(&exchange->arena,
+            "the namespace of the provided object does not match the namespace sent on the "
+            "request"));
+    return false;
+}
+
 bool exchange_read_doc(struct exchange *exchange, struct doc *out_doc)
 {
     enum media_body form = media_body_of(http_head_value(&exchange->head, "content-type"));

@@ -112,14 +112,7 @@ static bool is_known_here(const struct exchange *exchange)
 
 static bool check_metadata(struct exchange *exchange)
 {
-    const struct doc *metadata = doc_get(&exchange->doc, bytes_of_string("metadata"));
-    struct bytes namespace = tree_text(metadata, "namespace");
-
-    if (namespace.size > 0 && !bytes_are_equal(namespace, exchange->route.namespace)) {
-        exchange_fail(exchange,
-            failure_bad(&exchange->arena,
-                "the namespace of the provided object does not match the namespace sent on the "
-                "request"));
+    if (!exchange_check_namespace(exchange, &exchange->doc)) {
         return false;
     }
     if (exchange->route.kind->is_namespaced && exchange->route.namespace.size == 0) {

@@ -460,7 +460,8 @@ void exchange_evict_pod(struct exchange *exchange)
     if (text_is(tree_text(&raw, "apiVersion"), "policy/v1beta1")) {
         tree_set(&tree, &raw, "apiVersion", doc_text("policy/v1"));
     }
-    if (!exchange_decode_as(exchange, kind, &raw, &eviction)) {
+    if (!exchange_decode_as(exchange, kind, &raw, &eviction) ||
+        !exchange_check_namespace(exchange, &eviction)) {
         return;
     }
     name = answer_text_at(&eviction, "metadata", "name");

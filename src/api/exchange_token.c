@@ -262,6 +262,21 @@ static void extend_projected(const struct account_keys *keys, struct account_tok
     }
 }
 
+/* A kubelet names the account's UID, so that an old pod gets no token of a recreated account. */
+static bool check_uid(struct exchange *exchange, struct bytes uid)
+{
+    struct bytes wanted = answer_text_at(&exchange->options, "metadata", "uid");
+
+    if (wanted.size == 0 || bytes_are_equal(wanted, uid)) {
+        return true;
+    }
+    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
+                                "the UID in the token request (%.*s) does not match the UID of the "
+                                "service account (%.*s)",
+                                TEXT_OF(wanted), TEXT_OF(uid)));
+    return false;
+}
+
 static void on_state_read(struct exchange *exchange)
 {
     const struct doc *spec = doc_get(&exchange->options, bytes_of_string("spec"));
@@ -281,7 +296,8 @@ static void on_state_read(struct exchange *exchange)
             failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
         return;
     }
-    if ((bound != NULL && !find_bound(exchange, bound, &token)) || !check_node(exchange, &token)) {
+    if (!check_uid(exchange, token.uid) ||
+        (bound != NULL && !find_bound(exchange, bound, &token)) || !check_node(exchange, &token)) {
         return;
     }
     uuid_make(exchange->shared->env, id);
@@ -327,7 +343,8 @@ void exchange_request_token(struct exchange *exchange)
 
     if (!exchange_choose_media(exchange, MEDIA_CAN_CODES) ||
         !exchange_read_write_options(exchange) || !exchange_read_doc(exchange, &raw) ||
-        !exchange_decode_as(exchange, kind, &raw, &exchange->options)) {
+        !exchange_decode_as(exchange, kind, &raw, &exchange->options) ||
+        !exchange_check_namespace(exchange, &exchange->options)) {
         return;
     }
     name = answer_text_at(&exchange->options, "metadata", "name");

@@ -48,7 +48,7 @@ static bool fail_uid(struct exchange *exchange, struct bytes uid)
     return exchange_judge(exchange, exchange->route.kind, &issues, exchange->route.name);
 }
 
-/* CRDs and custom resources cannot be replaced unconditionally. */
+/* As in Kubernetes, some kinds cannot be replaced unconditionally. */
 static bool check_has_revision(struct exchange *exchange)
 {
     const struct schema_kind *kind = exchange->route.kind;
@@ -58,7 +58,9 @@ static bool check_has_revision(struct exchange *exchange)
     struct doc zero = doc_int(0);
     struct issues issues;
 
-    if (kind->custom == NULL && kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION) {
+    if (kind->custom == NULL && kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION &&
+        kind->builtin != KIND_LEASE && kind->builtin != KIND_CSI_NODE &&
+        kind->builtin != KIND_POD_DISRUPTION_BUDGET) {
         return true;
     }
     named.kind = kind->plural; /* As Kubernetes names it in this one error. */
@@ -83,6 +85,10 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
             exchange, failure_bad(&exchange->arena,
                           "the name of the object (%.*s) does not match the name on the URL (%.*s)",
                           TEXT_OF(name), TEXT_OF(exchange->route.name)));
+        return false;
+    }
+    if (exchange->route.kind->is_namespaced &&
+        !exchange_check_namespace(exchange, &exchange->doc)) {
         return false;
     }
     if (object != NULL) {
@@ -115,7 +121,8 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
         exchange_fail(exchange, failure_modified(&exchange->arena, exchange->route.kind, name));
         return false;
     }
-    return revision != 0 || exchange->route.verb != ROUTE_UPDATE || check_has_revision(exchange);
+    return revision != 0 || object == NULL || exchange->route.verb != ROUTE_UPDATE ||
+           check_has_revision(exchange);
 }
 
 /* Only a deletion begins the end of an object. */
@@ -251,19 +258,10 @@ static void on_object_read(struct exchange *exchange)
 
 void exchange_update_object(struct exchange *exchange)
 {
-    struct bytes namespace;
-
     if (!exchange_choose_media(exchange, MEDIA_CAN_TABLE | MEDIA_CAN_METADATA | MEDIA_CAN_CODES) ||
         !exchange_read_write_options(exchange) ||
-        !exchange_read_doc(exchange, &exchange->options)) {
-        return;
-    }
-    namespace = answer_text_at(&exchange->options, "metadata", "namespace");
-    if (namespace.size > 0 && !bytes_are_equal(namespace, exchange->route.namespace)) {
-        exchange_fail(exchange,
-            failure_bad(&exchange->arena,
-                "the namespace of the provided object does not match the namespace sent on the "
-                "request"));
+        !exchange_read_doc(exchange, &exchange->options) ||
+        !exchange_check_namespace(exchange, &exchange->options)) {
         return;
     }
     exchange_try(exchange, on_object_read);

@@ -24,6 +24,9 @@ bool exchange_read_doc(struct exchange *exchange, struct doc *out_doc);
 /* Drop the namespace of what belongs to the whole cluster. */
 void exchange_clear_namespace(const struct exchange *exchange, struct doc *doc);
 
+/* Whether `doc` names no namespace, or that of the request's path. */
+bool exchange_check_namespace(struct exchange *exchange, const struct doc *doc);
+
 /* Why the body could not be read as JSON: as Kubernetes says it, or `error`'s text where the syntax
  * is fine. */
 struct bytes exchange_json_fault(struct exchange *exchange, const struct error *error);

@@ -387,6 +387,12 @@ static bool is_only_here(const struct doc *volume, struct bytes node)
     return false;
 }
 
+/* A get of the object itself, and not of a subresource. */
+static bool is_get(const struct rbac_action *action)
+{
+    return text_is(action->verb, "get") && action->subresource.size == 0;
+}
+
 /* A node reads the volumes of its pods, and says of those that only it has what became of them. */
 static bool allows_volume(const struct view *view, struct bytes node,
     const struct rbac_action *action, struct arena *arena)
@@ -398,20 +404,20 @@ static bool allows_volume(const struct view *view, struct bytes node,
     struct doc volume;
 
     if (object == NULL) {
-        return text_is(action->verb, "get") && action->name.size > 0; /* The answer is 404. */
+        return is_get(action) && action->name.size > 0; /* The answer is 404. */
     }
     if (object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &volume) != ERR_OK) {
         return false;
     }
     if (is_only_here(&volume, node)) {
-        return text_is(action->verb, "get") ||
+        return is_get(action) ||
                (text_is(action->verb, "patch") && text_is(action->subresource, "status"));
     }
     holder = tree_at(&volume, "spec.claimRef");
     of_claim.resource = bytes_of_string("persistentvolumeclaims");
     of_claim.namespace = tree_text(holder, "namespace");
     of_claim.name = tree_text(holder, "name");
-    return text_is(action->verb, "get") && is_needed(view, node, &of_claim);
+    return is_get(action) && is_needed(view, node, &of_claim);
 }
 
 /* -- Rules ------------------------------------------------------------------------------------- */
@@ -536,7 +542,7 @@ static bool allows_core(const struct view *view, struct bytes node,
         return allows_volume(view, node, action, arena);
     }
     if (text_is(resource, "serviceaccounts")) {
-        return (text_is(action->verb, "get") ||
+        return (is_get(action) ||
                    (text_is(action->verb, "create") && text_is(action->subresource, "token"))) &&
                is_needed(view, node, action);
     }
@@ -579,7 +585,7 @@ static bool allows_devices(const struct view *view, struct bytes node,
     const struct rbac_action *action, struct bytes field_selector)
 {
     if (text_is(action->resource, "resourceclaims")) {
-        return text_is(action->verb, "get") && is_needed(view, node, action);
+        return is_get(action) && is_needed(view, node, action);
     }
     return text_is(action->resource, "resourceslices") &&
            (text_is(action->verb, "deletecollection") || text_is(action->verb, "list") ||
