@@ -3,7 +3,7 @@
 """Run the same pods on a kubelet with containerd and on reckon's agent, and compare them.
 
 A difference is printed as: STEP FACT | KUBELET | AGENT. It fails the test unless
-pods/intended.yaml lists it, or it is gone when the pod runs again.
+pods/intended.yaml lists it.
 """
 
 import argparse
@@ -31,11 +31,10 @@ def parse_options():
     parser.add_argument("--save", type=pathlib.Path, metavar="FILE", help="only write the cases")
     parser.add_argument("--load", type=pathlib.Path, metavar="FILE", help="run saved cases")
     parser.add_argument("--jobs", type=int, default=5, help="pods per node at a time")
-    parser.add_argument("--patience", type=float, default=12, metavar="SECONDS",
-                        help="how long a difference must last; doubled with each attempt")
+    parser.add_argument("--patience", type=float, default=48, metavar="SECONDS",
+                        help="how long a difference must last")
     parser.add_argument("--reboot", action="store_true",
                         help="instead of changing the pods, reboot both nodes under --jobs of them")
-    parser.add_argument("--attempts", type=int, default=3)
     parser.add_argument("--shrink", type=int, default=1, metavar="COUNT",
                         help="how many failed cases to shrink")
     return parser.parse_args()
@@ -69,29 +68,24 @@ def valid_cases(cluster, options):
     return cases
 
 
+def report(case, found, options):
+    """Print the differences, and return their keys."""
+    heading = "%s: %s" % (case["name"], "differs" if found else "same")
+    if found and not options.manifests:
+        heading += " (%s)" % " ".join(case["parts"])
+    print("\n    ".join([heading, *found.values()]) + "\n", end="")
+    return list(found)
+
+
 def check(nodes, case, options):
-    """The differences that all attempts have."""
-    lasting = None
-    for attempt in range(options.attempts):
-        found = runner.run(nodes, case, options.patience * 2 ** attempt)
-        lasting = [key for key in found if lasting is None or key in lasting]
-        heading = "%s, attempt %d: " % (case["name"], attempt + 1)
-        heading += "differs" if found else "same"
-        if found and not options.manifests:
-            heading += " (%s)" % " ".join(case["parts"])
-        print("\n    ".join([heading, *found.values()]) + "\n", end="")
-        if not lasting:
-            break
-    return lasting
+    return report(case, runner.run(nodes, case, options.patience), options)
 
 
 def check_reboots(nodes, cases, options):
     for first in range(0, len(cases), options.jobs):
         batch = cases[first:first + options.jobs]
         for case, found in zip(batch, runner.run_with_reboot(nodes, batch, options.patience)):
-            verdict = "differs (%s)" % " ".join(case["parts"]) if found else "same"
-            print("%s: %s" % (case["name"], verdict), *found.values(), sep="\n    ")
-            yield list(found)
+            yield report(case, found, options)
 
 
 def main():

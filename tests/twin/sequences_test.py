@@ -28,9 +28,8 @@ def parse_options():
                         help="the kinds that get a fixed sequence (default: all)")
     parser.add_argument("--replay", type=pathlib.Path, metavar="FILE",
                         help="run only the sequences in this JSON list")
-    parser.add_argument("--patience", type=float, default=20, metavar="SECONDS",
+    parser.add_argument("--patience", type=float, default=60, metavar="SECONDS",
                         help="how long a difference must last")
-    parser.add_argument("--attempts", type=int, default=3, help="how often it must appear")
     parser.add_argument("--no-shrink", action="store_true")
     return parser.parse_args()
 
@@ -61,7 +60,7 @@ def main():
         harness.expect(set(theirs) == set(ours), "the same kinds: %s" % (set(theirs) ^ set(ours)))
         judge, failed = runner.Runner(twins, options.patience), []
         for sequences in batches(options, ours):
-            failed += judge.confirm(sequences, options.attempts)
+            failed += judge.run(sequences, "differs after")
             print("%d sequences with %d steps" % (len(sequences), sum(map(len, sequences))))
         if failed and not options.no_shrink:
             shortest = judge.shrink(min(failed, key=lambda run: run.done))

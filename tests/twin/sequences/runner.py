@@ -22,9 +22,9 @@ NUMBERS = itertools.count(1)
 class Run:
     """One attempt at a sequence on both control planes."""
 
-    def __init__(self, twins, steps, slowness, patience_s):
+    def __init__(self, twins, steps, patience_s):
         self.twins, self.steps = twins, steps
-        self.quiet_s, self.patience_s = QUIET_S * slowness, patience_s
+        self.patience_s = patience_s
         self.namespace = "seq%d" % next(NUMBERS)
         self.done = 0  # The number of steps that were begun.
         self.is_over = self.awaits_move = False
@@ -67,7 +67,7 @@ class Run:
             self.differences, self.is_over = ["the step does not settle", *self.compare()], True
             return
         timer_s = max(map(states.timer_seconds, self.actors[0].scope.objects.values()), default=0)
-        if self.silent_s < self.quiet_s + timer_s:
+        if self.silent_s < QUIET_S + timer_s:
             return
         self.differences = self.compare()
         if self.differences:
@@ -89,9 +89,9 @@ class Runner:
     def __init__(self, twins, patience_s):
         self.twins, self.patience_s = twins, patience_s
 
-    def run(self, sequences, slowness=1, heading=None):
-        """Make one attempt at each sequence. Returns the runs that found a difference."""
-        runs = [Run(self.twins, steps, slowness, self.patience_s * slowness) for steps in sequences]
+    def run(self, sequences, heading=None):
+        """Run each sequence. Returns the runs that found a difference."""
+        runs = [Run(self.twins, steps, self.patience_s) for steps in sequences]
         while unfinished := [run for run in runs if not run.is_over]:
             if all(run.awaits_move for run in unfinished):
                 self.twins.exchange_states()
@@ -106,13 +106,6 @@ class Runner:
                 if heading and run.is_over and run.differences:
                     print(heading, run.describe(), sep="\n", flush=True)
         return [run for run in runs if run.differences]
-
-    def confirm(self, sequences, attempts):
-        """Return the last runs of the sequences that differ in every attempt."""
-        for attempt in range(1, attempts + 1):
-            failed = self.run(sequences, attempt, "attempt %d differs after" % attempt)
-            sequences = [run.steps for run in failed]
-        return failed
 
     def shrink(self, failed):
         """Remove steps while the run keeps one of its differences."""
