@@ -43,9 +43,12 @@ void webhook_pool_key(const struct webhook_target *target, uint8_t out_key[SHA25
 
 /* -- The clientConfig -------------------------------------------------------------------------- */
 
+/* Empty if the text has a NUL, because the copy would name something other than was admitted. */
 static struct bytes copy_text(struct webhook_pool *pool, struct bytes text)
 {
-    return text_format(&pool->arena, "%.*s", TEXT_OF(text));
+    const struct bytes copy = text_format(&pool->arena, "%.*s", TEXT_OF(text));
+
+    return copy.size == text.size ? copy : bytes_of(NULL, 0);
 }
 
 /* Spaces and non-ASCII bytes may stand in a URL, but not in a request line. Like client-go, this
@@ -97,6 +100,9 @@ static struct bytes read_service(struct webhook_pool *pool, const struct doc *se
         copy_text(pool, GET_TEXT(service, AdmissionregistrationServiceReference.namespace));
     reference->name =
         copy_text(pool, GET_TEXT(service, AdmissionregistrationServiceReference.name));
+    if (reference->namespace.size == 0 || reference->name.size == 0) {
+        return bytes_of(NULL, 0);
+    }
     reference->port = text_format(&pool->arena, "%lld",
         (long long)GET_INT(service, AdmissionregistrationServiceReference.port));
     host = text_format(

@@ -77,7 +77,7 @@ static void on_done(struct webhook_batch *batch, enum err result)
 }
 
 /* Start `count` different calls, each with a timeout of 10 s. */
-static void start(struct job *job, const char *path, int count, bool is_optional)
+static void start_with(struct job *job, struct bytes client_config, int count, bool is_optional)
 {
     struct doc *config = arena_alloc(&rig.arena, sizeof *config);
     const struct webhook_target target = {.type = WEBHOOK_VALIDATING,
@@ -91,10 +91,7 @@ static void start(struct job *job, const char *path, int count, bool is_optional
 
     *job = (struct job){
         .batch = {.cache = &job->cache, .timeout_ms = WEBHOOK_DEADLINE_MS, .on_done = on_done}};
-    assert_int_equal(
-        doc_yaml_decode(text_format(&rig.arena, "{url: 'https://webhook:8443%s'}", path),
-            &rig.arena, config, NULL),
-        ERR_OK);
+    assert_int_equal(doc_yaml_decode(client_config, &rig.arena, config, NULL), ERR_OK);
     for (int i = 0; i < count; i++) {
         const struct webhook_request request = {
             .target = &target, .content = &content, .operation = "CREATE"};
@@ -106,6 +103,12 @@ static void start(struct job *job, const char *path, int count, bool is_optional
     }
     assert_int_equal(webhook_client_send(rig.client, &job->batch), ERR_OK);
     assert_false(job->is_done);
+}
+
+static void start(struct job *job, const char *path, int count, bool is_optional)
+{
+    start_with(
+        job, text_format(&rig.arena, "{url: 'https://webhook:8443%s'}", path), count, is_optional);
 }
 
 /* Wait for the job, all of whose calls must end with `outcome` and have `text` in their result.
@@ -222,4 +225,16 @@ TEST_WITH(a_batch_ends_at_its_cancellation_or_with_the_client, setup, teardown)
     assert_int_equal(left.cache.open_count, 1);
     webhook_cache_deinit(&canceled.cache);
     webhook_cache_deinit(&left.cache);
+}
+
+TEST_WITH(a_service_reference_with_a_nul_names_no_other_service, setup, teardown)
+{
+    struct job job;
+
+    start_with(
+        &job, bytes_of_string("{service: {namespace: a, name: \"b\\0c\", port: 443}}"), 1, false);
+    (void)finish(&job, WEBHOOK_FAILED, "cannot read the clientConfig");
+    start_with(
+        &job, bytes_of_string("{service: {namespace: \"a\\0c\", name: b, port: 443}}"), 1, false);
+    (void)finish(&job, WEBHOOK_FAILED, "cannot read the clientConfig");
 }
