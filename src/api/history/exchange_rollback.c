@@ -400,7 +400,7 @@ void exchange_rollback_predict(struct exchange *exchange)
 /* -- Planning ---------------------------------------------------------------------------------- */
 
 /* Planning also opens Secrets that the user may not get. Nothing of them is shown, so that is not
- * audited as the user's read. */
+ * audited as the user's read. The documents of an apply are audited as plain requests. */
 static enum err open_object(struct exchange *exchange, const struct object *object,
     struct arena *arena, struct doc *out_doc)
 {
@@ -409,7 +409,8 @@ static enum err open_object(struct exchange *exchange, const struct object *obje
 
     if (kind->builtin == KIND_SECRET &&
         object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
-        !exchange_rollback_may_get(exchange, kind, &key)) {
+        (exchange->past.back.rollback->batch != NULL ||
+            !exchange_rollback_may_get(exchange, kind, &key))) {
         return exchange_open_secret(exchange, object, out_doc);
     }
     return exchange_doc_of(exchange, object, 0, arena, out_doc);
