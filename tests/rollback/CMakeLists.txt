@@ -11,7 +11,7 @@ function(rollback_test name script)
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 endfunction()
 
-rollback_test(histories histories_test.py --rounds 1 ${length})
+rollback_test(histories histories_test.py ${length})
 rollback_test(apply-to histories_test.py --apply-to reckon --rounds 1 ${length})
 rollback_test(advice advice_test.py ${length})
 rollback_test(sequences sequences_test.py ${length})

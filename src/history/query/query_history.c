@@ -49,10 +49,12 @@ static bool is_by_user(struct listing *listing, const struct past_change *change
     return bytes_are_equal(tree_text(&record, "user"), who.actor);
 }
 
-/* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. */
+/* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. The list of a
+ * kubectl session has them also for a service account, because a rollback undoes that list. */
 static bool is_listed(const struct listing *listing, const struct past_change *change)
 {
-    return authorship_of_entry(change->header) == AUTHORSHIP_USER
+    return authorship_of_entry(change->header) == AUTHORSHIP_USER ||
+                   listing->history->session.size > 0
                ? endpoint_edits_is_visible(listing->history_query, change)
                : query_is_visible(listing->history_query, change);
 }
