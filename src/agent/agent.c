@@ -193,6 +193,7 @@ static void on_node_changed(
     attachments_look(agent->attachments, doc_lookup(now, "status"));
     node_look(agent->node, now);
     agent->inventory.node = now;
+    listening_ports_set_node(&agent->listening, now);
     stats_collector_look(agent->stats_collector, now);
     if (agent->csi_node != NULL) {
         csi_node_look(agent->csi_node, now);
@@ -359,6 +360,11 @@ static enum err create_services(struct agent *agent)
         .data = agent};
     enum err err = pod_drain_create(&pod_drain, &agent->pod_drain);
 
+    agent->listening = (struct listening_ports){
+        .client = options.client, .name = options.node, .list = agent->options.list_sockets};
+    if (err == ERR_OK && agent->listening.list != NULL) {
+        err = listening_ports_start(&agent->listening, options.env);
+    }
     host_port_conflict_begin(&agent->conflicts, agent->feed, &agent->pods, agent->recorder);
     service_range_begin(&agent->range, agent->feed, on_routes_synced, agent);
     return err != ERR_OK || options.filter == NULL
@@ -680,6 +686,7 @@ void agent_destroy(struct agent **pointer)
     reflector_destroy(&agent->routes);
     reflector_destroy(&agent->exempt_namespaces);
     env_timer_destroy(&agent->exempt_timer);
+    listening_ports_deinit(&agent->listening);
     host_port_conflict_end(&agent->conflicts);
     pod_drain_destroy(&agent->pod_drain);
     service_source_destroy(&agent->services);

@@ -16,6 +16,7 @@
 #include "agent/config/kubelet_flags.h"
 #include "agent/network/network.h"
 #include "agent/network/packet_filter.h"
+#include "agent/network/ports/listening_ports.h"
 #include "agent/pod_worker.h"
 #include "agent/runtime/runtime.h"
 #include "agent/stats/stats_export.h"
@@ -56,6 +57,7 @@ struct agent_options {
     uint16_t dns_tcp_port; /* Where the network redirects TCP port 53; 0: it does not. */
     /* Whether another node has led a client to that pod lately; NULL: nobody knows. */
     bool (*is_asked)(struct bytes address);
+    listening_ports_list_fn list_sockets; /* NULL: the host's ports are not reported. */
     const struct host_facts *host;
     const struct kubelet_flags *flags; /* NULL: none. */
     const char *unsafe_sysctls;        /* As of pod_admission. */

@@ -71,6 +71,7 @@ struct agent {
     struct env_timer *exempt_timer;
     struct service_feed *feed;
     struct host_port_conflict_watch conflicts;
+    struct listening_ports listening;
     struct service_range range;      /* The Service CIDRs. */
     struct service_source *services; /* NULL without a packet filter. */
     struct cluster_dns *names;

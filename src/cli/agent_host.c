@@ -16,6 +16,7 @@
 #include "agent/network/arrivals_linux.h"
 #include "agent/network/bridge_linux.h"
 #include "agent/network/packet_filter_linux.h"
+#include "agent/network/ports/socket_table_linux.h"
 #include "agent/node_doc.h"
 #include "agent/restore/used_volumes.h"
 #include "agent/runtime/cgroup_linux.h"
@@ -547,6 +548,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .on_sockets_needed = dns_holder_linux_open,
         .dns_tcp_port = dns_tcp_port(&host->options),
         .is_asked = arrivals_linux_has,
+        .list_sockets = socket_table_linux_list,
         .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,
         .flags = &host->options.kubelet,

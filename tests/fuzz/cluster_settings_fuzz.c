@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/setup/config_edit.h"
 #include "schema/config/plugin_config.h"
+#include "schema/network/port_list.h"
 #include "security/tls/tls_policy.h"
 #include "server/config/manifest_file.h"
 
@@ -105,6 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 
     tree_init(&tree, &arena);
     as_flags(&tree, text);
+    port_bitmap_add(&(struct port_bitmap){0}, bytes_of(base, size < 64 ? size : 64));
     as_security_settings(&tree, text);
     as_kubelet_flags(&tree, text);
     as_dns_config(&tree, text);

@@ -9,11 +9,14 @@
 #include "base/buffer.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
+#include "schema/network/port_list.h"
 
 #define OTHER_PROXY "service.kubernetes.io/service-proxy-name"
 #define HEADLESS "service.kubernetes.io/headless"
 #define SOURCE_RANGES "service.beta.kubernetes.io/load-balancer-source-ranges"
+#define BUILT_IN_BALANCER "reckon.dev/NodeLoadBalancer"
 #define TIMEOUT_DEFAULT_S 10800
 #define TIMEOUT_MAX_S 86400
 #define FILTER_DIGITS 16
@@ -43,7 +46,8 @@ struct plan {
     struct endpoints all; /* All endpoints of the port. */
     const struct service_rules_protocol *protocol;
     uint16_t port;
-    uint32_t timeout_s; /* Session affinity timeout, or 0. */
+    uint32_t timeout_s;             /* Session affinity timeout, or 0. */
+    const struct port_bitmap *held; /* The ports of its load balancer addresses; NULL: all. */
     uint64_t work;
     struct service_plan_omissions omissions;
 };
@@ -600,7 +604,10 @@ static void add_port(struct plan *plan, const struct doc *port)
             add_outer_front(plan, front);
         }
     }
-    add_balancer_fronts(plan);
+    if (plan->held == NULL || number == node_port ||
+        port_bitmap_has(plan->held, port_list_service_key(port))) {
+        add_balancer_fronts(plan);
+    }
     if (node_port > 0 && node_port <= UINT16_MAX) {
         front.port = (uint16_t)node_port;
         (void)snprintf(front.address, sizeof front.address, "%s", plan->input->family->any);
@@ -634,6 +641,28 @@ static bool find_cluster_ip(struct plan *plan)
            ip->size == plan->input->family->size;
 }
 
+/* A Service whose ports have just changed still lists the nodes' addresses. It must not use a new
+ * port on them before the controller has assigned it. */
+static void find_held_ports(struct plan *plan)
+{
+    const struct doc *service = plan->input->service;
+    struct port_bitmap *held;
+    struct bytes list;
+
+    if (!condition_is_true(service, BUILT_IN_BALANCER) ||
+        !port_list_find_held(GET(service, Service.status.conditions), &list)) {
+        return;
+    }
+    held = arena_alloc_array(plan->rules->arena, 1, sizeof *held);
+    if (held == NULL) {
+        plan->rules->err = ERR_NO_MEMORY;
+        return;
+    }
+    memset(held, 0, sizeof *held);
+    port_bitmap_add(held, list);
+    plan->held = held;
+}
+
 struct service_plan_omissions service_plan_add(
     const struct service_plan_input *input, struct rule_list *rules)
 {
@@ -644,6 +673,7 @@ struct service_plan_omissions service_plan_add(
         return plan.omissions;
     }
     plan.timeout_s = find_timeout(plan.spec);
+    find_held_ports(&plan);
     for (uint32_t i = 0; i < tree_count(ports) && rules->err == ERR_OK; i++) {
         add_port(&plan, &ports->elements[i]);
     }

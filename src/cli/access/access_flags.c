@@ -187,6 +187,8 @@ enum err access_flags_load(struct env *env, const struct arguments *arguments, s
     values[SETTING_UNREACHABLE_SECONDS] = setting_of(arguments->unreachable_seconds, "300");
     values[SETTING_ENCRYPT_RESOURCES] =
         setting_of(arguments_list(&arguments->encrypt_resources), "none");
+    values[SETTING_LOAD_BALANCER_PORTS] =
+        setting_of(arguments_list(&arguments->load_balancer_ports), "all");
     if (file.path != NULL) {
         err = admission_config_load(
             env, file, arena, &flags->webhook_credentials, out_settings, error);

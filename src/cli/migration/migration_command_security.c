@@ -51,8 +51,9 @@ static void compare_cluster(
     (void)!access_flags_load(
         migration->env, &flags, &migration->arena, &access, &returning, &ignored);
     for (enum cluster_setting i = 0; i < SETTING_COUNT; i++) {
-        /* The export reports each resource that would be stored unencrypted. */
-        if (i != SETTING_ENCRYPT_RESOURCES &&
+        /* The export reports each resource that would be stored unencrypted, and Kubernetes has
+         * no built-in load balancer. */
+        if (i != SETTING_ENCRYPT_RESOURCES && i != SETTING_LOAD_BALANCER_PORTS &&
             has_more(view_setting(view, i), returning.values[i])) {
             report(migration, "", cluster_setting_field(i), view_setting(view, i));
         }

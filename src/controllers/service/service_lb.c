@@ -5,9 +5,8 @@
  * program has assigned an address). With `externalTrafficPolicy: Local` only nodes with a ready
  * endpoint of the Service are listed.
  *
- * Every node load-balances these addresses itself. A port belongs to the oldest Service that
- * requests it. The ports used to administer the machines (system_ports.h) and to serve the API are
- * never assigned. A condition in the status marks the addresses that this controller assigned.
+ * Every node load-balances these addresses itself. service_lb_ports.h decides which Service gets a
+ * port. A condition in the status marks the addresses that this controller assigned.
  */
 #include <stdlib.h>
 
@@ -19,12 +18,12 @@
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/lb_handover.h"
+#include "controllers/service/service_lb_ports.h"
 #include "controllers/service/slice_labels.h"
 #include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
-#include "schema/network/system_ports.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/view_config.h"
@@ -32,10 +31,11 @@
 #define KEY "node balancers"
 #define MARK LB_HANDOVER_CONDITION
 #define OLD_MARK "reckon.dev/balanced-by" /* The annotation of releases up to 0.3.0. */
-#define EXCLUDE_LABEL "node.kubernetes.io/exclude-from-external-load-balancers"
-#define SLICE_MAX (64u << 20) /* The memory limit for decoding one slice. */
+#define SLICE_MAX (64u << 20)             /* The memory limit for decoding one slice. */
 
-enum { ADDRESSES_MAX = 1000, PROTOCOLS = 3 };
+/* A pod or a process that gives up a port triggers no reconcile, so refused Services are retried.
+ */
+enum { ADDRESSES_MAX = 1000, RETRY_MS = 15000 };
 
 /* IP families. A set of families is a bit mask below SETS. */
 enum { FAMILIES = 2, SETS = 1 << FAMILIES };
@@ -62,7 +62,7 @@ struct pass {
     struct doc everywhere[SETS]; /* The addresses of all ready nodes, per set of families. */
     struct slice *slices; /* Sorted by Service. Loaded only if some Service has the Local policy. */
     uint32_t slices_count;
-    uint8_t taken[PROTOCOLS][(UINT16_MAX + 1) / 8]; /* A bit for each port. */
+    struct service_lb_ports *ports;
     size_t size; /* The total bytes of the Services updated so far. */
 };
 
@@ -71,11 +71,13 @@ static bool is_balanced(const struct object *service)
     return service != NULL && text_is(object_peek_text(service, "spec", "type"), "LoadBalancer");
 }
 
-/* Whether the Service may still have this controller's condition or legacy annotation. */
+/* Whether the Service may still have this controller's conditions or legacy annotation. */
 static bool may_be_marked(const struct object *service)
 {
-    return service != NULL && (lookup_mentions(service, "status", "conditions", MARK) ||
-                                  lookup_mentions(service, "metadata", "annotations", OLD_MARK));
+    return service != NULL &&
+           (lookup_mentions(service, "status", "conditions", MARK) ||
+               lookup_mentions(service, "status", "conditions", PORT_LIST_CONDITION) ||
+               lookup_mentions(service, "metadata", "annotations", OLD_MARK));
 }
 
 static bool is_served(const struct pass *pass, const struct object *service)
@@ -121,7 +123,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         lb_handover_is_addon_grant(view, kind, change->before) ||
         (kind->builtin == KIND_SERVICE &&
             (is_balanced(change->before) || is_balanced(change->after) ||
-                may_be_marked(change->after))) ||
+                may_be_marked(change->before) || may_be_marked(change->after))) ||
         (kind->builtin == KIND_ENDPOINT_SLICE &&
             (is_local_slice(view, change->before) || is_local_slice(view, change->after))) ||
         (kind->builtin == KIND_ENDPOINTS &&
@@ -159,7 +161,7 @@ static bool is_ready(struct pass *pass, const struct object *node)
             return false;
         }
     }
-    return !object_peek_label(node, bytes_of_string(EXCLUDE_LABEL), &value);
+    return !object_peek_label(node, bytes_of_string(SERVICE_LB_PORTS_EXCLUDE_LABEL), &value);
 }
 
 /* Add the node with its first InternalIP of each family. */
@@ -314,57 +316,6 @@ static unsigned read_set(const struct doc *service)
 
 /* -- Services ---------------------------------------------------------------------------------- */
 
-static bool is_taken(const struct pass *pass, int protocol, uint16_t port)
-{
-    return (pass->taken[protocol][port / 8] >> port % 8 & 1) != 0 ||
-           (protocol == 0 && system_ports_is_reserved(port));
-}
-
-static void take(struct pass *pass, int protocol, uint16_t port)
-{
-    pass->taken[protocol][port / 8] |= (uint8_t)(1 << port % 8);
-}
-
-/* Return the protocol's index into `taken`. */
-static int protocol_of(const struct doc *port)
-{
-    struct bytes name = GET_TEXT(port, ServicePort.protocol);
-
-    return text_is(name, "UDP") ? 1 : text_is(name, "SCTP") ? 2 : 0;
-}
-
-/* Reserve the API servers' ports, so that no Service gets them. */
-static enum err reserve_api_ports(struct pass *pass)
-{
-    struct object_key key = object_key_of("", "endpoints", "default", "kubernetes");
-    const struct object *object;
-    const struct doc *subsets;
-    struct doc endpoints;
-    enum err err = lookup_object(pass->input, &key, &endpoints, &object);
-
-    subsets = err != ERR_OK || object == NULL ? NULL : GET(&endpoints, Endpoints.subsets);
-    FOR_EACH (subset, subsets) {
-        FOR_EACH (port, GET_LIST(subset, EndpointSubset.ports)) {
-            take(pass, 0, (uint16_t)GET_INT(port, EndpointPort.port));
-        }
-    }
-    return err;
-}
-
-/* Reserve all of the ports. If one is taken, reserve none and return false. */
-static bool take_ports(struct pass *pass, const struct doc *ports)
-{
-    FOR_EACH (port, ports) {
-        if (is_taken(pass, protocol_of(port), (uint16_t)GET_INT(port, ServicePort.port))) {
-            return false;
-        }
-    }
-    FOR_EACH (item, ports) {
-        take(pass, protocol_of(item), (uint16_t)GET_INT(item, ServicePort.port));
-    }
-    return true;
-}
-
 /* Set the Service's load balancer addresses, or withdraw them if `ingress` is NULL. */
 static enum err set_ingress(struct pass *pass, struct doc *service, const struct doc *ingress)
 {
@@ -455,38 +406,153 @@ static bool has_current_mark(
     return doc_is_equal(GET(condition_find(service, MARK), Condition.message), &message);
 }
 
-/* Leave the addresses alone. The condition stays only while we could serve the Service again. */
-static enum err yield(struct pass *pass, const struct object *object, struct doc service,
-    const struct status_condition *condition, struct reaction *reaction)
+static bool has_old_mark(const struct doc *service)
 {
-    if (!is_served(pass, object)) {
-        status_condition_remove(&pass->tree, &service, MARK);
-    } else if (condition->type != NULL) {
-        status_condition_set(pass->input, &pass->tree, &service, condition);
-        reaction_note(reaction, pass->input->arena,
-            &(struct reactor_event){.schema = builtin_kind(KIND_SERVICE),
-                .about = service,
-                .reason = condition->reason,
-                .after = reaction->decisions_count + 1},
-            false, "%.*s", TEXT_OF(doc_bytes(&condition->message)));
-    } else {
-        return ERR_OK;
+    return doc_get(GET(service, Service.metadata.annotations), bytes_of_string(OLD_MARK)) != NULL;
+}
+
+static bool is_marked(
+    const struct pass *pass, const struct object *object, const struct doc *service)
+{
+    return condition_find(service, MARK) != NULL || has_old_mark(service) ||
+           (is_served(pass, object) && lists_only_nodes(pass, service));
+}
+
+/* A Service that a release before 0.9.0 served has no record, and holds the ports of its spec. Its
+ * author can set OLD_MARK, so that alone proves nothing. */
+static enum err hold_unrecorded(struct pass *pass, const struct object *object)
+{
+    struct doc service;
+    enum err err =
+        object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service);
+
+    if (err != ERR_OK) {
+        return err;
     }
+    if (condition_find(&service, MARK) != NULL
+            ? condition_is_true(&service, MARK)
+            : is_marked(pass, object, &service) &&
+                  GET_COUNT(&service, Service.status.loadBalancer.ingress) > 0) {
+        FOR_EACH (port, GET_LIST(&service, Service.spec.ports)) {
+            service_lb_ports_hold(pass->ports, object, port_list_service_key(port));
+        }
+    }
+    return ERR_OK;
+}
+
+/* Find the holders that have a record, or those that have none. The older Service wins a tie. */
+static void find_holders(struct pass *pass, const struct candidates *found, bool with_record)
+{
+    struct arena *arena = pass->input->arena;
+
+    for (uint32_t i = 0; i < found->count && pass->tree.err == ERR_OK; i++) {
+        const struct object *object = found->items[i];
+        struct arena_mark mark = arena_mark(arena);
+        const struct doc conditions = read_list(pass, object, "status", "conditions");
+        struct bytes held;
+        bool has_record = port_list_find_held(&conditions, &held);
+
+        if (with_record) {
+            service_lb_ports_hold_list(pass->ports, object, held);
+        } else if (!has_record && is_served(pass, object) && pass->tree.err == ERR_OK) {
+            pass->tree.err = hold_unrecorded(pass, object);
+        }
+        arena_release(arena, mark);
+    }
+}
+
+static enum err update(struct pass *pass, struct doc service, struct reaction *reaction)
+{
     return pass->tree.err != ERR_OK
                ? pass->tree.err
                : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE), service);
 }
 
-/* Reconcile one Service. `out_is_refused` is set if one of its ports is taken. */
-static enum err sync_service(
-    struct pass *pass, const struct object *object, struct reaction *reaction, bool *out_is_refused)
+/* Record an event about the condition that the next decision sets. */
+static void announce(struct pass *pass, struct doc service,
+    const struct status_condition *condition, bool is_warning, struct reaction *reaction)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
-    struct doc service, ingress;
+    reaction_note(reaction, pass->input->arena,
+        &(struct reactor_event){.schema = builtin_kind(KIND_SERVICE),
+            .about = service,
+            .reason = condition->reason,
+            .after = reaction->decisions_count + 1},
+        is_warning, "%.*s", TEXT_OF(doc_bytes(&condition->message)));
+}
+
+/* Leave the addresses alone, and release the ports. The condition MARK stays only while we could
+ * serve the Service again. */
+static enum err yield(struct pass *pass, const struct object *object, struct doc service,
+    const struct status_condition *condition, struct reaction *reaction)
+{
+    bool has_record = condition_find(&service, PORT_LIST_CONDITION) != NULL;
+
+    if (!is_served(pass, object) && condition_find(&service, MARK) != NULL) {
+        status_condition_remove(&pass->tree, &service, MARK);
+    } else if (condition->type != NULL) {
+        status_condition_set(pass->input, &pass->tree, &service, condition);
+        announce(pass, service, condition, false, reaction);
+    } else if (!has_record) {
+        return ERR_OK;
+    }
+    if (has_record) {
+        status_condition_remove(&pass->tree, &service, PORT_LIST_CONDITION);
+    }
+    return update(pass, service, reaction);
+}
+
+static enum err withdraw(struct pass *pass, struct doc service, struct reaction *reaction)
+{
+    enum err err = set_ingress(pass, &service, NULL);
+
+    status_condition_remove(&pass->tree, &service, PORT_LIST_CONDITION);
+    return err != ERR_OK ? err : update(pass, service, reaction);
+}
+
+/* Request the Service's ports. It gets addresses only if it has all of them, because agents before
+ * 0.9.0 program every port of a Service that has addresses. */
+static enum err assign(
+    struct pass *pass, const struct object *object, struct doc service, struct reaction *reaction)
+{
+    const struct status_condition ports = service_lb_ports_request(
+        pass->ports, &pass->tree, object, GET(&service, Service.spec.ports));
+    bool is_recorded = doc_is_equal(
+        GET(condition_find(&service, PORT_LIST_CONDITION), Condition.message), &ports.message);
+    unsigned set = read_set(&service);
+    struct doc ingress = pass->everywhere[set];
+    enum err err = pass->tree.err;
+
+    if (err == ERR_OK && ports.is_true && is_local(object)) {
+        err = find_endpoint_nodes(pass, object);
+        ingress = list_addresses(pass, set, true);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!ports.is_true) {
+        reaction->again_ms = pass->input->now_ms + RETRY_MS;
+    }
+    if (is_recorded &&
+        (ports.is_true ? !has_old_mark(&service) && has_ingress(&service, &ingress) &&
+                             has_current_mark(pass, &service, &ingress)
+                       : !is_marked(pass, object, &service))) {
+        return ERR_OK;
+    }
+    if (!ports.is_true) {
+        announce(pass, service, &ports, true, reaction);
+    }
+    err = set_ingress(pass, &service, ports.is_true ? &ingress : NULL);
+    status_condition_set(pass->input, &pass->tree, &service, &ports);
+    return err != ERR_OK ? err : update(pass, service, reaction);
+}
+
+static enum err sync_service(
+    struct pass *pass, const struct object *object, struct reaction *reaction)
+{
+    struct doc service;
     struct status_condition yielded;
-    unsigned set;
-    bool is_marked, has_old_mark, was_ours, is_ours;
-    enum err err = object_doc_of(object, kind, 0, pass->input->arena, &service);
+    enum err err =
+        object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service);
 
     if (err != ERR_OK) {
         return err;
@@ -494,68 +560,41 @@ static enum err sync_service(
     if (lb_handover_yields(&pass->tree, &service, pass->addon, &yielded)) {
         return yield(pass, object, service, &yielded, reaction);
     }
-    set = read_set(&service);
-    ingress = pass->everywhere[set];
-    is_marked = condition_find(&service, MARK) != NULL;
-    has_old_mark =
-        doc_get(GET(&service, Service.metadata.annotations), bytes_of_string(OLD_MARK)) != NULL;
-    was_ours =
-        is_marked || has_old_mark || (is_served(pass, object) && lists_only_nodes(pass, &service));
-    if (!was_ours && GET_COUNT(&service, Service.status.loadBalancer.ingress) > 0) {
-        return ERR_OK; /* Another implementation serves it. */
+    /* Another implementation serves it, or none is asked to. */
+    if (!is_marked(pass, object, &service) &&
+        (!is_served(pass, object) ||
+            GET_COUNT(&service, Service.status.loadBalancer.ingress) > 0)) {
+        return yield(pass, object, service, &(struct status_condition){0}, reaction);
     }
-    is_ours = is_served(pass, object) && take_ports(pass, GET(&service, Service.spec.ports));
-    *out_is_refused = is_served(pass, object) && !is_ours;
-    if (!is_ours && !was_ours) {
-        return ERR_OK;
-    }
-    if (is_ours && is_local(object)) {
-        err = find_endpoint_nodes(pass, object);
-        ingress = list_addresses(pass, set, true);
-    }
-    if (is_ours && is_marked && !has_old_mark && has_ingress(&service, &ingress) &&
-        has_current_mark(pass, &service, &ingress)) {
-        return err;
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = set_ingress(pass, &service, is_ours ? &ingress : NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
-    return reaction_decide(reaction, DECISION_UPDATE, kind, service);
+    return is_served(pass, object) ? assign(pass, object, service, reaction)
+                                   : withdraw(pass, service, reaction);
 }
 
-/* Reconcile one Service, and warn if a port is taken. If the Service needs no update, release the
- * arena memory that was used for it. */
+/* Reconcile one Service. If it needs no update, release the arena memory that was used for it. */
 static enum err serve(struct pass *pass, const struct object *object, struct reaction *reaction)
 {
     struct arena *arena = pass->input->arena;
     struct arena_mark mark = arena_mark(arena);
     uint32_t before = reaction->decisions_count;
-    bool is_refused = false;
     enum err err;
 
     if (reaction_skips_full(reaction, arena, object)) {
         return ERR_OK;
     }
-    err = sync_service(pass, object, reaction, &is_refused);
+    err = sync_service(pass, object, reaction);
     if (reaction->decisions_count == before) {
         arena_release(arena, mark);
     } else {
         pass->size += object_body(object).size;
-    }
-    if (is_refused) {
-        reaction_warn(reaction, arena, object, "PortNotAvailable",
-            "a requested port is used by another Service or reserved for the node");
     }
     return err;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
+    AUTO(service_lb_ports_deinit) struct service_lb_ports ports = {0};
     struct pass pass = {.input = input,
+        .ports = &ports,
         .is_disabled = (view_config(input->view).disabled & CLUSTER_COMPONENT_SERVICELB) != 0};
     struct candidates found = {0};
     bool needs_slices = false;
@@ -575,7 +614,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     for (unsigned set = 0; set < SETS; set++) {
         pass.everywhere[set] = list_addresses(&pass, set, false);
     }
-    err = reserve_api_ports(&pass);
+    err = service_lb_ports_init(&ports, input->view);
+    if (err != ERR_OK) {
+        return err;
+    }
+    find_holders(&pass, &found, true);
+    find_holders(&pass, &found, false);
+    err = pass.tree.err;
     for (uint32_t i = 0; i < found.count && !needs_slices; i++) {
         needs_slices = is_local(found.items[i]);
     }
@@ -593,4 +638,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 9, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 10, .on_change = on_change, .react = react};

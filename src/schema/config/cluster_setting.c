@@ -2,6 +2,7 @@
 #include "schema/config/cluster_setting.h"
 
 #include "base/text.h"
+#include "schema/network/port_list.h"
 #include "schema/schema.h"
 #include "schema/syntax.h"
 
@@ -9,9 +10,9 @@ const char *cluster_setting_field(enum cluster_setting setting)
 {
     static const char *const fields[] = {"enableAdmissionPlugins",
         "defaultNotReadyTolerationSeconds", "defaultUnreachableTolerationSeconds",
-        "encryptResources", "podSecurityDefaults", "podSecurityExemptNamespaces",
-        "podSecurityExemptUsernames", "podSecurityExemptRuntimeClasses", "podNodeSelectors",
-        "eventRateLimits"};
+        "encryptResources", "loadBalancerPorts", "podSecurityDefaults",
+        "podSecurityExemptNamespaces", "podSecurityExemptUsernames",
+        "podSecurityExemptRuntimeClasses", "podNodeSelectors", "eventRateLimits"};
     _Static_assert(sizeof fields / sizeof fields[0] == SETTING_COUNT, "each setting has a field");
 
     return fields[setting];
@@ -47,6 +48,10 @@ static enum err check(const struct bytes *values, struct error *error)
                 ", or PLURAL.GROUP or *.GROUP of custom resources",
                 TEXT_OF(item));
         }
+    }
+    if (!port_list_each(values[SETTING_LOAD_BALANCER_PORTS], NULL, NULL)) {
+        return error_set(error, ERR_INVALID,
+            "--load-balancer-ports: expected all, or a list such as 80,443/TCP,8000-8999");
     }
     if (!are_seconds(values[SETTING_NOT_READY_SECONDS]) ||
         !are_seconds(values[SETTING_UNREACHABLE_SECONDS])) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cluster-wide settings for admission and encryption. Each is a text field of the
- * ClusterConfig, so the write path can read one without decoding the object. They need cluster
- * level 9.
+ * The cluster-wide settings for admission, encryption and the load balancer. Each is a text field
+ * of the ClusterConfig, so the write path can read one without decoding the object. They need
+ * cluster level 9.
  *
  * Owner    the caller's storage; texts are borrowed.
  * Thread   any: pure functions.
@@ -22,6 +22,7 @@ enum cluster_setting {
     SETTING_NOT_READY_SECONDS,
     SETTING_UNREACHABLE_SECONDS,
     SETTING_ENCRYPT_RESOURCES,
+    SETTING_LOAD_BALANCER_PORTS, /* A list of port_list.h. It needs cluster level 13. */
     /* The following come from an AdmissionConfiguration. */
     SETTING_POD_SECURITY_DEFAULTS,
     SETTING_EXEMPT_NAMESPACES,

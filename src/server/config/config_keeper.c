@@ -89,6 +89,9 @@ static void keep_wider(const struct ip_network *present, struct ip_network *desi
 static unsigned needed_level(
     const struct cluster_config *config, const struct cluster_settings *settings)
 {
+    if (settings->values[SETTING_LOAD_BALANCER_PORTS].size > 0) {
+        return LEVEL_CHARGES;
+    }
     if (!cluster_settings_are_equal(settings, &default_settings)) {
         return LEVEL_0_6;
     }

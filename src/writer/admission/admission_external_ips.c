@@ -9,7 +9,9 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/network/port_list.h"
 #include "schema/network/system_ports.h"
+#include "state/object_peek.h"
 #include "state/view_config.h"
 #include "state/view_resource.h"
 
@@ -25,7 +27,8 @@ struct check {
     const struct admission *admission;
     struct arena *arena;
     struct exposure old, now;
-    char why[160]; /* The reason for the denial, or empty. */
+    struct port_bitmap held; /* By other namespaces' LoadBalancer Services. */
+    char why[160];           /* The reason for the denial, or empty. */
 };
 
 static int compare_ips(const void *a, const void *b)
@@ -122,6 +125,27 @@ static void check_machine(struct check *check, struct bytes address, int64_t own
     }
 }
 
+/* Deny ports of the node's `address` that a load balancer or a process of the node uses. */
+static void check_used(struct check *check, struct bytes address, const struct doc *node)
+{
+    struct port_bitmap used;
+    struct ip ip;
+
+    if (!ip_read(address, &ip) || !has_ip(&check->now, &ip)) {
+        return;
+    }
+    used = check->held;
+    port_bitmap_add(&used, tree_text(GET(node, Node.metadata.annotations), PORT_LIST_ANNOTATION));
+    FOR_EACH (port, check->now.ports) {
+        if (port_bitmap_has(&used, port_list_service_key(port)) &&
+            !(has_ip(&check->old, &ip) && has_port(&check->old, port))) {
+            (void)snprintf(check->why, sizeof check->why, "port %lld of %.*s is in use",
+                (long long)GET_INT(port, ServicePort.port), TEXT_OF(address));
+            return;
+        }
+    }
+}
+
 static void check_service_cidr(struct check *check, const struct doc *doc)
 {
     check_networks(check, GET(doc, ServiceCIDR.spec.cidrs), "Service");
@@ -133,6 +157,7 @@ static void check_node(struct check *check, const struct doc *node)
 
     check_networks(check, GET(node, Node.spec.podCIDRs), "pod");
     FOR_EACH (address, GET_LIST(node, Node.status.addresses)) {
+        check_used(check, GET_TEXT(address, NodeAddress.address), node);
         check_machine(check, GET_TEXT(address, NodeAddress.address), port);
     }
 }
@@ -156,8 +181,9 @@ static enum err check_object(struct check *check, const struct object *object, c
     static const struct pick spec[] = {{"cidrs", NULL}, {"podCIDRs", NULL}, {NULL, NULL}};
     static const struct pick status[] = {
         {"addresses", NULL}, {"daemonEndpoints", NULL}, {NULL, NULL}};
-    static const struct pick wanted[] = {
-        {"spec", spec}, {"status", status}, {"subsets", NULL}, {NULL, NULL}};
+    static const struct pick metadata[] = {{"annotations", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"metadata", metadata}, {"spec", spec}, {"status", status},
+        {"subsets", NULL}, {NULL, NULL}};
     struct arena_mark mark = arena_mark(check->arena);
     struct doc doc;
     enum err err = pick_read(object_body(object), wanted, check->arena, &doc);
@@ -182,6 +208,36 @@ static enum err check_all(struct check *check, enum builtin kind, check_fn on_re
     return err;
 }
 
+/* Add the ports that LoadBalancer Services outside `namespace` hold. */
+static enum err add_held_ports(
+    const struct view *view, struct bytes namespace, struct arena *arena, struct port_bitmap *used)
+{
+    static const struct pick status[] = {{"conditions", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"status", status}, {NULL, NULL}};
+    const struct object *service;
+    struct view_list list;
+    enum err err = view_list_kind(&list, view, builtin_kind(KIND_SERVICE), VIEW_ALL_NAMESPACES);
+
+    while (err == ERR_OK && (service = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(arena);
+        struct object_key key;
+        struct bytes held;
+        struct doc doc;
+
+        if (!object_peek_has(service, "status", "conditions") ||
+            (object_key_decode(object_key_encoded(service), &key) == ERR_OK &&
+                bytes_are_equal(key.namespace, namespace))) {
+            continue;
+        }
+        err = pick_read(object_body(service), wanted, arena, &doc);
+        if (err == ERR_OK && port_list_find_held(GET(&doc, Service.status.conditions), &held)) {
+            port_bitmap_add(used, held);
+        }
+        arena_release(arena, mark);
+    }
+    return err;
+}
+
 static enum err find_conflict(struct check *check)
 {
     const struct writing_source *source = &check->admission->writing->source;
@@ -200,6 +256,11 @@ static enum err find_conflict(struct check *check)
         }
     }
     err = check_all(check, KIND_SERVICE_CIDR, check_service_cidr);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = add_held_ports(source->view,
+        GET_TEXT(check->admission->object, Service.metadata.namespace), check->arena, &check->held);
     if (err != ERR_OK) {
         return err;
     }

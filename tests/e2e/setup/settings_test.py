@@ -148,7 +148,8 @@ def contradictions_are_refused(here):
     here.stop_server()
     for flag, value in (("--cluster-domain", "cluster.local"), ("--cluster-cidr", "10.60.0.0/16"),
                         ("--cluster-cidr", "10.0.0.0/9"), ("--node-cidr-mask-size-ipv4", "26"),
-                        ("--disable", "traefik"), ("--tls-san", "a b"), ("--manifests", "/none")):
+                        ("--disable", "traefik"), ("--tls-san", "a b"), ("--manifests", "/none"),
+                        ("--load-balancer-ports", "http")):
         done = subprocess.run(here.server_command(flag, value), capture_output=True, text=True,
                               check=False, timeout=machine.TIMEOUT_S)
         assert done.returncode == 1 and flag + ": " in done.stderr, done
@@ -159,7 +160,9 @@ def settings_change_under_running_pods(here):
     here.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "third"}})
     expect_event(here, "CIDRNotAvailable", "third")
     here.start_server("--cluster-cidr", "10.50.0.0/16", "--service-node-port-range", "30000-32767",
-                      "--disable", "dns,servicelb")
+                      "--disable", "dns,servicelb", "--load-balancer-ports", "80,443/TCP")
+    here.until(lambda: here.get("clusterconfig", "cluster")["spec"].get("loadBalancerPorts") ==
+               "80,443/TCP", "the load balancer's ports are stored")
     here.until(lambda: here.get("node", "third")["spec"].get("podCIDR") == "10.50.1.0/25",
                "the third node has a range")
     here.k("delete", "node", "third")

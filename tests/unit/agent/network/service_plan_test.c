@@ -302,3 +302,18 @@ TEST_WITH(a_headless_slice_gets_no_traffic, set_up, tear_down)
 
     assert_null(strstr(plan(*cmocka_state, SPEC(WEB), slice), "10.244.1.9"));
 }
+
+TEST_WITH(the_nodes_addresses_serve_only_the_ports_that_are_held, set_up, tear_down)
+{
+#define BALANCED(is_built_in)                                                                      \
+    "{\"spec\":{\"clusterIP\":\"10.96.0.7\",\"ports\":[{\"port\":80},{\"port\":443}]},"            \
+    "\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"192.0.2.1\"}]},\"conditions\":["         \
+    "{\"type\":\"reckon.dev/NodeLoadBalancer\",\"status\":\"" is_built_in "\"},"                   \
+    "{\"type\":\"reckon.dev/LoadBalancerPorts\",\"message\":\"holds ports: 80/TCP\"}]}}"
+    struct rig *rig = *cmocka_state;
+    const char *text = plan(rig, BALANCED("True"), SLICE(""));
+
+    assert_non_null(strstr(text, "192.0.2.1 . 6 . 80 "));
+    assert_null(strstr(text, "192.0.2.1 . 6 . 443 "));
+    assert_non_null(strstr(plan(rig, BALANCED("False"), SLICE("")), "192.0.2.1 . 6 . 443 "));
+}

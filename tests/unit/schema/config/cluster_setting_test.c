@@ -21,6 +21,8 @@ TEST(a_flag_changes_only_its_setting_and_only_if_it_is_valid)
     assert_int_equal(set(SETTING_ADMISSION_PLUGINS, "NodeRestriction,AlwaysPullImages"), ERR_OK);
     assert_int_equal(set(SETTING_ADMISSION_PLUGINS, "AlwaysDeny"), ERR_INVALID);
     assert_int_equal(set(SETTING_ADMISSION_PLUGINS, "EventRateLimit"), ERR_INVALID);
+    assert_int_equal(set(SETTING_LOAD_BALANCER_PORTS, "80,8000-8999/TCP"), ERR_OK);
+    assert_int_equal(set(SETTING_LOAD_BALANCER_PORTS, "http"), ERR_INVALID);
     assert_true(text_is(settings.values[SETTING_NOT_READY_SECONDS], "0"));
 }
 

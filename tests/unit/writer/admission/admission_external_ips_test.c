@@ -141,3 +141,26 @@ TEST_WITH(a_network_that_cannot_be_read_does_not_allow_its_addresses, admission_
         ASSERT_ROW(admission_external_ips_check(&admission) == ERR_OK);
     }
 }
+
+TEST_WITH(the_ports_in_use_on_a_node_are_refused, set_up, tear_down)
+{
+#define OTHERS "/api/v1/namespaces/kube-system/services"
+#define HOLDS(ports)                                                                               \
+    "{\"status\":{\"conditions\":[{\"type\":\"reckon.dev/LoadBalancerPorts\",\"status\":\"True\"," \
+    "\"reason\":\"R\",\"lastTransitionTime\":\"2026-01-01T00:00:00Z\","                            \
+    "\"message\":\"holds ports: " ports "\"}]}}"
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    create("older", "192.0.2.1", 25, NULL);
+    expect("PATCH", "/api/v1/nodes/n1",
+        "{\"metadata\":{\"annotations\":{\"reckon.dev/listening-ports\":\"25/TCP\"}}}", NULL);
+    expect("POST", OTHERS,
+        "{\"metadata\":{\"name\":\"web\"},\"spec\":{\"ports\":[{\"port\":443}]}}", NULL);
+    expect("PATCH", OTHERS "/web/status", HOLDS("443/TCP"), NULL);
+    expect("PATCH", SERVICES "/older/status", HOLDS("80/TCP"), NULL);
+    create("a", "192.0.2.1", 443, "port 443 of 192.0.2.1 is in use");
+    create("a", "192.0.2.1", 25, "port 25 of 192.0.2.1 is in use");
+    create("a", "192.0.2.1", 10256, "reserved for the cluster");
+    create("a", "192.0.2.1", 80, NULL);
+    create("b", "198.51.100.1", 443, NULL);
+    expect("PATCH", SERVICES "/older", "{\"spec\":{\"selector\":{\"app\":\"a\"}}}", NULL);
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/network/ports/listening_ports.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "unit/unit.h"
+
+static void list_sockets(listening_socket_fn on_socket, void *data)
+{
+    static const struct {
+        const char *address;
+        uint32_t key;
+    } sockets[] = {{"0.0.0.0", 5432}, {"::", 5432}, {"::", 25}, {"192.0.2.1", 80},
+        {"127.0.0.1", 81}, {"10.96.0.10", PORT_LIST_KEY(PORT_UDP, 53)}, {"::", 10250},
+        {"0.0.0.0", PORT_LIST_KEY(PORT_UDP, 51820)}};
+    struct ip ip;
+
+    for (size_t i = 0; i < sizeof sockets / sizeof sockets[0]; i++) {
+        assert_true(ip_read(bytes_of_string(sockets[i].address), &ip));
+        on_socket(data, &ip, sockets[i].key);
+    }
+}
+
+TEST(lasting_sockets_on_the_nodes_address_are_reported)
+{
+    static const char json[] = "{\"status\":{\"addresses\":[{\"address\":\"192.0.2.1\"}]}}";
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct listening_ports ports = {.list = list_sockets};
+    struct doc node;
+
+    assert_int_equal(doc_json_decode(bytes_of_string(json), &arena, &node, NULL), ERR_OK);
+    listening_ports_set_node(&ports, &node);
+    assert_true(text_is(listening_ports_poll(&ports, &arena), "25/TCP,80/TCP,5432/TCP"));
+    assert_true(text_is(listening_ports_poll(&ports, &arena), "25/TCP,80/TCP,5432/TCP,51820/UDP"));
+}
