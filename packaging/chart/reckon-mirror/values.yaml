@@ -41,6 +41,7 @@ ui:
   publicURL: ""
   # A Secret with the key "client-secret". A public client needs none.
   existingSecret: ""
+  # Add offline_access for Entra ID, Google or Dex, or a session ends with its first ID token.
   scopes: [email, groups]
   resources:
     requests: {cpu: 10m, memory: 32Mi}

@@ -6,7 +6,13 @@
 #include "base/text.h"
 #include "schema/tree.h"
 
-enum { ARENA_MAX = 32 << 20, REDIRECTS_MAX = 5, HTTP_OK = 200 };
+enum {
+    ARENA_MAX = 32 << 20,
+    REDIRECTS_MAX = 5,
+    HTTP_OK = 200,
+    HTTP_TOO_MANY_REQUESTS = 429,
+    HTTP_SERVER_ERROR = 500
+};
 
 /* Returns false if libcurl cannot be restricted to https and the configured CA. */
 static bool prepare(struct oidc_fetch *fetch, CURL *curl, struct arena *arena)
@@ -127,12 +133,19 @@ enum err oidc_fetch_keys(struct oidc_fetch *fetch, struct jws_keys **out_keys, s
     return err;
 }
 
+bool oidc_error_is_final(long status, struct bytes code)
+{
+    return status < HTTP_SERVER_ERROR && status != HTTP_TOO_MANY_REQUESTS &&
+           !text_is(code, "temporarily_unavailable") && !text_is(code, "server_error");
+}
+
 enum err oidc_fetch_json(struct oidc_fetch *fetch, const struct oidc_request *request,
     struct arena *arena, struct doc *out_doc, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
     const struct libcurl *lib = fetch->lib;
     CURL *curl = lib->curl_easy_init();
+    long status = 0;
     enum err err;
 
     if (curl == NULL || !prepare(fetch, curl, arena)) {
@@ -147,12 +160,16 @@ enum err oidc_fetch_json(struct oidc_fetch *fetch, const struct oidc_request *re
         (void)lib->curl_easy_setopt(curl, CURLOPT_USERPWD, request->credentials.base);
     }
     err = get(lib, curl, request->url, &body, error);
+    (void)lib->curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     lib->curl_easy_cleanup(curl);
     if (doc_json_decode(buffer_bytes(&body), arena, out_doc, NULL) != ERR_OK) {
         return err != ERR_OK ? err : error_set(error, ERR_MALFORMED, "the response is not JSON");
     }
     return tree_text(out_doc, "error").size == 0
                ? err
-               : error_set(error, ERR_REFUSED, "%.*s: %.*s", TEXT_OF(tree_text(out_doc, "error")),
+               : error_set(error,
+                     oidc_error_is_final(status, tree_text(out_doc, "error")) ? ERR_REFUSED
+                                                                              : ERR_UNAVAILABLE,
+                     "%.*s: %.*s", TEXT_OF(tree_text(out_doc, "error")),
                      TEXT_OF(tree_text(out_doc, "error_description")));
 }

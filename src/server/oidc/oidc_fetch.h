@@ -33,7 +33,10 @@ struct oidc_request {
     struct bytes credentials; /* "ID:SECRET" for HTTP Basic authentication; empty: none. */
 };
 
-/* Decode the JSON response into `arena`. ERR_REFUSED: it is an OAuth error (RFC 6749, 5.2). */
+/* Whether repeating a request is useless after this HTTP status and OAuth error (RFC 6749, 5.2). */
+bool oidc_error_is_final(long status, struct bytes code);
+
+/* Decode the JSON response into `arena`. ERR_REFUSED: it is a final OAuth error. */
 MUST_USE enum err oidc_fetch_json(struct oidc_fetch *fetch, const struct oidc_request *request,
     struct arena *arena, struct doc *out_doc, struct error *error);
 

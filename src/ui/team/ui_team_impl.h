@@ -28,7 +28,7 @@ struct ui_team {
     struct tls_context *tls;
     struct libcurl lib;
     struct oidc_fetch fetch;
-    struct bytes authorization_url, token_url, client_secret;
+    struct bytes authorization_url, scope_parameters, token_url, client_secret;
     bool has_basic_auth;
     /* Separate workers, so that a flood of unauthenticated logins cannot delay token renewals. */
     struct env_worker *logins, *renewals;

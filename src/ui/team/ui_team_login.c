@@ -71,20 +71,6 @@ static struct bytes redirect_uri(struct ui_team_call *call)
         &call->arena, text_format(&call->arena, "%s/auth/callback", call->team->origin));
 }
 
-static struct bytes scope_of(struct ui_team_call *call)
-{
-    const char *given = call->team->options.scopes;
-    struct bytes rest = bytes_of_string(given != NULL ? given : "email,profile"),
-                 scope = bytes_of_string("openid"), word;
-
-    while (text_next(&rest, ',', &word)) {
-        if (!text_is(word, "openid")) {
-            scope = text_format(&call->arena, "%.*s %.*s", TEXT_OF(scope), TEXT_OF(word));
-        }
-    }
-    return team_escape(&call->arena, scope);
-}
-
 void team_login_begin(struct ui_team_call *call, const struct url *url)
 {
     struct ui_team *team = call->team;
@@ -99,11 +85,11 @@ void team_login_begin(struct ui_team_call *call, const struct url *url)
         LOGIN_SECONDS);
     redirect(
         call, text_format(arena,
-                  "%.*s%cresponse_type=code&client_id=%.*s&redirect_uri=%.*s&scope=%.*s"
+                  "%.*s%cresponse_type=code&client_id=%.*s&redirect_uri=%.*s&%.*s"
                   "&state=%.*s&nonce=%.*s&code_challenge=%.*s&code_challenge_method=S256",
                   TEXT_OF(endpoint), memchr(endpoint.base, '?', endpoint.size) != NULL ? '&' : '?',
                   TEXT_OF(team_escape(arena, bytes_of_string(team->options.client_id))),
-                  TEXT_OF(redirect_uri(call)), TEXT_OF(scope_of(call)),
+                  TEXT_OF(redirect_uri(call)), TEXT_OF(team->scope_parameters),
                   TEXT_OF(derive(arena, "state", secret)), TEXT_OF(derive(arena, "nonce", secret)),
                   TEXT_OF(derive(arena, "", secret))));
 }

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/field/field.h"
+#include "ui/team/ui_team_scopes.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -42,6 +43,7 @@ enum err team_discover(struct ui_team *team, struct error *error)
     team->authorization_url = GET_TEXT(&found, OIDCDiscovery.authorization_endpoint);
     team->token_url =
         text_format(&team->arena, "%.*s", TEXT_OF(GET_TEXT(&found, OIDCDiscovery.token_endpoint)));
+    team->scope_parameters = team_scope_parameters(&team->arena, team->options.scopes, &found);
     methods = GET_LIST(&found, OIDCDiscovery.token_endpoint_auth_methods_supported);
     team->has_basic_auth = methods == NULL || methods->type != DOC_ARRAY ||
                            tree_has(methods, &basic) || !tree_has(methods, &post);

@@ -18,3 +18,13 @@ TEST(nothing_but_https_is_fetched)
     yaml_doc_assert_text(error.text, "CMakeLists.txt: Protocol");
     lib.curl_global_cleanup();
 }
+
+TEST(an_outage_of_the_provider_is_no_final_error)
+{
+    assert_true(oidc_error_is_final(400, bytes_of_string("invalid_grant")));
+    assert_true(oidc_error_is_final(401, bytes_of_string("invalid_client")));
+    assert_false(oidc_error_is_final(400, bytes_of_string("temporarily_unavailable")));
+    assert_false(oidc_error_is_final(400, bytes_of_string("server_error")));
+    assert_false(oidc_error_is_final(429, bytes_of_string("rate_limit_exceeded")));
+    assert_false(oidc_error_is_final(500, bytes_of_string("internal_failure")));
+}
