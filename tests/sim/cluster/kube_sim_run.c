@@ -39,7 +39,7 @@ static const char usage[] =
     "  --restore    restore the only server to earlier points while the nodes keep running\n"
     "  --bare       without the production settings and bursts that the seed selects\n"
     "  --twice      run each seed twice and compare the hashes\n"
-    "  --log FILE   write the log, packed: tests/golden/decisions-1.bin is that of --seed 49\n"
+    "  --log FILE   write the log, packed: tests/golden/decisions-2.bin is that of --seed 49\n"
     "  --verbose    tell what happens\n";
 
 static void write_log(struct sim_plane *plane, const char *path)

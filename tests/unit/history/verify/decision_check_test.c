@@ -184,7 +184,7 @@ TEST(the_first_differing_decision_is_named)
     assert_int_equal(decision_check.last, court.lied);
     snprintf(text, sizeof text, "%.*s", (int)decision_check.difference.size,
         (const char *)decision_check.difference.base);
-    assert_non_null(strstr(text, "deployment-controller 2, based on entry "));
+    assert_non_null(strstr(text, "deployment-controller 3, based on entry "));
     assert_non_null(strstr(text, "decides spec.replicas 3 of replicasets default/web-"));
     assert_non_null(strstr(text, "; the log has 4"));
     court_deinit(&court);
@@ -297,21 +297,27 @@ TEST(a_state_hash_mismatch_is_reported)
     history_rig_deinit(&court.record);
 }
 
-/* If this fails, a controller's decisions have changed and its version must be incremented.
- * Regenerate the log with kube_sim_run --log once too few of its decisions can be checked. */
-TEST(the_golden_log_replays_the_same_in_every_build)
+static void assert_replays(const char *path, uint64_t decisions_min)
 {
     AUTO(decision_check_deinit) struct decision_check decision_check = {0};
     struct court court = {0};
 
     history_rig_init(&court.record);
-    history_rig_load(&court.record, TESTS_DIR "/golden/decisions-1.bin");
+    history_rig_load(&court.record, path);
     try_all(&court, &decision_check);
     if (decision_check.difference.size > 0) {
         fail_msg("entry %llu: %.*s", (unsigned long long)decision_check.last,
             (int)decision_check.difference.size, (const char *)decision_check.difference.base);
     }
     assert_int_equal(decision_check.silent + decision_check.early + decision_check.purged, 0);
-    assert_true(decision_check.same >= 100);
+    assert_true(decision_check.same >= decisions_min);
     history_rig_deinit(&court.record);
+}
+
+/* If this fails, a controller's decisions have changed and its version must be incremented.
+ * Regenerate the newer log with kube_sim_run --log once too few of its decisions can be checked. */
+TEST(the_golden_logs_replay_the_same_in_every_build)
+{
+    assert_replays(TESTS_DIR "/golden/decisions-1.bin", 0);
+    assert_replays(TESTS_DIR "/golden/decisions-2.bin", 100);
 }
