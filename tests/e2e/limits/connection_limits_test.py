@@ -220,6 +220,15 @@ def stream_resets(group):
     expect(not survives(group, reset, 10000), "10,000 resets close the connection")
 
 
+def unread_pings(group):
+    def ping(client, count):
+        for _ in range(count // 500):
+            client.socket.sendall(500 * struct.pack("!BHBBIQ", 0, 8, PING, 0, 0, 0))
+
+    expect(survives(group, ping, 500), "a burst of 500 pings is allowed")
+    expect(not survives(group, ping, 10000000), "endless pings close the connection")
+
+
 def continuation_frames(group):
     def continue_headers(client, count):
         stream = client.request("GET", "/version", END_STREAM)
@@ -250,7 +259,7 @@ def file_descriptors(group):
 
 
 CASES = [concurrent_streams, bodies_in_flight, unread_responses, bursts, stream_resets,
-         continuation_frames, file_descriptors]
+         unread_pings, continuation_frames, file_descriptors]
 
 
 def main(reckon, word=""):
