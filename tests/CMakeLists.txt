@@ -28,7 +28,11 @@ set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_
 file(GLOB support_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 if(support_sources)
     add_library(test_support STATIC ${support_sources})
-    target_link_libraries(test_support PUBLIC cli server history api log state security schema base)
+    if(NOT RECKON_SANITIZE STREQUAL "thread") # No threaded test needs the command line.
+        target_link_libraries(test_support PUBLIC cli)
+    endif()
+    target_link_libraries(test_support PUBLIC server agent history api log state security schema
+        base)
     target_include_directories(test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
     target_compile_definitions(test_support PRIVATE
         WIRE_TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
