@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
@@ -68,7 +69,8 @@ static void add_selector(struct path *path, const char *name, const struct label
     path->err = path->err == ERR_OK ? url_escape(buffer_bytes(&text), path->text) : path->err;
 }
 
-/* Append ".../RESOURCE.GROUP/NAME", or "/namespaces/NAME/metrics" for a Namespace. */
+/* Append "/namespaces/NAMESPACE/RESOURCE.GROUP/NAME", or "/namespaces/NAMESPACE/metrics" for any
+ * Namespace. The server asks with its own rights, so the path never leaves the autoscaler's. */
 static void add_object(const struct view *view, struct path *path, struct bytes namespace,
     const struct doc *described, struct arena *arena)
 {
@@ -81,15 +83,11 @@ static void add_object(const struct view *view, struct path *path, struct bytes 
         path->err = ERR_INVALID;
         return;
     }
-    if (kind->group[0] == '\0' && strcmp(kind->plural, "namespaces") == 0) {
-        add(path, "/namespaces");
-        add_segment(path, name);
+    add(path, "/namespaces");
+    add_segment(path, namespace);
+    if (kind->builtin == KIND_NAMESPACE) {
         add(path, "/metrics");
         return;
-    }
-    if (kind->is_namespaced) {
-        add(path, "/namespaces");
-        add_segment(path, namespace);
     }
     add_segment(path,
         text_format(arena, "%s%s%s", kind->plural, kind->group[0] == '\0' ? "" : ".", kind->group));

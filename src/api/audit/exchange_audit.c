@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
+#include "security/pki_identity.h"
 #include "state/level.h"
 #include "state/origin.h"
 #include "writer/webhook/webhook_record.h"
@@ -103,27 +104,30 @@ bool exchange_audit_origin(struct exchange *exchange)
 
 /* -- Requests that write nothing --------------------------------------------------------------- */
 
-/* Whether the user is not a service account, a node or a server. */
-static bool is_person(struct bytes user)
+static bool is_in_group(const struct core_actor *actor, const char *group)
 {
-    static const char *const others[] = {"system:serviceaccount:", "system:node:", "server:"};
-
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (text_begins(user, others[i])) {
-            return false;
+    for (unsigned i = 0; i < actor->groups_count; i++) {
+        if (text_is(actor->groups[i], group)) {
+            return true;
         }
     }
-    return true;
+    return false;
 }
 
-/* Impersonating a service account does not hide a person's reads. */
+/* Whether the user is not a service account, a node or a server. Impersonating one of those does
+ * not hide a person's reads. */
 static bool is_by_person(const struct core_actor *actor)
 {
+    static const char account[] = "system:serviceaccount:";
     struct bytes impersonator = actor->credential, word; /* "METHOD as NAME" */
 
-    return is_person(actor->user) ||
-           (text_is(actor->method, "impersonation") && text_next(&impersonator, ' ', &word) &&
-               text_next(&impersonator, ' ', &word) && is_person(impersonator));
+    if (text_is(actor->method, "impersonation") && text_next(&impersonator, ' ', &word) &&
+        text_next(&impersonator, ' ', &word) && !text_begins(impersonator, account)) {
+        return true;
+    }
+    return !text_begins(actor->user, account) &&
+           !(text_begins(actor->user, "system:node:") && is_in_group(actor, "system:nodes")) &&
+           !(text_begins(actor->user, "server:") && is_in_group(actor, PKI_ORGANIZATION_SERVERS));
 }
 
 /* Whether the response reveals an object although the request left no log entry: a read, a dry run
@@ -219,7 +223,9 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         .is_unauthorized = exchange->is_unauthorized,
         .verb = bytes_of_string(route_verb_name(route->verb))};
 
-    if (!is_written && !is_read_of_secret(exchange, code)) {
+    /* The response to a deletecollection also has the objects that were already terminating. */
+    if ((!is_written || route->verb == ROUTE_DELETE_COLLECTION) &&
+        !is_read_of_secret(exchange, code)) {
         record_opened(exchange);
     }
     /* Pruned fields matter only if something was written, and the write's own entry lists them. */

@@ -5,20 +5,21 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "schema/network/system_ports.h"
+#include "state/network/host_ports.h"
 #include "state/object_peek.h"
 #include "state/view_config.h"
+#include "state/view_owner.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
 
 struct port_use {
     const struct object *holder; /* A LoadBalancer Service. */
-    const struct object *user;   /* A pod with this hostPort, or a Service with an external IP. */
+    const struct object *user;   /* Has this hostPort, or is a Service with an external IP. */
     bool is_shared;              /* The users are in several namespaces. */
-    bool has_pod;                /* One of the users is a pod. */
+    bool has_listening_pod;      /* One of the users is a running hostNetwork pod. */
     bool has_listener;           /* A process of some node listens on it. */
     bool is_system;
     bool is_allowed; /* --load-balancer-ports lists it. */
@@ -56,16 +57,21 @@ static void scan_kind(struct scan *scan, enum builtin kind, const struct pick *f
 
 static bool are_in_one_namespace(const struct object *one, const struct object *other)
 {
-    return bytes_are_equal(lookup_key(one).namespace, lookup_key(other).namespace);
+    return bytes_are_equal(object_namespace(one), object_namespace(other));
 }
 
-static void add_user(struct scan *scan, uint32_t key, bool is_pod)
+static void add_user(struct port_use *use, const struct object *user)
 {
-    struct port_use *use = &scan->ports->uses[key];
+    use->is_shared |= use->user != NULL && !are_in_one_namespace(use->user, user);
+    use->user = user;
+}
 
-    use->is_shared |= use->user != NULL && !are_in_one_namespace(use->user, scan->object);
-    use->has_pod |= is_pod;
-    use->user = scan->object;
+static void add_host_port(void *data, const struct host_port *port)
+{
+    struct port_use *use = &((struct service_lb_ports *)data)->uses[port->key];
+
+    add_user(use, port->user);
+    use->has_listening_pod |= port->is_listener;
 }
 
 static void add_listener(void *data, uint32_t key)
@@ -96,33 +102,6 @@ static void read_node(struct scan *scan, const struct doc *node)
     }
 }
 
-static bool may_have_host_port(const struct object *pod)
-{
-    return (lookup_mentions(pod, "spec", "containers", "hostPort") ||
-               lookup_mentions(pod, "spec", "initContainers", "hostPort")) &&
-           object_peek_text(pod, "spec", "nodeName").size > 0 && !lookup_is_finished(pod);
-}
-
-static void read_containers(struct scan *scan, const struct doc *containers)
-{
-    FOR_EACH (container, containers) {
-        FOR_EACH (port, GET_LIST(container, Container.ports)) {
-            if (!text_begins(GET_TEXT(port, ContainerPort.hostIP), "127.")) {
-                add_user(scan,
-                    port_list_key(GET_TEXT(port, ContainerPort.protocol),
-                        GET_INT(port, ContainerPort.hostPort)),
-                    true);
-            }
-        }
-    }
-}
-
-static void read_pod(struct scan *scan, const struct doc *pod)
-{
-    read_containers(scan, GET(pod, Pod.spec.containers));
-    read_containers(scan, GET(pod, Pod.spec.initContainers));
-}
-
 static bool has_external_ips(const struct object *service)
 {
     return object_peek_has(service, "spec", "externalIPs");
@@ -144,7 +123,7 @@ static void read_service(struct scan *scan, const struct doc *service)
                           sizeof ip, compare_ips) != NULL;
     }
     FOR_EACH (port, is_on_node ? GET(service, Service.spec.ports) : NULL) {
-        add_user(scan, port_list_service_key(port), false);
+        add_user(&scan->ports->uses[port_list_service_key(port)], scan->object);
     }
 }
 
@@ -159,8 +138,8 @@ static enum err find_users(struct service_lb_ports *ports)
     struct scan scan = {
         .ports = ports, .arena.size_max = SCRATCH_MAX, .addresses.size_max = SCRATCH_MAX};
 
+    scan.err = host_ports_each(ports->view, add_host_port, ports);
     scan_kind(&scan, KIND_NODE, node, is_included, read_node);
-    scan_kind(&scan, KIND_POD, spec, may_have_host_port, read_pod);
     if (scan.addresses.size > 0) {
         qsort(scan.addresses.base, scan.addresses.size / sizeof(struct ip), sizeof(struct ip),
             compare_ips);
@@ -290,7 +269,7 @@ static const char *find_obstacle(struct service_lb_ports *ports, struct tree *tr
         return "is a hostPort or the port of an external IP in another namespace";
     }
     /* With a pod of the Service's namespace, the listener is taken for that hostNetwork pod. */
-    return use->has_listener && !use->has_pod ? "is used by a process on a node" : NULL;
+    return use->has_listener && !use->has_listening_pod ? "is used by a process on a node" : NULL;
 }
 
 /* List the wanted ports that the Service holds, or would hold if its request is granted. */

@@ -11,8 +11,10 @@
 #include "schema/field/field.h"
 #include "schema/network/port_list.h"
 #include "schema/network/system_ports.h"
+#include "state/network/host_ports.h"
 #include "state/object_peek.h"
 #include "state/view_config.h"
+#include "state/view_owner.h"
 #include "state/view_resource.h"
 
 /* The external IPs and ports of one version of a Service. */
@@ -20,15 +22,19 @@ struct exposure {
     struct ip *ips; /* Sorted. */
     uint32_t count;
     const struct doc *ports;
-    uint8_t has_port[2][(UINT16_MAX + 1) / 8]; /* Port bitmaps: TCP, then other protocols. */
+    struct port_bitmap has_port;
 };
 
 struct check {
     const struct admission *admission;
     struct arena *arena;
     struct exposure old, now;
-    struct port_bitmap held; /* By other namespaces' LoadBalancer Services. */
-    char why[160];           /* The reason for the denial, or empty. */
+    struct bytes namespace;
+    bool knows_users;         /* The next two are filled. */
+    struct port_bitmap taken; /* By other namespaces: load balancers, external IPs and hostPorts. */
+    struct port_bitmap own;   /* The namespace's own hostNetwork pods listen on these. */
+    enum err err;
+    char why[160]; /* The reason for the denial, or empty. */
 };
 
 static int compare_ips(const void *a, const void *b)
@@ -48,9 +54,7 @@ static bool is_tcp(const struct doc *port)
 
 static bool has_port(const struct exposure *exposure, const struct doc *port)
 {
-    uint16_t number = (uint16_t)GET_INT(port, ServicePort.port);
-
-    return (exposure->has_port[!is_tcp(port)][number / 8] >> number % 8 & 1) != 0;
+    return port_bitmap_has(&exposure->has_port, port_list_service_key(port));
 }
 
 static enum err read_exposure(const struct doc *service, struct arena *arena, struct exposure *out)
@@ -67,9 +71,7 @@ static enum err read_exposure(const struct doc *service, struct arena *arena, st
     }
     qsort(out->ips, out->count, sizeof *out->ips, compare_ips);
     FOR_EACH (port, out->ports) {
-        uint16_t number = (uint16_t)GET_INT(port, ServicePort.port);
-
-        out->has_port[!is_tcp(port)][number / 8] |= (uint8_t)(1 << number % 8);
+        port_bitmap_set(&out->has_port, port_list_service_key(port));
     }
     return ERR_OK;
 }
@@ -125,20 +127,90 @@ static void check_machine(struct check *check, struct bytes address, int64_t own
     }
 }
 
-/* Deny ports of the node's `address` that a load balancer or a process of the node uses. */
+static void add_host_port(void *data, const struct host_port *port)
+{
+    struct check *check = data;
+
+    if (!bytes_are_equal(object_namespace(port->user), check->namespace)) {
+        port_bitmap_set(&check->taken, port->key);
+    } else if (port->is_listener) {
+        port_bitmap_set(&check->own, port->key);
+    }
+}
+
+/* Add the ports that another namespace's Service holds as a load balancer, or has on one of the
+ * checked Service's external IPs. */
+static enum err add_service_ports(struct check *check, const struct object *service)
+{
+    static const struct pick spec[] = {{"externalIPs", NULL}, {"ports", NULL}, {NULL, NULL}};
+    static const struct pick status[] = {{"conditions", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {"status", status}, {NULL, NULL}};
+    bool shares_ip = false;
+    struct bytes held;
+    struct doc doc;
+    struct ip ip;
+    enum err err = pick_read(object_body(service), wanted, check->arena, &doc);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (port_list_find_held(GET(&doc, Service.status.conditions), &held)) {
+        port_bitmap_add(&check->taken, held);
+    }
+    FOR_EACH (item, GET_LIST(&doc, Service.spec.externalIPs)) {
+        shares_ip |= ip_read(doc_bytes(item), &ip) && has_ip(&check->now, &ip);
+    }
+    FOR_EACH (port, shares_ip ? GET(&doc, Service.spec.ports) : NULL) {
+        port_bitmap_set(&check->taken, port_list_service_key(port));
+    }
+    return ERR_OK;
+}
+
+/* This reads all pods, so it runs only if a Service asks for a new port on a node's address. */
+static enum err find_users(struct check *check)
+{
+    const struct view *view = check->admission->writing->source.view;
+    const struct object *service;
+    struct view_list list;
+    enum err err = view_list_kind(&list, view, builtin_kind(KIND_SERVICE), VIEW_ALL_NAMESPACES);
+
+    while (err == ERR_OK && (service = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(check->arena);
+
+        if ((object_peek_has(service, "status", "conditions") ||
+                object_peek_has(service, "spec", "externalIPs")) &&
+            !bytes_are_equal(object_namespace(service), check->namespace)) {
+            err = add_service_ports(check, service);
+        }
+        arena_release(check->arena, mark);
+    }
+    return err != ERR_OK ? err : host_ports_each(view, add_host_port, check);
+}
+
+/* Deny ports of the node's `address` that another namespace or a process of the node uses. */
 static void check_used(struct check *check, struct bytes address, const struct doc *node)
 {
-    struct port_bitmap used;
+    struct port_bitmap listening;
     struct ip ip;
 
     if (!ip_read(address, &ip) || !has_ip(&check->now, &ip)) {
         return;
     }
-    used = check->held;
-    port_bitmap_add(&used, tree_text(GET(node, Node.metadata.annotations), PORT_LIST_ANNOTATION));
+    listening = (struct port_bitmap){0};
+    port_bitmap_add(
+        &listening, tree_text(GET(node, Node.metadata.annotations), PORT_LIST_ANNOTATION));
     FOR_EACH (port, check->now.ports) {
-        if (port_bitmap_has(&used, port_list_service_key(port)) &&
-            !(has_ip(&check->old, &ip) && has_port(&check->old, port))) {
+        const uint32_t key = port_list_service_key(port);
+
+        if (has_ip(&check->old, &ip) && has_port(&check->old, port)) {
+            continue;
+        }
+        if (!check->knows_users) {
+            check->knows_users = true;
+            check->err = find_users(check);
+        }
+        if (port_bitmap_has(&check->taken, key) ||
+            (port_bitmap_has(&listening, key) && !port_bitmap_has(&check->own, key))) {
             (void)snprintf(check->why, sizeof check->why, "port %lld of %.*s is in use",
                 (long long)GET_INT(port, ServicePort.port), TEXT_OF(address));
             return;
@@ -190,6 +262,7 @@ static enum err check_object(struct check *check, const struct object *object, c
 
     if (err == ERR_OK) {
         on_read(check, &doc);
+        err = check->err;
     }
     arena_release(check->arena, mark);
     return err;
@@ -204,36 +277,6 @@ static enum err check_all(struct check *check, enum builtin kind, check_fn on_re
 
     while (err == ERR_OK && check->why[0] == '\0' && (object = view_list_next(&list)) != NULL) {
         err = check_object(check, object, on_read);
-    }
-    return err;
-}
-
-/* Add the ports that LoadBalancer Services outside `namespace` hold. */
-static enum err add_held_ports(
-    const struct view *view, struct bytes namespace, struct arena *arena, struct port_bitmap *used)
-{
-    static const struct pick status[] = {{"conditions", NULL}, {NULL, NULL}};
-    static const struct pick wanted[] = {{"status", status}, {NULL, NULL}};
-    const struct object *service;
-    struct view_list list;
-    enum err err = view_list_kind(&list, view, builtin_kind(KIND_SERVICE), VIEW_ALL_NAMESPACES);
-
-    while (err == ERR_OK && (service = view_list_next(&list)) != NULL) {
-        struct arena_mark mark = arena_mark(arena);
-        struct object_key key;
-        struct bytes held;
-        struct doc doc;
-
-        if (!object_peek_has(service, "status", "conditions") ||
-            (object_key_decode(object_key_encoded(service), &key) == ERR_OK &&
-                bytes_are_equal(key.namespace, namespace))) {
-            continue;
-        }
-        err = pick_read(object_body(service), wanted, arena, &doc);
-        if (err == ERR_OK && port_list_find_held(GET(&doc, Service.status.conditions), &held)) {
-            port_bitmap_add(used, held);
-        }
-        arena_release(arena, mark);
     }
     return err;
 }
@@ -259,11 +302,6 @@ static enum err find_conflict(struct check *check)
     if (err != ERR_OK) {
         return err;
     }
-    err = add_held_ports(source->view,
-        GET_TEXT(check->admission->object, Service.metadata.namespace), check->arena, &check->held);
-    if (err != ERR_OK) {
-        return err;
-    }
     err = check_all(check, KIND_NODE, check_node);
     return err != ERR_OK || servers == NULL ? err : check_object(check, servers, check_servers);
 }
@@ -271,7 +309,9 @@ static enum err find_conflict(struct check *check)
 enum err admission_external_ips_check(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
-    struct check check = {.admission = admission, .arena = writing->source.arena};
+    struct check check = {.admission = admission,
+        .arena = writing->source.arena,
+        .namespace = GET_TEXT(admission->object, Service.metadata.namespace)};
     enum err err;
 
     if (GET_COUNT(admission->object, Service.spec.externalIPs) == 0) {

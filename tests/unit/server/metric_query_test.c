@@ -73,7 +73,10 @@ TEST_WITH(metrics_have_the_paths_of_their_apis, setup, teardown)
         "metricLabelSelector=a%3Db");
     assert_path("{\"type\":\"Object\",\"object\":{\"describedObject\":{\"apiVersion\":\"v1\","
                 "\"kind\":\"Namespace\",\"name\":\"two\"},\"metric\":{\"name\":\"hits\"}}}",
-        ERR_OK, "/apis/custom.metrics.k8s.io/v1beta2/namespaces/two/metrics/hits");
+        ERR_OK, "/apis/custom.metrics.k8s.io/v1beta2/namespaces/one/metrics/hits");
+    assert_path("{\"type\":\"Object\",\"object\":{\"describedObject\":{\"apiVersion\":\"v1\","
+                "\"kind\":\"Node\",\"name\":\"two\"},\"metric\":{\"name\":\"hits\"}}}",
+        ERR_OK, "/apis/custom.metrics.k8s.io/v1beta2/namespaces/one/nodes/two/hits");
     assert_path("{\"type\":\"Object\",\"object\":{\"describedObject\":{\"apiVersion\":\"x/v1\","
                 "\"kind\":\"Unknown\",\"name\":\"two\"},\"metric\":{\"name\":\"hits\"}}}",
         ERR_INVALID, "");

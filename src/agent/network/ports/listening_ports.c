@@ -11,7 +11,7 @@ enum { ARENA_MAX = 4 << 20, EPHEMERAL_FIRST = 32768 };
 
 struct survey {
     const struct listening_ports *ports;
-    struct port_bitmap seen;
+    struct port_bitmap seen, listed;
     uint32_t keys[LISTENING_PORTS_MAX];
     uint32_t count;
 };
@@ -47,12 +47,38 @@ static void on_socket(void *data, const struct ip *address, uint32_t key)
     }
 }
 
+static struct bytes reported(const struct listening_ports *ports)
+{
+    return tree_text(GET(ports->node, Node.metadata.annotations), PORT_LIST_ANNOTATION);
+}
+
+static void keep_if_recent(void *data, uint32_t key)
+{
+    struct survey *survey = data;
+    const struct port_bitmap *recent = survey->ports->recent;
+
+    if (survey->count < LISTENING_PORTS_MAX && !port_bitmap_has(&survey->listed, key) &&
+        (port_bitmap_has(&recent[0], key) || port_bitmap_has(&recent[1], key))) {
+        port_bitmap_set(&survey->listed, key);
+        survey->keys[survey->count++] = key;
+    }
+}
+
 struct bytes listening_ports_poll(struct listening_ports *ports, struct arena *arena)
 {
     struct survey survey = {.ports = ports};
 
     ports->list(on_socket, &survey);
     ports->seen = survey.seen;
+    if (++ports->polls % LISTENING_PORTS_PERIOD == 0) {
+        ports->recent[1] = ports->recent[0];
+        ports->recent[0] = (struct port_bitmap){0};
+    }
+    for (uint32_t i = 0; i < survey.count; i++) {
+        port_bitmap_set(&survey.listed, survey.keys[i]);
+        port_bitmap_set(&ports->recent[0], survey.keys[i]);
+    }
+    (void)port_list_each(reported(ports), keep_if_recent, &survey);
     return port_list_format(arena, survey.keys, survey.count);
 }
 
@@ -62,11 +88,6 @@ static void on_answered(void *data, const struct api_outcome *outcome)
     if (outcome->result != ERR_OK) {
         trace(TRACE_WARNING, "network", "cannot report the listening ports: %s", outcome->text);
     }
-}
-
-static struct bytes reported(const struct listening_ports *ports)
-{
-    return tree_text(GET(ports->node, Node.metadata.annotations), PORT_LIST_ANNOTATION);
 }
 
 /* A failed report is repeated after the next poll. */
@@ -118,8 +139,13 @@ void listening_ports_set_node(struct listening_ports *ports, const struct doc *n
     bool is_first = ports->node == NULL && node != NULL;
 
     ports->node = node;
-    if (is_first && ports->timer != NULL) {
-        port_bitmap_add(&ports->seen, reported(ports));
+    if (!is_first) {
+        return;
+    }
+    /* After a reboot, the host's processes may not have started yet. */
+    port_bitmap_add(&ports->seen, reported(ports));
+    port_bitmap_add(&ports->recent[0], reported(ports));
+    if (ports->timer != NULL) {
         env_timer_start(ports->timer, 0, LISTENING_PORTS_POLL_MS);
     }
 }

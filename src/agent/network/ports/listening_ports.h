@@ -4,7 +4,8 @@
  * PORT_LIST_ANNOTATION, so that the built-in load balancer does not assign them.
  *
  * Only sockets that a load balancer address would hide count: those bound to all addresses or to
- * the node's. The ports of system_ports.h are left out.
+ * the node's. The ports of system_ports.h are left out. A port stays listed for 5 to 10 minutes
+ * after it was closed, so that its process can restart, unless it is removed from the annotation.
  *
  * Owner    the caller's storage; it ends before its client.
  * Thread   loop thread.
@@ -19,6 +20,7 @@
 
 #define LISTENING_PORTS_MAX 4096
 #define LISTENING_PORTS_POLL_MS 5000
+#define LISTENING_PORTS_PERIOD 60 /* Polls. */
 
 typedef void (*listening_socket_fn)(void *data, const struct ip *address, uint32_t key);
 
@@ -32,7 +34,9 @@ struct listening_ports {
     const struct doc *node; /* As the API has it; NULL: not known. */
     struct env_timer *timer;
     struct api_request *request;
-    struct port_bitmap seen; /* At the last poll. */
+    struct port_bitmap seen;      /* At the last poll. */
+    struct port_bitmap recent[2]; /* Listed as open in this period, and in the one before. */
+    uint32_t polls;
 };
 
 /* The caller sets the first three members, and zeroes the rest. Fails with ERR_NO_MEMORY. */

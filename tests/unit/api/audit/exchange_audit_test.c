@@ -83,6 +83,18 @@ TEST_WITH(a_write_that_only_reveals_a_secret_is_audited, begin, end)
                         "deletecollection"));
 }
 
+TEST_WITH(a_deletion_that_also_lists_a_terminating_secret_is_audited, begin, end)
+{
+    static const char secrets[] = "/api/v1/namespaces/default/secrets";
+
+    ask("POST", secrets, "", "{\"metadata\":{\"name\":\"db\",\"finalizers\":[\"a.example/b\"]}}",
+        201);
+    ask("DELETE", "/api/v1/namespaces/default/secrets/db", "", "", 200);
+    ask("POST", secrets, "", "{\"metadata\":{\"name\":\"other\"}}", 201);
+    ask("DELETE", secrets, "", "", 200);
+    assert_true(is_told("\xa4verb\xa4list"));
+}
+
 /* The log accepts only UTF-8, but an invalid name must not keep a request from being audited. */
 TEST_WITH(a_name_with_invalid_text_does_not_evade_the_audit, begin, end)
 {

@@ -181,7 +181,9 @@ TEST_WITH(the_ports_of_the_agent_are_not_assigned, setup, teardown)
 TEST_WITH(a_host_daemon_keeps_its_port_until_it_stops, setup, teardown)
 {
     put(NODE(LISTENING("80/TCP,5432/TCP")));
-    put_pod("default", "hostPort: 80", "a", "Running");
+    put("{apiVersion: v1, kind: Pod, metadata: {name: own}, spec: {nodeName: a, hostNetwork: true, "
+        "containers: [{name: c, ports: [{containerPort: 80}]}]}, status: {phase: Running}}");
+    put_pod("default", "hostPort: 5432", "nowhere", "Pending");
     create("db", BALANCER("{port: 5432}"));
     create("own", BALANCER("{port: 80}"));
     expect("db", false, "used by a process on a node");

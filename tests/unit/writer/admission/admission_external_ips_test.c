@@ -164,3 +164,50 @@ TEST_WITH(the_ports_in_use_on_a_node_are_refused, set_up, tear_down)
     create("b", "198.51.100.1", 443, NULL);
     expect("PATCH", SERVICES "/older", "{\"spec\":{\"selector\":{\"app\":\"a\"}}}", NULL);
 }
+
+static void create_pod(const char *namespace, const char *name, const char *spec, int port)
+{
+    char path[128];
+
+    (void)snprintf(path, sizeof path, "/api/v1/namespaces/%s/pods", namespace);
+    expect("POST", path,
+        case_string(case_json(
+            yaml_doc("{metadata: {name: %s}, spec: {nodeName: n1, %s containers: "
+                     "[{name: c, image: i, ports: [{containerPort: %d, hostPort: %d}]}]}}",
+                name, spec, port, port))),
+        NULL);
+}
+
+TEST_WITH(the_ports_of_another_namespace_on_a_node_are_refused, set_up, tear_down)
+{
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    create_pod("kube-system", "other", "", 81);
+    create_pod("default", "own", "", 82);
+    expect("POST", OTHERS,
+        "{\"metadata\":{\"name\":\"a\"},\"spec\":{\"externalIPs\":[\"192.0.2.1\"],\"ports\":[{"
+        "\"port\":83}]}}",
+        NULL);
+    expect("POST", OTHERS,
+        "{\"metadata\":{\"name\":\"b\"},\"spec\":{\"externalIPs\":[\"192.0.2.2\"],\"ports\":[{"
+        "\"port\":84}]}}",
+        NULL);
+    create("a", "192.0.2.1", 81, "port 81 of 192.0.2.1 is in use");
+    create("a", "192.0.2.1", 83, "port 83 of 192.0.2.1 is in use");
+    create("a", "192.0.2.1", 82, NULL);
+    create("b", "192.0.2.1", 84, NULL);
+}
+
+TEST_WITH(a_listener_is_refused_by_protocol_unless_it_is_an_own_pod, set_up, tear_down)
+{
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    expect("PATCH", "/api/v1/nodes/n1",
+        "{\"metadata\":{\"annotations\":{\"reckon.dev/listening-ports\":\"80/TCP,514/UDP\"}}}",
+        NULL);
+    create_pod("default", "own", "hostNetwork: true,", 80);
+    create("a", "192.0.2.1", 80, "is in use");
+    expect("PATCH", "/api/v1/namespaces/default/pods/own/status",
+        "{\"status\":{\"phase\":\"Running\"}}", NULL);
+    create("a", "192.0.2.1", 80, NULL);
+    patch("ports: [{port: 514, protocol: SCTP}]", NULL);
+    patch("ports: [{port: 514, protocol: UDP}]", "port 514 of 192.0.2.1 is in use");
+}

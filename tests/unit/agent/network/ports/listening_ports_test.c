@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 static void list_sockets(listening_socket_fn on_socket, void *data)
@@ -33,4 +34,43 @@ TEST(lasting_sockets_on_the_nodes_address_are_reported)
     listening_ports_set_node(&ports, &node);
     assert_true(text_is(listening_ports_poll(&ports, &arena), "25/TCP,80/TCP,5432/TCP"));
     assert_true(text_is(listening_ports_poll(&ports, &arena), "25/TCP,80/TCP,5432/TCP,51820/UDP"));
+}
+
+static bool is_open;
+
+static void list_one_socket(listening_socket_fn on_socket, void *data)
+{
+    if (is_open) {
+        on_socket(data, &(struct ip){.size = 4}, 80);
+    }
+}
+
+static void assert_polls(struct listening_ports *ports, unsigned count, const char *expected)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+
+    for (unsigned i = 0; i < count; i++) {
+        assert_true(text_is(listening_ports_poll(ports, &arena), expected));
+    }
+}
+
+TEST(a_port_stays_listed_while_its_process_restarts)
+{
+    const struct doc *listed =
+        yaml_doc("{metadata: {annotations: {" PORT_LIST_ANNOTATION ": 80/TCP}}}");
+    struct listening_ports ports = {.list = list_one_socket};
+
+    listening_ports_set_node(&ports, listed); /* The agent starts before the process. */
+    assert_polls(&ports, 2 * LISTENING_PORTS_PERIOD - 1, "80/TCP");
+    assert_polls(&ports, 1, "");
+    is_open = true;
+    assert_polls(&ports, LISTENING_PORTS_PERIOD - 1, "80/TCP");
+    is_open = false;
+    assert_polls(&ports, LISTENING_PORTS_PERIOD, "80/TCP");
+    assert_polls(&ports, 1, "");
+    is_open = true;
+    assert_polls(&ports, 1, "80/TCP");
+    is_open = false;
+    listening_ports_set_node(&ports, yaml_doc("{}")); /* An administrator releases it. */
+    assert_polls(&ports, 1, "");
 }
