@@ -38,8 +38,9 @@ void source_audit_read_request(struct tree *tree, struct bytes text, struct doc 
 
 struct doc source_audit_read_event(struct tree *tree, struct bytes text)
 {
-    static const char *const keys[] = {"impersonatedUser", "objectRef", "requestURI",
-        "responseStatus", "sourceIPs", "stage", "stageTimestamp", "user", "userAgent", "verb"};
+    static const char *const keys[] = {"impersonatedUser", "objectRef", "requestReceivedTimestamp",
+        "requestURI", "responseStatus", "sourceIPs", "stage", "stageTimestamp", "user", "userAgent",
+        "verb"};
     struct doc event = doc_object();
 
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
@@ -90,9 +91,14 @@ static void set_user(struct tree *tree, const struct doc *event, struct doc *rec
     const struct doc *real = GET(event, AuditEvent.user);
     const struct doc *user = GET(event, AuditEvent.impersonatedUser);
     const struct doc *address = tree_at(event, "sourceIPs.0");
+    /* EKS names the person who assumed a shared role only here. */
+    const struct doc *session_name = tree_at(GET(real, UserInfo.extra), "sessionName.0");
 
     if (user != NULL) {
         tree_set_some(tree, record, "impersonator", GET_TEXT(real, UserInfo.username));
+    }
+    if (session_name != NULL && session_name->type == DOC_STRING) {
+        tree_set(tree, record, "sessionName", *session_name);
     }
     user = user != NULL ? user : real;
     tree_set_some(tree, record, "user", GET_TEXT(user, UserInfo.username));
@@ -121,6 +127,7 @@ bool source_audit_add_record(struct tree *tree, const struct doc *event, struct 
     int64_t code = GET_INT(event, AuditEvent.responseStatus.code);
     struct bytes stage = GET_TEXT(event, AuditEvent.stage);
     const char *change = change_of(verb, subresource);
+    const uint64_t start_ms = mirror_time_ms(event, "requestReceivedTimestamp");
     struct doc record = doc_object();
     uint64_t revision;
     struct url url;
@@ -141,6 +148,9 @@ bool source_audit_add_record(struct tree *tree, const struct doc *event, struct 
     tree_set(tree, &record, "change",
         doc_text(code == 201 && subresource.size == 0 ? "create" : change));
     tree_set(tree, &record, "time", doc_uint(mirror_time_ms(event, "stageTimestamp")));
+    if (start_ms != 0 && start_ms <= mirror_time_ms(event, "stageTimestamp")) {
+        tree_set(tree, &record, "start", doc_uint(start_ms));
+    }
     if (text_read_uint(tree_text(event, "resourceVersion"), &revision) && revision <= INT64_MAX) {
         tree_set(tree, &record, "revision", doc_uint(revision));
     }

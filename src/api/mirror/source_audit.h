@@ -3,9 +3,10 @@
  * Reduces the audit events of a mirror's source to records of who changed an object.
  *
  * A record has `key` ("GROUP/RESOURCE/NAMESPACE/NAME", with an empty name if the event has none),
- * `change` (create, update or delete), `time` in milliseconds, `revision` if the event has the
- * response, and `user`, `groups`, `impersonator`, `address`, `agent`, `manager`, `verb` and
- * `subresource`. `mayCreate` marks an update whose event does not say if it created the object.
+ * `change` (create, update or delete), `time` in milliseconds, `start` if the event says when the
+ * request was received, `revision` if it has the response, and `user`, `sessionName`, `groups`,
+ * `impersonator`, `address`, `agent`, `manager`, `verb` and `subresource`. `mayCreate` marks an
+ * update whose event does not say if it created the object.
  *
  * Owner    results belong to the arena, and share texts with the input.
  * Thread   any: pure functions.

@@ -57,7 +57,8 @@ static struct doc gke_event(struct tree *tree, struct bytes entry, struct bytes 
     struct bytes method = embedded(tree, payload, "methodName"), verb = {0}, word;
     struct doc outcome = source_audit_read_member(tree, payload, "status");
     struct doc event = doc_object(), user = doc_object(), status = doc_object();
-    struct doc addresses = doc_array();
+    const struct bytes authority = embedded(tree, login, "authoritySelector");
+    struct doc addresses = doc_array(), impersonated = doc_object();
     const bool is_dry_run =
         json_slice_member(json_slice_member(entry, "labels"), "command.gke.io/dryRun").size > 0;
 
@@ -69,6 +70,10 @@ static struct doc gke_event(struct tree *tree, struct bytes entry, struct bytes 
     }
     tree_set_some(tree, &user, "username", embedded(tree, login, "principalSubject"));
     tree_set_some(tree, &user, "username", embedded(tree, login, "principalEmail"));
+    if (authority.size > 0 && !bytes_are_equal(authority, tree_text(&user, "username"))) {
+        tree_set(tree, &impersonated, "username", doc_string(authority));
+        tree_set(tree, &event, "impersonatedUser", impersonated);
+    }
     tree_set(tree, &status, "code", doc_int(tree_int(&outcome, "code") == 0 ? 200 : 500));
     tree_append(tree, &addresses, source_audit_read_member(tree, request, "callerIp"));
     tree_set_some(tree, &event, "verb", verb);
@@ -101,6 +106,7 @@ static void adapt_gke_record(struct tree *tree, struct doc *record)
 static struct doc aks_event(struct tree *tree, struct bytes row)
 {
     static const char *const texts[][2] = {{"requestURI", "RequestUri"}, {"stage", "Stage"},
+        {"requestReceivedTimestamp", "RequestReceivedTime"},
         {"stageTimestamp", "StageReceivedTime"}, {"userAgent", "UserAgent"}, {"verb", "Verb"}};
     static const char *const documents[][2] = {{"objectRef", "ObjectRef"},
         {"responseStatus", "ResponseStatus"}, {"sourceIPs", "SourceIps"}, {"user", "User"}};

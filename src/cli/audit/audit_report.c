@@ -88,6 +88,10 @@ static struct bytes cell_of(
     const struct doc *value = tree_at(item, path);
     struct bytes namespace = tree_text(value, "namespace");
 
+    if (strcmp(path, "who.user") == 0 && !is_csv(writing)) {
+        return impersonation_add_hints(
+            writing->tree.arena, tree_text(tree_at(item, "who"), "user"), tree_at(item, "who"));
+    }
     if (tree_at(value, "entry") != NULL) { /* The author of a change. */
         return is_csv(writing) ? tree_text(value, "user")
                                : impersonation_format(writing->tree.arena,
@@ -220,7 +224,7 @@ static void write_changes(struct history_printer *writing, const struct doc *ans
         {"IMPERSONATOR", "who.impersonator", false}, {"USER SOURCE", "who.authorSource", true},
         {"ADDRESS", "who.address", true}, {"WITH", "who.with", false}, {"OBJECT", "object", false},
         {"CHANGE", "change", false}, {"FIELDS", "fields", false}, {"REASON", "who.reason", true},
-        {0}};
+        {"SESSION NAME", "who.sessionName", true}, {"CANDIDATES", "who.candidates", true}, {0}};
 
     /* The rows of created and deleted objects have no values. */
     FOR_EACH (item, tree_at(answer, "items")) {

@@ -19,7 +19,10 @@ enum {
     ARENA_MAX = 64 << 20,
     RECORD_MAX = 16 << 10,
     BATCH_SIZE = 1 << 20,
-    BATCH_MS = 2000 /* The maximum delay before a partial batch is sent. */
+    RETRY_MS = 2000,
+    OUTAGE_MS = 3600000, /* How long a pipe waits for a mirror that has answered before. */
+    FAILURE_MS = 30000,  /* The same for one that never has, or that refuses the batch. */
+    BATCH_MS = 2000      /* The maximum delay before a partial batch is sent. */
 };
 
 struct upload {
@@ -31,6 +34,7 @@ struct upload {
     uint64_t waiting, sent, due_ms;
     uint64_t unmatched, unchecked; /* Counts of sent records. */
     bool has_begun, has_text;
+    bool is_piped; /* The input cannot be read again, and has not ended. */
     struct error error;
 };
 
@@ -48,6 +52,46 @@ static enum err post_batch(struct upload *upload)
     return err;
 }
 
+static void on_retry_due(void *data)
+{
+    env_posix_stop(data);
+}
+
+static uint64_t patience_ms(const struct upload *upload, enum err err)
+{
+    if (!upload->is_piped || (upload->sent == 0 && err != ERR_UNAVAILABLE)) {
+        return 0;
+    }
+    return upload->sent > 0 && err == ERR_UNAVAILABLE ? OUTAGE_MS : FAILURE_MS;
+}
+
+/* A batch can be repeated, because the mirror ignores duplicates. */
+static enum err deliver_batch(struct upload *upload)
+{
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+    enum err err = post_batch(upload), former = ERR_OK;
+
+    for (uint64_t waited_ms = 0, total_ms = 0; err != ERR_OK && err != ERR_CANCELED;
+         waited_ms += RETRY_MS, total_ms += RETRY_MS) {
+        waited_ms = err == former ? waited_ms : 0;
+        if (waited_ms >= patience_ms(upload, err) || total_ms >= OUTAGE_MS ||
+            (timer == NULL &&
+                env_timer_create(upload->env, on_retry_due, upload->env, &timer) != ERR_OK)) {
+            break;
+        }
+        if (err != former) {
+            fprintf(stderr, "Warning: cannot send audit events, trying again: %s\n",
+                upload->error.code != ERR_OK ? upload->error.text : err_text(err));
+        }
+        former = err;
+        env_timer_start(timer, RETRY_MS, 0);
+        env_posix_run(upload->env);
+        upload->error = (struct error){0};
+        err = post_batch(upload);
+    }
+    return err;
+}
+
 static enum err flush(struct upload *upload)
 {
     enum err err;
@@ -57,7 +101,7 @@ static enum err flush(struct upload *upload)
     }
     err = buffer_append(&upload->batch, "]}", strlen("]}"));
     if (err == ERR_OK) {
-        err = post_batch(upload);
+        err = deliver_batch(upload);
     }
     upload->sent += upload->waiting;
     upload->waiting = 0;
@@ -119,9 +163,12 @@ static enum err on_read(void *data, struct bytes part)
 
 static enum err run(struct upload *upload, const char *path)
 {
-    enum err err = stream_input_linux_read(path, on_read, upload, &upload->error);
     uint64_t skipped;
+    enum err err;
 
+    upload->is_piped = strcmp(path, "-") == 0;
+    err = stream_input_linux_read(path, on_read, upload, &upload->error);
+    upload->is_piped = false;
     if (err == ERR_OK) {
         err = flush(upload);
     }

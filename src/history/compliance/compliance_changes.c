@@ -43,6 +43,12 @@ static struct author author_of_record(const struct doc *record, bool seems_autom
         .is_verified = true};
 }
 
+static bool is_edit(const struct past_change *change)
+{
+    return change->origin != NULL && !text_is(change->origin->request.verb, "delete") &&
+           !text_is(change->origin->request.subresource, "status");
+}
+
 static struct author find_author(
     const struct history_query *query, struct tree *work, const struct past_change *change)
 {
@@ -52,11 +58,16 @@ static struct author find_author(
         .is_automatic = !author_is_user(change->header),
         .is_verified =
             mirror_author_source(actor->method) == NULL || text_is(actor->method, MIRROR_BY_AUDIT)};
+    struct mirror_audit_author late;
     struct doc details, impersonator;
 
-    work->err = late_authors_find(query->late_authors, change, work->arena, &details);
-    if (details.type != DOC_NULL) {
-        return author_of_record(&details, author.is_automatic);
+    work->err = late_authors_find(query->late_authors, change, work->arena, &late);
+    if (late.record.type != DOC_NULL) {
+        return author_of_record(&late.record, author.is_automatic);
+    }
+    /* An entry's header only guesses that a change without an author is a controller's. */
+    if (late.has_expected || (text_is(actor->method, MIRROR_BY_NONE) && is_edit(change))) {
+        author.is_automatic = false;
     }
     if (change->origin == NULL || change->origin->user.size == 0 ||
         doc_msgpack_decode(change->origin->user, work->arena, &details, NULL) != ERR_OK) {
@@ -223,7 +234,8 @@ static void describe_filters(const struct search *search)
     if (compliance->query->types != NULL && view_is_mirror(compliance->query->types)) {
         compliance_omit(compliance, "filter",
             doc_text("a change that matches no audit event counts as a controller's if it has the "
-                     "field manager of one, or if it has none and the object has a controller"));
+                     "field manager of one, or if it deletes a Pod, ReplicaSet, Job, "
+                     "ControllerRevision or EndpointSlice that has a controller"));
     }
 }
 
@@ -236,17 +248,16 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
         .after = compliance->from.revision,
         .to = compliance->to.revision,
         .is_newest_first = true,
-        /* A late audit record may show that a user made what seemed a controller's change. */
+        /* On a mirror, a user may have made what seemed a controller's change. */
         .who = {.is_asking = !(compliance->query->flags & QUERY_ALL) &&
-                             compliance->query->late_authors == NULL},
+                             (compliance->query->types == NULL ||
+                                 !view_is_mirror(compliance->query->types))},
         .on_change = on_change,
         .data = &search};
     enum err err;
 
     search.unfiltered.flags |= QUERY_ALL;
-    /* A mirror also counts the omitted changes that match no audit event. */
-    if (walk.who.is_asking &&
-        (compliance->query->types == NULL || !view_is_mirror(compliance->query->types))) {
+    if (walk.who.is_asking) {
         walk.who.skips_routine = true;
         walk.status = PAST_STATUS_IGNORED;
         walk.ignores = compliance->question->except.size > 0 ? is_excepted_entry : NULL;

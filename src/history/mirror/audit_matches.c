@@ -58,10 +58,9 @@ static enum err on_change(void *data, const struct past_change *change)
     struct batch *batch = data;
     const struct arena_mark mark = arena_mark(&batch->arena);
     struct mirror_audit_change target = {0};
-    struct doc record;
 
     if (late_authors_describe(change, &batch->arena, &target)) {
-        (void)mirror_audit_find(&batch->audit, &target, &batch->arena, &record);
+        (void)mirror_audit_find(&batch->audit, &target, &batch->arena);
     }
     arena_release(&batch->arena, mark);
     return ERR_OK;

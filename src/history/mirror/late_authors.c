@@ -12,7 +12,7 @@
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
-enum { BATCH_ARENA_MAX = 128 << 20 };
+enum { BATCH_ARENA_MAX = 128 << 20, ARRIVAL_MS = 1500 };
 
 static const uint8_t seed[SIPHASH_KEY_SIZE];
 
@@ -33,10 +33,20 @@ void late_authors_key(uint64_t period, struct object_key_bytes *out_key)
     CHECK(object_key_encode(&key, out_key) == ERR_OK);
 }
 
-struct bytes late_authors_annotation(const struct mirror_audit_change *change, struct arena *arena)
+struct bytes late_authors_annotation(
+    const struct mirror_audit_change *change, uint64_t seen_ms, struct arena *arena)
 {
-    return text_format(arena, "%" PRIu64 " %" PRIu64 " %d", change->revision, change->seen_ms,
-        change->is_generated);
+    struct bytes text = text_format(arena, "%" PRIu64 " %" PRIu64 " %d %u", change->revision,
+        change->is_listed ? 0 : seen_ms, change->is_generated, change->own);
+
+    for (uint32_t i = 0; i < change->count && text.size > 0; i++) {
+        const struct mirror_audit_write *write = &change->writes[i];
+
+        text = text_format(arena, "%.*s %" PRIu64 " %" PRIu64 " %u %u %u", TEXT_OF(text),
+            write->from_ms, write->to_ms - write->from_ms, write->manager, (unsigned)write->type,
+            (unsigned)write->part);
+    }
+    return text;
 }
 
 void late_authors_init(struct late_authors *authors, const struct past_log *log)
@@ -62,30 +72,71 @@ static bool next_number(struct bytes *text, uint64_t *out_number)
     return text_next(text, ' ', &word) && text_read_uint(word, out_number);
 }
 
+static bool read_writes(struct bytes text, struct mirror_audit_change *out)
+{
+    uint64_t own, from_ms, length_ms, manager, type, part;
+
+    if (!next_number(&text, &own)) {
+        return false;
+    }
+    for (out->count = 0; out->count < MIRROR_AUDIT_WRITES_MAX && text.size > 0; out->count++) {
+        if (!next_number(&text, &from_ms) || !next_number(&text, &length_ms) ||
+            !next_number(&text, &manager) || !next_number(&text, &type) ||
+            !next_number(&text, &part) || type > MIRROR_AUDIT_DELETE ||
+            part > MIRROR_AUDIT_STATUS) {
+            return false;
+        }
+        out->writes[out->count] = (struct mirror_audit_write){from_ms, from_ms + length_ms,
+            (uint32_t)manager, (enum mirror_audit_type)type, (enum mirror_audit_part)part};
+    }
+    out->own = (uint32_t)own;
+    return own < out->count;
+}
+
+/* Before 0.9.0, the annotation had only the arrival time. */
+static struct mirror_audit_write write_of_arrival(
+    const struct past_change *change, uint64_t seen_ms)
+{
+    const struct actor *actor = &change->header->actor;
+    const bool has_manager = text_is(actor->method, MIRROR_BY_FIELD_MANAGER);
+
+    return (struct mirror_audit_write){.from_ms = seen_ms > ARRIVAL_MS ? seen_ms - ARRIVAL_MS : 0,
+        .to_ms =
+            (seen_ms != 0 ? seen_ms : change->header->time_ms) + ARRIVAL_MS - MIRROR_AUDIT_SKEW_MS,
+        .manager = has_manager ? mirror_audit_hash_manager(actor->user) : 0,
+        .type = change->before == NULL                            ? MIRROR_AUDIT_CREATE
+                : text_is(change->origin->request.verb, "delete") ? MIRROR_AUDIT_DELETE
+                                                                  : MIRROR_AUDIT_UPDATE,
+        .part = text_is(change->origin->request.subresource, "status") ? MIRROR_AUDIT_STATUS
+                                                                       : MIRROR_AUDIT_NOT_STATUS};
+}
+
 bool late_authors_describe(
     const struct past_change *change, struct arena *arena, struct mirror_audit_change *out)
 {
     const struct origin *origin = change->origin;
-    const struct actor *actor = &change->header->actor;
     struct doc annotations;
     struct bytes text;
-    uint64_t generated;
+    uint64_t seen_ms, generated;
 
     if (origin == NULL || origin->annotations.size == 0 ||
         doc_msgpack_decode(origin->annotations, arena, &annotations, NULL) != ERR_OK) {
         return false;
     }
     text = tree_text(&annotations, LATE_AUTHORS_ANNOTATION);
-    if (!next_number(&text, &out->revision) || !next_number(&text, &out->seen_ms) ||
+    if (!next_number(&text, &out->revision) || !next_number(&text, &seen_ms) ||
         !next_number(&text, &generated)) {
         return false;
     }
     out->is_generated = generated != 0;
-    out->change = change->before == NULL                    ? "create"
-                  : text_is(origin->request.verb, "delete") ? "delete"
-                                                            : "update";
-    out->manager =
-        text_is(actor->method, MIRROR_BY_FIELD_MANAGER) ? actor->user : bytes_of(NULL, 0);
+    out->is_listed = seen_ms == 0;
+    if (text.size == 0) {
+        out->writes[0] = write_of_arrival(change, seen_ms);
+        out->own = 0;
+        out->count = 1;
+    } else if (!read_writes(text, out)) {
+        return false;
+    }
     return object_key_decode(change->key, &out->key) == ERR_OK;
 }
 
@@ -124,24 +175,22 @@ static enum err load(struct late_authors *authors, size_t slot, uint64_t period)
 }
 
 enum err late_authors_find(struct late_authors *authors, const struct past_change *change,
-    struct arena *arena, struct doc *out_record)
+    struct arena *arena, struct mirror_audit_author *out_author)
 {
     struct mirror_audit_change target = {0};
-    struct doc record;
     uint64_t period;
     size_t slot;
     enum err err;
 
-    *out_record = doc_null();
+    *out_author = (struct mirror_audit_author){0};
     if (authors == NULL || !late_authors_describe(change, arena, &target)) {
         return ERR_OK;
     }
-    period =
-        (target.seen_ms != 0 ? target.seen_ms : change->header->time_ms) / LATE_AUTHORS_PERIOD_MS;
+    period = target.writes[target.own].to_ms / LATE_AUTHORS_PERIOD_MS;
     slot = period % LATE_AUTHORS_CACHED;
     err = authors->periods[slot] == period ? ERR_OK : load(authors, slot, period);
-    if (err == ERR_OK && mirror_audit_find(&authors->records[slot], &target, arena, &record)) {
-        *out_record = record;
+    if (err == ERR_OK) {
+        *out_author = mirror_audit_find(&authors->records[slot], &target, arena);
     }
     return err;
 }

@@ -32,7 +32,8 @@ bool late_authors_exist(const struct view *state);
 void late_authors_key(uint64_t period, struct object_key_bytes *out_key);
 
 /* The value of LATE_AUTHORS_ANNOTATION for the entry of a change; empty if memory runs out. */
-struct bytes late_authors_annotation(const struct mirror_audit_change *change, struct arena *arena);
+struct bytes late_authors_annotation(
+    const struct mirror_audit_change *change, uint64_t seen_ms, struct arena *arena);
 
 /* Parse LATE_AUTHORS_ANNOTATION. Returns false if the entry lacks it, and so needs no lookup. */
 bool late_authors_describe(
@@ -41,9 +42,9 @@ bool late_authors_describe(
 void late_authors_init(struct late_authors *authors, const struct past_log *log);
 void late_authors_deinit(struct late_authors *authors);
 
-/* Find the audit record of `change`, or a null document. Its strings are valid until the next call.
+/* Find the author of `change`. The strings are valid until the next call.
  * `authors` may be NULL. Errors as past_changes(). */
 MUST_USE enum err late_authors_find(struct late_authors *authors, const struct past_change *change,
-    struct arena *arena, struct doc *out_record);
+    struct arena *arena, struct mirror_audit_author *out_author);
 
 #endif

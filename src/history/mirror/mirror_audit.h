@@ -3,9 +3,10 @@
  * Recent audit records of a mirror's source (api/mirror/source_audit.h), and the search for the one
  * that explains a change.
  *
- * A record with a revision explains exactly the change with that revision. One without must fit in
- * object, kind of change, field manager and time, and no record of another user may fit as well.
- * One with `mayCreate` also fits a creation that no other record explains.
+ * A record with a revision explains exactly the change with that revision. The others are aligned
+ * with the object's changes: each explains at most one, in the order of the source, and must fit in
+ * kind of change, subresource, field manager and time. A request may have changed nothing, and an
+ * event may be lost. So a user is named only if all the best alignments agree on that user.
  *
  * Owner    init/deinit; the caller's storage.
  * Thread   one; pure functions.
@@ -20,8 +21,15 @@
 #include "state/object_key.h"
 
 #define MIRROR_AUDIT_SIZE_MAX (32u << 20)
-/* Maximum difference between an audit event's time and the arrival of its change. */
-#define MIRROR_AUDIT_WINDOW_MS 1500
+/* Maximum difference between the clocks of the mirror and its source. */
+#define MIRROR_AUDIT_SKEW_MS 1000
+/* A change without a time in the source is assumed to arrive at most this late. */
+#define MIRROR_AUDIT_LATE_MS 30000
+/* Records outlive the delay by this much, for the changes of a watch that has stalled. */
+#define MIRROR_AUDIT_KEEP_MS 180000
+#define MIRROR_AUDIT_NEIGHBOURS_MAX 12 /* On each side of a change. */
+#define MIRROR_AUDIT_WRITES_MAX (2 * MIRROR_AUDIT_NEIGHBOURS_MAX + 1)
+#define MIRROR_AUDIT_CANDIDATES_MAX 8
 #define MIRROR_AUDIT_DELAY_MIN_MS 2000
 #define MIRROR_AUDIT_DELAY_MAX_MS 35000
 /* The delay adapts to the events of the current and the previous period of this length. */
@@ -31,20 +39,45 @@ struct mirror_audit {
     struct map newest; /* Maps an object's key to its newest record. */
     struct list records;
     size_t size;
-    uint64_t period_ms; /* When the present period began. */
+    uint64_t complete_ms; /* No record after this time is known to be missing; 0: unknown. */
+    uint64_t period_ms;   /* When the present period began. */
     /* Records that could not be stored, and expected ones that were dropped without a match. */
     uint64_t unreadable, unmatched;
     uint64_t late_ms[2]; /* Largest event delivery lag in this period and the previous one. */
 };
 
+/* The values of both enums are stored in the log. */
+enum mirror_audit_type { MIRROR_AUDIT_CREATE, MIRROR_AUDIT_UPDATE, MIRROR_AUDIT_DELETE };
+
+/* Whether the request went to the status subresource. */
+enum mirror_audit_part { MIRROR_AUDIT_ANY_PART, MIRROR_AUDIT_NOT_STATUS, MIRROR_AUDIT_STATUS };
+
+/* What a change reveals about the request that made it. */
+struct mirror_audit_write {
+    uint64_t from_ms, to_ms; /* It happened in this period, by the source's clock. */
+    uint32_t manager;        /* From mirror_audit_hash_manager(). */
+    enum mirror_audit_type type;
+    enum mirror_audit_part part;
+};
+
 struct mirror_audit_change {
     struct object_key key;
-    const char *change; /* "create", "update" or "delete". */
-    uint64_t revision;  /* The resourceVersion in the source cluster. */
-    uint64_t seen_ms;   /* Wall time of arrival; 0 if it came from a list and may be much older. */
-    struct bytes manager; /* The field manager; empty if unknown. */
-    bool is_generated;    /* The object's name came from generateName. */
+    uint64_t revision; /* The resourceVersion in the source cluster. */
+    bool is_generated; /* The object's name came from generateName. */
+    bool is_listed;    /* It comes from a list, and may combine several writes. */
+    /* The change itself at the index `own`, among the adjacent changes of its object. */
+    struct mirror_audit_write writes[MIRROR_AUDIT_WRITES_MAX];
+    uint32_t count, own;
 };
+
+struct mirror_audit_author {
+    struct doc record;     /* Null unless the author is certain. */
+    struct doc candidates; /* Otherwise an array of the users who fit, or null. */
+    bool has_expected;     /* mirror_audit_is_expected() holds for one of these. */
+};
+
+/* 0 if the field manager is unknown. */
+uint32_t mirror_audit_hash_manager(struct bytes manager);
 
 /* Split the key of a record. Returns false if it has none. */
 bool mirror_audit_read_key(const struct doc *record, struct object_key *out_key);
@@ -69,9 +102,9 @@ void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms);
 /* How long a change should wait for its audit record, rounded up to whole seconds. */
 uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit);
 
-/* Decode the record of the change into the arena, and mark it as matched; false if there is none.
- */
-bool mirror_audit_find(struct mirror_audit *audit, const struct mirror_audit_change *change,
-    struct arena *arena, struct doc *out_record);
+/* Find the author of the change, and mark its record as matched. The result uses the arena, and is
+ * valid until `audit` changes. */
+struct mirror_audit_author mirror_audit_find(
+    struct mirror_audit *audit, const struct mirror_audit_change *change, struct arena *arena);
 
 #endif

@@ -13,6 +13,7 @@
 #include "history/query/query_deletion.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
@@ -92,6 +93,44 @@ static void set_text(struct tree *tree, struct doc *who, const char *key, struct
     }
 }
 
+/* Under impersonation, the session name is the impersonator's. */
+static void set_session_name(const struct history_query *history_query, struct tree *tree,
+    const struct doc *details, struct doc *who)
+{
+    if ((history_query->flags & QUERY_ACTORS) || tree_at(details, "impersonator") == NULL) {
+        set_text(tree, who, "sessionName", tree_text(details, "sessionName"));
+    }
+}
+
+static void set_candidates(struct tree *tree, const struct doc *names, struct doc *who)
+{
+    struct doc copies = doc_array();
+
+    FOR_EACH (name, names) {
+        if (name->type == DOC_STRING) {
+            tree_append(tree, &copies, tree_copy_text(tree, doc_bytes(name)));
+        }
+    }
+    if (copies.count > 0) {
+        tree_set(tree, who, "candidates", copies);
+    }
+}
+
+static void set_mirrored_author(const struct history_query *history_query, struct tree *tree,
+    const struct past_change *change, struct doc *who)
+{
+    const struct origin *origin = change->origin;
+    struct doc details;
+
+    tree_set(
+        tree, who, "authorSource", doc_text(mirror_author_source(change->header->actor.method)));
+    if (origin != NULL && origin->user.size > 0 &&
+        doc_msgpack_decode(origin->user, tree->arena, &details, NULL) == ERR_OK) {
+        set_session_name(history_query, tree, &details, who);
+        set_candidates(tree, tree_at(&details, "candidates"), who);
+    }
+}
+
 /* Add the issuer and subject of the author's OIDC token. Under impersonation, they are the
  * impersonator's. */
 static void set_login(struct tree *tree, const struct past_change *change, struct doc *who)
@@ -114,15 +153,23 @@ static void set_login(struct tree *tree, const struct past_change *change, struc
 static void set_late_author(const struct history_query *history_query, struct tree *tree,
     const struct past_change *change, struct doc *who)
 {
-    struct doc record = doc_null();
+    struct mirror_audit_author late = {0};
     struct actor actor = {0};
+    struct doc record;
 
     if (tree->err == ERR_OK) {
-        tree->err = late_authors_find(history_query->late_authors, change, tree->arena, &record);
+        tree->err = late_authors_find(history_query->late_authors, change, tree->arena, &late);
     }
+    if (late.has_expected) {
+        (void)doc_object_remove(who, bytes_of_string("reactor"));
+    }
+    record = late.record;
     if (record.type == DOC_NULL) {
+        set_candidates(tree, late.candidates.type == DOC_ARRAY ? &late.candidates : NULL, who);
         return;
     }
+    (void)doc_object_remove(who, bytes_of_string("candidates"));
+    set_session_name(history_query, tree, &record, who);
     actor.user = tree_text(&record, "user");
     actor.command = tree_text(&record, "manager");
     actor.agent = tree_text(&record, "agent");
@@ -159,7 +206,7 @@ struct doc query_author(
     set_text(tree, &who, "with", program_of(actor));
     set_text(tree, &who, "reactor", causes->reactor);
     if (mirror_author_source(actor->method) != NULL) {
-        tree_set(tree, &who, "authorSource", doc_text(mirror_author_source(actor->method)));
+        set_mirrored_author(history_query, tree, change, &who);
     }
     set_cause(history_query, tree, causes, &who);
     if (change->is_redacted) {

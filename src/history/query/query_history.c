@@ -38,15 +38,15 @@ static bool filters_late(const struct listing *listing)
 static bool is_by_user(struct listing *listing, const struct past_change *change)
 {
     const struct author_filter who = {.actor = listing->history->user};
-    struct doc record;
+    struct mirror_audit_author late;
 
     if (author_filter_matches(&who, change->header, bytes_of(NULL, 0))) {
         return true;
     }
     arena_reset(&listing->scratch);
     listing->tree->err =
-        late_authors_find(listing->history_query->late_authors, change, &listing->scratch, &record);
-    return bytes_are_equal(tree_text(&record, "user"), who.actor);
+        late_authors_find(listing->history_query->late_authors, change, &listing->scratch, &late);
+    return bytes_are_equal(tree_text(&late.record, "user"), who.actor);
 }
 
 /* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. The list of a

@@ -327,7 +327,7 @@ static enum err run_audit_matches(const struct query_question *question,
         return ERR_INVALID;
     }
     delay_ms = (uint64_t)object_peek_int(mirror, "status", "delaySeconds") * 1000 +
-               2 * (uint64_t)MIRROR_AUDIT_WINDOW_MS;
+               3 * (uint64_t)MIRROR_AUDIT_SKEW_MS;
     err = audit_matches_count_missing(
         history_query->log, question->objects, now_ms - delay_ms, &count);
     *out_result = doc_object();

@@ -315,6 +315,20 @@ enum err mirror_host_create(
     return ERR_OK;
 }
 
+/* Whether a change may have been recorded before its record in `records` arrived. */
+static bool is_overdue(const struct mirror_host *host, const struct doc *records)
+{
+    const uint64_t now_ms = env_wall_ms(host->options.env);
+
+    FOR_EACH (record, records) {
+        if (mirror_audit_is_expected(record) &&
+            (uint64_t)tree_int(record, "time") + host->delay_ms < now_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
@@ -326,6 +340,10 @@ enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
     }
     if (err != ERR_OK || list.type != DOC_ARRAY) {
         return err != ERR_OK ? err : ERR_MALFORMED;
+    }
+    err = is_overdue(host, &list) ? mirror_host_store_audit(host, &list, &arena) : ERR_OK;
+    if (err != ERR_OK) {
+        trace(TRACE_WARNING, "mirror", "cannot store late audit events: %s", err_text(err));
     }
     err = mirror_audit_add(&host->audit, &list, env_wall_ms(host->options.env));
     set_delay(host, mirror_audit_delay_ms(&host->audit), true);

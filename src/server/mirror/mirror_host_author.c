@@ -11,14 +11,16 @@
 #include "history/replay/authors/authorship.h"
 #include "history/replay/entries/marker.h"
 #include "schema/field/field.h"
-#include "server/mirror/mirror_manager.h"
+#include "server/mirror/mirror_write.h"
 #include "state/mirror.h"
 
 #define UNKNOWN "unknown"
 #define SYSTEM_ACCOUNT "system:serviceaccount:kube-system:"
 
 /* These limits keep the largest actor within a log entry's header. */
-enum { TEXT_MAX = 512, GROUPS_MAX = 64, PACKED_MAX = 4096 };
+enum { TEXT_MAX = 512, GROUPS_MAX = 64, PACKED_MAX = 8192 };
+
+enum { QUEUED_MAX = 2048 }; /* Queued changes that are searched for those of one object. */
 
 static struct bytes truncate_utf8(struct bytes text)
 {
@@ -76,10 +78,32 @@ static void take_record(struct tree *tree, const struct doc *record, struct mirr
         tree_set_some(
             tree, &impersonator, "username", truncate_utf8(tree_text(record, "impersonator")));
         tree_set(tree, &details, "impersonator", impersonator);
-        author->origin.user = pack_doc(tree, &details);
     } else {
         author->causes.reactor = controller_of(actor->user, actor->command);
     }
+    tree_set_some(tree, &details, "sessionName", truncate_utf8(tree_text(record, "sessionName")));
+    if (details.count > 0) {
+        author->origin.user = pack_doc(tree, &details);
+    }
+}
+
+static void take_candidates(
+    struct tree *tree, const struct mirror_audit_author *found, struct mirror_author *author)
+{
+    struct doc details = doc_object(), names = doc_array();
+
+    if (found->has_expected) {
+        author->causes.reactor = bytes_of(NULL, 0);
+    }
+    if (found->candidates.count == 0 || author->causes.reactor.size > 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < found->candidates.count; i++) {
+        tree_append(
+            tree, &names, doc_string(truncate_utf8(doc_bytes(&found->candidates.elements[i]))));
+    }
+    tree_set(tree, &details, "candidates", names);
+    author->origin.user = pack_doc(tree, &details);
 }
 
 static void take_manager(const struct doc *entry, struct mirror_author *author)
@@ -95,15 +119,16 @@ static void take_manager(const struct doc *entry, struct mirror_author *author)
     }
 }
 
-/* The author is unknown. If the object has a controller, the change counts as automatic. */
-static void set_unknown_author(const struct doc *object, struct mirror_author *author)
+static void set_unknown_author(
+    const struct mirror_write *write, bool is_routine, struct mirror_author *author)
 {
     author->actor.method = bytes_of_string(MIRROR_BY_NONE);
     author->actor.user = bytes_of_string(UNKNOWN);
-    FOR_EACH (owner, GET(object, Object.metadata.ownerReferences)) {
-        if (GET_BOOL(owner, OwnerReference.controller)) {
-            author->causes.reactor = author->actor.user;
-        }
+    if (write->is_status_only) {
+        author->origin.request.subresource = bytes_of_string("status");
+    }
+    if (is_routine) {
+        author->causes.reactor = author->actor.user;
     }
 }
 
@@ -115,16 +140,105 @@ static bool is_initial(const struct mirror_host *host, const struct mirror_chang
                mirror_time_ms(&host->status.fields, "since");
 }
 
-static const char *change_of(const struct doc *before, const struct doc *after)
+/* -- Adjacent changes -------------------------------------------------------------------------- */
+
+/* Whether the records of a change can be confused with those of `own` or of its neighbours. */
+static bool is_adjacent(
+    const struct mirror_audit_write *own, const struct mirror_audit_write *other)
 {
-    if (before == NULL) {
-        return "create";
-    }
-    return after == NULL || (HAS(after, Object.metadata.deletionTimestamp) &&
-                                !HAS(before, Object.metadata.deletionTimestamp))
-               ? "delete"
-               : "update";
+    return (own->part != MIRROR_AUDIT_NOT_STATUS || other->part != MIRROR_AUDIT_STATUS) &&
+           other->to_ms + MIRROR_AUDIT_LATE_MS >= own->from_ms &&
+           other->from_ms <= own->to_ms + MIRROR_AUDIT_LATE_MS;
 }
+
+static void add_earlier(const struct mirror_host *host, uint64_t key_hash,
+    const struct mirror_audit_write *own, struct mirror_audit_change *query)
+{
+    uint64_t revision = query->revision;
+
+    for (uint64_t age = 1; age <= host->recent_count && age <= MIRROR_HOST_RECENT_MAX &&
+                           query->count < MIRROR_AUDIT_NEIGHBOURS_MAX;
+         age++) {
+        const struct mirror_recent *recent =
+            &host->recent[(host->recent_count - age) % MIRROR_HOST_RECENT_MAX];
+
+        /* A change whose proposal failed is in the ring twice. */
+        if (recent->key_hash == key_hash && recent->revision < revision &&
+            is_adjacent(own, &recent->request)) {
+            memmove(query->writes + 1, query->writes, query->count++ * sizeof *query->writes);
+            query->writes[0] = recent->request;
+            revision = recent->revision;
+        }
+    }
+}
+
+static const struct doc *decode_body(const struct mirror_change *change, struct arena *arena)
+{
+    struct doc *body = change->type == MIRROR_PUT ? arena_alloc(arena, sizeof *body) : NULL;
+
+    return body != NULL && doc_msgpack_decode(change->body, arena, body, NULL) == ERR_OK ? body
+                                                                                         : NULL;
+}
+
+static void add_later(const struct mirror_host *host, const struct mirror_change *change,
+    struct arena *arena, struct mirror_audit_change *query)
+{
+    const struct arena_mark mark = arena_mark(arena);
+    const struct list *changes = &host->queue.changes;
+    struct list *link = changes->next;
+    struct mirror_write_versions versions = {0};
+    unsigned decoded = 0;
+
+    for (unsigned i = 0; i < QUEUED_MAX && link != changes && decoded < MIRROR_AUDIT_NEIGHBOURS_MAX;
+         i++, link = link->next) {
+        const struct mirror_change *next = LIST_ITEM(link, struct mirror_change, link);
+        struct mirror_write write;
+
+        if (!bytes_are_equal(next->key, change->key)) {
+            continue;
+        }
+        versions = (struct mirror_write_versions){
+            .before = decoded++ == 0 ? decode_body(change, arena) : versions.after,
+            .after = decode_body(next, arena),
+            .seen_ms = next->seen_ms,
+            .missed_ms = next->missed_ms};
+        if (next->is_listed ||
+            (versions.after == NULL && (next->type == MIRROR_PUT || versions.before == NULL))) {
+            break;
+        }
+        write = mirror_write_describe(&versions, arena);
+        if (!write.ends_deletion && is_adjacent(&query->writes[query->own], &write.request)) {
+            query->writes[query->count++] = write.request;
+        }
+    }
+    arena_release(arena, mark);
+}
+
+/* Kubernetes' own writes are too frequent to be aligned with their neighbours. */
+static void add_writes(struct mirror_host *host, const struct mirror_change *change,
+    const struct mirror_write *write, struct arena *arena, struct mirror_audit_change *query)
+{
+    const uint64_t key_hash = siphash(host->seed, change->key);
+    const bool is_component =
+        authorship_is_component(GET_TEXT(write->manager, ManagedFieldsEntry.manager));
+    const bool is_aligned = !past_scope_is_periodic(&query->key) && !change->is_listed;
+
+    if (is_aligned && !is_component) {
+        add_earlier(host, key_hash, &write->request, query);
+    }
+    query->own = query->count;
+    query->writes[query->count++] = write->request;
+    if (is_aligned && !is_component) {
+        add_later(host, change, arena, query);
+    }
+    if (!past_scope_is_periodic(&query->key) && !write->ends_deletion &&
+        (!is_component || write->request.part != MIRROR_AUDIT_STATUS)) {
+        host->recent[host->recent_count++ % MIRROR_HOST_RECENT_MAX] =
+            (struct mirror_recent){key_hash, change->revision, write->request};
+    }
+}
+
+/* -- The author -------------------------------------------------------------------------------- */
 
 static bool awaits_audit(const struct mirror_author *author)
 {
@@ -133,47 +247,68 @@ static bool awaits_audit(const struct mirror_author *author)
                author->causes.reactor.size == 0);
 }
 
+/* Returns the value for LATE_AUTHORS_ANNOTATION; empty if later records are of no use. */
+static struct bytes attribute(struct mirror_host *host, const struct mirror_change *change,
+    const struct mirror_write_versions *versions, struct tree *tree, struct mirror_author *author)
+{
+    static const char *const verbs[] = {[MIRROR_AUDIT_CREATE] = "create",
+        [MIRROR_AUDIT_UPDATE] = "update",
+        [MIRROR_AUDIT_DELETE] = "delete"};
+    const struct mirror_write write = mirror_write_describe(versions, tree->arena);
+    struct mirror_audit_change query = {.revision = change->revision,
+        .is_generated = HAS(versions->after, Object.metadata.generateName),
+        .is_listed = change->is_listed};
+    struct mirror_audit_author found;
+
+    CHECK(object_key_decode(change->key, &query.key) == ERR_OK);
+    add_writes(host, change, &write, tree->arena, &query);
+    found = mirror_audit_find(&host->audit, &query, tree->arena);
+    author->origin.request.verb = bytes_of_string(verbs[write.request.type]);
+    author->origin.request.reason = bytes_of_string(change->is_listed ? "found after a gap" : "");
+    if (found.record.type != DOC_NULL) {
+        take_record(tree, &found.record, author);
+        return bytes_of(NULL, 0);
+    }
+    if (write.manager != NULL) {
+        take_manager(write.manager, author);
+    } else {
+        set_unknown_author(&write, mirror_write_is_routine(&write, versions, &query.key), author);
+    }
+    take_candidates(tree, &found, author);
+    return awaits_audit(author) && found.candidates.count < 2 && !past_scope_is_periodic(&query.key)
+               ? late_authors_annotation(&query, change->seen_ms, tree->arena)
+               : bytes_of(NULL, 0);
+}
+
 enum err mirror_host_find_author(struct mirror_host *host, const struct mirror_change *change,
     const struct doc *before, const struct doc *after, struct arena *arena,
     struct mirror_author *out_author)
 {
-    const struct doc *manager = after != NULL ? mirror_manager_find(before, after, arena) : NULL;
-    struct mirror_audit_change query = {.change = change_of(before, after),
-        .revision = change->revision,
-        .seen_ms = change->is_listed ? 0 : change->seen_ms,
-        .manager = GET_TEXT(manager, ManagedFieldsEntry.manager),
-        .is_generated = HAS(after, Object.metadata.generateName)};
-    struct doc record, annotations = doc_object();
+    const struct mirror_write_versions versions = {
+        before, after, change->seen_ms, change->missed_ms, change->is_listed};
+    struct doc annotations = doc_object();
     struct tree tree = {.arena = arena};
+    struct object_key key;
 
-    CHECK(object_key_decode(change->key, &query.key) == ERR_OK);
-    if (text_is(query.key.group, MIRROR_GROUP)) { /* A batch of audit records. */
+    CHECK(object_key_decode(change->key, &key) == ERR_OK);
+    if (text_is(key.group, MIRROR_GROUP)) { /* A batch of audit records. */
         *out_author = (struct mirror_author){
             .actor = {.user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")}};
         return ERR_OK;
     }
     *out_author = (struct mirror_author){.origin = {.has_request = true}};
-    out_author->origin.request.verb = bytes_of_string(query.change);
-    out_author->origin.request.reason =
-        bytes_of_string(change->is_listed ? "found after a gap" : "");
+    if (change->pruned.size > 0) {
+        tree_set(&tree, &annotations, ORIGIN_PRUNED, doc_string(truncate_utf8(change->pruned)));
+    }
     if (is_initial(host, change, before, after)) {
         out_author->actor.method = bytes_of_string(MIRROR_BY_INITIAL);
         out_author->actor.user = bytes_of_string(MARKER_SERVER);
         out_author->causes.reactor = bytes_of_string("mirror");
+        out_author->origin.request.verb = bytes_of_string("create");
         out_author->origin.request.reason = bytes_of_string("older than the mirror");
-    } else if (mirror_audit_find(&host->audit, &query, arena, &record)) {
-        take_record(&tree, &record, out_author);
-    } else if (manager != NULL) {
-        take_manager(manager, out_author);
     } else {
-        set_unknown_author(after != NULL ? after : before, out_author);
-    }
-    if (change->pruned.size > 0) {
-        tree_set(&tree, &annotations, ORIGIN_PRUNED, doc_string(truncate_utf8(change->pruned)));
-    }
-    if (awaits_audit(out_author) && !past_scope_is_periodic(&query.key)) {
-        tree_set_some(
-            &tree, &annotations, LATE_AUTHORS_ANNOTATION, late_authors_annotation(&query, arena));
+        tree_set_some(&tree, &annotations, LATE_AUTHORS_ANNOTATION,
+            attribute(host, change, &versions, &tree, out_author));
     }
     if (annotations.count > 0) {
         out_author->origin.annotations = pack_doc(&tree, &annotations);

@@ -21,6 +21,14 @@
 #define MIRROR_HOST_MARGIN_MS                                                                      \
     1000 /* A gap begins this much early: changes may have been in flight. */
 
+#define MIRROR_HOST_RECENT_MAX 4096
+
+/* A recorded change, kept as a neighbour for the next changes of its object. */
+struct mirror_recent {
+    uint64_t key_hash, revision;
+    struct mirror_audit_write request;
+};
+
 struct mirror_host {
     struct mirror_host_options options;
     uint8_t seed[SIPHASH_KEY_SIZE];
@@ -41,6 +49,9 @@ struct mirror_host {
     struct env_timer *settle_timer;
     /* Incremented when a resource loses sync, which invalidates queued MIRROR_SYNCED changes. */
     uint64_t generation;
+    /* mirror_host_author.c */
+    struct mirror_recent recent[MIRROR_HOST_RECENT_MAX]; /* A ring. */
+    uint64_t recent_count;
     /* mirror_host_log.c */
     struct env_timer *timer;
     struct seal_keys seal_keys;

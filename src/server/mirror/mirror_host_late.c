@@ -12,12 +12,12 @@
 #include "server/mirror/mirror_manager.h"
 #include "state/mirror.h"
 
-/* A record this close to a period's boundary is stored in both periods, because the mirror may have
- * seen its change in either. */
-enum { OVERLAP_MS = 10000 };
+/* A record this close to the start or the end of a period is stored in the adjacent one too,
+ * because its change may be looked up there. */
+enum { OVERLAP_MS = 10000, END_OVERLAP_MS = 2 * MIRROR_AUDIT_LATE_MS };
 
-/* Whether an audit record is worth storing. For Kubernetes' own components only deletions are,
- * because managedFields identifies their other writes. */
+/* Whether an audit record is worth storing. What Kubernetes' own components create, and their
+ * status writes, are not: managedFields identifies them, and they are not confused with edits. */
 static bool is_useful(const struct doc *record)
 {
     struct bytes user = tree_text(record, "user");
@@ -26,7 +26,9 @@ static bool is_useful(const struct doc *record)
     if (user.size == 0 || !mirror_audit_read_key(record, &key) || past_scope_is_periodic(&key)) {
         return false;
     }
-    return text_is(tree_text(record, "change"), "delete") || mirror_audit_is_expected(record) ||
+    return (!text_is(tree_text(record, "change"), "create") &&
+               !text_is(tree_text(record, "subresource"), "status")) ||
+           mirror_audit_is_expected(record) ||
            !authorship_is_component(tree_text(record, "manager"));
 }
 
@@ -108,7 +110,7 @@ enum err mirror_host_store_audit(
         }
         until_ms = time_ms > until_ms ? time_ms : until_ms;
         for (uint64_t period = (time_ms - OVERLAP_MS) / LATE_AUTHORS_PERIOD_MS;
-             period <= (time_ms + OVERLAP_MS) / LATE_AUTHORS_PERIOD_MS; period++) {
+             period <= (time_ms + END_OVERLAP_MS) / LATE_AUTHORS_PERIOD_MS; period++) {
             add_to_period(&tree, &batches, period, record);
         }
     }

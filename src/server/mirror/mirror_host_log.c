@@ -353,6 +353,8 @@ static enum err queue_deletion(
     struct mirror_change *deletion =
         mirror_change_create(&(struct mirror_change){.type = MIRROR_DELETE,
             .is_listed = true,
+            .seen_ms = cause->seen_ms,
+            .missed_ms = cause->missed_ms,
             .resource = cause->resource,
             .kind = cause->kind,
             .key = object_key_encoded(object)});

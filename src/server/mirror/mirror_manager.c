@@ -19,6 +19,7 @@ struct frame {
 struct search {
     struct arena *arena;
     uint32_t work;
+    bool is_renewed; /* The entry has a new time. */
 };
 
 static bool has_keys(const struct doc *element, const struct doc *keys)
@@ -82,7 +83,9 @@ static bool owns_change(struct search *search, struct frame first)
             doc_is_equal(part.before, part.after)) {
             continue;
         }
-        if (part.set->count == 0 || part.before == NULL) {
+        /* Whoever created an empty struct still owns it when others change its members. */
+        if (part.before == NULL ||
+            (part.set->count == 0 && (search->is_renewed || part.after->type != DOC_OBJECT))) {
             return true;
         }
         if (depth < DOC_DEPTH_MAX) {
@@ -133,8 +136,8 @@ const struct doc *mirror_manager_find(
     FOR_EACH (entry, GET(after, Object.metadata.managedFields)) {
         const struct frame all = {
             .set = GET(entry, ManagedFieldsEntry.fieldsV1), .before = before, .after = after};
-        struct search search = {.arena = arena};
-        unsigned score = (owns_change(&search, all) ? 4 : 0) + (is_renewed(entry, former) ? 2 : 0);
+        struct search search = {.arena = arena, .is_renewed = is_renewed(entry, former)};
+        unsigned score = (owns_change(&search, all) ? 4 : 0) + (search.is_renewed ? 2 : 0);
 
         /* Prefer other writers to status writers, which usually just react to them. */
         score += score > 0 && !TEXT_IS(entry, ManagedFieldsEntry.subresource, "status");

@@ -29,6 +29,7 @@ export function changeList(changes, open) {
 function facts(who) {
   return factTable([
     ["When", fullTime(who.time)], ["User", actor(who)], ["Impersonated by", who.impersonator], ["Known from", authorSource(who)],
+    ["Session name", who.sessionName], ["Possibly", who.candidates?.join(" or ")],
     ["From", who.address], ["Client", who.reactor ? undefined : who.with],
     ["Issuer", who.issuer], ["Subject", who.subject],
     ["Reason", who.reason], ["Because of", who.because?.revision], ["Revision", who.revision], ["Entry", who.entry],

@@ -37,11 +37,31 @@ struct bytes impersonation_format(struct arena *arena, struct bytes impersonator
                : user;
 }
 
+struct bytes impersonation_add_hints(struct arena *arena, struct bytes name, const struct doc *who)
+{
+    const struct doc *candidates = tree_at(who, "candidates");
+    const struct bytes session_name = tree_text(who, "sessionName");
+
+    if (session_name.size > 0) {
+        name = text_format(arena, "%.*s (session %.*s)", TEXT_OF(name), TEXT_OF(session_name));
+    }
+    for (uint32_t i = 0; i < tree_count(candidates) && candidates->type == DOC_ARRAY; i++) {
+        const struct doc *candidate = &candidates->elements[i];
+
+        name = text_format(arena, "%.*s%s%.*s%s", TEXT_OF(name), i == 0 ? " (possibly " : " or ",
+            TEXT_OF(candidate->type == DOC_STRING ? doc_bytes(candidate) : bytes_of_string("")),
+            i + 1 == candidates->count ? ")" : "");
+    }
+    return name;
+}
+
 struct bytes impersonation_author(struct arena *arena, const struct doc *who)
 {
     const struct bytes controller = tree_text(who, "reactor");
 
-    return controller.size > 0 ? controller
-                               : impersonation_format(
-                                     arena, tree_text(who, "impersonator"), tree_text(who, "user"));
+    if (controller.size > 0) {
+        return controller;
+    }
+    return impersonation_add_hints(arena,
+        impersonation_format(arena, tree_text(who, "impersonator"), tree_text(who, "user")), who);
 }

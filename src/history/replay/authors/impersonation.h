@@ -26,6 +26,9 @@ struct bytes impersonation_name(const struct actor *actor);
 struct bytes impersonation_format(
     struct arena *arena, struct bytes impersonator, struct bytes user);
 
+/* `name`, followed by the session name or the candidates that a mirror gives in a query's `who`. */
+struct bytes impersonation_add_hints(struct arena *arena, struct bytes name, const struct doc *who);
+
 /* The author in the "who" of a query's result: a controller, or a user in that form. */
 struct bytes impersonation_author(struct arena *arena, const struct doc *who);
 

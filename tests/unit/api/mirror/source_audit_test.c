@@ -112,3 +112,31 @@ TEST(an_unreadable_write_is_counted)
         ERR_OK);
     assert_int_equal(log.skipped, 1);
 }
+
+TEST(the_person_behind_a_role_or_a_proxy_is_kept)
+{
+    struct doc record;
+    struct source_audit_export log = {.on_record = keep_record, .data = &record};
+
+    assert_int_equal(
+        source_audit_export_decode(&log,
+            bytes_of_string(
+                "{\"stage\":\"ResponseComplete\",\"verb\":\"delete\",\"requestURI\":\"/a\","
+                "\"requestReceivedTimestamp\":\"1970-01-01T00:00:01Z\","
+                "\"stageTimestamp\":\"1970-01-01T00:00:02Z\",\"responseStatus\":{\"code\":200},"
+                "\"user\":{\"username\":\"admin\",\"extra\":{\"sessionName\":[\"ann\"]}}," SECRET
+                "}")),
+        ERR_OK);
+    yaml_doc_assert(&record, "{key: /secrets/shop/, change: delete, time: 2000, start: 1000, "
+                             "sessionName: ann, user: admin, manager: unknown, verb: delete}");
+    assert_int_equal(
+        source_audit_export_decode(&log,
+            bytes_of_string("{\"timestamp\":\"1970-01-01T00:00:02Z\",\"protoPayload\":{"
+                            "\"serviceName\":\"k8s.io\","
+                            "\"methodName\":\"a.delete\",\"resourceName\":\"core/v1/nodes/"
+                            "a\",\"authenticationInfo\":"
+                            "{\"principalEmail\":\"proxy\",\"authoritySelector\":\"bob\"}}}")),
+        ERR_OK);
+    assert_true(doc_is_equal(doc_lookup(&record, "user"), yaml_doc("bob")));
+    assert_true(doc_is_equal(doc_lookup(&record, "impersonator"), yaml_doc("proxy")));
+}

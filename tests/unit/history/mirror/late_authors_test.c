@@ -18,14 +18,14 @@ static bool is_by(struct late_authors *authors, const char *annotation, const ch
     struct origin origin = {0};
     const struct past_change change = {
         .key = bytes_of(key, sizeof key - 1), .header = &header, .origin = &origin};
-    struct doc record;
+    struct mirror_audit_author late;
 
     assert_int_equal(doc_msgpack_encode(yaml_doc("source.mirror.reckon.dev: %s", annotation),
                          DOC_WALK_AS_IS, &packed),
         ERR_OK);
     origin.annotations = buffer_bytes(&packed);
-    assert_int_equal(late_authors_find(authors, &change, yaml_doc_arena(), &record), ERR_OK);
-    return text_is(tree_text(&record, "user"), user);
+    assert_int_equal(late_authors_find(authors, &change, yaml_doc_arena(), &late), ERR_OK);
+    return text_is(tree_text(&late.record, "user"), user);
 }
 
 TEST(the_golden_batch_is_found_after_its_deletion)
@@ -48,6 +48,11 @@ TEST(the_golden_batch_is_found_after_its_deletion)
     assert_true(is_by(&authors, "8 600200 0", ""));
     assert_true(is_by(&authors, "7 1800200 0", "")); /* Another period, in the same cache slot. */
     assert_true(is_by(&authors, "7 600200 0", "ann"));
+    /* The change arrived late, and the source dated it. */
+    assert_true(is_by(&authors, "7 1800200 0 0 600000 999 0 0 1", "ann"));
+    assert_true(is_by(&authors, "7 600200 0 1 600000 999 0 0 1", ""));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 3 1", ""));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999", ""));
     late_authors_deinit(&authors);
     history_rig_deinit(&rig);
 }

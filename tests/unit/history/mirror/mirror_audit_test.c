@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/tree.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -15,45 +16,117 @@ static void add(struct mirror_audit *audit, const char *name, const char *fields
         ERR_OK);
 }
 
-static bool is_by(struct mirror_audit *audit, struct mirror_audit_change change, const char *user)
+/* A write in the given second. */
+static struct mirror_audit_write write_at(uint64_t second, const char *manager)
 {
-    struct doc record = doc_object();
+    return (struct mirror_audit_write){second * 1000, second * 1000 + 999,
+        mirror_audit_hash_manager(bytes_of_string(manager)), MIRROR_AUDIT_UPDATE,
+        MIRROR_AUDIT_NOT_STATUS};
+}
 
-    change.key = object_key_of("", "pods", "shop", "a");
-    change.change = change.change != NULL ? change.change : "update";
-    (void)mirror_audit_find(audit, &change, yaml_doc_arena(), &record);
-    return text_is(tree_text(&record, "user"), user);
+/* The change with the revision 7, as number `own` of `count` in the ninth second. */
+static struct mirror_audit_change one_of(uint32_t own, uint32_t count)
+{
+    struct mirror_audit_change change = {
+        .key = object_key_of("", "pods", "shop", "a"), .revision = 7, .own = own, .count = count};
+
+    for (uint32_t i = 0; i < count; i++) {
+        change.writes[i] = write_at(9, "helm");
+    }
+    return change;
+}
+
+/* `expected` is the user, or the candidates with a question mark after each. */
+static void assert_by(
+    struct mirror_audit *audit, struct mirror_audit_change change, const char *expected)
+{
+    const struct mirror_audit_author author = mirror_audit_find(audit, &change, yaml_doc_arena());
+    struct bytes text =
+        text_format(yaml_doc_arena(), "%.*s", TEXT_OF(tree_text(&author.record, "user")));
+
+    for (uint32_t i = 0; i < author.candidates.count; i++) {
+        text = text_format(yaml_doc_arena(), "%.*s%.*s?", TEXT_OF(text),
+            TEXT_OF(doc_bytes(&author.candidates.elements[i])));
+    }
+    assert_string_equal(text.size > 0 ? (const char *)text.base : "", expected);
 }
 
 TEST(a_revision_names_its_first_writer)
 {
     AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
 
     mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: delete, user: eve, revision: 7, time: 9070", 9100);
+    assert_by(&audit, change, "");
     add(&audit, "a", "change: update, user: ann, revision: 7, time: 9000", 9100);
     add(&audit, "a", "change: update, user: bob, revision: 7, time: 9050", 9100);
-    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, "ann"));
-    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 8, .seen_ms = 9000}, ""));
+    assert_by(&audit, change, "ann");
+    change.revision = 8;
+    assert_by(&audit, change, "");
 }
 
-TEST(without_a_revision_nobody_is_guessed)
+TEST(a_record_must_fit_the_time_the_manager_and_the_subresource)
 {
     AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
-    struct mirror_audit_change change = {
-        .revision = 7, .seen_ms = 9000, .manager = bytes_of_string("helm")};
+    struct mirror_audit_change change = one_of(0, 1);
 
     mirror_audit_init(&audit, seed);
-    add(&audit, "a", "change: update, user: ann, manager: helm, time: 9000", 9100);
     add(&audit, "a", "change: update, user: bob, manager: flux, time: 9000", 9100);
-    add(&audit, "a", "change: update, user: bob, manager: helm, time: 7000", 9100);
+    add(&audit, "a", "change: update, user: bob, manager: helm, start: 8900, time: 8999", 9100);
+    add(&audit, "a", "change: update, user: bob, manager: helm, start: 10000, time: 10001", 9100);
+    add(&audit, "a", "change: update, user: bob, subresource: status, time: 9100", 9100);
     add(&audit, "", "change: create, user: eve, manager: helm, time: 9000", 9100);
-    assert_true(is_by(&audit, change, "ann"));
-    add(&audit, "a", "change: update, user: bob, manager: helm, time: 9001", 9100);
-    assert_true(is_by(&audit, change, ""));
-    change.change = "create";
-    assert_true(is_by(&audit, change, ""));
+    assert_by(&audit, change, "");
+    add(&audit, "a", "change: update, user: ann, manager: helm, time: 9000", 9100);
+    assert_by(&audit, change, "ann");
+    change.writes[0].type = MIRROR_AUDIT_CREATE;
+    assert_by(&audit, change, "");
     change.is_generated = true;
-    assert_true(is_by(&audit, change, "eve"));
+    assert_by(&audit, change, "eve");
+}
+
+TEST(writes_in_one_second_are_told_apart_by_their_order)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: bob, start: 9200, time: 9210", 9900);
+    assert_by(&audit, one_of(0, 2), "bob?"); /* The other event is missing. */
+    assert_by(&audit, one_of(1, 2), "bob?");
+    add(&audit, "a", "change: update, user: ann, start: 9100, time: 9110", 9900);
+    add(&audit, "a", "change: update, user: ann, start: 9100, time: 9110", 9900);
+    assert_by(&audit, one_of(0, 2), "ann");
+    assert_by(&audit, one_of(1, 2), "bob");
+    assert_by(&audit, one_of(0, 1), "ann?bob?"); /* One request changed nothing. */
+    add(&audit, "a", "change: update, user: eve, start: 9205, time: 9220", 9900);
+    assert_by(&audit, one_of(0, 3), "ann");
+    assert_by(&audit, one_of(1, 3), "bob?eve?"); /* Their requests overlap. */
+}
+
+TEST(sessions_of_a_shared_role_are_different_users)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: admin, sessionName: ann, time: 9100", 9900);
+    add(&audit, "a", "change: update, user: admin, sessionName: bob, time: 9200", 9900);
+    assert_by(&audit, one_of(0, 1), "admin/ann?admin/bob?");
+}
+
+TEST(a_listed_update_is_named_only_if_no_record_can_be_missing)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.is_listed = true;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, revision: 7, time: 9500", 9900);
+    assert_by(&audit, change, "ann?");
+    audit.complete_ms = 1;
+    assert_by(&audit, change, "ann");
+    add(&audit, "a", "change: update, user: bob, revision: 6, time: 9100", 9900);
+    assert_by(&audit, change, "bob?ann?");
 }
 
 TEST(the_delay_follows_the_lateness_of_events)
@@ -66,21 +139,22 @@ TEST(the_delay_follows_the_lateness_of_events)
     add(&audit, "b", "time: 700000", 700000);
     add(&audit, "b", "time: 1400000", 1400000);
     assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);
-    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, ""));
+    assert_null(map_get(&audit.newest, bytes_of_string("/pods/shop/a")));
 }
 
 TEST(an_update_explains_a_creation_only_if_nothing_else_does)
 {
     AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
-    const struct mirror_audit_change change = {.change = "create", .seen_ms = 9000};
+    struct mirror_audit_change change = one_of(0, 1);
 
+    change.writes[0].type = MIRROR_AUDIT_CREATE;
     mirror_audit_init(&audit, seed);
     add(&audit, "a", "change: update, user: eve, time: 9000", 9100);
-    assert_true(is_by(&audit, change, ""));
+    assert_by(&audit, change, "");
     add(&audit, "a", "change: update, mayCreate: true, user: ann, time: 9000", 9100);
-    assert_true(is_by(&audit, change, "ann"));
+    assert_by(&audit, change, "ann");
     add(&audit, "a", "change: create, user: bob, time: 8990", 9100);
-    assert_true(is_by(&audit, change, "bob"));
+    assert_by(&audit, change, "bob");
 }
 
 TEST(unreadable_and_unmatched_records_are_counted)
@@ -92,8 +166,8 @@ TEST(unreadable_and_unmatched_records_are_counted)
     add(&audit, "a", "change: update, user: ann, revision: 7, time: 9000", 9100);
     add(&audit, "b", "change: update, user: bob, revision: 8, time: 9000", 9100);
     add(&audit, "c", "change: update, user: 'system:node:a', time: 9000", 9100);
-    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, "ann"));
-    mirror_audit_expire(&audit, 100000);
+    assert_by(&audit, one_of(0, 1), "ann");
+    mirror_audit_expire(&audit, 300000);
     assert_int_equal(audit.unreadable, 1);
     assert_int_equal(audit.unmatched, 1);
     assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Works out what two versions of an object reveal about the request that led from one to the other.
+ *
+ * The source dates a creation, a graceful deletion, and a write that sets a field, to the second.
+ * Any other change is only known to lie between the previous one and its own arrival.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef SERVER_MIRROR_MIRROR_WRITE_H
+#define SERVER_MIRROR_MIRROR_WRITE_H
+
+#include "history/mirror/mirror_audit.h"
+
+struct mirror_write_versions {
+    const struct doc *before, *after; /* Either may be NULL. */
+    uint64_t seen_ms;                 /* Wall time of the change's arrival. */
+    uint64_t missed_ms; /* If it may have been missed, the wall time since which; else 0. */
+    bool is_listed;
+};
+
+struct mirror_write {
+    struct mirror_audit_write request;
+    const struct doc *manager; /* An entry of the managedFields of `after`, or NULL. */
+    bool is_dated;             /* The period of `request` comes from the source. */
+    bool is_status_only;
+    bool ends_deletion; /* It continues a deletion, and so may have no request of its own. */
+};
+
+struct mirror_write mirror_write_describe(
+    const struct mirror_write_versions *versions, struct arena *arena);
+
+/* Whether a change without an author is the everyday work of the object's controller. */
+bool mirror_write_is_routine(const struct mirror_write *write,
+    const struct mirror_write_versions *versions, const struct object_key *key);
+
+#endif
