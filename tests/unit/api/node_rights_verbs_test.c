@@ -210,7 +210,7 @@ TEST_WITH(a_token_is_bound_only_to_a_pod_of_the_node, setup, teardown)
     assert_false(has_pod("n1", "p", "other", "bot"));
     assert_false(has_pod("n1", "p", uid, "admin"));
     expect("serviceaccounts", "default/bot", "get");
-    expect("serviceaccounts/token", "default/bot", "get create");
+    expect("serviceaccounts/token", "default/bot", "create");
     expect("serviceaccounts/token", "default/admin", NONE);
 }
 
@@ -288,7 +288,7 @@ TEST_WITH(a_node_reports_on_volumes_that_only_it_can_reach, setup, teardown)
         put("v1", "PersistentVolume", "v",
             FORMAT("nodeAffinity: {required: {nodeSelectorTerms: [%s]}}", terms[i]));
         expect("persistentvolumes", "v", i == 0 ? "get" : NONE);
-        expect("persistentvolumes/status", "v", i == 0 ? "get patch" : NONE);
+        expect("persistentvolumes/status", "v", i == 0 ? "patch" : NONE);
     }
 }
 
