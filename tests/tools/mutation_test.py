@@ -80,8 +80,8 @@ EXPECTED_TABLES = {'"x" => "y"': "get put put yy 1 3", '"y" => "x"': "get put pu
 def check_mutants(folder, text, unchanged, expected):
     source, program, log = Source("a.c", text), folder / "program", folder / "log"
     log.unlink(missing_ok=True)
-    subprocess.run([sys.argv[1], "-I", ROOT / "src", "-o", program, "-xc", "-"],
-                   input=source.instrumented(), text=True, check=True)
+    subprocess.run([sys.argv[1], "-Wall", "-Wextra", "-Werror", "-I", ROOT / "src", "-o", program,
+                    "-xc", "-"], input=source.instrumented(), text=True, check=True)
 
     def output(**variables):
         return subprocess.check_output([program], env=variables, text=True)

@@ -4,6 +4,7 @@
 import os
 import re
 import resource
+import shlex
 import subprocess
 import time
 from pathlib import Path
@@ -12,7 +13,8 @@ from typing import NamedTuple, Optional
 import sandbox
 
 LOG = Path("/dev/shm/mutants")
-MEMORY_MAX = 4 << 30
+# ASan reserves terabytes, so a resource limit cannot bound the memory.
+ASAN_OPTIONS = "hard_rss_limit_mb=4096:detect_leaks=0:symbolize=0"
 UNMUTATED_SECONDS_MAX = 60
 
 
@@ -25,15 +27,21 @@ class Case(NamedTuple):
     reaches: Optional[str] = None  # mutant IDs, one per line; None if it fails without a mutant
 
 
+def commands(ctest_file: str, pattern: str) -> dict[str, list[str]]:
+    """The tests that match, from a CTestTestfile.cmake. CTest lists no command before the build."""
+    tests = re.findall(r"^add_test\((?:\[=\[)?([\w/]+)\S* (.*)\)$", ctest_file, re.M)
+    return {name: shlex.split(words) for name, words in tests if re.search(pattern, name)}
+
+
 def passes(case: Case, seconds: float, cpu_seconds: float, **variables: str) -> bool:
     def set_limits() -> None:
         resource.setrlimit(resource.RLIMIT_CPU, (int(cpu_seconds), int(cpu_seconds)))
-        resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
     try:
         return subprocess.run(
-            case.command, env={"PATH": os.environ["PATH"], "RECKON_CASE": case.name, **variables},
+            case.command, env={"PATH": os.environ["PATH"], "ASAN_OPTIONS": ASAN_OPTIONS,
+                               "RECKON_CASE": case.name, **variables},
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             timeout=seconds, preexec_fn=set_limits, start_new_session=True).returncode == 0
     except subprocess.TimeoutExpired:

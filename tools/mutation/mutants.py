@@ -10,6 +10,7 @@ import hashlib
 import re
 from typing import Iterator, NamedTuple, Optional
 
+INCLUDE = '#include "../tools/mutation/mutant.h"\n'
 NOT_CODE = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"""
                       r"|^#(?:\\\n|[^\n])*", re.S | re.M)
 FUNCTION = re.compile(r"^\w[^;{}]*?[ *](\w+)\([^;{}]*\)\n(\{\n.*?^\})", re.S | re.M)
@@ -64,7 +65,8 @@ class Source:
 
     def instrumented(self) -> str:
         table = ", ".join(f"{{0x{mutant.id}}}" for mutant in self.mutants)
-        parts = ['#include "../tools/mutation/mutant.h"\n'
+        # The flag 3 marks a system header, for which the compiler gives no warnings.
+        parts = [f'# 1 "{self.path}" 3\n', INCLUDE,
                  f"static struct mutant mutants[] = {{{table}}};\n", *self.macros, "#line 1\n"]
         done = 0
         # The suffix of a table's name comes before any bracket that closes at the same place.

@@ -8,7 +8,6 @@ Exits with 1 if a mutant survives. See docs/internals/mutation-testing.md.
 import argparse
 import collections
 import hashlib
-import json
 import os
 import pickle
 import random
@@ -23,12 +22,14 @@ from pathlib import Path
 
 import cases
 import sandbox
-from mutants import Mutant, Source
+from mutants import INCLUDE, Mutant, Source
 
 ROOT = Path(__file__).resolve().parents[2]
 # build/mutation is mounted here, so that the sandbox's /tmp cannot hide it.
 WORK = Path("/media")
-COPY, BUILD, STATE = WORK / "source", WORK / "build", WORK / "state"
+COPY, STATE = WORK / "source", WORK / "state"
+# With the same relative paths and flags as build/dev, ccache has every file without mutants.
+BUILD = COPY / "build/dev"
 OPERATORS = ["drop", "negate", "check", "loop", "call", "table"]
 
 # For each test: a hash of its source, and its cases.
@@ -64,11 +65,17 @@ def changed_lines(diff: str) -> dict[str, set[int]]:
     return {path: numbers for path, numbers in lines.items() if numbers}
 
 
-def build(sources: dict[str, Source]) -> None:
-    """Update the instrumented copy of the work tree, and build it."""
+def instrumented_paths() -> set[str]:
+    """The sources that earlier runs have instrumented, if they still exist."""
+    paths = (str(path.relative_to(COPY)) for path in COPY.glob("src/**/*.c")
+             if INCLUDE in path.read_text())
+    return {path for path in paths if (ROOT / path).exists()}
+
+
+def update_copy(sources: dict[str, Source]) -> None:
     names = output_of("git", "ls-files", "-z", "-co", "--exclude-standard").split("\0")
     for path in COPY.rglob("*.[ch]"):
-        if not (ROOT / path.relative_to(COPY)).exists():
+        if not path.is_relative_to(BUILD) and not (ROOT / path.relative_to(COPY)).exists():
             path.unlink()
     for name in (name for name in names if (ROOT / name).is_file()):
         source, copy = ROOT / name, COPY / name
@@ -79,26 +86,31 @@ def build(sources: dict[str, Source]) -> None:
             shutil.copymode(source, copy)
     if not (WORK / "shared").is_symlink():
         (WORK / "shared").symlink_to(ROOT.parent / "shared")  # the optional public test data
+
+
+def build(pattern: str, jobs: int) -> dict[str, list[str]]:
+    """Build the tests that match, and return their commands."""
+    os.environ["CCACHE_BASEDIR"] = str(WORK)
     if not (BUILD / "build.ninja").exists():
         print("building in build/mutation; the first time takes several minutes", flush=True)
-        output_of("cmake", "-S", COPY, "-B", BUILD, "--preset", "release", "-DRECKON_QUICK=ON",
-                  "-DCMAKE_C_FLAGS=-Werror=implicit-function-declaration",
-                  "-DCMAKE_C_COMPILER_LAUNCHER=", "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld")
-    output_of("ninja", "-C", BUILD, "--quiet", "-k", "10", "reckon", "unit_tests")
+        output_of("cmake", "-S", COPY, "--preset", "dev")
+    output_of("ninja", "-C", BUILD, "build.ninja")
+    commands = cases.commands((BUILD / "tests/unit/CTestTestfile.cmake").read_text(), pattern)
+    if not commands:
+        raise OSError("CMake has no unit test that matches; is cmocka installed?")
+    output_of("ninja", "-C", BUILD, "--quiet", "-j", jobs, "-k", "10",
+              *{Path(command[0]).name for command in commands.values()})
+    return commands
 
 
-def record(pool: Executor, records: Records, pattern: str) -> Records:
+def record(pool: Executor, records: Records, commands: dict[str, list[str]]) -> Records:
     """Run the new and changed tests without a mutant."""
-    listing = output_of("ctest", "--test-dir", BUILD / "tests/unit", "--show-only=json-v1")
-    current, jobs = {}, []
-    for test in json.loads(listing[listing.index("{"):])["tests"]:
-        name = test["name"]
+    current, jobs = dict(records), []
+    for name, command in commands.items():
         source = (COPY / f"tests/unit/{name}_test.c").read_text()
         digest = hashlib.sha256(source.encode()).hexdigest()
-        if name in records and records[name][0] == digest:
-            current[name] = records[name]
-        elif re.search(pattern, name):
-            jobs.append((name, digest, pool.submit(cases.record, name, test["command"], source)))
+        if name not in records or records[name][0] != digest:
+            jobs.append((name, digest, pool.submit(cases.record, name, command, source)))
     for name, digest, job in jobs:
         current[name] = digest, job.result()
         for case in job.result():
@@ -184,9 +196,7 @@ def main() -> int:
                                     "src/*.c")) if arguments.diff else {}
     paths = set(lines).union(*(areas.get(target, [os.path.relpath(target, ROOT)])
                                for target in arguments.targets))
-    # All areas are always instrumented, so that they share one build and one record.
-    sources = {path: Source(path, (ROOT / path).read_text())
-               for path in paths.union(*areas.values())}
+    sources = {path: Source(path, (ROOT / path).read_text()) for path in paths}
     mutants = [one for path in sorted(paths) for one in sources[path].mutants
                if one.operator in arguments.operators and (not lines or one.line in lines[path])]
     total = len(mutants)
@@ -202,7 +212,11 @@ def main() -> int:
     sandbox.mount(str(ROOT / "build/mutation"), str(WORK), sandbox.MS_BIND)
     with ProcessPoolExecutor(arguments.jobs, get_context("fork")) as pool:
         pool.submit(int).result()  # Fork the workers while this process is small.
-        build(sources)
+        # Sources stay instrumented, so that runs with different targets share a build and a record.
+        sources |= {path: Source(path, (ROOT / path).read_text())
+                    for path in instrumented_paths() - paths}
+        update_copy(sources)
+        commands = build(arguments.tests, arguments.jobs)
         known, records, tried, caught = (
             pickle.loads(STATE.read_bytes()) if STATE.exists() else (set(), {}, {}, set()))
         if not arguments.resume:
@@ -216,8 +230,8 @@ def main() -> int:
             else:
                 known, records = built, {}
         try:
-            records = record(pool, records, arguments.tests)
-            used = {name: one for name, one in records.items() if re.search(arguments.tests, name)}
+            records = record(pool, records, commands)
+            used = {name: records[name] for name in commands}
             try_mutants(pool, mutants, used, arguments.budget, tried, caught)
         finally:
             STATE.write_bytes(pickle.dumps((known, records, tried, caught)))
