@@ -189,6 +189,10 @@ static void a_slow_node_slows_the_client_down(void **cmocka_state)
     }
     posix_world_run_for(&place->rig.world, 300);
     assert_true(env_stream_queued(place->client) > LARGE - BUFFERS_MAX);
+    /* Once the node reads again, everything arrives. */
+    buffer_clear(&place->heard);
+    env_stream_read_start(place->node.stream, on_read, place);
+    posix_world_run_until(&place->rig.world, &place->heard_size, LARGE);
 }
 
 static void a_client_that_vanishes_lets_the_node_go(void **cmocka_state)

@@ -43,3 +43,20 @@ TEST(only_a_volume_from_before_the_restore_needs_its_directory)
     assert_int_equal(lost_volume_check(env, dir, volume(9, "persistent/b"), NULL), ERR_GONE);
     assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
 }
+
+TEST(a_damaged_incarnation_file_counts_as_none)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    static const char *const contents[] = {"10500\n", "105x0\n"};
+    char dir[] = "/tmp/reckon-lost-XXXXXX";
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(
+            data_dir_write(env, dir, DATA_FILE_INCARNATION, bytes_of_string(contents[i]), NULL),
+            ERR_OK);
+        assert_int_equal(lost_volume_read_incarnation(env, dir), i == 0 ? 10500 : 0);
+    }
+    assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
+}

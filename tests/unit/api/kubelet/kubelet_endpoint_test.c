@@ -3,7 +3,9 @@
 
 #include "api/backend/backend.h"
 #include "base/auto.h"
+#include "support/case_text.h"
 #include "support/kubelet_rig.h"
+#include "support/packed.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -69,4 +71,36 @@ TEST(the_name_of_the_kubelet_client_must_match_exactly)
     assert_true(kubelet_endpoint_allows(&user, &action));
     user.name = bytes_of_string(KUBELET_CLIENT_NAME "-2");
     assert_false(kubelet_endpoint_allows(&user, &action));
+}
+
+TEST(a_node_has_a_kubelet_only_if_it_names_another_runtime)
+{
+    static const char *const rows[] = {"", "reckon://1", "containerd://1.7"};
+    const struct object_key key = object_key_of("", "nodes", "", "n1");
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
+    struct object_key_bytes encoded;
+
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    FOR_ROWS (rows) {
+        struct object *node =
+            object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
+                .uid = (const uint8_t *)"0123456789abcdef",
+                .created_revision = 2,
+                .revision = 2,
+                .body = packed(&body, PRINTED("{'status':{'nodeInfo':{'architecture':'amd64',"
+                                              "'containerRuntimeVersion':'%s'}}}",
+                                          rows[row]))});
+        const bool exists = kubelet_endpoint_exists(node);
+
+        object_unref(node);
+        ASSERT_ROW(exists == (row == 2));
+    }
+}
+
+TEST(an_address_without_a_port_gets_no_tls_context)
+{
+    struct tls_context *tls = NULL;
+
+    assert_int_not_equal(
+        kubelet_endpoint_tls(&(struct kubelet_settings){0}, "n1.example", &tls, NULL), ERR_OK);
 }

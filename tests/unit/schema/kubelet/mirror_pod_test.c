@@ -71,3 +71,11 @@ TEST(a_mirror_pod_gives_its_node_no_access)
         "metadata.labels"));
     kubelet_rig_ask(&rig, 403, "GET", "/api/v1/namespaces/default/secrets/s", NODE, "");
 }
+
+TEST(a_resource_claim_is_a_reference_but_not_a_credential)
+{
+    const struct doc *pod = yaml_doc("{spec: {resourceClaims: [{name: gpu}]}}");
+
+    assert_string_equal(mirror_pod_reference(pod), "resourceclaims");
+    assert_null(mirror_pod_credential(pod));
+}

@@ -15,3 +15,17 @@ TEST(nodes_describe_themselves_but_take_no_roles)
         assert_false(node_label_is_self_assignable(bytes_of_string(cases[i][1])));
     }
 }
+
+/* The labels that Kubernetes' NodeRestriction allows by name. */
+TEST(a_node_may_set_each_well_known_label)
+{
+    static const char *const keys[] = {"kubernetes.io/hostname", "kubernetes.io/arch",
+        "kubernetes.io/os", "beta.kubernetes.io/instance-type", "node.kubernetes.io/instance-type",
+        "failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone",
+        "topology.kubernetes.io/region", "topology.kubernetes.io/zone", "beta.kubernetes.io/arch",
+        "beta.kubernetes.io/os"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        assert_true(node_label_is_self_assignable(bytes_of_string(keys[i])));
+    }
+}

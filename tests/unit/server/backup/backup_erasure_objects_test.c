@@ -2,6 +2,7 @@
 /* Erasures in a copy of the golden backup. Its first timeline has a snapshot with one part. */
 #include "server/backup/backup_erasure.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/images/folder_linux.h"
@@ -138,7 +139,8 @@ static void add_mask(void)
 
 TEST_WITH(a_snapshot_is_replaced_once_with_its_hashes, setup, teardown)
 {
-    const struct backup_name hashes = backup_name_part(&snapshot, 1);
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_name hashes = backup_name_part(&snapshot, 1), copied = later(hashes, 1);
 
     add_mask();
     put_junk(hashes);
@@ -147,8 +149,10 @@ TEST_WITH(a_snapshot_is_replaced_once_with_its_hashes, setup, teardown)
     for (int i = 0; i < 2; i++) {
         assert_int_equal(erase(false, ERR_OK), i == 0);
         assert_false(has(snapshot) || has(part) || has(hashes));
-        assert_true(has(later(snapshot, 1)) && has(later(part, 1)) && has(later(hashes, 1)));
+        assert_true(has(later(snapshot, 1)) && has(later(part, 1)) && has(copied));
     }
+    assert_int_equal(backup_files_read(&backup.files, &copied, &content), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&content), bytes_of_string("junk")));
 }
 
 TEST_WITH(similar_objects_are_neither_parts_nor_copies_of_the_snapshot, setup, teardown)
@@ -249,6 +253,34 @@ TEST_WITH(retention_may_delete_a_contained_segment_after_the_listing, setup, tea
     remove_object(segment);
     assert_int_equal(erase(false, ERR_OK), 1);
     assert_int_equal(backup.error.code, ERR_OK);
+}
+
+TEST_WITH(only_a_segment_can_contain_a_missing_one, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    struct backup_name other = part;
+
+    other.index = segment.index + 1;
+    put_junk(other);
+    add_value(5);
+    remove_object(segment);
+    assert_int_equal(erase(false, ERR_NOT_FOUND), 0);
+}
+
+TEST_WITH(a_damaged_segment_is_reported_even_if_another_contains_it, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    struct backup_store *store = backup.files.store;
+    struct backup_name longer = segment;
+    char text[BACKUP_NAME_SIZE];
+
+    longer.index++;
+    copy(&backup.files, segment, longer);
+    reload();
+    backup_name_write(&segment, text);
+    assert_int_equal(store->ops->put(store, text, bytes_of_string("junk"), NULL), ERR_OK);
+    add_value(5);
+    assert_int_equal(erase(false, ERR_CORRUPT), 1);
 }
 
 TEST_WITH(a_deleted_segment_may_end_with_the_one_that_contains_it, setup, teardown)
@@ -394,6 +426,30 @@ TEST_WITH(the_replacements_of_an_earlier_erasure_are_not_deleted, setup, teardow
     replace_ops()->probe = probe_deleted;
     assert_int_equal(erase(false, ERR_OK), 1);
     assert_true(has(segment) && has(later(snapshot, 1)));
+}
+
+static char without_versions[BACKUP_NAME_SIZE];
+
+static enum err note_erased_versions(
+    struct backup_store *store, const char *name, struct backup_kept *kept, struct error *error)
+{
+    (void)store;
+    (void)kept;
+    (void)error;
+    (void)snprintf(without_versions, sizeof without_versions, "%s", name);
+    return ERR_OK;
+}
+
+TEST_WITH(the_versions_of_a_rewritten_segment_are_erased, setup, teardown)
+{
+    const struct backup_name segment = last(BACKUP_LOG);
+    char text[BACKUP_NAME_SIZE];
+
+    add_value(5);
+    replace_ops()->erase_versions = note_erased_versions;
+    assert_int_equal(erase(false, ERR_OK), 1);
+    backup_name_write(&segment, text);
+    assert_string_equal(without_versions, text);
 }
 
 static unsigned downloads;

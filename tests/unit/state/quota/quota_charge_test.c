@@ -125,6 +125,19 @@ TEST(commands_may_differ_only_in_the_preconditions_of_charges)
     assert_false(is_same(charge_of(add_one, 4711), renamed));
     assert_false(is_same(charge_of(set_one, 4711), charge_of(set_one, 0)));
     assert_false(quota_charge_is_same_command(bytes_of(NULL, 0), add_one));
+    assert_false(quota_charge_is_same_command(add_one, bytes_of(NULL, 0)));
+}
+
+TEST(an_amount_is_found_among_others)
+{
+    AUTO(buffer_deinit) struct buffer buffer = {.size_max = 1024};
+    const struct bytes amounts = packed(&buffer, "{'cpu':'1','memory':'many','pods':'3'}");
+    struct quantity amount;
+
+    assert_true(quota_charge_find(amounts, bytes_of_string("pods"), &amount));
+    assert_int_equal(quantity_units(&amount), 3);
+    assert_false(quota_charge_find(amounts, bytes_of_string("memory"), &amount));
+    assert_false(quota_charge_find(amounts, bytes_of_string("storage"), &amount));
 }
 
 /* Every later release must compute the same bytes from this entry. */

@@ -355,6 +355,31 @@ TEST_WITH(a_resource_that_the_quota_lacks_has_no_room, setup, teardown)
     assert_outcomes("+-");
 }
 
+TEST_WITH(concurrent_releases_succeed_on_an_exceeded_quota, setup, teardown)
+{
+    append(put("q", 3, 9));
+    assert_outcomes("+");
+    append(charge("q", revision_of("q"), -1));
+    append(charge("q", revision_of("q"), -1));
+    assert_outcomes("++");
+}
+
+TEST_WITH(a_resource_with_an_unreadable_usage_has_no_room, setup, teardown)
+{
+    append(operation_of(OPERATION_PUT, "q",
+        "{'spec':{'hard':{'cpu':'9','pods':'9'}},'status':{'used':{'cpu':'0','pods':'many'}}}"));
+    assert_outcomes("+");
+    for (int i = 0; i < 2; i++) {
+        struct operation both = charge("q", revision_of("q"), 1);
+
+        both.payload = operation_of(
+            OPERATION_DELTA, "q", "{'status':[2,{'used':[2,{'cpu':[4,'1'],'pods':[4,'1']}]}]}")
+                           .payload;
+        append(both);
+    }
+    assert_outcomes("+-");
+}
+
 TEST_WITH(running_out_of_memory_refuses_the_command, setup, teardown)
 {
     const struct buffer *body;
