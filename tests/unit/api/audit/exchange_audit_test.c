@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
 
+#include "base/auto.h"
+#include "security/user_tokens.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
 
@@ -93,6 +95,27 @@ TEST_WITH(a_deletion_that_also_lists_a_terminating_secret_is_audited, begin, end
     ask("POST", secrets, "", "{\"metadata\":{\"name\":\"other\"}}", 201);
     ask("DELETE", secrets, "", "", 200);
     assert_true(is_told("\xa4verb\xa4list"));
+}
+
+TEST_WITH(the_name_of_a_server_or_node_alone_does_not_evade_the_audit, begin, end)
+{
+    static const char secrets[] = "/api/v1/namespaces/default/secrets";
+    AUTO(user_tokens_destroy) struct user_tokens *tokens = NULL;
+
+    assert_int_equal(
+        user_tokens_parse(bytes_of_string("a,server:bob,1,system:masters\n"
+                                          "b,system:node:bob,2,system:masters\n"
+                                          "c,system:node:n1,3,\"system:masters,system:nodes\"\n"),
+            &tokens, NULL),
+        ERR_OK);
+    front_set_user_tokens(rig.front, tokens);
+    ask("GET", secrets, "Authorization: Bearer a\r\n", "", 200);
+    assert_true(is_told("\xa4verb\xa4list"));
+    ask("GET", secrets, "Authorization: Bearer b\r\n", "", 200);
+    assert_true(is_told("\xa4verb\xa4list"));
+    ask("GET", secrets, "Authorization: Bearer c\r\n", "", 200);
+    assert_int_equal(rig.access.size, 0);
+    front_set_user_tokens(rig.front, NULL);
 }
 
 /* The log accepts only UTF-8, but an invalid name must not keep a request from being audited. */
