@@ -30,7 +30,7 @@ KEPT = [*(path_of(kind, "shop") for kind in (
 # A kubectl wrapper for reckon import that fails after a set number of write requests.
 KUBECTL = """#!/bin/sh
 for last; do :; done
-if [ -f "$last" ] && ! grep -q '"dryRun":true' "$last"; then
+if [ "$last" = - ] && ! grep -q '"dryRun":true' /proc/$$/fd/0; then
     echo >> written
     [ "$(wc -l < written)" -le "$(cat limit)" ] || exit 1
 fi

@@ -101,6 +101,18 @@ def check_credentials(source, folder):
         expect(says in said and not mirror.data.exists(), "a refusal with %r" % says)
 
 
+def check_without_mirror(source):
+    """Kubernetes responds with 404 to its administrator, and with 403 to other users."""
+    admin = {"client-certificate": str(source.cert), "client-key": str(source.key)}
+    for user, words in ((admin, "history ns/shop"), ({"token": "ann-token"}, "undelete ns/a")):
+        done = subprocess.run(
+            [sys.argv[1], *words.split(), "--kubeconfig", source.kubeconfig("other", user)],
+            env=dict(os.environ, PATH=harness.machine.path()), capture_output=True, text=True,
+            timeout=TIMEOUT_S, check=False)
+        expect(done.returncode == 1 and 'run "reckon mirror --kubeconfig' in done.stderr,
+               "advice to start a mirror: " + done.stderr)
+
+
 def expect_no_secrets(mirror):
     said = mirror.run("mirror", "status")
     expect("Secrets:  not recorded" in said and "secrets" not in said, "no problem with Secrets")
@@ -581,6 +593,7 @@ def main():
         source.begin(1)
         prepare(source)
         check_credentials(source, folder)
+        check_without_mirror(source)
         proxy = outbound_proxy.start(source)
         check_load_balancer(source, folder, proxy)
         outbound_proxy.check_clients(source, folder, proxy)

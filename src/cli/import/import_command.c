@@ -32,15 +32,13 @@ struct importing {
 static enum err check_target(struct importing *importing)
 {
     struct doc version;
-    struct bytes text;
     enum err err = kubectl_call_raw(&importing->call, "/version", bytes_of(NULL, 0),
         &importing->arena, &version, &importing->error);
 
     if (err != ERR_OK) {
         return err;
     }
-    text = tree_text(&version, "gitVersion");
-    return text.size > 0 && memmem(text.base, text.size, "+reckon", strlen("+reckon")) != NULL
+    return kubectl_call_is_reckon(&version)
                ? ERR_OK
                : error_set(&importing->error, ERR_INVALID,
                      "the cluster to import into is not reckon: choose it with --kubeconfig, "

@@ -2,67 +2,66 @@
 #include "cli/history/kubectl/kubectl_call.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
-#include "base/uuid.h"
 #include "cli/access/admin_api.h"
+#include "cli/history/kubectl/memory_file_linux.h"
 #include "schema/tree.h"
-#include "server/data_dir.h"
 
-enum { ARGS_MAX = 64, PATH_SIZE = 128, FORWARD_MS = 100 };
+enum { ARGS_MAX = 64, STREAMS_COUNT = 3, FORWARD_MS = 100 };
 
-/* One kubectl invocation. The request and response can be large, so they go through files. */
-struct run {
-    struct env *env;
-    const char *args[ARGS_MAX];
-    int count;
-    char dir[PATH_SIZE], request[PATH_SIZE], response[PATH_SIZE], errors[PATH_SIZE];
-    size_t forwarded; /* Bytes of kubectl's standard error that were copied to ours. */
-    bool is_unreachable, is_quiet;
-    const char *output; /* The file that receives kubectl's standard output. */
-    int exit_code;      /* -1 if kubectl was killed by a signal. */
+/* What to run kubectl with. */
+struct invocation {
+    const struct kubectl_call *call;
+    const char *const *words;
+    struct bytes input;
+    struct buffer *output;   /* NULL: discard it, or write it to the file below. */
+    const char *output_file; /* May be NULL. */
+    bool may_repeat;         /* The caller runs kubectl again after a 401. */
 };
 
-static void add(struct run *run, const char *flag, const char *value)
-{
-    if (value != NULL) {
-        run->args[run->count++] = flag;
-        run->args[run->count++] = value;
-    }
-}
+/* What kubectl's messages say about a failure. Its exit code is always 1. */
+struct failure {
+    bool is_unreachable;
+    bool is_unauthorized;
+    bool is_unknown_path; /* The server does not have the path, or grants no access to it. */
+};
 
-static enum err begin(struct run *run, const struct kubectl_call *call, struct error *error)
-{
-    uint8_t uuid[UUID_SIZE];
-    char name[UUID_TEXT_SIZE + 1];
-    enum err err = env_posix_create(&run->env);
-
-    if (err == ERR_OK) {
-        uuid_make(run->env, uuid);
-        uuid_write(uuid, name);
-        (void)snprintf(run->dir, sizeof run->dir, "/tmp/reckon-%s", name);
-        (void)snprintf(run->request, sizeof run->request, "/tmp/reckon-%s/request", name);
-        (void)snprintf(run->response, sizeof run->response, "/tmp/reckon-%s/answer", name);
-        (void)snprintf(run->errors, sizeof run->errors, "/tmp/reckon-%s/errors", name);
-        err = env_dir_make(run->env, run->dir);
-    }
-    run->output = run->response;
-    run->is_quiet = call->is_quiet;
-    run->args[run->count++] = "kubectl";
-    add(run, "--kubeconfig", call->kubeconfig);
-    add(run, "--context", call->context);
-    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", run->dir, err_text(err));
-}
+/* One kubectl process. Requests and responses can hold Secrets, so they never reach a disk. */
+struct run {
+    const struct invocation *invocation;
+    struct env *env;
+    int streams[STREAMS_COUNT];
+    size_t forwarded; /* Bytes of kubectl's standard error that were handled. */
+    struct failure failure;
+    int exit_code; /* -1 if kubectl was killed by a signal. */
+};
 
 static void end(struct run *run)
 {
-    if (run->env != NULL) {
-        (void)!data_dir_remove(run->env, run->dir, NULL);
+    for (int i = 0; i < STREAMS_COUNT; i++) {
+        memory_file_close(&run->streams[i]);
     }
     env_posix_destroy(&run->env);
+}
+
+static enum err begin(struct run *run)
+{
+    const struct invocation *invocation = run->invocation;
+    enum err err = env_posix_create(&run->env);
+
+    if (err == ERR_OK && invocation->input.size > 0) {
+        err = memory_file_create(invocation->input, &run->streams[STDIN_FILENO]);
+    }
+    if (err == ERR_OK && invocation->output != NULL) {
+        err = memory_file_create(bytes_of(NULL, 0), &run->streams[STDOUT_FILENO]);
+    }
+    return err == ERR_OK ? memory_file_create(bytes_of(NULL, 0), &run->streams[STDERR_FILENO])
+                         : err;
 }
 
 static void on_exited(void *data, int exit_code, int signal)
@@ -73,37 +72,73 @@ static void on_exited(void *data, int exit_code, int signal)
     env_posix_stop(run->env);
 }
 
-/* kubectl's exit code is always 1, so only its messages show that no server was reached. They are
- * forwarded while it runs, because a login plugin may print a prompt. */
+static const uint8_t *find(struct bytes text, const char *part)
+{
+    return text.size > 0 ? memmem(text.base, text.size, part, strlen(part)) : NULL;
+}
+
+/* kubectl's messages are forwarded while it runs, because a login plugin may print a prompt. */
 static void forward_errors(void *data)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     struct run *run = data;
-    struct bytes line;
+    struct failure *failure = &run->failure;
+    const uint8_t *unauthorized;
+    struct bytes fresh, line;
 
-    if (run->is_quiet || data_dir_read_path(run->env, run->errors, &text, NULL) != ERR_OK ||
+    if (memory_file_read(run->streams[STDERR_FILENO], &text) != ERR_OK ||
         text.size <= run->forwarded) {
         return;
     }
-    (void)fprintf(stderr, "%.*s", TEXT_OF(buffer_rest(&text, run->forwarded, SIZE_MAX)));
+    fresh = buffer_rest(&text, run->forwarded, SIZE_MAX);
     run->forwarded = text.size;
+    unauthorized = find(fresh, "error: You must be logged in to the server");
+    failure->is_unauthorized |= unauthorized != NULL;
+    if (unauthorized != NULL && run->invocation->may_repeat) {
+        fresh.size = (size_t)(unauthorized - fresh.base);
+    }
+    if (!run->invocation->call->is_quiet) {
+        (void)fprintf(stderr, "%.*s", TEXT_OF(fresh));
+    }
     for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &line);) {
-        run->is_unreachable |= text_begins(line, "The connection to the server ") ||
-                               text_begins(line, "Unable to connect to the server: dial ");
+        failure->is_unreachable |= text_begins(line, "The connection to the server ") ||
+                                   text_begins(line, "Unable to connect to the server: dial ");
+        failure->is_unknown_path |=
+            find(line, "the server could not find the requested resource") != NULL ||
+            (text_begins(line, "Error from server (Forbidden)") && find(line, " path \"") != NULL);
     }
 }
 
-/* Run kubectl and wait for it to exit. */
-static enum err execute(struct run *run, struct error *error)
+static void add(const char **args, int *count, const char *flag, const char *value)
 {
-    struct env_process_options options = {.path = "kubectl",
-        .args = run->args,
-        .stdio = {-1, -1, -1},
-        .files = {NULL, run->output, run->errors}};
-    struct env_process *process = NULL;
-    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
-    enum err err = env_timer_create(run->env, forward_errors, run, &timer);
+    if (value != NULL) {
+        args[(*count)++] = flag;
+        args[(*count)++] = value;
+    }
+}
 
+static enum err spawn_and_wait(struct run *run, struct error *error)
+{
+    const struct invocation *invocation = run->invocation;
+    const char *args[ARGS_MAX] = {"kubectl"};
+    const struct env_process_options options = {.path = args[0],
+        .args = args,
+        .stdio = {run->streams[0], run->streams[1], run->streams[2]},
+        .files = {NULL, invocation->output_file, NULL}};
+    AUTO(env_process_destroy) struct env_process *process = NULL;
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+    int count = 1;
+    enum err err;
+
+    add(args, &count, "--kubeconfig", invocation->call->kubeconfig);
+    add(args, &count, "--context", invocation->call->context);
+    for (const char *const *word = invocation->words; *word != NULL; word++) {
+        if (count == ARGS_MAX - 1) {
+            return error_set(error, ERR_TOO_MANY, "too many arguments for kubectl");
+        }
+        args[count++] = *word;
+    }
+    err = env_timer_create(run->env, forward_errors, run, &timer);
     if (err == ERR_OK) {
         err = env_process_spawn(run->env, &options, on_exited, run, &process, error);
     }
@@ -112,53 +147,106 @@ static enum err execute(struct run *run, struct error *error)
     }
     env_timer_start(timer, FORWARD_MS, FORWARD_MS);
     env_posix_run(run->env);
-    env_process_destroy(&process);
     forward_errors(run);
-    if (run->exit_code != 0 && run->is_unreachable) {
-        return error_set(error, ERR_UNAVAILABLE, "no server is reachable");
-    }
-    return run->exit_code == 0 ? ERR_OK : error_set(error, ERR_REFUSED, "kubectl failed");
+    return ERR_OK;
 }
 
-/* Run kubectl and decode its output as JSON. */
-static enum err finish(
-    struct run *run, struct arena *arena, struct doc *out_answer, struct error *error)
+/* Run kubectl and wait for it to exit. On ERR_REFUSED, `error` is left for explain() to set. */
+static enum err execute(
+    const struct invocation *invocation, struct failure *out_failure, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
-    struct bytes copy;
-    enum err err = execute(run, error);
+    AUTO(end) struct run run = {.invocation = invocation, .streams = {-1, -1, -1}};
+    enum err err = begin(&run);
 
-    if (err == ERR_OK) {
-        err = data_dir_read_path(run->env, run->response, &text, error);
+    if (err != ERR_OK) {
+        return error_set(error, err, "cannot run kubectl: %s", err_text(err));
     }
+    err = spawn_and_wait(&run, error);
     if (err != ERR_OK) {
         return err;
     }
-    copy = bytes_of(arena_copy(arena, buffer_bytes(&text)), text.size);
+    if (run.exit_code != 0) {
+        *out_failure = run.failure;
+        return ERR_REFUSED;
+    }
+    if (invocation->output != NULL) {
+        err = memory_file_read(run.streams[STDOUT_FILENO], invocation->output);
+    }
+    return err == ERR_OK
+               ? ERR_OK
+               : error_set(error, err, "cannot read the output of kubectl: %s", err_text(err));
+}
+
+static enum err explain(const struct failure *failure, struct error *error)
+{
+    return failure->is_unreachable ? error_set(error, ERR_UNAVAILABLE, "no server is reachable")
+                                   : error_set(error, ERR_REFUSED, "kubectl failed");
+}
+
+static enum err decode(
+    const struct buffer *text, struct arena *arena, struct doc *out_doc, struct error *error)
+{
+    struct bytes copy = bytes_of(arena_copy(arena, buffer_bytes(text)), text->size);
+
     return copy.base == NULL ? error_set(error, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY))
-                             : doc_json_decode(copy, arena, out_answer, error);
+                             : doc_json_decode(copy, arena, out_doc, error);
+}
+
+static bool is_plain_kubernetes(struct kubectl_call call)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
+    const char *const words[] = {"get", "--raw", "/version", NULL};
+    struct error ignored = {0};
+    struct doc version;
+
+    call.is_quiet = true;
+    return kubectl_call_read(&call, words, &text, &ignored) == ERR_OK &&
+           decode(&text, &arena, &version, &ignored) == ERR_OK &&
+           tree_text(&version, "gitVersion").size > 0 && !kubectl_call_is_reckon(&version);
+}
+
+/* Send one request with `kubectl VERB --raw`. After a 401 the server has done nothing, and kubectl
+ * has told its credential plugin to renew, so the request is sent once more. */
+static enum err request(
+    struct invocation invocation, const char *verb, const char *path, struct error *error)
+{
+    const char *const words[] = {
+        verb, "--raw", path, invocation.input.size > 0 ? "-f" : NULL, "-", NULL};
+    struct failure failure = {0};
+    enum err err;
+
+    invocation.words = words;
+    invocation.may_repeat = true;
+    err = execute(&invocation, &failure, error);
+    if (err == ERR_REFUSED && failure.is_unauthorized) {
+        invocation.may_repeat = false;
+        err = execute(&invocation, &failure, error);
+    }
+    if (err != ERR_REFUSED) {
+        return err;
+    }
+    if (failure.is_unknown_path && text_begins(bytes_of_string(path), "/record/") &&
+        !invocation.call->is_quiet && is_plain_kubernetes(*invocation.call)) {
+        return error_set(error, ERR_INVALID,
+            "this cluster is not reckon and keeps no history. To record it, run \"reckon mirror "
+            "--kubeconfig FILE --data DIR\", and then use this command with --data DIR");
+    }
+    return explain(&failure, error);
 }
 
 enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, struct bytes body,
     struct arena *arena, struct doc *out_answer, struct error *error)
 {
-    AUTO(end) struct run run = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     enum err err;
 
     if (call->data != NULL) {
         return admin_api_call(call->data, path, body, arena, out_answer, error);
     }
-    err = begin(&run, call, error);
-    if (err == ERR_OK && body.size > 0) {
-        err = data_dir_write_path(run.env, run.request, body, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    run.args[run.count++] = body.size > 0 ? "create" : "get";
-    add(&run, "--raw", path);
-    add(&run, "-f", body.size > 0 ? run.request : NULL);
-    return finish(&run, arena, out_answer, error);
+    err = request((struct invocation){.call = call, .input = body, .output = &text},
+        body.size > 0 ? "create" : "get", path, error);
+    return err == ERR_OK ? decode(&text, arena, out_answer, error) : err;
 }
 
 enum err kubectl_call_run(
@@ -170,46 +258,23 @@ enum err kubectl_call_run(
 enum err kubectl_call_read(const struct kubectl_call *call, const char *const *words,
     struct buffer *out, struct error *error)
 {
-    AUTO(end) struct run run = {0};
-    enum err err = begin(&run, call, error);
+    const struct invocation invocation = {.call = call, .words = words, .output = out};
+    struct failure failure = {0};
+    enum err err = execute(&invocation, &failure, error);
 
-    for (; *words != NULL; words++) {
-        if (run.count == ARGS_MAX - 1) {
-            return error_set(error, ERR_TOO_MANY, "too many arguments for kubectl");
-        }
-        run.args[run.count++] = *words;
-    }
-    if (err == ERR_OK) {
-        err = execute(&run, error);
-    }
-    return err == ERR_OK && out != NULL ? data_dir_read_path(run.env, run.response, out, error)
-                                        : err;
+    return err == ERR_REFUSED ? explain(&failure, error) : err;
 }
 
 enum err kubectl_call_delete(const struct kubectl_call *call, const char *path, struct error *error)
 {
-    AUTO(end) struct run run = {0};
-    enum err err;
-
-    if (call->data != NULL) {
-        return admin_api_delete(call->data, path, error);
-    }
-    err = begin(&run, call, error);
-    run.args[run.count++] = "delete";
-    add(&run, "--raw", path);
-    return err == ERR_OK ? execute(&run, error) : err;
+    return call->data != NULL ? admin_api_delete(call->data, path, error)
+                              : request((struct invocation){.call = call}, "delete", path, error);
 }
 
 enum err kubectl_call_fetch(
     const struct kubectl_call *call, const char *path, const char *file, struct error *error)
 {
-    AUTO(end) struct run run = {0};
-    enum err err = begin(&run, call, error);
-
-    run.output = file;
-    run.args[run.count++] = "get";
-    add(&run, "--raw", path);
-    return err == ERR_OK ? execute(&run, error) : err;
+    return request((struct invocation){.call = call, .output_file = file}, "get", path, error);
 }
 
 enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct error *error)
@@ -223,17 +288,11 @@ enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct erro
 static enum err read_config(const struct kubectl_call *call, struct arena *arena,
     struct doc *out_config, struct error *error)
 {
-    AUTO(end) struct run run = {0};
-    enum err err = begin(&run, call, error);
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
+    const char *const words[] = {"config", "view", "--minify", "-o", "json", NULL};
+    enum err err = kubectl_call_read(call, words, &text, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    run.args[run.count++] = "config";
-    run.args[run.count++] = "view";
-    run.args[run.count++] = "--minify";
-    add(&run, "-o", "json");
-    return finish(&run, arena, out_config, error);
+    return err == ERR_OK ? decode(&text, arena, out_config, error) : err;
 }
 
 enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,
@@ -260,6 +319,11 @@ enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *are
         out_cluster->server = tree_text(tree_at(&config, "clusters.0.cluster"), "server");
     }
     return err;
+}
+
+bool kubectl_call_is_reckon(const struct doc *version)
+{
+    return find(tree_text(version, "gitVersion"), "+reckon") != NULL;
 }
 
 struct kubectl_call kubectl_call_of(const struct arguments *arguments)

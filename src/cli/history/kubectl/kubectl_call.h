@@ -7,6 +7,7 @@
  *
  * Thread   loop thread, which blocks meanwhile.
  * Limit    KUBECTL_CALL_RESPONSE_MAX bytes per response.
+ * Promise  requests and responses are not written to disk, except by kubectl_call_fetch().
  */
 #ifndef CLI_HISTORY_KUBECTL_KUBECTL_CALL_H
 #define CLI_HISTORY_KUBECTL_KUBECTL_CALL_H
@@ -32,7 +33,8 @@ struct kubectl_call {
 /*
  * GET `path`, or POST `body` to it if that is not empty, and decode the JSON response. ERR_REFUSED:
  * kubectl has printed why. ERR_NOT_FOUND: kubectl is not installed. ERR_MALFORMED, ERR_IO,
- * ERR_NO_MEMORY. ERR_UNAVAILABLE: no server was reached.
+ * ERR_NO_MEMORY. ERR_UNAVAILABLE: no server was reached. ERR_INVALID: `path` is a history
+ * endpoint, and the server is not reckon. A request that gets 401 is sent once more.
  */
 MUST_USE enum err kubectl_call_raw(const struct kubectl_call *call, const char *path,
     struct bytes body, struct arena *arena, struct doc *out_answer, struct error *error);
@@ -71,6 +73,9 @@ struct kubectl_cluster {
 /* Get the context's cluster. Returns the errors of kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *arena,
     struct kubectl_cluster *out_cluster, struct error *error);
+
+/* Whether a response from /version is that of a reckon server or mirror. */
+bool kubectl_call_is_reckon(const struct doc *version);
 
 /* The cluster that --kubeconfig, --context and --data select. Points into `arguments`. */
 struct kubectl_call kubectl_call_of(const struct arguments *arguments);

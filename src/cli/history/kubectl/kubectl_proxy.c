@@ -4,12 +4,16 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/uuid.h"
 #include "cli/history/kubectl/socket_path_linux.h"
 #include "server/data_dir.h"
 
-enum { ARGS_MAX = 16, PATH_SIZE = 64, POLL_MS = 10 };
+enum { ARGS_MAX = 16, POLL_MS = 10 };
+
+/* The path of a UNIX socket has at most 107 bytes, of which the name below TMPDIR takes 48. */
+enum { PATH_SIZE = 108, TMPDIR_MAX = 59 };
 
 struct kubectl_proxy {
     struct kubectl_proxy_options options;
@@ -65,6 +69,13 @@ static enum err spawn(struct kubectl_proxy *proxy, struct error *error)
         proxy->options.env, &options, on_exited, proxy, &proxy->process, error);
 }
 
+static const char *temporary_dir(void)
+{
+    const char *dir = getenv("TMPDIR");
+
+    return dir != NULL && dir[0] != '\0' && strlen(dir) <= TMPDIR_MAX ? dir : "/tmp";
+}
+
 enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
     struct kubectl_proxy **out_proxy, struct error *error)
 {
@@ -79,8 +90,10 @@ enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
     proxy->options = *options;
     uuid_make(options->env, uuid);
     uuid_write(uuid, name);
-    (void)snprintf(proxy->dir, sizeof proxy->dir, "/tmp/reckon-%s", name);
-    (void)snprintf(proxy->socket, sizeof proxy->socket, "/tmp/reckon-%s/api", name);
+    (void)snprintf(
+        proxy->dir, sizeof proxy->dir, "%.*s/reckon-%s", TMPDIR_MAX, temporary_dir(), name);
+    (void)snprintf(proxy->socket, sizeof proxy->socket, "%.*s/reckon-%s/api", TMPDIR_MAX,
+        temporary_dir(), name);
     err = env_dir_make(options->env, proxy->dir);
     if (err != ERR_OK) {
         (void)error_set(error, err, "%s: %s", proxy->dir, err_text(err));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Long-lived API access through the user's own kubectl: runs `kubectl proxy` on a Unix socket in a
- * private directory. Every authentication method in the kubeconfig works.
+ * private directory below $TMPDIR, or below /tmp if that is unset or too long for a socket. Every
+ * authentication method in the kubeconfig works.
  *
  * Owner    create/destroy; destroy stops kubectl and removes the directory. kubectl also stops when
  *          this process exits, even by SIGKILL, but the directory then remains.

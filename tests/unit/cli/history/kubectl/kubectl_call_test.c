@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/history/kubectl/kubectl_call.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -43,7 +44,7 @@ TEST_WITH(a_path_is_read_or_written_to, setup, teardown)
     assert_int_equal(
         kubectl_call_raw(&call, "/x", bytes_of_string("{\"b\":1}"), &arena, &answer, &error),
         ERR_OK);
-    assert_memory_equal(kubectl_paper_words(&paper), "create --raw /x -f /", 20);
+    assert_string_equal(kubectl_paper_words(&paper), "create --raw /x -f -\n");
     assert_string_equal(kubectl_paper_request(&paper), "{\"b\":1}");
 }
 
@@ -73,4 +74,21 @@ TEST_WITH(the_namespace_is_that_of_the_context, setup, teardown)
     kubectl_paper_answer(&paper, "{\"contexts\":[{\"context\":{}}]}", 0);
     assert_int_equal(kubectl_call_namespace(&call, &arena, &namespace, &error), ERR_OK);
     assert_true(text_is(namespace, "default"));
+}
+
+TEST_WITH(kubectl_gets_no_file_that_could_be_left_behind, setup, teardown)
+{
+    const struct kubectl_call call = {0};
+    struct doc links;
+    char path[128];
+    FILE *file;
+
+    (void)snprintf(path, sizeof path, "%s/kubectl", paper.dir);
+    file = fopen(path, "w");
+    assert_non_null(file);
+    assert_true(fputs("#!/bin/sh\necho \\\"$(stat -L -c %h /proc/$$/fd/[012])\\\"\n", file) >= 0);
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(
+        kubectl_call_raw(&call, "/x", bytes_of_string("{}"), &arena, &links, NULL), ERR_OK);
+    assert_true(text_is(doc_bytes(&links), "0 0 0"));
 }

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -112,10 +113,12 @@ TEST_WITH(the_exit_of_the_proxy_is_reported, setup, teardown)
     const char *words;
 
     kubectl_paper_answer(&paper, "", 1);
+    assert_int_equal(setenv("TMPDIR", "/tmp/.", 1), 0);
     proxy = create(world.env);
+    assert_int_equal(unsetenv("TMPDIR"), 0);
     posix_world_run_until(&world, &ended, 1);
     words = kubectl_paper_words(&paper);
-    assert_memory_equal(words, "proxy --unix-socket /tmp/reckon-", 32);
+    assert_memory_equal(words, "proxy --unix-socket /tmp/./reckon-", 34);
     assert_non_null(
         strstr(words, "/api --kubeconfig file --context shop --server https://server\n"));
     assert_int_not_equal(kubectl_proxy_connect(proxy, &stream), ERR_OK);
