@@ -2,6 +2,7 @@
 #include "base/env_posix_impl.h"
 
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -12,7 +13,10 @@
 #include "base/env_address.h"
 #include "base/env_posix_tcp.h"
 
-enum { LOOK_MS = 5000 };
+enum {
+    LOOK_MS = 5000,
+    ATTEMPT_MS = 1500 /* For one of a name's several addresses; allows for one lost SYN. */
+};
 
 /*
  *   RESOLVING ──▶ CONNECTING ──▶ CONNECTED ──▶ BROKEN
@@ -50,6 +54,8 @@ struct env_stream {
     bool has_tcp;          /* tcp is open or closing. */
     bool is_read_finished; /* The end or an error was delivered. */
     bool is_adopted;
+    bool is_hurried;      /* Each address gets ATTEMPT_MS: the first round over several. */
+    bool has_timed_out;   /* An address needed more than that. */
     bool is_ending;       /* We have said that nothing more comes. */
     bool is_write_failed; /* What was written last may be lost; reading goes on to its end. */
     char peer[ENV_ADDRESS_MAX];
@@ -460,6 +466,32 @@ static void set_up(struct env_stream *stream)
     env_posix_tcp_keep_alive(fd_of(stream));
 }
 
+/* Make the kernel end a connection attempt after `timeout_ms`; 0 restores its default. */
+static void limit_attempt(struct env_stream *stream, unsigned timeout_ms)
+{
+    if (stream->is_hurried) {
+        (void)setsockopt(
+            fd_of(stream), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
+    }
+}
+
+/* Go on to the name's next address; false if there is none. An address that drops packets must not
+ * hide the others, so the first round is hurried. A second round then waits for slow ones. */
+static bool skip_candidate(struct env_stream *stream)
+{
+    if (stream->candidate != NULL) {
+        stream->candidate = stream->candidate->ai_next;
+    }
+    if (stream->candidate == NULL && stream->is_hurried && stream->has_timed_out) {
+        stream->is_hurried = false;
+        stream->candidate = stream->addresses;
+    }
+    if (stream->candidate != NULL) {
+        uv_close((uv_handle_t *)&stream->tcp, on_tcp_closed);
+    }
+    return stream->candidate != NULL;
+}
+
 static void on_tcp_connected(uv_connect_t *request, int status)
 {
     struct env_stream *stream = request->data;
@@ -472,17 +504,14 @@ static void on_tcp_connected(uv_connect_t *request, int status)
         status = UV_ECONNREFUSED;
     }
     if (status == 0) {
+        limit_attempt(stream, 0);
         set_up(stream);
         finish_connect(stream, ERR_OK);
         return;
     }
     stream->failure_result = env_posix_err(status);
-    if (stream->candidate != NULL) {
-        stream->candidate = stream->candidate->ai_next;
-    }
-    if (stream->candidate != NULL) {
-        uv_close((uv_handle_t *)&stream->tcp, on_tcp_closed);
-    } else {
+    stream->has_timed_out |= status == UV_ETIMEDOUT;
+    if (!skip_candidate(stream)) {
         finish_connect(stream, stream->failure_result);
     }
 }
@@ -496,14 +525,10 @@ static void start_connect(struct env_stream *stream, const struct sockaddr *at)
     stream->connect.data = stream;
     code = uv_tcp_connect(&stream->connect, &stream->tcp, at, on_tcp_connected);
     if (code == 0) {
-        return;
+        limit_attempt(stream, ATTEMPT_MS);
+    } else if (!skip_candidate(stream)) {
+        fail_later(stream, env_posix_err(code));
     }
-    if (stream->candidate != NULL && stream->candidate->ai_next != NULL) {
-        stream->candidate = stream->candidate->ai_next;
-        uv_close((uv_handle_t *)&stream->tcp, on_tcp_closed);
-        return;
-    }
-    fail_later(stream, env_posix_err(code));
 }
 
 static void try_candidate(struct env_stream *stream)
@@ -524,6 +549,7 @@ static void on_name_resolved(uv_getaddrinfo_t *request, int status, struct addri
     if (status != 0) {
         finish_connect(stream, env_posix_err(status));
     } else {
+        stream->is_hurried = addresses->ai_next != NULL;
         try_candidate(stream);
     }
     release(stream);
