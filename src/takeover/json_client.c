@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "takeover/json_client.h"
 
-#include "base/env_posix.h"
+#include "api/client/blocking_call.h"
+#include "base/auto.h"
 
 enum { ARENA_MAX = 1 << 30, TIMEOUT_MS = 30000, ATTEMPTS_MAX = 2 };
 
@@ -30,33 +31,24 @@ void json_client_close(struct json_client *client)
     *client = (struct json_client){0};
 }
 
-static void on_answered(void *data, const struct api_outcome *outcome)
-{
-    struct json_client *client = data;
-
-    if (outcome->result != ERR_OK) {
-        client->result = error_set(client->error, outcome->result, "%s", outcome->text);
-    } else if (outcome->doc != NULL) {
-        client->result = doc_copy(outcome->doc, &client->arena, &client->response);
-    }
-    env_posix_stop(client->env);
-}
-
 enum err json_client_call(struct json_client *client, const char *path, const struct doc *body)
 {
     const struct api_ask ask = {.method = body != NULL ? "POST" : "GET",
         .target = path,
         .body = body,
-        .timeout_ms = TIMEOUT_MS,
-        .on_answered = on_answered,
-        .data = client};
+        .timeout_ms = TIMEOUT_MS};
+    AUTO(arena_deinit) struct arena previous = client->arena; /* The request may point into it. */
+    struct api_outcome outcome;
 
     *client->error = (struct error){0};
-    client->result = api_client_ask(client->client, &ask, NULL);
+    client->arena = (struct arena){.size_max = ARENA_MAX};
+    client->result = blocking_call_send(
+        client->env, client->client, ask, &client->arena, &outcome, client->error);
     client->response = doc_null();
-    arena_reset(&client->arena);
-    if (client->result == ERR_OK) {
-        env_posix_run(client->env);
+    if (client->result == ERR_OK && outcome.result != ERR_OK) {
+        client->result = error_set(client->error, outcome.result, "%s", outcome.text);
+    } else if (client->result == ERR_OK && outcome.doc != NULL) {
+        client->response = *outcome.doc;
     }
     error_prefix(client->error, "%s%s", api_client_address(client->client), path);
     return client->result;

@@ -4,7 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "api/client/api_client.h"
+#include "api/client/blocking_call.h"
 #include "api/http/url.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -25,14 +25,6 @@ struct connection {
     struct console console; /* Supplies the event loop and the admin credentials. */
     struct tls_context *tls;
     struct api_client *client;
-};
-
-struct call {
-    struct env *env;
-    struct arena *arena;
-    struct doc response;
-    struct error *error;
-    enum err err;
 };
 
 enum err admin_api_address(
@@ -58,49 +50,31 @@ bool admin_api_is_running(const char *dir)
            env_file_open(env, path, ENV_FILE_LOCK_SHARED, &lock, NULL) == ERR_BUSY;
 }
 
-static void on_answered(void *data, const struct api_outcome *outcome)
-{
-    struct call *call = data;
-    struct bytes message = GET_TEXT(outcome->doc, Status.message);
-
-    if (outcome->result != ERR_OK && message.size >= ERROR_TEXT_MAX) {
-        shown_text_print(stderr, message, true);
-        (void)fputs("\n", stderr);
-        call->err = error_set(call->error, ERR_REFUSED, "the server has refused the request");
-    } else if (outcome->result != ERR_OK) {
-        enum err err = outcome->code == 404 ? ERR_NOT_FOUND : ERR_INVALID;
-        call->err =
-            error_set(call->error, outcome->code == 0 ? ERR_UNAVAILABLE : err, "%s", outcome->text);
-    } else if (outcome->doc == NULL) {
-        call->err = error_set(call->error, ERR_MALFORMED, "the response is not JSON");
-    } else {
-        call->err = doc_copy(outcome->doc, call->arena, &call->response);
-    }
-    env_posix_stop(call->env);
-}
-
 enum err admin_api_request(struct env *env, struct api_client *client, struct api_ask ask,
     struct arena *arena, struct doc *out_response, struct error *error)
 {
-    struct call call = {.env = env, .arena = arena, .error = error, .err = ERR_CANCELED};
-    struct api_request *pending = NULL;
-    enum err err;
+    struct api_outcome outcome;
+    struct bytes message;
+    enum err err = blocking_call_send(env, client, ask, arena, &outcome, error);
 
-    ask.on_answered = on_answered;
-    ask.data = &call;
-    err = api_client_ask(client, &ask, &pending);
     if (err != ERR_OK) {
-        return error_set(error, err, "cannot send the request: %s", err_text(err));
+        return err;
     }
-    env_posix_run(call.env);
-    if (call.err == ERR_CANCELED) {
-        api_client_cancel(client, &pending);
-        return error_set(error, ERR_CANCELED, "interrupted: the outcome is unknown");
+    message = GET_TEXT(outcome.doc, Status.message);
+    if (outcome.result != ERR_OK && message.size >= ERROR_TEXT_MAX) {
+        shown_text_print(stderr, message, true);
+        (void)fputs("\n", stderr);
+        return error_set(error, ERR_REFUSED, "the server has refused the request");
     }
-    if (call.err == ERR_OK) {
-        *out_response = call.response;
+    if (outcome.result != ERR_OK) {
+        err = outcome.code == 404 ? ERR_NOT_FOUND : ERR_INVALID;
+        return error_set(error, outcome.code == 0 ? ERR_UNAVAILABLE : err, "%s", outcome.text);
     }
-    return call.err;
+    if (outcome.doc == NULL) {
+        return error_set(error, ERR_MALFORMED, "the response is not JSON");
+    }
+    *out_response = *outcome.doc;
+    return ERR_OK;
 }
 
 static enum err request(struct connection *connection, struct api_ask ask, struct arena *arena,
@@ -196,24 +170,29 @@ enum err admin_api_delete(const char *dir, const char *path, struct error *error
     return err == ERR_OK ? request(&connection, ask, &arena, &response, error) : err;
 }
 
+struct pause {
+    struct env *env;
+    enum err err;
+};
+
 static void on_paused(void *data)
 {
-    struct call *call = data;
+    struct pause *wait = data;
 
-    call->err = ERR_OK;
-    env_posix_stop(call->env);
+    wait->err = ERR_OK;
+    env_posix_stop(wait->env);
 }
 
 enum err admin_api_pause(struct env *env, uint64_t delay_ms)
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
-    struct call call = {.env = env, .err = ERR_CANCELED};
-    enum err err = env_timer_create(env, on_paused, &call, &timer);
+    struct pause wait = {.env = env, .err = ERR_CANCELED};
+    enum err err = env_timer_create(env, on_paused, &wait, &timer);
 
     if (err != ERR_OK) {
         return err;
     }
     env_timer_start(timer, delay_ms, 0);
     env_posix_run(env);
-    return call.err;
+    return wait.err;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/client/blocking_call.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "cli/remote/remote.h"
@@ -12,12 +13,6 @@
 #include "server/remote/client_config.h"
 
 enum { ARENA_MAX = 64 << 20 };
-
-struct lookup {
-    struct console *console;
-    struct api_request *request;
-    struct error error;
-};
 
 /* Choose the kubeconfig: the flag's value, else the first file in $KUBECONFIG, else
  * ~/.kube/config. */
@@ -54,21 +49,6 @@ static bool copy(struct buffer *to, struct bytes from)
     return from.size > 0 && buffer_append(to, from.base, from.size) == ERR_OK;
 }
 
-static void on_answered(void *data, const struct api_outcome *outcome)
-{
-    struct lookup *lookup = data;
-    struct buffer *addresses = &lookup->console->addresses;
-
-    lookup->request = NULL;
-    lookup->error = (struct error){0};
-    if (!copy(addresses, tree_text(outcome->doc, "address")) || !copy(addresses, bytes_of("", 1))) {
-        error_set(&lookup->error, outcome->code == 0 ? ERR_TIMEOUT : ERR_REFUSED,
-            "cannot ask the API for the server's address (give --server or --data): %s",
-            outcome->text);
-    }
-    env_posix_stop(lookup->console->env);
-}
-
 static enum err find_address(struct console *console, const char *path, struct error *error)
 {
     const struct remote_options options = {.env = console->env,
@@ -76,26 +56,26 @@ static enum err find_address(struct console *console, const char *path, struct e
         .context = console->arguments->context,
         .agent = "reckon/" RECKON_VERSION};
     AUTO(remote_destroy) struct remote *remote = NULL;
-    struct lookup lookup = {
-        .console = console, .error = {.code = ERR_CANCELED, .text = "interrupted"}};
-    const struct api_ask ask = {.method = "GET",
-        .target = "/record/server",
-        .timeout_ms = (uint32_t)console->timeout_ms,
-        .on_answered = on_answered,
-        .data = &lookup};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct api_ask ask = {
+        .method = "GET", .target = "/record/server", .timeout_ms = (uint32_t)console->timeout_ms};
+    struct api_outcome outcome;
     enum err err = remote_create(&options, &remote, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = api_client_ask(remote_client(remote), &ask, &lookup.request);
+    err = blocking_call_send(console->env, remote_client(remote), ask, &arena, &outcome, error);
     if (err != ERR_OK) {
-        return error_set(error, err, "%s", err_text(err));
+        return err;
     }
-    env_posix_run(console->env);
-    api_client_cancel(remote_client(remote), &lookup.request);
-    *error = lookup.error;
-    return error->code;
+    if (!copy(&console->addresses, tree_text(outcome.doc, "address")) ||
+        !copy(&console->addresses, bytes_of("", 1))) {
+        return error_set(error, outcome.code == 0 ? ERR_TIMEOUT : ERR_REFUSED,
+            "cannot ask the API for the server's address (give --server or --data): %s",
+            outcome.text);
+    }
+    return ERR_OK;
 }
 
 enum err admin_login_load(struct console *console, struct error *error)
