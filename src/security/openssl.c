@@ -60,13 +60,14 @@ enum err openssl_fail(struct error *error, enum err code, const char *format, ..
 }
 
 /* A read-only BIO over `pem`; `what` names the text in errors. */
-static enum err open_pem(struct bytes pem, const char *what, BIO **out_bio, struct error *error)
+static enum err open_pem_up_to(
+    struct bytes pem, size_t size_max, const char *what, BIO **out_bio, struct error *error)
 {
     BIO *bio;
 
     ERR_clear_error();
-    if (pem.size > PKI_PEM_SIZE_MAX) {
-        return error_set(error, ERR_TOO_BIG, "%s is larger than %d bytes", what, PKI_PEM_SIZE_MAX);
+    if (pem.size > size_max) {
+        return error_set(error, ERR_TOO_BIG, "%s is larger than %zu bytes", what, size_max);
     }
     bio = BIO_new_mem_buf(pem.size == 0 ? "" : (const void *)pem.base, (int)pem.size);
     if (bio == NULL) {
@@ -74,6 +75,11 @@ static enum err open_pem(struct bytes pem, const char *what, BIO **out_bio, stru
     }
     *out_bio = bio;
     return ERR_OK;
+}
+
+static enum err open_pem(struct bytes pem, const char *what, BIO **out_bio, struct error *error)
+{
+    return open_pem_up_to(pem, PKI_PEM_SIZE_MAX, what, out_bio, error);
 }
 
 /* Stands where OpenSSL would ask the terminal for a pass phrase. */
@@ -86,16 +92,11 @@ static int refuse_pass_phrase(char *base, int size, int is_writing, void *data)
     return -1;
 }
 
-enum err openssl_certificates_read(struct bytes pem, const char *what,
+static enum err read_certificates(BIO *bio, int count_max, const char *what,
     struct stack_st_X509 **out_certificates, struct error *error)
 {
-    AUTO(openssl_bio_release) BIO *bio = NULL;
     AUTO(openssl_certificates_release) struct stack_st_X509 *certificates = sk_X509_new_null();
-    enum err err = open_pem(pem, what, &bio, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
     if (certificates == NULL) {
         return openssl_fail(error, ERR_NO_MEMORY, "%s", what);
     }
@@ -105,10 +106,10 @@ enum err openssl_certificates_read(struct bytes pem, const char *what,
         if (x509 == NULL) {
             break;
         }
-        if (sk_X509_num(certificates) == OPENSSL_CERTIFICATES_MAX) {
+        if (sk_X509_num(certificates) == count_max) {
             X509_free(x509);
-            return error_set(error, ERR_TOO_MANY, "%s contains more than %d certificates", what,
-                OPENSSL_CERTIFICATES_MAX);
+            return error_set(
+                error, ERR_TOO_MANY, "%s contains more than %d certificates", what, count_max);
         }
         if (sk_X509_push(certificates, x509) == 0) {
             X509_free(x509);
@@ -124,6 +125,28 @@ enum err openssl_certificates_read(struct bytes pem, const char *what,
     *out_certificates = certificates;
     certificates = NULL;
     return ERR_OK;
+}
+
+enum err openssl_certificates_read(struct bytes pem, const char *what,
+    struct stack_st_X509 **out_certificates, struct error *error)
+{
+    AUTO(openssl_bio_release) BIO *bio = NULL;
+    enum err err = open_pem(pem, what, &bio, error);
+
+    return err == ERR_OK
+               ? read_certificates(bio, OPENSSL_CERTIFICATES_MAX, what, out_certificates, error)
+               : err;
+}
+
+enum err openssl_bundle_read(struct bytes pem, const char *what,
+    struct stack_st_X509 **out_certificates, struct error *error)
+{
+    AUTO(openssl_bio_release) BIO *bio = NULL;
+    enum err err = open_pem_up_to(pem, OPENSSL_BUNDLE_SIZE_MAX, what, &bio, error);
+
+    return err == ERR_OK
+               ? read_certificates(bio, OPENSSL_BUNDLE_COUNT_MAX, what, out_certificates, error)
+               : err;
 }
 
 enum err openssl_certificate_read(

@@ -20,6 +20,8 @@
 #include "base/error.h"
 
 #define OPENSSL_CERTIFICATES_MAX 16
+#define OPENSSL_BUNDLE_COUNT_MAX 1000
+#define OPENSSL_BUNDLE_SIZE_MAX (2u << 20)
 
 /* Release functions for AUTO(); each accepts NULL inside. */
 void openssl_bio_release(BIO **bio);
@@ -35,6 +37,10 @@ __attribute__((format(printf, 3, 4))) enum err openssl_fail(
 
 /* Read all certificates of a PEM text, at least one. ERR_MALFORMED, ERR_TOO_BIG, ERR_TOO_MANY. */
 MUST_USE enum err openssl_certificates_read(struct bytes pem, const char *what,
+    struct stack_st_X509 **out_certificates, struct error *error);
+
+/* The same for a company's or a system's CA bundle, with the limits OPENSSL_BUNDLE_*_MAX. */
+MUST_USE enum err openssl_bundle_read(struct bytes pem, const char *what,
     struct stack_st_X509 **out_certificates, struct error *error);
 
 /* Read the first certificate. ERR_MALFORMED, ERR_TOO_BIG. */

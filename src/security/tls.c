@@ -128,8 +128,8 @@ static enum err set_authority(struct tls_context *context, const struct tls_opti
                    ? ERR_OK
                    : openssl_fail(error, ERR_IO, "cannot load the system's trust roots");
     }
-    err =
-        openssl_certificates_read(options->authority, "the CA certificate", out_authorities, error);
+    err = (options->allows_ca_bundle ? openssl_bundle_read : openssl_certificates_read)(
+        options->authority, "the CA certificate", out_authorities, error);
     if (err != ERR_OK) {
         return err;
     }

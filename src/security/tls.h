@@ -81,6 +81,7 @@ struct tls_options {
     /* PEM of the CAs for authenticating proxies; may be empty. A client with such a certificate has
      * `is_proxy`, and the role PKI_ROLE_ANONYMOUS unless `authority` signed it too. */
     struct bytes proxy_authority;
+    bool allows_ca_bundle;     /* `authority` may be as large as a system's CA bundle. */
     const char *tls12_ciphers; /* An OpenSSL cipher list; NULL or "": the default. */
     bool tells_refusal;        /* Who shows a certificate of the authority that breaks our
                                   limits is let in as anonymous, so that it can be told

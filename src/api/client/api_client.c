@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "api/client/api_client.h"
+#include "api/client/api_client_impl.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/client/api_connection.h"
-#include "api/client/request_counter.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_json.h"
@@ -18,63 +16,9 @@ enum {
     IDLE_MS = 50000, /* An idle connection is closed before the server does it. */
     STREAM_TIMEOUT_MS = 150000,
     TEXT_MAX = 512,
-    REPEATS_MAX = 10, /* After redirects and Retry-After. */
+    REPEATS_MAX = 10, /* After redirects, Retry-After and 401. */
     RETRY_AFTER_MAX_S = 60,
     HEAD_MAX = API_CLIENT_TARGET_MAX + 1024
-};
-
-struct api_request {
-    struct list link; /* In client.waiting, or alone while a slot has it. */
-    char *target;
-    char method[8];
-    const char *content_type;
-    struct buffer body;
-    uint32_t timeout_ms;
-    uint64_t deadline_ms;
-    uint64_t not_before_ms; /* It pauses. */
-    unsigned failures, repeats;
-    bool is_redirected; /* `target` includes the client's prefix. */
-    api_line_fn on_line;
-    void (*on_begun)(void *data);
-    api_answered_fn on_answered;
-    void *data;
-};
-
-/* A connection with what runs on it. */
-struct slot {
-    struct api_client *client;
-    struct api_connection *connection;
-    struct api_request *request; /* NULL: idle, or canceled. */
-    size_t address;              /* Which server. */
-    uint64_t incarnation;        /* Of the server; UINT64_MAX before the handshake. */
-    bool is_doomed;              /* To be closed at the next chance. */
-    uint64_t idle_ms;            /* Since when it is idle. */
-};
-
-struct api_client {
-    struct env *env;
-    struct tls_context *tls;
-    struct env_timer *timer;
-    char *server_name;
-    char *agent;
-    char addresses[API_CLIENT_ADDRESSES_MAX][ENV_ADDRESS_MAX];
-    size_t addresses_count;
-    size_t address; /* Where the next request goes. */
-    struct slot *slots;
-    size_t slots_count;
-    char *prefix;
-    const char *proxy;
-    struct buffer authorization; /* The header's line, or empty. */
-    unsigned attempts_max;
-    bool obeys_retry_after;
-    bool is_read_only;
-    void (*on_unauthorized)(void *data);
-    void *data;
-    struct api_incarnation incarnation;
-    struct list waiting;
-    unsigned count; /* Requests. */
-    bool is_woken;  /* The timer will run at once. */
-    struct request_counter tally;
 };
 
 /* -- Requests ---------------------------------------------------------------------------------- */
@@ -86,14 +30,6 @@ static void free_request(struct api_client *client, struct api_request *request)
     buffer_deinit(&request->body);
     free(request->target);
     free(request);
-}
-
-static void wake(struct api_client *client)
-{
-    if (!client->is_woken) {
-        client->is_woken = true;
-        env_timer_start(client->timer, 0, 0);
-    }
 }
 
 /* Which err a Status stands for: the one of its reason, else one of its code. */
@@ -165,9 +101,6 @@ static void answer_reply(struct slot *slot, struct api_request *request)
         }
         outcome.text = text;
     }
-    if (reply->code == 401 && slot->client->on_unauthorized != NULL) {
-        slot->client->on_unauthorized(slot->client->data);
-    }
     answer(slot->client, request, &outcome);
 }
 
@@ -223,8 +156,8 @@ static void leave_address(struct api_client *client, size_t address)
     }
 }
 
-/* Send the request again if its response asks for that: with a redirect within the server, or with
- * Retry-After. */
+/* Send the request again if its response asks for that: with a redirect within the server, with
+ * Retry-After, or with 401. */
 static bool repeat(struct slot *slot, struct api_request *request)
 {
     struct api_client *client = slot->client;
@@ -248,7 +181,7 @@ static bool repeat(struct slot *slot, struct api_request *request)
                reply->retry_after_s <= RETRY_AFTER_MAX_S) {
         request->not_before_ms = env_now_ms(client->env) + reply->retry_after_s * 1000;
         request->deadline_ms = request->not_before_ms + request->timeout_ms;
-    } else {
+    } else if (reply->code != 401 || !api_client_reauthorize(client, request)) {
         return false;
     }
     request->repeats++;
@@ -264,7 +197,7 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
 
     slot->request = NULL;
     slot->idle_ms = env_now_ms(slot->client->env);
-    wake(slot->client);
+    api_client_wake(slot->client);
     if (request == NULL || (result == ERR_OK && repeat(slot, request))) {
         return;
     }
@@ -305,7 +238,7 @@ static void on_progress(void *data, struct http_reply *reply, struct buffer *bod
         buffer_consume(body, (size_t)(end - body->base) + 1);
     }
     if (slot->is_doomed) {
-        wake(slot->client);
+        api_client_wake(slot->client);
     }
 }
 
@@ -335,7 +268,7 @@ static const char *on_identified(void *data, const struct pki_identity *server)
 
         if (other->connection != NULL && other->incarnation < slot->incarnation) {
             other->is_doomed = true;
-            wake(client);
+            api_client_wake(client);
         }
     }
     return NULL;
@@ -367,8 +300,8 @@ static struct slot *find_slot(struct api_client *client, bool for_stream)
         struct slot *slot = &client->slots[i];
         if (slot->connection == NULL) {
             room = room == NULL ? slot : room;
-        } else if (slot->request == NULL && !slot->is_doomed && slot->address == client->address &&
-                   api_connection_is_idle(slot->connection)) {
+        } else if (slot->request == NULL && !slot->is_doomed && !slot->is_retired &&
+                   slot->address == client->address && api_connection_is_idle(slot->connection)) {
             return slot;
         }
     }
@@ -389,6 +322,7 @@ static enum err connect_slot(struct slot *slot)
     slot->address = client->address;
     slot->incarnation = UINT64_MAX;
     slot->is_doomed = false;
+    slot->is_retired = false;
     return api_connection_create(&options, &slot->connection, &error);
 }
 
@@ -400,7 +334,7 @@ static enum err send_request(struct slot *slot, struct api_request *request)
     int size = snprintf(head, sizeof head,
         "%s %s%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nAccept: application/json\r\n",
         request->method, request->is_redirected ? "" : client->prefix, request->target,
-        client->addresses[slot->address], client->agent);
+        client->host != NULL ? client->host : client->addresses[slot->address], client->agent);
 
     CHECK(size > 0);
     CHECK((size_t)size < sizeof head - 256);
@@ -414,6 +348,7 @@ static enum err send_request(struct slot *slot, struct api_request *request)
     parts[1] = buffer_bytes(&client->authorization);
     parts[2] = bytes_of_string("\r\n");
     parts[3] = buffer_bytes(&request->body);
+    request->renewals = client->renewals;
     slot->request = request;
     return api_connection_ask(slot->connection, parts, 4, false, slot);
 }
@@ -422,6 +357,7 @@ static enum err send_request(struct slot *slot, struct api_request *request)
 static void dispatch(struct api_client *client)
 {
     uint64_t now_ms = env_now_ms(client->env);
+    bool are_calls_full = false; /* Saves a search of all slots for each waiting call. */
     struct list *next;
 
     for (struct list *link = client->waiting.next; link != &client->waiting; link = next) {
@@ -429,11 +365,12 @@ static void dispatch(struct api_client *client)
         struct slot *slot;
         enum err err = ERR_OK;
         next = link->next;
-        if (request->not_before_ms > now_ms) {
+        if (request->not_before_ms > now_ms || (are_calls_full && request->on_line == NULL)) {
             continue;
         }
         slot = find_slot(client, request->on_line != NULL);
         if (slot == NULL) {
+            are_calls_full |= request->on_line == NULL;
             continue;
         }
         list_remove(link);
@@ -472,7 +409,7 @@ static void sweep(struct api_client *client)
             continue;
         }
         if (slot->is_doomed || api_connection_is_broken(slot->connection) ||
-            (request == NULL && now_ms - slot->idle_ms >= IDLE_MS)) {
+            (request == NULL && (slot->is_retired || now_ms - slot->idle_ms >= IDLE_MS))) {
             slot->request = NULL;
             api_connection_destroy(&slot->connection);
             if (request != NULL) {
@@ -589,6 +526,7 @@ enum err api_client_create(const struct api_client_options *options, struct api_
     client->env = options->env;
     client->tls = options->tls;
     client->proxy = options->proxy;
+    client->host = options->host;
     client->attempts_max = options->attempts_max;
     client->obeys_retry_after = options->obeys_retry_after;
     client->is_read_only = options->is_read_only;
@@ -648,27 +586,6 @@ void api_client_destroy(struct api_client **pointer)
     free(client);
 }
 
-enum err api_client_set_authorization(struct api_client *client, struct bytes value)
-{
-    const struct bytes parts[] = {
-        bytes_of_string("Authorization: "), value, bytes_of_string("\r\n")};
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < value.size; i++) {
-        if (value.base[i] < ' ' || value.base[i] > '~') {
-            return ERR_INVALID;
-        }
-    }
-    buffer_clear(&client->authorization);
-    for (size_t i = 0; value.size > 0 && err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
-        err = buffer_append(&client->authorization, parts[i].base, parts[i].size);
-    }
-    if (err != ERR_OK) {
-        buffer_clear(&client->authorization);
-    }
-    return err;
-}
-
 enum err api_client_ask(
     struct api_client *client, const struct api_ask *ask, struct api_request **out_request)
 {
@@ -711,7 +628,7 @@ enum err api_client_ask(
         return err != ERR_OK ? err : ERR_NO_MEMORY;
     }
     list_push_back(&client->waiting, &request->link);
-    wake(client);
+    api_client_wake(client);
     if (out_request != NULL) {
         *out_request = request;
     }
@@ -730,7 +647,7 @@ void api_client_cancel(struct api_client *client, struct api_request **pointer)
         if (client->slots[i].request == request) {
             client->slots[i].request = NULL;
             client->slots[i].is_doomed = true;
-            wake(client);
+            api_client_wake(client);
         }
     }
     free_request(client, request);

@@ -39,7 +39,7 @@
 struct api_client;
 struct api_request;
 
-/* All of it is copied, but for `tls` and `proxy`, which outlive the client. */
+/* All of it is copied, but for `tls`, `proxy` and `host`, which outlive the client. */
 struct api_client_options {
     struct env *env;
     struct tls_context *tls; /* NULL: without TLS, for tests and simulations. */
@@ -49,11 +49,14 @@ struct api_client_options {
     size_t addresses_count; /* At least 1. */
     const char *prefix;     /* Of every target, such as "/k8s/clusters/a"; NULL: none. */
     const char *proxy;      /* URL of an HTTP proxy; NULL: none. */
+    const char *host;       /* The Host header; NULL: the server's address. */
     unsigned streams_max;   /* 0: API_CLIENT_STREAMS_MAX. */
     unsigned attempts_max;  /* Of a request that gets no response; 0: until its timeout. */
     bool obeys_retry_after; /* Repeat a throttled request up to 10 times, as client-go does. */
     bool is_read_only;      /* Refuse every method but GET. */
-    void (*on_unauthorized)(void *data); /* A request got 401; NULL: nobody wants to know. */
+    /* A request got 401 and waits, without a timeout, for api_client_resume(). That must follow,
+     * but not from inside this callback. NULL: a 401 is final. */
+    void (*on_unauthorized)(void *data);
     void *data;
     struct api_incarnation incarnation; /* Servers of an older one are refused. */
 };
@@ -99,6 +102,14 @@ MUST_USE enum err api_client_set_addresses(
 /* Send this Authorization header from now on; empty: none. It is copied. ERR_INVALID: it is not
  * one line of ASCII; ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err api_client_set_authorization(struct api_client *client, struct bytes value);
+
+/* A renewal of the credentials has ended, with or without success: send the requests that wait for
+ * it once more. */
+void api_client_resume(struct api_client *client);
+
+/* Send no further request over the present connections, because their client certificate is
+ * outdated. Each is closed as soon as its request or stream has ended. */
+void api_client_reconnect(struct api_client *client);
 
 /* `out_request` (may be NULL) is valid until on_answered is called. ERR_FORBIDDEN: the client is
  * read-only; ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */

@@ -31,15 +31,18 @@ struct remote {
     struct remote_options options;
     char context[URL_MAX], server[URL_MAX], prefix[URL_MAX];
     char host[ENV_HOST_MAX], address[ENV_ADDRESS_MAX];
-    char proxy[PROXY_URL_MAX]; /* Empty: none. */
+    char authority[ENV_ADDRESS_MAX]; /* The host and any port, as the URL has them. */
+    char proxy[PROXY_URL_MAX];       /* Empty: none. */
     struct arena arena;
     struct client_config config;
     struct tls_context *tls;
+    struct buffer certificate; /* The client certificate in `tls`. */
     struct api_client *client;
     struct env_timer *timer;
     struct remote_plugin plugin;
-    bool is_due;      /* The credentials are being renewed, or will be in a moment. */
-    bool is_creating; /* remote_create() waits for the plugin. */
+    uint64_t renewed_ms; /* When the last renewal ended. */
+    bool is_due;         /* The credentials are being renewed, or will be in a moment. */
+    bool is_creating;    /* remote_create() waits for the plugin. */
     struct error error;
 };
 
@@ -63,6 +66,7 @@ static enum err split_url(struct remote *remote, struct error *error)
     }
     prefix_size -= prefix_size > 0 && authority[size + prefix_size - 1] == '/';
     (void)snprintf(remote->prefix, URL_MAX, "%.*s", (int)prefix_size, authority + size);
+    (void)snprintf(remote->authority, ENV_ADDRESS_MAX, "%.*s", (int)size, authority);
     (void)snprintf(remote->address, ENV_ADDRESS_MAX, "%.*s%s", (int)size, authority,
         has_port            ? ""
         : is_secure(remote) ? ":443"
@@ -129,6 +133,7 @@ static enum err set_tls(struct remote *remote, struct error *error)
         .key = config->key.data,
         .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
         .trusts_anybody = config->skips_verification,
+        .allows_ca_bundle = true,
         .allows_tls12 = true};
     char name[ENV_HOST_MAX];
 
@@ -161,11 +166,23 @@ static enum err set_header(struct remote *remote, struct error *error)
                : error_set(error, ERR_INVALID, "token: expected a line of at most 64 KiB of ASCII");
 }
 
+/* A server checks a connection's client certificate on every request, so connections must not
+ * outlive the certificate that they were opened with. */
 static enum err use_credentials(struct remote *remote, struct error *error)
 {
+    const struct bytes certificate = remote->config.certificate.data;
     enum err err = set_tls(remote, error);
 
-    return err == ERR_OK ? set_header(remote, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!bytes_are_equal(certificate, buffer_bytes(&remote->certificate))) {
+        api_client_reconnect(remote->client);
+        buffer_clear(&remote->certificate);
+        /* A failure only causes another reconnection. */
+        (void)!buffer_append(&remote->certificate, certificate.base, certificate.size);
+    }
+    return set_header(remote, error);
 }
 
 /* Parse the ExecCredential that the plugin printed. `out_after_ms` is the delay until the plugin
@@ -203,6 +220,8 @@ static void end_renewal(struct remote *remote, const struct error *error, uint64
 {
     remote->error = *error;
     remote->is_due = error->code != ERR_OK;
+    remote->renewed_ms = env_now_ms(remote->options.env);
+    api_client_resume(remote->client);
     if (error->code != ERR_OK && (!remote->is_creating || remote->options.is_patient)) {
         trace(TRACE_WARNING, "client", "cannot renew the credentials: %s", error->text);
     }
@@ -271,10 +290,11 @@ static void on_timer_expired(void *data)
 static void on_unauthorized(void *data)
 {
     struct remote *remote = data;
+    uint64_t age_ms = env_now_ms(remote->options.env) - remote->renewed_ms;
 
     if (!remote->is_due) {
         remote->is_due = true;
-        env_timer_start(remote->timer, PAUSE_MS, 0);
+        env_timer_start(remote->timer, age_ms < PAUSE_MS ? PAUSE_MS - age_ms : 0, 0);
     }
 }
 
@@ -288,11 +308,11 @@ static enum err start(struct remote *remote, struct error *error)
         .addresses = addresses,
         .addresses_count = 1,
         .prefix = remote->prefix,
+        .host = remote->authority,
         .streams_max = API_RESOURCES_MAX,
         .attempts_max = 2, /* The first attempt may hit a closed idle connection. */
         .obeys_retry_after = true,
         .is_read_only = !remote->options.may_write,
-        .on_unauthorized = on_unauthorized,
         .data = remote};
     enum err err = load(remote, error);
 
@@ -303,6 +323,7 @@ static enum err start(struct remote *remote, struct error *error)
         return err;
     }
     client.tls = remote->tls;
+    client.on_unauthorized = is_secure(remote) ? on_unauthorized : NULL;
     client.proxy = remote->proxy[0] != '\0' ? remote->proxy : NULL;
     err = api_client_create(&client, &remote->client);
     if (err == ERR_OK) {
@@ -334,6 +355,7 @@ enum err remote_create(
     remote->options = *options;
     remote->plugin.on_done = on_plugin_done;
     arena_init(&remote->arena, ARENA_MAX);
+    buffer_init(&remote->certificate, CLIENT_CONFIG_SIZE_MAX);
     err = start(remote, error);
     if (err != ERR_OK) {
         remote_destroy(&remote);
@@ -355,6 +377,7 @@ void remote_destroy(struct remote **pointer)
     env_timer_destroy(&remote->timer);
     api_client_destroy(&remote->client);
     tls_context_destroy(&remote->tls);
+    buffer_deinit(&remote->certificate);
     arena_deinit(&remote->arena);
     free(remote);
 }

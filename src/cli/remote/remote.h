@@ -3,7 +3,8 @@
  * A client of another cluster's API, with the address and credentials of a kubeconfig.
  *
  * The kubeconfig and the files that it names are read again every minute and after a 401. A
- * credential plugin (`exec`) runs again before its credential expires and after a 401.
+ * credential plugin (`exec`) runs again before its credential expires and after a 401. The request
+ * that got the 401 is then sent once more.
  *
  * Owner    create/destroy; the client belongs to it.
  * Thread   loop thread. Creation runs the loop until a credential plugin has ended.

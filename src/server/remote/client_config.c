@@ -62,6 +62,29 @@ static bool is_given(const struct client_config_value *value)
     return value->data.size + value->file.size > 0;
 }
 
+/* Like kubectl, ignore unknown keys in the kubeconfig of an API server: other tools keep their own
+ * settings there. In a webhook's kubeconfig they are errors. */
+static enum err check_keys(
+    const struct doc *map, const struct config_key *keys, bool is_api, struct error *error)
+{
+    if (!is_api || map == NULL || map->type != DOC_OBJECT) {
+        return config_shape_check(map, keys, ITEMS_MAX, error);
+    }
+    for (uint32_t i = 0; i < map->count; i++) {
+        struct doc one = *map;
+
+        one.members += i;
+        one.count = 1;
+        for (const struct config_key *key = keys; key->name != NULL; key++) {
+            if (text_is(doc_key(one.members), key->name) &&
+                config_shape_check(&one, keys, ITEMS_MAX, error) != ERR_OK) {
+                return ERR_INVALID;
+            }
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err decode_cluster(const struct doc *cluster, bool is_api, struct arena *arena,
     struct client_config *config, struct error *error)
 {
@@ -72,7 +95,7 @@ static enum err decode_cluster(const struct doc *cluster, bool is_api, struct ar
     const struct doc *extension = tree_at(
         find_item(cluster, "extensions", bytes_of_string("client.authentication.k8s.io/exec")),
         "extension");
-    enum err err = config_shape_check(cluster, is_api ? keys : keys + 1, ITEMS_MAX, error);
+    enum err err = check_keys(cluster, is_api ? keys : keys + 1, is_api, error);
 
     config->exec_config = extension != NULL ? *extension : doc_null();
     config->server_name = tree_text(cluster, "tls-server-name");
@@ -101,7 +124,7 @@ static enum err check_exec(const struct doc *exec, struct error *error)
         {"args", DOC_ARRAY}, {"env", DOC_ARRAY}, {"installHint", DOC_STRING},
         {"provideClusterInfo", DOC_BOOL}, {"interactiveMode", DOC_STRING}, {0}};
     struct bytes version = tree_text(exec, "apiVersion");
-    enum err err = config_shape_check(exec, keys, ITEMS_MAX, error);
+    enum err err = check_keys(exec, keys, true, error);
 
     if (err != ERR_OK) {
         return err;
@@ -124,6 +147,24 @@ static enum err check_exec(const struct doc *exec, struct error *error)
                : ERR_OK;
 }
 
+/* These keys change who the user is, so ignoring them is not safe. Some tools write empty ones. */
+static enum err refuse_unsupported(const struct doc *user, struct error *error)
+{
+    static const char *const keys[] = {
+        "as", "as-uid", "as-groups", "as-user-extra", "auth-provider", NULL};
+
+    for (const char *const *key = keys; *key != NULL; key++) {
+        const struct doc *value = doc_get(user, bytes_of_string(*key));
+        bool has_size = value != NULL && (value->type == DOC_STRING || value->type == DOC_ARRAY ||
+                                             value->type == DOC_OBJECT);
+
+        if (has_size ? value->count > 0 : value != NULL && value->type != DOC_NULL) {
+            return error_set(error, ERR_INVALID, "the key \"%s\" is not supported", *key);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err decode_user(const struct doc *user, bool is_api, struct arena *arena,
     struct client_config *config, struct error *error)
 {
@@ -132,16 +173,15 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
         {"client-key", DOC_STRING}, {"client-key-data", DOC_STRING}, {"token", DOC_STRING},
         {"tokenFile", DOC_STRING}, {"username", DOC_STRING}, {"password", DOC_STRING},
         {"as-user-extra", DOC_OBJECT}, {"extensions", DOC_ARRAY}, {0}};
-    enum err err = config_shape_check(user, is_api ? keys : keys + 1, ITEMS_MAX, error);
+    enum err err = check_keys(user, is_api ? keys : keys + 1, is_api, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    /* Accept an empty as-user-extra, because some tools write one. */
-    if (tree_count(tree_at(user, "as-user-extra")) > 0) {
-        return error_set(error, ERR_INVALID, "the key \"as-user-extra\" is not supported");
+    if (refuse_unsupported(user, error) != ERR_OK) {
+        return ERR_INVALID;
     }
-    if (tree_at(user, "exec") != NULL) {
+    if (tree_at(user, "exec") != NULL && tree_at(user, "exec")->type != DOC_NULL) {
         config->exec = *tree_at(user, "exec");
         err = check_exec(&config->exec, error);
         error_prefix(error, "exec");
@@ -335,6 +375,10 @@ enum err client_config_load(struct env *env, const char *path,
     struct client_config config;
     enum err err = data_dir_read_path(env, path, &text, error);
 
+    if (err == ERR_NOT_FOUND && options->is_api && strchr(path, ':') != NULL) {
+        error_prefix(error, "expected one file, not a list (merge the files with \"kubectl config "
+                            "view --flatten\")");
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -39,6 +39,28 @@ static void certificates_are_read_up_to_the_limit(void **cmocka_state)
     }
 }
 
+static void a_bundle_has_larger_limits(void **cmocka_state)
+{
+    AUTO(credentials_deinit) struct credentials authority = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 2 * (size_t)OPENSSL_BUNDLE_SIZE_MAX};
+    AUTO(openssl_certificates_release) struct stack_st_X509 *certificates = NULL;
+    struct error error = {0};
+
+    (void)cmocka_state;
+    credentials_make_authority(&authority);
+    for (int i = 0; text.size <= OPENSSL_BUNDLE_SIZE_MAX; i++) {
+        if (i == OPENSSL_BUNDLE_COUNT_MAX + 1) {
+            assert_int_equal(openssl_bundle_read(buffer_bytes(&text), "it", &certificates, &error),
+                ERR_TOO_MANY);
+            assert_string_equal(error.text, "it contains more than 1000 certificates");
+        }
+        assert_int_equal(
+            buffer_append(&text, authority.certificate.base, authority.certificate.size), ERR_OK);
+    }
+    assert_int_equal(
+        openssl_bundle_read(buffer_bytes(&text), "it", &certificates, NULL), ERR_TOO_BIG);
+}
+
 static void one_damaged_certificate_spoils_the_chain(void **cmocka_state)
 {
     AUTO(credentials_deinit) struct credentials authority = {0};
@@ -78,6 +100,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(certificates_are_read_up_to_the_limit),
+        cmocka_unit_test(a_bundle_has_larger_limits),
         cmocka_unit_test(one_damaged_certificate_spoils_the_chain),
         cmocka_unit_test(a_failure_carries_the_reason_and_empties_the_queue),
     };

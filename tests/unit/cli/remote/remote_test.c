@@ -70,6 +70,11 @@ TEST_WITH(a_url_may_have_a_path_and_without_tls_gets_no_token, setup, teardown)
 TEST_WITH(failures_name_their_cause, setup, teardown)
 {
     static const char *const cases[][2] = {{"{as: root}", "\"as\" is not supported"},
+        {"{as-uid: '1'}", "\"as-uid\" is not supported"},
+        {"{as-groups: [a]}", "\"as-groups\" is not supported"},
+        {"{as-user-extra: {a: [b]}}", "\"as-user-extra\" is not supported"},
+        {"{auth-provider: {name: oidc}}", "\"auth-provider\" is not supported"},
+        {"{other: a, token: [secret]}", "token: expected a string"},
         {"{exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: a}}",
             "exec: apiVersion"},
         {EXEC("command: a, interactiveMode: Always"), "interactiveMode"},
