@@ -17,6 +17,7 @@ foreach(servers 1 3)
     e2e_test(kubectl_${servers} kubectl ${servers})
     e2e_test(rollout_${servers} rollout ${servers})
 endforeach()
+e2e_test(kubeconfigs identity/kubeconfigs)
 # The commands of ./up with real containers, once undisturbed and once while servers are killed.
 foreach(form calm killed)
     e2e_test(transcript_${form} transcript ${form})

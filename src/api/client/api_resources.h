@@ -16,7 +16,7 @@
 #include "api/client/api_client.h"
 #include "schema/schema.h"
 
-#define API_RESOURCES_MAX 2000
+#define API_RESOURCES_MAX 3000
 
 struct api_resources;
 

@@ -17,6 +17,7 @@
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
+#include "cli/remote/file_limit_linux.h"
 #include "cli/remote/remote.h"
 #include "cli/server_command.h"
 #include "schema/field/field.h"
@@ -29,7 +30,18 @@
 /* Each of the journal's 14 files must be able to hold an object of 2 MiB. */
 #define JOURNAL_SIZE (UINT64_C(32) << 20)
 
-enum { ARENA_MAX = 64 << 20 };
+enum {
+    ARENA_MAX = 64 << 20,
+    RESERVED_FILES = 256 /* For the mirror's log, the clients of its API, and lists. */
+};
+
+/* Each watch needs a connection of its own. */
+static uint64_t count_possible_watches(void)
+{
+    uint64_t limit = file_limit_raise();
+
+    return limit / 2 > RESERVED_FILES ? limit - RESERVED_FILES : limit / 2;
+}
 
 /* Load the mirror's settings from `dir`. `out_is_new` is set if it holds no mirror yet. */
 static enum err read_dir(struct env *env, const char *dir, struct mirror_settings *settings,
@@ -137,6 +149,7 @@ enum exit_code run_mirror(const struct arguments *arguments)
         fprintf(stderr, "reckon mirror: out of memory\n");
         return EXIT_CODE_FAILED;
     }
+    settings.watches_max = count_possible_watches();
     host_linux_primary_address(machine_address);
     daemon_log_begin(env, arguments);
     if (open_source(env, arguments, &settings, &remote, &error) == ERR_OK) {

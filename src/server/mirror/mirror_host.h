@@ -27,6 +27,7 @@ struct mirror_host;
 
 /* The settings and their pointers must outlive the host. */
 struct mirror_settings {
+    uint64_t watches_max; /* At this count no more custom resources are followed; 0: no limit. */
     struct api_client *client;
     const char *server; /* The source's URL. */
     bool keeps_secrets;

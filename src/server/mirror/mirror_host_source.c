@@ -412,6 +412,12 @@ enum err mirror_host_follow(
                 "not followed: its group is reserved, or there are too many resources"));
         return ERR_OK;
     }
+    if (followed == NULL && resource->kind == NULL && host->options.settings->watches_max != 0 &&
+        host->resources.count >= host->options.settings->watches_max) {
+        mirror_host_report(host, &(struct mirror_subject){.resource = name},
+            bytes_of_string("not followed: the hard limit on open files (ulimit -Hn) is too low"));
+        return ERR_OK;
+    }
     mirror_host_unfollow(host, name, NULL);
     followed = calloc(1, sizeof *followed);
     if (followed == NULL) {

@@ -199,9 +199,9 @@ def resources(group):
     def with_kinds(count):
         return run_import(group, "--dry-run", more_kinds=["K%d" % i for i in range(count - 1)])
 
-    expect(with_kinds(2000)[0] == 0, "2,000 resources are read")
-    code, text = with_kinds(20000)
-    expect(code == 1 and "more than 2000 resources" in text, "the error names the limit")
+    expect(with_kinds(3000)[0] == 0, "3,000 resources are read")
+    code, text = with_kinds(30000)
+    expect(code == 1 and "more than 3000 resources" in text, "the error names the limit")
 
 
 def credential_plugin(group):
