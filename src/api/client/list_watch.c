@@ -23,7 +23,10 @@ enum {
     PAGE_SMALL_SIZE = 16 << 20,
     /* A watch that ends sooner than this without any event counts as failed. */
     SHORT_WATCH_MS = 1000,
-    HTTP_GONE = 410
+    HTTP_GONE = 410,
+    HTTP_TOO_MANY = 429,
+    HTTP_BAD_GATEWAY = 502,
+    HTTP_UNAVAILABLE = 503
 };
 
 struct list_watch {
@@ -39,11 +42,14 @@ struct list_watch {
     uint64_t pause_ms;
     uint64_t begun_ms;   /* When the server accepted the current watch, or 0. */
     uint64_t current_ms; /* Wall time until which all changes were delivered. */
-    bool has_events;     /* The current watch has delivered an event. */
-    bool was_cut;        /* The previous watch lost its connection. */
-    bool is_gone;        /* The watch lost a change or reported 410 Gone. */
-    unsigned code;       /* The code of the watch's ERROR event, or 0. */
-    struct error error;  /* The ERROR event's message, or why a change was lost. */
+    uint64_t asked_ms;   /* Wall time at which the first page was requested. */
+    struct list_watch_progress progress;
+    bool is_unpaged;    /* The next list has no limit. */
+    bool has_events;    /* The current watch has delivered an event. */
+    bool was_cut;       /* The previous watch lost its connection. */
+    bool is_gone;       /* The watch lost a change or reported 410 Gone. */
+    unsigned code;      /* The code of the watch's ERROR event, or 0. */
+    struct error error; /* The ERROR event's message, or why a change was lost. */
 };
 
 static void take_revision(struct list_watch *watch, const struct doc *object)
@@ -63,13 +69,21 @@ static void pause_for(struct list_watch *watch, uint64_t at_least_ms)
     env_timer_start(watch->timer, delay_ms, 0);
 }
 
+/* Whether the same request should be repeated later. A new list would add to the server's load. */
+static bool is_busy(unsigned code)
+{
+    return code == HTTP_TOO_MANY || code == HTTP_BAD_GATEWAY || code == HTTP_UNAVAILABLE;
+}
+
 static void report(struct list_watch *watch, unsigned code, const char *text, uint64_t after_ms)
 {
     const struct list_watch_failure failure = {
         .code = code, .text = text, .since_ms = watch->current_ms};
     uint64_t pause_ms = watch->options.hooks->on_failed(watch->options.data, &failure);
 
-    watch->revision[0] = '\0';
+    if (!is_busy(code)) {
+        watch->revision[0] = '\0';
+    }
     pause_for(watch, pause_ms > after_ms ? pause_ms : after_ms);
 }
 
@@ -162,6 +176,15 @@ static void on_watch_ended(void *data, const struct api_outcome *outcome)
 
     watch->request = NULL;
     watch->was_cut = is_cut;
+    if (watch->progress.waiting_ms == 0) {
+        watch->progress.waiting_ms = env_wall_ms(watch->options.env);
+    }
+    if (has_lasted && !has_error && outcome->result == ERR_OK) {
+        watch->progress.current_ms = env_wall_ms(watch->options.env);
+    }
+    if (has_lasted && watch->options.hooks->on_failed != NULL) {
+        watch->pause_ms = PAUSE_FIRST_MS;
+    }
     if (watch->is_gone || outcome->result == ERR_GONE) {
         watch->revision[0] = '\0';
     }
@@ -210,7 +233,9 @@ static void on_line(void *data, struct bytes line)
             json_slice_member(line, "object"));
     }
     if (err == ERR_OK) {
-        watch->current_ms = watch->code == 0 ? env_wall_ms(watch->options.env) : watch->current_ms;
+        if (watch->code == 0) {
+            watch->current_ms = watch->progress.current_ms = env_wall_ms(watch->options.env);
+        }
         return;
     }
     watch->is_gone = true;
@@ -224,6 +249,7 @@ static void on_watch_begun(void *data)
     struct list_watch *watch = data;
 
     watch->begun_ms = env_now_ms(watch->options.env);
+    watch->progress.waiting_ms = 0;
     if (watch->options.hooks->on_watching != NULL) {
         watch->options.hooks->on_watching(watch->options.data);
     }
@@ -271,8 +297,8 @@ static enum err take_page(struct list_watch *watch, const struct api_outcome *ou
     return err;
 }
 
-/* A page that was too large, or too slow, is asked for again with fewer objects. After any other
- * failure the list begins again. */
+/* A page that was too large, or too slow, is asked for again with fewer objects, and one that
+ * was throttled as it was. After any other failure the list begins again. */
 static void fail_page(struct list_watch *watch, const struct api_outcome *outcome, enum err err)
 {
     bool is_large = (err == ERR_TOO_BIG || err == ERR_TIMEOUT) && watch->page_size > 1;
@@ -281,7 +307,10 @@ static void fail_page(struct list_watch *watch, const struct api_outcome *outcom
     watch->revision[0] = '\0';
     if (is_large) {
         watch->page_size = (watch->page_size + PAGE_SHRINK - 1) / PAGE_SHRINK;
-    } else {
+        watch->is_unpaged = false;
+    } else if (!is_busy(outcome->code)) {
+        /* Another paged list would outlast the server's compaction again. */
+        watch->is_unpaged = outcome->code == HTTP_GONE && watch->token[0] != '\0';
         watch->token[0] = '\0';
         watch->exact[0] = '\0';
     }
@@ -308,12 +337,17 @@ static void on_page(void *data, const struct api_outcome *outcome)
     if (outcome->arena != NULL && outcome->arena->size < PAGE_SMALL_SIZE) {
         watch->page_size = watch->page_size < page_max / 2 ? 2 * watch->page_size : page_max;
     }
-    watch->pause_ms = PAUSE_FIRST_MS;
+    /* If the watch keeps failing, the lists between its attempts must become rarer. */
+    if (watch->options.hooks->on_failed == NULL || watch->current_ms == 0) {
+        watch->pause_ms = PAUSE_FIRST_MS;
+    }
+    watch->is_unpaged = false;
     if (watch->token[0] != '\0' || !watch->options.is_once) {
         env_timer_start(watch->timer, 0, 0);
     }
     if (watch->token[0] == '\0') {
         watch->exact[0] = '\0';
+        watch->progress.current_ms = watch->asked_ms;
         watch->current_ms = env_wall_ms(watch->options.env);
     }
 }
@@ -334,8 +368,11 @@ static void on_timer_expired(void *data)
                                : "";
 
         (void)snprintf(target, sizeof target, "%s?%s%slimit=%u%s%s", watch->path, watch->query,
-            separator, watch->page_size, name,
+            separator, watch->is_unpaged ? 0 : watch->page_size, name,
             watch->token[0] != '\0' ? watch->token : watch->exact);
+        if (watch->token[0] == '\0') {
+            watch->asked_ms = env_wall_ms(watch->options.env);
+        }
         ask.timeout_ms = watch->options.timeout_ms;
         ask.on_answered = on_page;
     } else {
@@ -368,6 +405,7 @@ enum err list_watch_create(const struct list_watch_options *options, struct list
     watch->options.page_max = options->page_max != 0 ? options->page_max : LIST_WATCH_PAGE_MAX;
     watch->page_size = watch->options.page_max;
     watch->pause_ms = PAUSE_FIRST_MS;
+    watch->progress.waiting_ms = env_wall_ms(options->env);
     watch->path = strdup(options->path);
     watch->query = strdup(options->query == NULL ? "" : options->query);
     if (options->revision.size > 0) {
@@ -388,6 +426,11 @@ enum err list_watch_create(const struct list_watch_options *options, struct list
     env_timer_start(watch->timer, 0, 0);
     *out_watch = watch;
     return ERR_OK;
+}
+
+struct list_watch_progress list_watch_progress(const struct list_watch *watch)
+{
+    return watch->progress;
 }
 
 void list_watch_destroy(struct list_watch **pointer)

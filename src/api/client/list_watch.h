@@ -10,7 +10,8 @@
  * Owner    create/destroy. A hook's arguments are valid until it returns.
  * Thread   loop thread.
  * Limit    LIST_WATCH_OBJECT_MAX bytes of memory for an object. Lists come in pages of at most
- *          LIST_WATCH_PAGE_MAX objects, fewer where they are large.
+ *          LIST_WATCH_PAGE_MAX objects, fewer where they are large. If a list outlasts its
+ *          `continue` token, the next one has a single page.
  * Promise  hooks must not destroy the list_watch.
  */
 #ifndef API_CLIENT_LIST_WATCH_H
@@ -31,6 +32,12 @@ struct list_watch_failure {
     uint64_t since_ms; /* Wall time until which all changes were delivered; 0: never. */
 };
 
+/* Wall times. */
+struct list_watch_progress {
+    uint64_t current_ms; /* When the server last confirmed that nothing is missing; 0: never. */
+    uint64_t waiting_ms; /* Since when no watch has been open; 0: one is. */
+};
+
 /* All but the first three may be NULL. */
 struct list_watch_hooks {
     /* A list begins, or begins again. */
@@ -44,9 +51,9 @@ struct list_watch_hooks {
      * resourceVersion. Without this hook, such an object fails its list or watch. */
     enum err (*on_unreadable)(
         void *data, enum list_watch_event event, const struct doc *reference, const char *why);
-    /* Returns the minimum delay before the next attempt, in ms. With this hook, every failure leads
-     * to a new list, since a resumed watch does not report when it has caught up. A watch that
-     * loses its connection is first resumed once without calling the hook. */
+    /* Returns the minimum delay before the next attempt, in ms. With this hook, a failure leads to
+     * a new list, unless the server is only busy (429, 502, 503). A watch that loses its connection
+     * is first resumed once without calling the hook. */
     uint64_t (*on_failed)(void *data, const struct list_watch_failure *failure);
 };
 
@@ -67,6 +74,8 @@ struct list_watch_options {
 /* Start listing immediately. Fails with ERR_NO_MEMORY or ERR_TOO_BIG. */
 MUST_USE enum err list_watch_create(
     const struct list_watch_options *options, struct list_watch **out_watch);
+
+struct list_watch_progress list_watch_progress(const struct list_watch *watch);
 
 /* Stop and free the list_watch, if any, and set the caller's pointer to NULL. */
 void list_watch_destroy(struct list_watch **watch);

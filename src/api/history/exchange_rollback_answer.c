@@ -4,6 +4,7 @@
 
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
+#include "api/mirror/exchange_mirror.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -235,6 +236,14 @@ static void show_unchecked(
         }
     }
     breakage_access_describe(&access, &namespaces, response);
+    exchange_mirror_mark_stale(exchange, NULL, tree, response);
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (i == 0 ||
+            !bytes_are_equal(plan->steps[i].key.resource, plan->steps[i - 1].key.resource) ||
+            !bytes_are_equal(plan->steps[i].key.group, plan->steps[i - 1].key.group)) {
+            exchange_mirror_mark_stale(exchange, &plan->steps[i].key, tree, response);
+        }
+    }
 }
 
 static void show_manifests(struct tree *tree, const struct rollback *plan, struct doc *response)

@@ -4,6 +4,7 @@
 
 #include "api/errors/exchange_errors.h"
 #include "api/metrics/request_metrics.h"
+#include "api/mirror/exchange_mirror.h"
 #include "api/registered/exchange_registered.h"
 #include "base/env_metrics.h"
 #include "base/health_metrics.h"
@@ -128,6 +129,7 @@ static void on_core_metrics(struct core_figures *figures)
     env_metrics_write(&text, EXCHANGE_VERSION);
     exchange_write_apiservice_metrics(exchange, &text);
     exchange_fairness_write_metrics(exchange, &text);
+    exchange_mirror_write_metrics(exchange, &text);
     webhook_client_metrics_write(core_webhook_metrics(exchange->shared->core), &text);
     if (text.err == ERR_OK) {
         text.err = request_metrics_write(core_request_metrics(exchange->shared->core), body);

@@ -30,6 +30,35 @@ static bool is_write(const struct exchange *exchange)
            strcmp(route->kind->group, "authorization.k8s.io") != 0;
 }
 
+/* Since when the source refuses a resource; empty if it does not. */
+static struct bytes refused_since(
+    const struct object *mirror, struct bytes group, struct bytes plural, struct arena *arena)
+{
+    const struct bytes packed = object_peek_value(mirror, "status", "refused");
+    const struct doc *since;
+    struct doc refused;
+
+    if (packed.size == 0 || doc_msgpack_decode(packed, arena, &refused, NULL) != ERR_OK) {
+        return bytes_of(NULL, 0);
+    }
+    since = doc_get(&refused, text_format(arena, "%.*s%s%.*s", TEXT_OF(plural),
+                                  group.size > 0 ? "." : "", TEXT_OF(group)));
+    return since != NULL && since->type == DOC_STRING ? doc_bytes(since) : bytes_of(NULL, 0);
+}
+
+static void warn_of_refusal(struct exchange *exchange, const struct object *mirror)
+{
+    const struct schema_kind *kind = exchange->route.kind;
+    const struct bytes since = refused_since(
+        mirror, bytes_of_string(kind->group), bytes_of_string(kind->plural), &exchange->arena);
+
+    if (since.size > 0) {
+        exchange_warn(
+            exchange, text_format(&exchange->arena, "the mirror cannot follow %s since %.*s",
+                          kind->plural, TEXT_OF(since)));
+    }
+}
+
 bool exchange_mirror_allow(struct exchange *exchange)
 {
     const struct object *mirror = mirror_find(exchange->shared->window.view);
@@ -48,6 +77,9 @@ bool exchange_mirror_allow(struct exchange *exchange)
         (exchange->route.place == ROUTE_OBJECTS || exchange->route.place == ROUTE_RECORD)) {
         exchange_warn(exchange,
             text_format(&exchange->arena, "the mirror is out of sync since %.*s", TEXT_OF(since)));
+    }
+    if (exchange->route.place == ROUTE_OBJECTS) {
+        warn_of_refusal(exchange, mirror);
     }
     return true;
 }
@@ -70,6 +102,32 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
                                     "source may have differed",
                                     TEXT_OF(tree_text(gap, "from"))));
     }
+}
+
+void exchange_mirror_mark_stale(const struct exchange *exchange, const struct object_key *key,
+    struct tree *tree, struct doc *response)
+{
+    const struct object *mirror = mirror_find(exchange->shared->window.view);
+    const struct doc *earlier = tree_at(response, "notChecked");
+    struct doc omissions, omission = doc_object();
+    struct bytes since;
+
+    if (mirror == NULL || tree_at(response, "staleSince") != NULL) {
+        return;
+    }
+    since = key == NULL ? object_peek_text(mirror, "status", "staleSince")
+                        : refused_since(mirror, key->group, key->resource, tree->arena);
+    if (since.size == 0) {
+        return;
+    }
+    omissions = earlier != NULL ? tree_shallow(tree, earlier) : doc_array();
+    tree_set(tree, &omission, "reason", doc_text("mirror"));
+    tree_set(tree, &omission, "message",
+        tree_format(
+            tree, "could not tell what breaks: the mirror's data is from %.*s", TEXT_OF(since)));
+    tree_append(tree, &omissions, omission);
+    tree_set(tree, response, "notChecked", omissions);
+    tree_set(tree, response, "staleSince", tree_copy_text(tree, since));
 }
 
 /* -- The status -------------------------------------------------------------------------------- */
@@ -106,6 +164,22 @@ static void add_unserved(struct tree *tree, const struct view *view, struct doc 
             tree_append(tree, problems, problem);
         }
     }
+}
+
+void exchange_mirror_write_metrics(struct exchange *exchange, struct metric_text *text)
+{
+    struct doc status;
+
+    if (mirror_read(exchange->shared->window.view, &exchange->arena, &status) != ERR_OK) {
+        return;
+    }
+    metric_text_single(text, "reckon_mirror_in_sync", "gauge", "0 while the mirror has an open gap",
+        tree_at(&status, "staleSince") == NULL);
+    metric_text_single(text, "reckon_mirror_current_timestamp_seconds", "gauge",
+        "Time until which the mirror is known to have all changes",
+        mirror_time_ms(&status, "currentUntil") / 1000);
+    metric_text_single(text, "reckon_mirror_refused_resources", "gauge",
+        "Resources that the mirror cannot follow", tree_count(tree_at(&status, "refused")));
 }
 
 void exchange_mirror_status(struct exchange *exchange)

@@ -9,6 +9,8 @@
 #define API_MIRROR_EXCHANGE_MIRROR_H
 
 #include "api/exchange_impl.h"
+#include "base/metric_text.h"
+#include "schema/tree.h"
 
 /* On a mirror, reject a write and return false. A read gets a warning if the mirror is out of
  * sync. */
@@ -16,6 +18,14 @@ bool exchange_mirror_allow(struct exchange *exchange);
 
 /* Warn if the mirror was out of sync at the requested point in time. */
 void exchange_mirror_warn_of_gap(struct exchange *exchange);
+
+/* Mark the response to a dry run as unreliable if the mirror is out of sync, or cannot follow the
+ * resource of `key`. `key` may be NULL. */
+void exchange_mirror_mark_stale(const struct exchange *exchange, const struct object_key *key,
+    struct tree *tree, struct doc *response);
+
+/* Writes nothing unless this is a mirror. */
+void exchange_mirror_write_metrics(struct exchange *exchange, struct metric_text *text);
 
 /* GET /record/mirror. */
 void exchange_mirror_status(struct exchange *exchange);

@@ -206,7 +206,7 @@ static struct bytes describe_state(const struct doc *status, struct arena *arena
     }
     return stale.size > 0
                ? text_format(arena, "out of sync since %.*s", TEXT_OF(stale))
-               : text_format(arena, "in sync%s, at most %lld s behind",
+               : text_format(arena, "in sync%s, recording changes after %lld s",
                      tree_count(tree_at(status, "refused")) > 0 ? " except for refused resources"
                                                                 : "",
                      (long long)tree_int(status, "delaySeconds"));
@@ -222,6 +222,10 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
     text_table_init(&table);
     add_line(&table, "Source:", tree_text(status, "server"));
     add_line(&table, "State:", describe_state(status, arena));
+    if (tree_at(status, "currentUntil") != NULL) {
+        add_line(&table, "Current:",
+            text_format(arena, "confirmed up to %.*s", TEXT_OF(tree_text(status, "currentUntil"))));
+    }
     add_line(&table, "Since:", tree_text(status, "since"));
     add_line(&table, "Authors:",
         bytes_of_string(text_is(tree_text(status, "authors"), "audit") || exported.size > 0

@@ -19,6 +19,7 @@ enum {
     DISCOVERY_MS = 600000,
     RETRY_MS = 2000,
     TRIM_MS = 5000,
+    LAG_MS = 1000,
     COUNT_MS = 60000, /* Each change of the status is a log entry. */
     NAMES_MAX = 16 << 20
 };
@@ -280,6 +281,10 @@ static enum err create_timers(struct mirror_host *host)
     if (err != ERR_OK) {
         return err;
     }
+    err = env_timer_create(env, mirror_host_check_lag, host, &host->lag_timer);
+    if (err != ERR_OK) {
+        return err;
+    }
     return env_timer_create(env, on_trim_due, host, &host->trim_timer);
 }
 
@@ -311,6 +316,7 @@ enum err mirror_host_create(
     mirror_host_wake(host);
     env_timer_start(host->discovery_timer, 0, 0);
     env_timer_start(host->trim_timer, TRIM_MS, TRIM_MS);
+    env_timer_start(host->lag_timer, LAG_MS, LAG_MS);
     *out_host = host;
     return ERR_OK;
 }
@@ -373,6 +379,8 @@ void mirror_host_close(struct mirror_host *host)
     api_client_cancel(host->options.settings->client, &host->request);
     api_resources_destroy(&host->discovery);
     env_timer_destroy(&host->discovery_timer);
+    api_client_cancel(host->options.settings->client, &host->probe);
+    env_timer_destroy(&host->lag_timer);
     env_timer_destroy(&host->trim_timer);
     env_timer_destroy(&host->settle_timer);
     env_timer_destroy(&host->timer);

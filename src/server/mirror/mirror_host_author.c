@@ -247,6 +247,20 @@ static bool awaits_audit(const struct mirror_author *author)
                author->causes.reactor.size == 0);
 }
 
+/* Mark a gap if the source's time of the change shows that it is late. */
+static void check_arrival(struct mirror_host *host, const struct mirror_change *change,
+    const struct mirror_write *write, const struct doc *record, struct arena *arena)
+{
+    const uint64_t time_ms =
+        change->is_listed || write->ends_deletion ? 0 : (uint64_t)tree_int(record, "time");
+
+    if (write->is_dated) {
+        mirror_host_check_change(host, change, write->request.from_ms, write->request.to_ms, arena);
+    } else {
+        mirror_host_check_change(host, change, time_ms - MIRROR_HOST_MARGIN_MS, time_ms, arena);
+    }
+}
+
 /* Returns the value for LATE_AUTHORS_ANNOTATION; empty if later records are of no use. */
 static struct bytes attribute(struct mirror_host *host, const struct mirror_change *change,
     const struct mirror_write_versions *versions, struct tree *tree, struct mirror_author *author)
@@ -263,6 +277,7 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
     CHECK(object_key_decode(change->key, &query.key) == ERR_OK);
     add_writes(host, change, &write, tree->arena, &query);
     found = mirror_audit_find(&host->audit, &query, tree->arena);
+    check_arrival(host, change, &write, &found.record, tree->arena);
     author->origin.request.verb = bytes_of_string(verbs[write.request.type]);
     author->origin.request.reason = bytes_of_string(change->is_listed ? "found after a gap" : "");
     if (found.record.type != DOC_NULL) {

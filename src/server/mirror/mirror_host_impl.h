@@ -49,6 +49,13 @@ struct mirror_host {
     struct env_timer *settle_timer;
     /* Incremented when a resource loses sync, which invalidates queued MIRROR_SYNCED changes. */
     uint64_t generation;
+    bool is_mostly_watched; /* More than half of the resources have an open watch. */
+    /* mirror_host_lag.c */
+    struct env_timer *lag_timer;
+    struct api_request *probe;
+    uint64_t heard_ms;     /* Wall time of the last sign of life from the source. */
+    uint64_t published_ms; /* When the status last got a new `currentUntil`. */
+    bool is_silent;        /* The source did not answer the last probe. */
     /* mirror_host_author.c */
     struct mirror_recent recent[MIRROR_HOST_RECENT_MAX]; /* A ring. */
     uint64_t recent_count;
@@ -81,6 +88,24 @@ void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uin
 
 /* If a gap is open and all resources are up to date, prepare to close it. */
 void mirror_host_settle(struct mirror_host *host);
+
+/* Open a gap for each resource that has been without a watch for too long. Returns the wall time
+ * until which all are known to be current, apart from those that the source refuses; 0 if none. */
+uint64_t mirror_host_check_resources(struct mirror_host *host);
+
+/* -- mirror_host_lag.c ------------------------------------------------------------------------- */
+
+/* Open or extend a gap that lasts until the next mirror_host_settle() succeeds. */
+void mirror_host_open_gap(
+    struct mirror_host *host, uint64_t from_ms, struct bytes resource, const char *reason);
+
+/* Mark a gap if a change is recorded late. The source made it between `from_ms` and `to_ms`, which
+ * are 0 if that is unknown. */
+void mirror_host_check_change(struct mirror_host *host, const struct mirror_change *change,
+    uint64_t from_ms, uint64_t to_ms, struct arena *arena);
+
+/* The callback of `lag_timer`. */
+void mirror_host_check_lag(void *data);
 
 /* -- mirror_host_log.c ------------------------------------------------------------------------- */
 

@@ -7,7 +7,6 @@
 #include "api/client/list_watch.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "base/trace.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
@@ -23,7 +22,10 @@ enum {
     REFUSALS_MAX = 4,
     REFUSED_PAUSE_MS = 10000,
     OPTIONAL_PAUSE_MS = 300000,
-    SETTLE_MS = 500 /* Time for new watches to deliver the changes since their lists. */
+    UNAVAILABLE_MS = 30000, /* A resource that is busy for this long is reported as a problem. */
+    UNWATCHED_MS = 3000,    /* A resource without a watch for this long is out of sync. */
+    CATCH_UP_MS = 1500,     /* A change this early in a watch may be an old one. */
+    SETTLE_MS = 500         /* Time for new watches to deliver the changes since their lists. */
 };
 
 struct followed {
@@ -38,27 +40,21 @@ struct followed {
     uint64_t list_revision;
     uint64_t newest_revision; /* The newest source revision received. */
     uint64_t lost_ms;         /* Wall time since which it is out of sync; 0: it is in sync. */
+    uint64_t watched_ms;      /* Wall time at which its watch began. */
+    uint64_t resumed_ms;      /* Wall time until which it was current then. */
     unsigned refusals;
-    bool is_awaited; /* The recording gap stays open until this resource is in sync. */
-    bool is_ending;  /* Its CRD is being deleted. */
-    bool has_pruned; /* Its unknown fields have been reported. */
+    bool is_unavailable; /* It has been reported as such. */
+    bool is_awaited;     /* The recording gap stays open until this resource is in sync. */
+    bool is_ending;      /* Its CRD is being deleted. */
+    bool has_pruned;     /* Its unknown fields have been reported. */
 };
 
 /* -- Gaps -------------------------------------------------------------------------------------- */
 
 static void open_gap(struct followed *followed, const char *reason)
 {
-    struct mirror_host *host = followed->host;
-
-    if (!mirror_status_has_gap(&host->status)) {
-        trace(TRACE_WARNING, "mirror", "out of sync: %.*s: %s", TEXT_OF(followed->name), reason);
-    }
     followed->is_awaited = true;
-    host->generation++;
-    env_timer_stop(host->settle_timer);
-    mirror_status_open_gap(
-        &host->status, followed->lost_ms - MIRROR_HOST_MARGIN_MS, followed->name, reason);
-    mirror_host_wake(host);
+    mirror_host_open_gap(followed->host, followed->lost_ms, followed->name, reason);
 }
 
 void mirror_host_settle(struct mirror_host *host)
@@ -67,7 +63,8 @@ void mirror_host_settle(struct mirror_host *host)
     struct bytes name;
     void *value;
 
-    if (host->is_closed || host->discovered == NULL || !mirror_status_has_gap(&host->status)) {
+    if (host->is_closed || host->is_silent || host->discovered == NULL ||
+        !mirror_status_has_gap(&host->status)) {
         return;
     }
     while (map_next(&host->resources, &cursor, &name, &value)) {
@@ -76,6 +73,33 @@ void mirror_host_settle(struct mirror_host *host)
         }
     }
     env_timer_start(host->settle_timer, SETTLE_MS, 0);
+}
+
+uint64_t mirror_host_check_resources(struct mirror_host *host)
+{
+    const uint64_t now_ms = env_wall_ms(host->options.env);
+    uint64_t current_ms = now_ms;
+    uint32_t cursor = 0, watched = 0;
+    struct bytes name;
+    void *value;
+
+    while (map_next(&host->resources, &cursor, &name, &value)) {
+        struct followed *followed = value;
+        const struct list_watch_progress progress = list_watch_progress(followed->watch);
+
+        watched += progress.waiting_ms == 0;
+        if (followed->refusals >= REFUSALS_MAX || followed->is_ending) {
+            continue;
+        }
+        current_ms = progress.current_ms < current_ms ? progress.current_ms : current_ms;
+        if (!followed->is_awaited && progress.waiting_ms != 0 &&
+            progress.waiting_ms + UNWATCHED_MS < now_ms) {
+            followed->lost_ms = followed->lost_ms != 0 ? followed->lost_ms : progress.waiting_ms;
+            open_gap(followed, "the source is slow to answer, or throttles the mirror");
+        }
+    }
+    host->is_mostly_watched = watched > host->resources.count / 2;
+    return host->resources.count > 0 ? current_ms : 0;
 }
 
 static void stop_awaiting(struct followed *followed)
@@ -109,7 +133,9 @@ static void on_watching(void *data)
         followed->lost_ms = refused_ms;
         open_gap(followed, "the source refused to list or watch it");
     }
-    if (followed->refusals >= REFUSALS_MAX) {
+    followed->watched_ms = followed->host->heard_ms = env_wall_ms(followed->host->options.env);
+    followed->resumed_ms = list_watch_progress(followed->watch).current_ms;
+    if (followed->refusals >= REFUSALS_MAX || followed->is_unavailable) {
         mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
             bytes_of(NULL, 0));
     }
@@ -118,6 +144,7 @@ static void on_watching(void *data)
     }
     followed->lost_ms = 0;
     followed->refusals = 0;
+    followed->is_unavailable = false;
     stop_awaiting(followed);
 }
 
@@ -133,16 +160,43 @@ static void record_refusal(struct followed *followed)
     mirror_host_wake(followed->host);
 }
 
+/* A watch that gets no bookmarks expires when it is idle. That leaves no gap if it was current a
+ * moment ago, unless the next list finds changes. For Events it never does. */
+static bool is_routine(const struct followed *followed, const struct list_watch_failure *failure)
+{
+    return failure->code == 410 &&
+           (followed->resource.kind == builtin_kind(KIND_EVENT) ||
+               list_watch_progress(followed->watch).current_ms + UNWATCHED_MS >
+                   env_wall_ms(followed->host->options.env));
+}
+
+/* Report a resource that stays unavailable while the others work. A custom one then counts as
+ * refused: its conversion webhook may be down for days. Returns whether it does. */
+static bool check_unavailable(struct followed *followed, const struct list_watch_failure *failure)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    struct mirror_host *host = followed->host;
+
+    if ((failure->code != 429 && failure->code < 502) || !host->is_mostly_watched ||
+        followed->lost_ms + UNAVAILABLE_MS > env_wall_ms(host->options.env)) {
+        return false;
+    }
+    if (followed->resource.kind == NULL) {
+        followed->refusals = REFUSALS_MAX;
+        return true;
+    }
+    followed->is_unavailable = true;
+    mirror_host_report(host, &(struct mirror_subject){.resource = followed->name},
+        text_format(&arena, "unavailable: %s", failure->text));
+    return false;
+}
+
 static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
     struct followed *followed = data;
-    const struct schema_kind *kind = followed->resource.kind;
     bool is_refusal = failure->code != 0 && failure->code != 401 && failure->code != 410 &&
                       failure->code != 429 && failure->code < 502;
-    /* 410 Gone is normal for Events: their watches get no bookmarks, so idle ones expire. Listing
-     * again picks up the missed changes. */
-    bool is_routine = failure->code == 410 && kind != NULL && kind->builtin == KIND_EVENT;
 
     if (followed->is_ending && failure->code == 404) {
         stop_awaiting(followed);
@@ -150,10 +204,11 @@ static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
     }
     if (followed->lost_ms == 0) {
         followed->lost_ms = failure->since_ms;
-        if (!is_routine && !followed->is_ending) {
+        if (!is_routine(followed, failure) && !followed->is_ending) {
             open_gap(followed, failure->text);
         }
     }
+    is_refusal |= check_unavailable(followed, failure);
     followed->refusals += is_refusal && followed->refusals < REFUSALS_MAX;
     if (failure->code == 403 && is_rbac(followed)) {
         record_refusal(followed);
@@ -258,6 +313,21 @@ static enum err record_listed(struct followed *followed, const struct mirror_cha
     return followed->keys != NULL ? mirror_keys_add(followed->keys, change->key) : ERR_NO_MEMORY;
 }
 
+/* The time since which a change that arrives now may have been missed; 0 if it is a recent one. */
+static uint64_t missed_since(const struct followed *followed, bool is_listed)
+{
+    const struct mirror_host *host = followed->host;
+    const uint64_t current_ms = list_watch_progress(followed->watch).current_ms;
+    const uint64_t stale_ms = mirror_status_stale_ms(&host->status);
+
+    if (is_listed) {
+        return current_ms != 0 ? current_ms : stale_ms != 0 ? stale_ms : followed->lost_ms;
+    }
+    return env_wall_ms(host->options.env) < followed->watched_ms + CATCH_UP_MS
+               ? followed->resumed_ms
+               : 0;
+}
+
 /* Queue the change for a listed or watched object. The caller sets `error` beforehand if it already
  * knows that the object cannot be recorded. */
 static enum err take(struct followed *followed, enum list_watch_event event,
@@ -270,6 +340,7 @@ static enum err take(struct followed *followed, enum list_watch_event event,
     const struct mirror_subject subject = {followed->name, key.namespace, key.name};
     struct mirror_change change = {.type = event == LIST_WATCH_DELETED ? MIRROR_DELETE : MIRROR_PUT,
         .is_listed = event == LIST_WATCH_LISTED,
+        .missed_ms = missed_since(followed, event == LIST_WATCH_LISTED),
         .resource = followed->number,
         .revision = revision_of(GET_TEXT(metadata, ObjectMeta.resourceVersion)),
         .kind = followed->resource.kind};
@@ -301,6 +372,7 @@ static enum err take(struct followed *followed, enum list_watch_event event,
     }
     if (!change.is_listed) {
         followed->newest_revision = change.revision;
+        followed->host->heard_ms = env_wall_ms(followed->host->options.env);
     }
     return err;
 }
@@ -329,6 +401,7 @@ static enum err on_listed(void *data)
         .name = bytes_of_string("*")};
     struct mirror_change sweep = {.type = MIRROR_SWEEP,
         .is_listed = true,
+        .missed_ms = missed_since(followed, true),
         .resource = followed->number,
         .revision = followed->list_revision,
         .kind = followed->resource.kind,

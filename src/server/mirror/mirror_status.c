@@ -10,7 +10,7 @@
 #include "schema/moment.h"
 #include "state/mirror.h"
 
-enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400 };
+enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400, GAP_STEP_MS = 1000 };
 
 static struct doc copy_of(struct mirror_status *status, const struct doc *doc)
 {
@@ -216,6 +216,27 @@ void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms)
         mirror_status_forget_refusal(status, doc_key(&status->resumed.members[i]));
     }
     status->resumed = doc_object();
+}
+
+void mirror_status_add_gap(struct mirror_status *status, uint64_t from_ms, uint64_t now_ms,
+    struct bytes resource, const char *reason)
+{
+    const bool was_open = mirror_status_has_gap(status);
+    const uint64_t to_ms = mirror_time_ms(last_gap(status), "to");
+
+    if (to_ms > now_ms && mirror_time_ms(last_gap(status), "from") <= from_ms) {
+        add_resource(status, last_gap(status), resource);
+        return;
+    }
+    mirror_status_open_gap(status, from_ms, resource, reason);
+    if (!was_open) { /* It ends a little later, so that a run of late changes is one update. */
+        mirror_status_close_gap(status, now_ms + GAP_STEP_MS);
+    }
+}
+
+uint64_t mirror_status_stale_ms(const struct mirror_status *status)
+{
+    return mirror_status_has_gap(status) ? mirror_time_ms(last_gap(status), "from") : 0;
 }
 
 /* -- Problems ---------------------------------------------------------------------------------- */

@@ -46,6 +46,13 @@ void mirror_status_open_gap(
     struct mirror_status *status, uint64_t from_ms, struct bytes resource, const char *reason);
 void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms);
 
+/* Mark a period that has just ended as a gap. An open gap stays open. */
+void mirror_status_add_gap(struct mirror_status *status, uint64_t from_ms, uint64_t now_ms,
+    struct bytes resource, const char *reason);
+
+/* The start of the open gap; 0 if there is none. */
+uint64_t mirror_status_stale_ms(const struct mirror_status *status);
+
 /* Record that the source refuses a resource since `since_ms`. Unlike a problem, this survives a
  * restart. It ends with the first gap that closes after mirror_status_resume(). */
 void mirror_status_refuse(struct mirror_status *status, struct bytes resource, uint64_t since_ms);

@@ -342,6 +342,8 @@ enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, str
         problem = "a plan with refused changes cannot be checked";
     } else if (tree_at(answer, is_strict ? "verdict" : "breakage") == NULL) {
         problem = "the server is too old for this check";
+    } else if (tree_at(answer, "staleSince") != NULL) {
+        problem = "could not tell, because the mirror is out of sync";
     } else if (tree_is_true(answer, "incomplete")) {
         problem = "the change is too large to check completely";
     } else if (text_is(tree_text(answer, "verdict"), "breaks")) {

@@ -54,6 +54,12 @@ TEST(a_mirror_serves_reads_and_refuses_writes)
     assert_int_equal(ask("POST", "/record/import", "{\"items\":[]}"), 405);
     assert_int_equal(ask("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", "{}"), 201);
     assert_int_equal(ask("POST", "/", "{}"), 403);
+    assert_int_equal(ask("POST", "/record/apply",
+                         "{\"dryRun\":true,\"items\":[{\"apiVersion\":\"v1\","
+                         "\"kind\":\"Namespace\",\"metadata\":{\"name\":\"a\"}}]}"),
+        200);
+    assert_true(text_is(api_answer_text(&answer, "verdict"), "uncertain"));
+    assert_true(text_is(api_answer_text(&answer, "staleSince"), "T"));
     api_answer_deinit(&answer);
     api_rig_deinit(&rig);
 }

@@ -93,3 +93,22 @@ TEST(a_refusal_survives_a_restart_and_ends_with_a_sync)
     assert_null(tree_at(&doc, "rbacStaleSince"));
     yaml_doc_assert(tree_at(&doc, "refused"), "{pods: '1970-01-01T00:00:01.000Z'}");
 }
+
+TEST(late_changes_make_one_closed_gap_and_keep_an_open_one_open)
+{
+    const struct bytes pods = bytes_of_string("pods");
+    struct mirror_status status;
+
+    mirror_status_init(&status, NULL);
+    mirror_status_add_gap(&status, 10000, 20000, pods, "late");
+    assert_false(mirror_status_has_gap(&status));
+    status.is_changed = false;
+    mirror_status_add_gap(&status, 11000, 20500, pods, "late");
+    assert_false(status.is_changed);
+    mirror_status_add_gap(&status, 15000, 25000, pods, "late");
+    assert_int_equal(status.gaps.count, 1);
+    mirror_status_open_gap(&status, 40000, pods, "lost");
+    mirror_status_add_gap(&status, 30000, 50000, pods, "late");
+    assert_int_equal(mirror_status_stale_ms(&status), 30000);
+    mirror_status_deinit(&status);
+}
