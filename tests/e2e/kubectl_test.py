@@ -11,6 +11,7 @@ killed half-way. Exits 77 (ctest: skipped) where there is no kubectl.
 """
 
 import glob
+import ipaddress
 import json
 import os
 import re
@@ -61,7 +62,9 @@ class Cluster:
         flags = ["--data", self.data(number), "--api", "127.0.0.1:0",
                  "--token-auth-file", self.users(), *self.flags]
         if not os.path.exists(self.data(number)):
-            flags += ["--listen", "127.0.0.1:0"]
+            # A restart needs the same port, which a parallel test could take on 127.0.0.1.
+            address = ipaddress.ip_address("127.128.0.0") + os.getpid()
+            flags += ["--listen", "%s:0" % address]
         if number > 1:
             token = self.run("member", "add", "--data", self.data(1)).strip().split()[-1]
             flags += ["--join", token]

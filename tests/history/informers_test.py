@@ -203,8 +203,8 @@ def run(options, folder):
         for _ in range(options.restarts):
             # Wait for a random number of writes, then restart the server.
             count = sum(len(writer.done) for writer in writers) + dice.randrange(1, 200)
-            while sum(len(writer.done) for writer in writers) < count:
-                writers[0].is_over.wait(PAUSE_S)
+            polling.wait_for("the writers go on",
+                             lambda: sum(len(writer.done) for writer in writers) >= count)
             if dice.random() < 0.5:
                 cluster.kill(1)
             elif cluster.stop() != [0]:

@@ -88,4 +88,7 @@ class PeerCache:
 
     def store(self):
         for path, data in self.new.items() if self.is_usable else ():
-            write(path, data)
+            try:
+                write(path, data)
+            except OSError as error:
+                print("warning: the peer's answers are not cached: %s" % error)

@@ -28,6 +28,7 @@ foreach(name a b c d e f g h dns_cache core asan)
     set_tests_properties(e2e/${name} PROPERTIES LABELS ${name})
 endforeach()
 add_test(NAME unit/words COMMAND sh -c [[test "$#:$1:$2" = "2::a;b"]] sh "" "a;b")
+set_tests_properties(unit/words PROPERTIES LABELS "unit;e2e")
 add_test(NAME unit/any COMMAND sh -c [[eval "$SCRIPT"]])
 set_tests_properties(unit/any PROPERTIES SKIP_RETURN_CODE 77 LABELS quick)
 """
@@ -121,15 +122,25 @@ class Check(unittest.TestCase):
         self.assertIn("No tests were found", self.shell("./check -R missing", 8))
         self.assertIn("Total Tests: 2", self.shell("./check -N -R unit/"))
 
+    def test_misspelled_options_and_retries_are_refused(self) -> None:
+        for words in "--stess", "e2e/a", "-Re2e/a", "-R e2e/a e2e/b":
+            self.assertIn("unknown option", self.shell("./check " + words, 2))
+        self.assertIn("never retried", self.shell("./check --repeat until-pass:3", 2))
+        self.shell("./check -R e2e/ -E e2e/a -j2 --stop-on-failure")
+
     def test_stress_repeats_the_touched_tests(self) -> None:
         self.assertIn("--base", self.shell("./check --stress", 2))
         self.commit()
         self.assertIn("touches no process test", self.shell("./check --stress --base HEAD"))
-        for name, tests in (("tests/e2e/inner.py", "a"), ("tests/e2e/cases.yaml", "b"),
-                            ("tests/e2e/loaded.py", "c"), ("src/agent/dns/a.c", "dns_cache"),
-                            ("src/base/a.c", "core")):
+        for name, tests in (("tests/e2e/inner.py", "e2e/a e2e/c"),
+                            ("tests/e2e/cases.yaml", "e2e/b"),
+                            ("tests/e2e/loaded.py", "e2e/c"), ("tests/support/a.c", "unit/words"),
+                            ("tests/unit/unit/words_test.c", "unit/words"),
+                            ("tests/unit/other_test.c", ""),
+                            ("src/agent/dns/a.c", "e2e/core e2e/dns_cache"),
+                            ("src/base/a.c", "e2e/core")):
             self.write(name, "# Changed.\n")
-            self.assertEqual(self.shell("tools/check/touched.py build HEAD"), "e2e/%s\n" % tests)
+            self.assertEqual(self.shell("tools/check/touched.py build HEAD").split(), tests.split())
             self.commit()
         output = self.shell("./check --stress --base HEAD~2")
         self.assertTrue(output.endswith("\n2 passed, 0 failed, 0 skipped\n"), output)

@@ -18,16 +18,16 @@ from typing import Dict, Iterator, List, Set, Tuple
 import listing
 
 # For tests that read the sources with the compiler's flags: they include generated headers.
-GENERATED = "generated/schema_tables.c"
+GENERATED = ("generated/schema_tables.c", "generated/field_tables.c")
 
 
 def targets_of(build: pathlib.Path, command: List[str]) -> Iterator[Tuple[str, str]]:
     """(preset, target) for each path of the command that is inside a build directory."""
     for word in command:
-        if match := re.fullmatch(r"%s/(\w+)/?(.*)" % re.escape(str(build)), word):
+        if match := re.fullmatch(r"(?:-I)?%s/(\w+)/?(.*)" % re.escape(str(build)), word):
             preset, path = match.groups()
-            if not path:
-                yield preset, GENERATED
+            if path in ("", "generated"):
+                yield from ((preset, one) for one in GENERATED)
             else:
                 yield preset, path + "/all" if (build / preset / path).is_dir() else path
 

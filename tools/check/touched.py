@@ -64,10 +64,11 @@ def words_of(text: str) -> Set[str]:
 
 
 class ProcessTests:
-    """The tests that take a reckon binary."""
+    """The tests that take a reckon binary, and the unit tests `in_c` that start it themselves."""
 
-    def __init__(self, root: pathlib.Path, tests: List[listing.Test]) -> None:
+    def __init__(self, root: pathlib.Path, tests: List[listing.Test], in_c: Set[str]) -> None:
         self.root = root
+        self.in_c = in_c
         self.core = {test.name for test in tests if "core" in test.labels}
         self.scripts = {test.name: test.script() or pathlib.Path(test.command[0]) for test in tests}
         self.modules: Dict[str, Set[pathlib.Path]] = {
@@ -78,18 +79,24 @@ class ProcessTests:
         for folder in reversed(file.relative_to(self.root / "src").parent.parts):
             if names := {name for name, script in self.scripts.items() if words_of(folder) <=
                          words_of("%s/%s" % (name, script.relative_to(self.root)))}:
-                return names
+                return names | self.core
         return self.core
 
     def touched_by_test_file(self, file: pathlib.Path) -> Set[str]:
         names = {name for name, modules in self.modules.items() if file in modules}
         parts = file.relative_to(self.root).parts
-        if names or parts[0] != "tests":
+        if parts[0] != "tests":
             return names
-        suite = self.root.joinpath(*parts[:2])
+        if parts[1] in ("unit", "support") and file.suffix in (".c", ".h"):
+            own = "/".join(parts[2:]).removesuffix("_test.c")
+            return self.in_c if parts[1] == "support" else self.in_c & {own}
+        suite = {name for name, script in self.scripts.items()
+                 if self.root.joinpath(*parts[:2]) in script.parents}
         clue = "import_module(" if file.suffix == ".py" else file.name
-        return {name for name, script in self.scripts.items() if suite in script.parents and (
-            script.suffix != ".py" or any(clue in text_of(one) for one in self.modules[name]))}
+        names |= {name for name, script in self.scripts.items() if (
+            script.suffix == ".py" and (name in suite or file.suffix != ".py") and
+            any(clue in text_of(one) for one in self.modules[name]))}
+        return names or suite
 
     def touched_by(self, file: pathlib.Path) -> Set[str]:
         if self.root / "src" in file.parents:
@@ -102,8 +109,10 @@ def main() -> None:
         sys.exit(__doc__)
     build = pathlib.Path(sys.argv[1]).absolute()
     files = changed_files(build.parent, sys.argv[2] if len(sys.argv) == 3 else "@{upstream}")
-    tests = ProcessTests(build.parent, [test for test in listing.tests(build, [])
-                                        if test.runs_reckon(build, "dev", "release")])
+    listed = listing.tests(build, [])
+    tests = ProcessTests(
+        build.parent, [test for test in listed if test.runs_reckon(build, "dev", "release")],
+        {test.name for test in listed if {"unit", "e2e"} <= set(test.labels)})
     for name in sorted({name for file in files for name in tests.touched_by(file)}):
         print(name)
 

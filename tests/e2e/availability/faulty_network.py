@@ -51,6 +51,7 @@ def configure(*commands, prefix=()):
 class Network(contextlib.ExitStack):
     def __init__(self, hosts):
         super().__init__()
+        self.dice = random.Random(1)
         self.namespaces = {}
         self.links, self.busy_until = {}, {}  # By (source, destination).
         self.closing = threading.Event()
@@ -110,7 +111,7 @@ class Network(contextlib.ExitStack):
         direction, now = (packet[SOURCE_HOST], packet[DESTINATION_HOST]), time.monotonic()
         link = self.links.get(direction, DOWN)
         start = max(now, self.busy_until.get(direction, now))
-        if packet[0] >> 4 != 4 or random.random() < link.loss or start - now > QUEUE_S:
+        if packet[0] >> 4 != 4 or self.dice.random() < link.loss or start - now > QUEUE_S:
             return None
         self.busy_until[direction] = start + 8 * len(packet) / link.bits_per_s
         return self.busy_until[direction] + link.delay_s
