@@ -13,7 +13,10 @@
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 
-enum { MATCHES_SIZE_MAX = 4096 };
+enum {
+    MATCHES_SIZE_MAX = 4096,
+    UNNOTICED_S = 3 /* A change that is later than this, beyond the delay, makes a gap. */
+};
 
 /* Reviews use POST but store nothing, so they do not count as writes. An apply refuses all but dry
  * runs once it has read its body. */
@@ -101,6 +104,15 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
                                     "this point is in a gap of the mirror that began at %.*s: the "
                                     "source may have differed",
                                     TEXT_OF(tree_text(gap, "from"))));
+    } else if (when->revision == 0 && time_ms > mirror_time_ms(&status, "currentUntil")) {
+        exchange_warn(exchange, bytes_of_string("the source has not confirmed this time to the "
+                                                "mirror yet: the source may have differed"));
+    } else if (when->revision == 0) {
+        exchange_warn(
+            exchange, text_format(&exchange->arena,
+                          "a mirror records changes late: this may be the source's state of up to "
+                          "%lld s earlier",
+                          (long long)tree_int(&status, "longestDelaySeconds") + UNNOTICED_S));
     }
 }
 

@@ -16,7 +16,8 @@
  * sync. */
 bool exchange_mirror_allow(struct exchange *exchange);
 
-/* Warn if the mirror was out of sync at the requested point in time. */
+/* Warn if the mirror was out of sync at the requested point, or cannot vouch for a requested time.
+ */
 void exchange_mirror_warn_of_gap(struct exchange *exchange);
 
 /* Mark the response to a dry run as unreliable if the mirror is out of sync, or cannot follow the

@@ -72,7 +72,7 @@ struct mirror_audit_change {
 
 struct mirror_audit_author {
     struct doc record;     /* Null unless the author is certain. */
-    struct doc candidates; /* Otherwise an array of the users who fit, or null. */
+    struct doc candidates; /* Otherwise null, or the users who fit, and perhaps "unknown". */
     bool has_expected;     /* mirror_audit_is_expected() holds for one of these. */
 };
 

@@ -63,8 +63,11 @@ static bool fits(const struct search *search, const struct mirror_audit_record *
 {
     const bool may_create =
         search->takes_updates && record->may_create && write->type == MIRROR_AUDIT_CREATE;
+    /* A new object in a list includes the edits since its creation. */
+    const bool is_included = search->change.is_listed && write->type == MIRROR_AUDIT_CREATE &&
+                             record->type == MIRROR_AUDIT_UPDATE && record->is_expected;
 
-    return (record->type == write->type || may_create) &&
+    return (record->type == write->type || may_create || is_included) &&
            (record->revision == 0 || record->type == MIRROR_AUDIT_DELETE ||
                search->change.is_listed) &&
            fits_request(record, write);
@@ -246,7 +249,7 @@ static struct mirror_audit_author take_record(
 }
 
 static struct mirror_audit_author list_candidates(
-    const struct search *search, uint64_t chosen, struct arena *arena)
+    const struct search *search, uint64_t chosen, bool is_complete, struct arena *arena)
 {
     struct mirror_audit_author author = {.candidates = doc_array()};
     struct tree tree = {.arena = arena};
@@ -263,10 +266,17 @@ static struct mirror_audit_author list_candidates(
                 &tree, "%.*s/%.*s", TEXT_OF(record->user), TEXT_OF(record->session_name));
         }
         author.has_expected |= record->is_expected;
-        if (author.candidates.count < MIRROR_AUDIT_CANDIDATES_MAX &&
-            !tree_has(&author.candidates, &name)) {
+        if (tree_has(&author.candidates, &name)) {
+            continue;
+        }
+        if (author.candidates.count + 1 == MIRROR_AUDIT_CANDIDATES_MAX) {
+            is_complete = false;
+        } else {
             tree_append(&tree, &author.candidates, name);
         }
+    }
+    if (!is_complete) {
+        tree_append(&tree, &author.candidates, doc_text("unknown"));
     }
     return author;
 }
@@ -275,20 +285,26 @@ static struct mirror_audit_author decide(struct search *search, bool may_name, s
 {
     const uint64_t rivals = keep_rivals(search);
     const struct mirror_audit_record *found = NULL;
-    bool is_certain;
+    const enum mirror_audit_type type = search->change.writes[search->change.own].type;
+    bool is_certain, is_unanimous = true;
     const uint64_t chosen = add_concurrent(search, rivals, align(search, &is_certain));
 
     for (uint32_t i = 0; i < search->count; i++) {
-        if ((chosen & bit(i)) != 0 && (found == NULL || found->is_matched)) {
-            found = search->records[i];
+        const struct mirror_audit_record *record = search->records[i];
+
+        if ((chosen & bit(i)) != 0 && (record->type == type || record->may_create) &&
+            (found == NULL || found->is_matched)) {
+            found = record;
         }
     }
-    for (uint32_t i = 0; i < search->count && found != NULL; i++) {
-        is_certain &= (chosen & bit(i)) == 0 || is_same_user(found, search->records[i]);
+    if (found == NULL || !is_certain || !may_name || search->is_truncated) {
+        return list_candidates(search, chosen, false, arena);
     }
-    return found != NULL && is_certain && may_name && !search->is_truncated
-               ? take_record(search, found, arena)
-               : list_candidates(search, chosen, arena);
+    for (uint32_t i = 0; i < search->count; i++) {
+        is_unanimous &= (chosen & bit(i)) == 0 || is_same_user(found, search->records[i]);
+    }
+    return is_unanimous ? take_record(search, found, arena)
+                        : list_candidates(search, chosen, true, arena);
 }
 
 /* Search the records without a name: those of a deletecollection, or of a generated name. */

@@ -20,15 +20,21 @@ enum {
     RETRY_MS = 2000,
     TRIM_MS = 5000,
     LAG_MS = 1000,
+    ANSWER_MS = 250,  /* A change may arrive this long before its request ends. */
     COUNT_MS = 60000, /* Each change of the status is a log entry. */
     NAMES_MAX = 16 << 20
 };
 
 static void set_delay(struct mirror_host *host, uint64_t delay_ms, bool has_audit)
 {
+    const uint64_t seconds = (delay_ms + 999) / 1000;
+
     host->delay_ms = delay_ms;
+    if (seconds > (uint64_t)tree_int(&host->status.fields, "longestDelaySeconds")) {
+        mirror_status_set(&host->status, "longestDelaySeconds", doc_uint(seconds));
+    }
     mirror_status_set(&host->status, "authors", doc_text(has_audit ? "audit" : "fieldManager"));
-    mirror_status_set(&host->status, "delaySeconds", doc_uint((delay_ms + 999) / 1000));
+    mirror_status_set(&host->status, "delaySeconds", doc_uint(seconds));
 }
 
 /* -- Discovery --------------------------------------------------------------------------------- */
@@ -324,11 +330,9 @@ enum err mirror_host_create(
 /* Whether a change may have been recorded before its record in `records` arrived. */
 static bool is_overdue(const struct mirror_host *host, const struct doc *records)
 {
-    const uint64_t now_ms = env_wall_ms(host->options.env);
-
     FOR_EACH (record, records) {
         if (mirror_audit_is_expected(record) &&
-            (uint64_t)tree_int(record, "time") + host->delay_ms < now_ms) {
+            (uint64_t)tree_int(record, "time") < host->recorded_ms + ANSWER_MS) {
             return true;
         }
     }

@@ -255,7 +255,8 @@ static void check_arrival(struct mirror_host *host, const struct mirror_change *
         change->is_listed || write->ends_deletion ? 0 : (uint64_t)tree_int(record, "time");
 
     if (write->is_dated) {
-        mirror_host_check_change(host, change, write->request.from_ms, write->request.to_ms, arena);
+        mirror_host_check_change(
+            host, change, write->request.from_ms, write->request.from_ms + 1000, arena);
     } else {
         mirror_host_check_change(host, change, time_ms - MIRROR_HOST_MARGIN_MS, time_ms, arena);
     }
@@ -275,6 +276,9 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
     struct mirror_audit_author found;
 
     CHECK(object_key_decode(change->key, &query.key) == ERR_OK);
+    if (change->seen_ms > host->recorded_ms) {
+        host->recorded_ms = change->seen_ms;
+    }
     add_writes(host, change, &write, tree->arena, &query);
     found = mirror_audit_find(&host->audit, &query, tree->arena);
     check_arrival(host, change, &write, &found.record, tree->arena);
@@ -290,7 +294,7 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
         set_unknown_author(&write, mirror_write_is_routine(&write, versions, &query.key), author);
     }
     take_candidates(tree, &found, author);
-    return awaits_audit(author) && found.candidates.count < 2 && !past_scope_is_periodic(&query.key)
+    return awaits_audit(author) && !past_scope_is_periodic(&query.key)
                ? late_authors_annotation(&query, change->seen_ms, tree->arena)
                : bytes_of(NULL, 0);
 }

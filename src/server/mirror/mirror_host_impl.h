@@ -59,6 +59,7 @@ struct mirror_host {
     /* mirror_host_author.c */
     struct mirror_recent recent[MIRROR_HOST_RECENT_MAX]; /* A ring. */
     uint64_t recent_count;
+    uint64_t recorded_ms; /* The latest arrival time of a recorded change. */
     /* mirror_host_log.c */
     struct env_timer *timer;
     struct seal_keys seal_keys;

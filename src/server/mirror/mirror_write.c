@@ -113,6 +113,7 @@ struct mirror_write mirror_write_describe(
     const uint64_t time_ms = describe_request(versions, arena, &write);
     const uint64_t previous_ms = last_written_ms(versions->before);
     const uint64_t latest_ms = versions->seen_ms + MIRROR_AUDIT_SKEW_MS;
+    const bool is_merged = versions->is_listed && versions->before == NULL;
     uint64_t from_ms =
         versions->seen_ms > MIRROR_AUDIT_LATE_MS ? versions->seen_ms - MIRROR_AUDIT_LATE_MS : 0;
 
@@ -123,13 +124,14 @@ struct mirror_write mirror_write_describe(
      * or a client supplied the entry. */
     write.is_dated = time_ms != 0 && time_ms >= previous_ms &&
                      (time_ms > previous_ms || time_ms + SECOND_MS >= from_ms);
-    if (write.is_dated || (time_ms == 0 && !versions->is_listed)) {
+    if (!versions->is_listed && (write.is_dated || time_ms == 0)) {
         write.request.manager =
             mirror_audit_hash_manager(GET_TEXT(write.manager, ManagedFieldsEntry.manager));
     }
     if (write.is_dated) {
         write.request.from_ms = time_ms;
-        write.request.to_ms = time_ms + SECOND_MS - 1;
+        write.request.to_ms =
+            is_merged && latest_ms > time_ms ? latest_ms : time_ms + SECOND_MS - 1;
     } else {
         write.request.from_ms =
             previous_ms > from_ms && previous_ms < latest_ms ? previous_ms : from_ms;

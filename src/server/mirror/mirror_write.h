@@ -22,7 +22,7 @@ struct mirror_write_versions {
 struct mirror_write {
     struct mirror_audit_write request;
     const struct doc *manager; /* An entry of the managedFields of `after`, or NULL. */
-    bool is_dated;             /* The period of `request` comes from the source. */
+    bool is_dated;             /* The source dates it to the first second of `request`. */
     bool is_status_only;
     bool ends_deletion; /* It continues a deletion, and so may have no request of its own. */
 };

@@ -92,8 +92,8 @@ TEST(writes_in_one_second_are_told_apart_by_their_order)
 
     mirror_audit_init(&audit, seed);
     add(&audit, "a", "change: update, user: bob, start: 9200, time: 9210", 9900);
-    assert_by(&audit, one_of(0, 2), "bob?"); /* The other event is missing. */
-    assert_by(&audit, one_of(1, 2), "bob?");
+    assert_by(&audit, one_of(0, 2), "bob?unknown?"); /* The other event is missing. */
+    assert_by(&audit, one_of(1, 2), "bob?unknown?");
     add(&audit, "a", "change: update, user: ann, start: 9100, time: 9110", 9900);
     add(&audit, "a", "change: update, user: ann, start: 9100, time: 9110", 9900);
     assert_by(&audit, one_of(0, 2), "ann");
@@ -122,11 +122,25 @@ TEST(a_listed_update_is_named_only_if_no_record_can_be_missing)
     change.is_listed = true;
     mirror_audit_init(&audit, seed);
     add(&audit, "a", "change: update, user: ann, revision: 7, time: 9500", 9900);
-    assert_by(&audit, change, "ann?");
+    assert_by(&audit, change, "ann?unknown?");
     audit.complete_ms = 1;
     assert_by(&audit, change, "ann");
     add(&audit, "a", "change: update, user: bob, revision: 6, time: 9100", 9900);
     assert_by(&audit, change, "bob?ann?");
+}
+
+TEST(a_listed_creation_includes_later_edits)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.is_listed = true;
+    change.writes[0].type = MIRROR_AUDIT_CREATE;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: bob, time: 9500", 9900);
+    assert_by(&audit, change, "bob?unknown?");
+    add(&audit, "a", "change: create, user: ann, time: 9100", 9900);
+    assert_by(&audit, change, "ann?bob?");
 }
 
 TEST(the_delay_follows_the_lateness_of_events)
