@@ -360,8 +360,10 @@ static enum err create_services(struct agent *agent)
         .data = agent};
     enum err err = pod_drain_create(&pod_drain, &agent->pod_drain);
 
-    agent->listening = (struct listening_ports){
-        .client = options.client, .name = options.node, .list = agent->options.list_sockets};
+    agent->listening = (struct listening_ports){.client = options.client,
+        .name = options.node,
+        .list = agent->options.list_sockets,
+        .pods = &agent->pods};
     if (err == ERR_OK && agent->listening.list != NULL) {
         err = listening_ports_start(&agent->listening, options.env);
     }

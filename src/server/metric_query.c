@@ -46,6 +46,10 @@ static void add(struct path *path, const char *text)
 
 static void add_segment(struct path *path, struct bytes text)
 {
+    if (text_is(text, ".") || text_is(text, "..") ||
+        (text.size > 0 && memchr(text.base, '/', text.size) != NULL)) {
+        path->err = ERR_INVALID;
+    }
     add(path, "/");
     path->err = path->err == ERR_OK ? url_escape(text, path->text) : path->err;
 }

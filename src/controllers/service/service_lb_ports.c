@@ -19,7 +19,7 @@ struct port_use {
     const struct object *holder; /* A LoadBalancer Service. */
     const struct object *user;   /* Has this hostPort, or is a Service with an external IP. */
     bool is_shared;              /* The users are in several namespaces. */
-    bool has_listening_pod;      /* One of the users is a running hostNetwork pod. */
+    bool has_running_pod;        /* One of the users is a running pod. */
     bool has_listener;           /* A process of some node listens on it. */
     bool is_system;
     bool is_allowed; /* --load-balancer-ports lists it. */
@@ -66,14 +66,6 @@ static void add_user(struct port_use *use, const struct object *user)
     use->user = user;
 }
 
-static void add_host_port(void *data, const struct host_port *port)
-{
-    struct port_use *use = &((struct service_lb_ports *)data)->uses[port->key];
-
-    add_user(use, port->user);
-    use->has_listening_pod |= port->is_listener;
-}
-
 static void add_listener(void *data, uint32_t key)
 {
     ((struct service_lb_ports *)data)->uses[key].has_listener = true;
@@ -112,15 +104,31 @@ static int compare_ips(const void *a, const void *b)
     return ip_compare(a, b);
 }
 
+static bool is_of_node(const struct scan *scan, const struct ip *ip)
+{
+    return scan->addresses.size > 0 &&
+           bsearch(ip, scan->addresses.base, scan->addresses.size / sizeof *ip, sizeof *ip,
+               compare_ips) != NULL;
+}
+
+static void add_host_port(void *data, const struct host_port *port)
+{
+    struct scan *scan = data;
+    struct port_use *use = &scan->ports->uses[port->key];
+
+    if (port->ip == NULL || is_of_node(scan, port->ip)) {
+        add_user(use, port->pod);
+        use->has_running_pod |= port->is_running;
+    }
+}
+
 static void read_service(struct scan *scan, const struct doc *service)
 {
     bool is_on_node = false;
     struct ip ip;
 
     FOR_EACH (item, GET_LIST(service, Service.spec.externalIPs)) {
-        is_on_node |= ip_read(doc_bytes(item), &ip) &&
-                      bsearch(&ip, scan->addresses.base, scan->addresses.size / sizeof ip,
-                          sizeof ip, compare_ips) != NULL;
+        is_on_node |= ip_read(doc_bytes(item), &ip) && is_of_node(scan, &ip);
     }
     FOR_EACH (port, is_on_node ? GET(service, Service.spec.ports) : NULL) {
         add_user(&scan->ports->uses[port_list_service_key(port)], scan->object);
@@ -138,12 +146,14 @@ static enum err find_users(struct service_lb_ports *ports)
     struct scan scan = {
         .ports = ports, .arena.size_max = SCRATCH_MAX, .addresses.size_max = SCRATCH_MAX};
 
-    scan.err = host_ports_each(ports->view, add_host_port, ports);
     scan_kind(&scan, KIND_NODE, node, is_included, read_node);
     if (scan.addresses.size > 0) {
         qsort(scan.addresses.base, scan.addresses.size / sizeof(struct ip), sizeof(struct ip),
             compare_ips);
         scan_kind(&scan, KIND_SERVICE, spec, has_external_ips, read_service);
+    }
+    if (scan.err == ERR_OK) {
+        scan.err = host_ports_each(ports->view, bytes_of(NULL, 0), add_host_port, &scan);
     }
     arena_deinit(&scan.arena);
     buffer_deinit(&scan.addresses);
@@ -268,8 +278,8 @@ static const char *find_obstacle(struct service_lb_ports *ports, struct tree *tr
     if (use->user != NULL && (use->is_shared || !are_in_one_namespace(use->user, service))) {
         return "is a hostPort or the port of an external IP in another namespace";
     }
-    /* With a pod of the Service's namespace, the listener is taken for that hostNetwork pod. */
-    return use->has_listener && !use->has_listening_pod ? "is used by a process on a node" : NULL;
+    /* With a pod of the Service's namespace, the listener is taken for that pod. */
+    return use->has_listener && !use->has_running_pod ? "is used by a process on a node" : NULL;
 }
 
 /* List the wanted ports that the Service holds, or would hold if its request is granted. */

@@ -109,3 +109,25 @@ void port_bitmap_add(struct port_bitmap *bitmap, struct bytes list)
 {
     (void)port_list_each(list, set_bit, bitmap);
 }
+
+void port_list_of_pod(const struct doc *pod,
+    void (*on_port)(void *data, const struct ip *ip, uint32_t key), void *data)
+{
+    const struct doc *lists[] = {GET(pod, Pod.spec.containers), GET(pod, Pod.spec.initContainers)};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (container, lists[i]) {
+            FOR_EACH (port, GET_LIST(container, Container.ports)) {
+                const int64_t number = GET_INT(port, ContainerPort.hostPort);
+                struct ip ip;
+                bool has_ip = ip_read(GET_TEXT(port, ContainerPort.hostIP), &ip) &&
+                              ip_compare(&ip, &(struct ip){.size = ip.size}) != 0;
+
+                if (number > 0) {
+                    on_port(data, has_ip ? &ip : NULL,
+                        port_list_key(GET_TEXT(port, ContainerPort.protocol), number));
+                }
+            }
+        }
+    }
+}

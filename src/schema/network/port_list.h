@@ -11,6 +11,7 @@
 #ifndef SCHEMA_NETWORK_PORT_LIST_H
 #define SCHEMA_NETWORK_PORT_LIST_H
 
+#include "base/ip.h"
 #include "schema/tree.h"
 
 /* The Node annotation with the ports on which the host's processes listen. */
@@ -34,6 +35,10 @@ uint32_t port_list_key(struct bytes protocol, int64_t number);
 
 /* The key of a ServicePort's `port`. */
 uint32_t port_list_service_key(const struct doc *port);
+
+/* Call `on_port` for each hostPort of the pod. `ip` is its hostIP, or NULL for all addresses. */
+void port_list_of_pod(const struct doc *pod,
+    void (*on_port)(void *data, const struct ip *ip, uint32_t key), void *data);
 
 /* Call `on_key`, which may be NULL, for each port. Returns false at the first invalid item. */
 bool port_list_each(struct bytes list, void (*on_key)(void *data, uint32_t key), void *data);

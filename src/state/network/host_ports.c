@@ -5,7 +5,6 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
 #include "schema/network/port_list.h"
 #include "state/object_peek.h"
 #include "state/view_resource.h"
@@ -15,80 +14,54 @@ enum { SCRATCH_MAX = 256 << 20 };
 struct scan {
     void (*on_port)(void *data, const struct host_port *port);
     void *data;
-    struct arena *arena;
+    struct host_port found;
 };
 
-/* Decides without decoding the object. */
-static bool may_use_host_port(const struct object *object, bool is_pod)
+static void on_pod_port(void *data, const struct ip *ip, uint32_t key)
 {
-    static const char field[] = "hostPort";
-    const struct bytes body = object_body(object);
-    struct bytes phase;
+    struct scan *scan = data;
 
-    if (!is_pod) {
-        return memmem(body.base, body.size, field, strlen(field)) != NULL;
-    }
-    phase = object_peek_text(object, "status", "phase");
-    return object_peek_text(object, "spec", "nodeName").size > 0 && !text_is(phase, "Succeeded") &&
-           !text_is(phase, "Failed") && memmem(body.base, body.size, field, strlen(field)) != NULL;
+    scan->found.key = key;
+    scan->found.ip = ip;
+    scan->on_port(scan->data, &scan->found);
 }
 
-static void report(const struct scan *scan, struct host_port found, const struct doc *containers)
-{
-    FOR_EACH (container, containers) {
-        FOR_EACH (port, GET_LIST(container, Container.ports)) {
-            const int64_t number = GET_INT(port, ContainerPort.hostPort);
-
-            if (number > 0 && !text_begins(GET_TEXT(port, ContainerPort.hostIP), "127.")) {
-                found.key = port_list_key(GET_TEXT(port, ContainerPort.protocol), number);
-                scan->on_port(scan->data, &found);
-            }
-        }
-    }
-}
-
-static enum err read_user(const struct scan *scan, const struct object *object, bool is_pod)
+static enum err read_pod(struct scan *scan, const struct object *pod, struct arena *arena)
 {
     static const struct pick fields[] = {{"spec", NULL}, {NULL, NULL}};
-    struct host_port found = {.user = object};
-    const struct doc *spec;
+    static const char field[] = "hostPort";
+    const struct bytes body = object_body(pod), phase = object_peek_text(pod, "status", "phase");
     struct doc doc;
     enum err err;
 
-    arena_reset(scan->arena);
-    err = pick_read(object_body(object), fields, scan->arena, &doc);
+    if (object_peek_text(pod, "spec", "nodeName").size == 0 || text_is(phase, "Succeeded") ||
+        text_is(phase, "Failed") || memmem(body.base, body.size, field, strlen(field)) == NULL) {
+        return ERR_OK;
+    }
+    arena_reset(arena);
+    err = pick_read(body, fields, arena, &doc);
     if (err != ERR_OK) {
         return err;
     }
-    /* All three workloads have their template in the same place. */
-    spec = is_pod ? GET(&doc, Pod.spec) : GET(&doc, DaemonSet.spec.template.spec);
-    found.is_listener = is_pod && GET_BOOL(spec, PodSpec.hostNetwork) &&
-                        text_is(object_peek_text(object, "status", "phase"), "Running");
-    report(scan, found, GET(spec, PodSpec.containers));
-    report(scan, found, GET(spec, PodSpec.initContainers));
+    scan->found = (struct host_port){.pod = pod, .is_running = text_is(phase, "Running")};
+    port_list_of_pod(&doc, on_pod_port, scan);
     return ERR_OK;
 }
 
-enum err host_ports_each(
-    const struct view *view, void (*on_port)(void *data, const struct host_port *port), void *data)
+enum err host_ports_each(const struct view *view, struct bytes node,
+    void (*on_port)(void *data, const struct host_port *port), void *data)
 {
-    static const enum builtin kinds[] = {
-        KIND_POD, KIND_DAEMON_SET, KIND_DEPLOYMENT, KIND_STATEFUL_SET};
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
-    const struct scan scan = {.on_port = on_port, .data = data, .arena = &arena};
-    enum err err = ERR_OK;
+    struct scan scan = {.on_port = on_port, .data = data};
+    const struct object *pod;
+    struct index_walk walk;
+    struct view_list list;
+    enum err err = view_list_kind(&list, view, builtin_kind(KIND_POD), VIEW_ALL_NAMESPACES);
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && err == ERR_OK; i++) {
-        const bool is_pod = kinds[i] == KIND_POD;
-        const struct object *object;
-        struct view_list list;
-
-        err = view_list_kind(&list, view, builtin_kind(kinds[i]), VIEW_ALL_NAMESPACES);
-        while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-            if (may_use_host_port(object, is_pod)) {
-                err = read_user(&scan, object, is_pod);
-            }
-        }
+    view_find(&walk, view, INDEX_BY_NODE, node);
+    while (err == ERR_OK &&
+           (pod = node.size == 0 ? view_list_next(&list) : index_walk_next(&walk)) != NULL) {
+        err = read_pod(&scan, pod, &arena);
     }
     return err;
 }

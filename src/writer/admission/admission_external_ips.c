@@ -30,9 +30,9 @@ struct check {
     struct arena *arena;
     struct exposure old, now;
     struct bytes namespace;
-    bool knows_users;         /* The next two are filled. */
-    struct port_bitmap taken; /* By other namespaces: load balancers, external IPs and hostPorts. */
-    struct port_bitmap own;   /* The namespace's own hostNetwork pods listen on these. */
+    struct object_key key; /* Of the object that is being read. */
+    bool knows_services;
+    struct port_bitmap held; /* By other namespaces' load balancers and external IPs. */
     enum err err;
     char why[160]; /* The reason for the denial, or empty. */
 };
@@ -127,14 +127,26 @@ static void check_machine(struct check *check, struct bytes address, int64_t own
     }
 }
 
+/* What uses the ports of one address of a node. */
+struct address_use {
+    struct ip ip;
+    struct bytes namespace;
+    struct port_bitmap open;  /* As the node lists them. */
+    struct port_bitmap own;   /* hostPorts of the namespace's running pods. */
+    struct port_bitmap other; /* hostPorts of other namespaces. */
+};
+
 static void add_host_port(void *data, const struct host_port *port)
 {
-    struct check *check = data;
+    struct address_use *use = data;
 
-    if (!bytes_are_equal(object_namespace(port->user), check->namespace)) {
-        port_bitmap_set(&check->taken, port->key);
-    } else if (port->is_listener) {
-        port_bitmap_set(&check->own, port->key);
+    if (port->ip != NULL && ip_compare(port->ip, &use->ip) != 0) {
+        return;
+    }
+    if (!bytes_are_equal(object_namespace(port->pod), use->namespace)) {
+        port_bitmap_set(&use->other, port->key);
+    } else if (port->is_running) {
+        port_bitmap_set(&use->own, port->key);
     }
 }
 
@@ -155,19 +167,18 @@ static enum err add_service_ports(struct check *check, const struct object *serv
         return err;
     }
     if (port_list_find_held(GET(&doc, Service.status.conditions), &held)) {
-        port_bitmap_add(&check->taken, held);
+        port_bitmap_add(&check->held, held);
     }
     FOR_EACH (item, GET_LIST(&doc, Service.spec.externalIPs)) {
         shares_ip |= ip_read(doc_bytes(item), &ip) && has_ip(&check->now, &ip);
     }
     FOR_EACH (port, shares_ip ? GET(&doc, Service.spec.ports) : NULL) {
-        port_bitmap_set(&check->taken, port_list_service_key(port));
+        port_bitmap_set(&check->held, port_list_service_key(port));
     }
     return ERR_OK;
 }
 
-/* This reads all pods, so it runs only if a Service asks for a new port on a node's address. */
-static enum err find_users(struct check *check)
+static enum err find_services(struct check *check)
 {
     const struct view *view = check->admission->writing->source.view;
     const struct object *service;
@@ -184,33 +195,36 @@ static enum err find_users(struct check *check)
         }
         arena_release(check->arena, mark);
     }
-    return err != ERR_OK ? err : host_ports_each(view, add_host_port, check);
+    check->knows_services = true;
+    return err;
 }
 
 /* Deny ports of the node's `address` that another namespace or a process of the node uses. */
 static void check_used(struct check *check, struct bytes address, const struct doc *node)
 {
-    struct port_bitmap listening;
+    struct address_use use;
     struct ip ip;
 
     if (!ip_read(address, &ip) || !has_ip(&check->now, &ip)) {
         return;
     }
-    listening = (struct port_bitmap){0};
+    use = (struct address_use){.ip = ip, .namespace = check->namespace};
     port_bitmap_add(
-        &listening, tree_text(GET(node, Node.metadata.annotations), PORT_LIST_ANNOTATION));
+        &use.open, tree_text(GET(node, Node.metadata.annotations), PORT_LIST_ANNOTATION));
+    if (check->err == ERR_OK && !check->knows_services) {
+        check->err = find_services(check);
+    }
+    if (check->err == ERR_OK) {
+        check->err = host_ports_each(
+            check->admission->writing->source.view, check->key.name, add_host_port, &use);
+    }
     FOR_EACH (port, check->now.ports) {
         const uint32_t key = port_list_service_key(port);
+        const bool is_used = port_bitmap_has(&check->held, key) ||
+                             port_bitmap_has(&use.other, key) ||
+                             (port_bitmap_has(&use.open, key) && !port_bitmap_has(&use.own, key));
 
-        if (has_ip(&check->old, &ip) && has_port(&check->old, port)) {
-            continue;
-        }
-        if (!check->knows_users) {
-            check->knows_users = true;
-            check->err = find_users(check);
-        }
-        if (port_bitmap_has(&check->taken, key) ||
-            (port_bitmap_has(&listening, key) && !port_bitmap_has(&check->own, key))) {
+        if (is_used && !(has_ip(&check->old, &ip) && has_port(&check->old, port))) {
             (void)snprintf(check->why, sizeof check->why, "port %lld of %.*s is in use",
                 (long long)GET_INT(port, ServicePort.port), TEXT_OF(address));
             return;
@@ -260,6 +274,9 @@ static enum err check_object(struct check *check, const struct object *object, c
     struct doc doc;
     enum err err = pick_read(object_body(object), wanted, check->arena, &doc);
 
+    if (err == ERR_OK) {
+        err = object_key_decode(object_key_encoded(object), &check->key);
+    }
     if (err == ERR_OK) {
         on_read(check, &doc);
         err = check->err;

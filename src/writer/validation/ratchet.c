@@ -5,6 +5,8 @@
 #include "crd/crd_validate.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/form.h"
+#include "schema/groups/autoscaling/form_autoscaler.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
 #include "schema/validation/transition.h"
@@ -34,10 +36,27 @@ static struct issues no_issues(const struct writing *writing)
     return issues;
 }
 
+/* autoscaling/v1 has most fields of an autoscaler in annotations, so the stored form is checked. */
+static void find_issues_as_stored(
+    const struct schema_kind *kind, const struct doc *object, struct issues *issues)
+{
+    const struct schema_kind *stored_kind = builtin_kind(kind->builtin);
+    struct doc stored;
+
+    /* The write repeats the conversion, and reports its failure. */
+    if (form_to_stored(kind, object, issues->arena, &stored) == ERR_OK &&
+        schema_default(stored_kind->object, &stored, issues->arena) == ERR_OK) {
+        schema_validate(stored_kind, &stored, NULL, issues);
+    }
+}
+
 static void find_issues(const struct schema_kind *kind, const struct doc *object,
     const struct doc *old, bool is_of_client, struct issues *issues)
 {
     schema_validate(kind, object, old, issues);
+    if (form_autoscaler_is(kind) && issues->count == 0) {
+        find_issues_as_stored(kind, object, issues);
+    }
     if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         crd_validate(object, old, issues);
     }

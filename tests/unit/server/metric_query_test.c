@@ -53,6 +53,8 @@ static void register_group(const char *yaml)
     crew_rig_put(&rig, yaml);
 }
 
+#define EXTERNAL(name) "{\"type\":\"External\",\"external\":{\"metric\":{\"name\":\"" name "\"}}}"
+
 TEST_WITH(metrics_have_the_paths_of_their_apis, setup, teardown)
 {
     assert_path(PODS, ERR_NOT_FOUND, "");
@@ -80,6 +82,9 @@ TEST_WITH(metrics_have_the_paths_of_their_apis, setup, teardown)
     assert_path("{\"type\":\"Object\",\"object\":{\"describedObject\":{\"apiVersion\":\"x/v1\","
                 "\"kind\":\"Unknown\",\"name\":\"two\"},\"metric\":{\"name\":\"hits\"}}}",
         ERR_INVALID, "");
+    assert_path(EXTERNAL("../two/hits"), ERR_INVALID, "");
+    assert_path(EXTERNAL(".."), ERR_INVALID, "");
+    assert_path(EXTERNAL("."), ERR_INVALID, "");
     assert_path("{\"type\":\"External\",\"external\":{\"metric\":{\"name\":\"queue length\","
                 "\"selector\":{\"matchLabels\":{\"a\":\"b\"}}}}}",
         ERR_OK,

@@ -47,6 +47,25 @@ static void on_socket(void *data, const struct ip *address, uint32_t key)
     }
 }
 
+static void on_host_port(void *data, const struct ip *ip, uint32_t key)
+{
+    on_socket(data, ip != NULL ? ip : &(struct ip){0}, key);
+}
+
+static void list_host_ports(struct survey *survey)
+{
+    struct reflector *const *pods = survey->ports->pods;
+    const struct doc *pod;
+    struct bytes key;
+    uint32_t cursor = 0;
+
+    while (pods != NULL && *pods != NULL && reflector_next(*pods, &cursor, &key, &pod)) {
+        if (TEXT_IS(pod, Pod.status.phase, "Running")) {
+            port_list_of_pod(pod, on_host_port, survey);
+        }
+    }
+}
+
 static struct bytes reported(const struct listening_ports *ports)
 {
     return tree_text(GET(ports->node, Node.metadata.annotations), PORT_LIST_ANNOTATION);
@@ -69,6 +88,7 @@ struct bytes listening_ports_poll(struct listening_ports *ports, struct arena *a
     struct survey survey = {.ports = ports};
 
     ports->list(on_socket, &survey);
+    list_host_ports(&survey);
     ports->seen = survey.seen;
     if (++ports->polls % LISTENING_PORTS_PERIOD == 0) {
         ports->recent[1] = ports->recent[0];

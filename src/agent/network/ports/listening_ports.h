@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reports the ports on which the host's processes listen in the Node annotation
- * PORT_LIST_ANNOTATION, so that the built-in load balancer does not assign them.
+ * Reports the ports on which the host's processes listen, and the hostPorts of running pods, in the
+ * Node annotation PORT_LIST_ANNOTATION, so that the built-in load balancer does not assign them.
  *
  * Only sockets that a load balancer address would hide count: those bound to all addresses or to
  * the node's. The ports of system_ports.h are left out. A port stays listed for 5 to 10 minutes
- * after it was closed, so that its process can restart, unless it is removed from the annotation.
+ * after it was closed, so that its process or pod can restart, unless it is removed from the
+ * annotation.
  *
  * Owner    the caller's storage; it ends before its client.
  * Thread   loop thread.
@@ -15,6 +16,7 @@
 #define AGENT_NETWORK_PORTS_LISTENING_PORTS_H
 
 #include "api/client/api_client.h"
+#include "api/client/reflector.h"
 #include "base/ip.h"
 #include "schema/network/port_list.h"
 
@@ -31,7 +33,8 @@ struct listening_ports {
     struct api_client *client;
     const char *name; /* The node's. */
     listening_ports_list_fn list;
-    const struct doc *node; /* As the API has it; NULL: not known. */
+    struct reflector *const *pods; /* The node's. It, or what it points to, may be NULL. */
+    const struct doc *node;        /* As the API has it; NULL: not known. */
     struct env_timer *timer;
     struct api_request *request;
     struct port_bitmap seen;      /* At the last poll. */
@@ -39,7 +42,7 @@ struct listening_ports {
     uint32_t polls;
 };
 
-/* The caller sets the first three members, and zeroes the rest. Fails with ERR_NO_MEMORY. */
+/* The caller sets the first four members, and zeroes the rest. Fails with ERR_NO_MEMORY. */
 MUST_USE enum err listening_ports_start(struct listening_ports *ports, struct env *env);
 
 /* Accepts a zeroed struct. */

@@ -203,6 +203,9 @@ TEST_WITH(another_namespace_keeps_its_host_ports_and_external_ips, setup, teardo
     put_pod("default", "hostPort: 81", "b", "Running");
     put_pod("blue", "hostPort: 90", "a", "Succeeded");
     put_pod("blue", "hostPort: 91", "", "Pending");
+    put_pod("blue", "hostPort: 83, hostIP: 10.0.0.11", "a", "Running");
+    create("address", BALANCER("{port: 83}"));
+    expect("address", false, "in another namespace");
     put_pod("blue", "hostPort: 92, hostIP: 127.0.0.1", "a", "Running");
     put("{apiVersion: v1, kind: Service, metadata: {name: a, namespace: blue}, spec: "
         "{externalIPs: [10.0.0.11], ports: [{port: 82}]}}");

@@ -7,39 +7,33 @@
 #define CONTAINERS(list, port) list ": [{name: c, ports: [{containerPort: 1, " port "}]}]"
 #define POD(spec, phase)                                                                           \
     "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {" spec "}, status: {phase: " phase "}}"
-#define WORKLOAD(kind, spec)                                                                       \
-    "{apiVersion: apps/v1, kind: " kind ", metadata: {name: a}, spec: {template: {spec: {" spec    \
-    "}}}}"
 #define PORT_80 CONTAINERS("containers", "hostPort: 80")
+#define ON(ip) CONTAINERS("containers", "hostPort: 80, hostIP: " ip)
 
-enum use { UNUSED, USED, LISTENING };
+enum use { UNUSED, USED, RUNNING, ONE_ADDRESS };
 
 static void on_port(void *data, const struct host_port *port)
 {
     assert_int_equal(port->key, 80);
-    *(enum use *)data = port->is_listener ? LISTENING : USED;
+    *(enum use *)data = port->ip != NULL ? ONE_ADDRESS : port->is_running ? RUNNING : USED;
 }
 
-TEST(ports_of_placed_pods_and_of_templates_are_in_use)
+TEST(the_ports_of_placed_pods_are_in_use)
 {
     static const struct {
-        const char *object;
+        const char *object, *node;
         enum use use;
     } rows[] = {
-        {POD("nodeName: a, " PORT_80, "Running"), USED},
-        {POD("nodeName: a, " CONTAINERS("initContainers", "hostPort: 80"), "Pending"), USED},
-        {POD("nodeName: a, hostNetwork: true, " PORT_80, "Running"), LISTENING},
-        {POD("nodeName: a, hostNetwork: true, " PORT_80, "Pending"), USED},
-        {POD(PORT_80, "Pending"), UNUSED},
-        {POD("nodeName: a, " PORT_80, "Succeeded"), UNUSED},
-        {POD("nodeName: a, " PORT_80, "Failed"), UNUSED},
-        {POD("nodeName: a, " CONTAINERS("containers", "name: hostPort"), "Running"), UNUSED},
-        {POD("nodeName: a, " CONTAINERS("containers", "hostPort: 80, hostIP: 127.0.0.1"),
-             "Running"),
-            UNUSED},
-        {WORKLOAD("DaemonSet", "hostNetwork: true, " PORT_80), USED},
-        {WORKLOAD("Deployment", PORT_80), USED},
-        {WORKLOAD("StatefulSet", PORT_80), USED},
+        {POD("nodeName: a, " PORT_80, "Running"), "", RUNNING},
+        {POD("nodeName: a, " PORT_80, "Running"), "a", RUNNING},
+        {POD("nodeName: a, " PORT_80, "Running"), "b", UNUSED},
+        {POD("nodeName: a, " CONTAINERS("initContainers", "hostPort: 80"), "Pending"), "", USED},
+        {POD(PORT_80, "Pending"), "", UNUSED},
+        {POD("nodeName: a, " PORT_80, "Succeeded"), "", UNUSED},
+        {POD("nodeName: a, " PORT_80, "Failed"), "", UNUSED},
+        {POD("nodeName: a, " CONTAINERS("containers", "name: hostPort"), "Running"), "", UNUSED},
+        {POD("nodeName: a, " ON("127.0.0.1"), "Running"), "", ONE_ADDRESS},
+        {POD("nodeName: a, " ON("0.0.0.0"), "Running"), "", RUNNING},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -50,7 +44,8 @@ TEST(ports_of_placed_pods_and_of_templates_are_in_use)
         crew_rig_init(&rig, NULL, 0);
         crew_rig_put(&rig, rows[i].object);
         view = state_view(rig.state);
-        assert_int_equal(host_ports_each(view, on_port, &use), ERR_OK);
+        assert_int_equal(
+            host_ports_each(view, bytes_of_string(rows[i].node), on_port, &use), ERR_OK);
         view_release(&view);
         crew_rig_deinit(&rig);
         if (use != rows[i].use) {

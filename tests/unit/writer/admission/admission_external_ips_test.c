@@ -172,7 +172,7 @@ static void create_pod(const char *namespace, const char *name, const char *spec
     (void)snprintf(path, sizeof path, "/api/v1/namespaces/%s/pods", namespace);
     expect("POST", path,
         case_string(case_json(
-            yaml_doc("{metadata: {name: %s}, spec: {nodeName: n1, %s containers: "
+            yaml_doc("{metadata: {name: %s}, spec: {%s, containers: "
                      "[{name: c, image: i, ports: [{containerPort: %d, hostPort: %d}]}]}}",
                 name, spec, port, port))),
         NULL);
@@ -181,8 +181,9 @@ static void create_pod(const char *namespace, const char *name, const char *spec
 TEST_WITH(the_ports_of_another_namespace_on_a_node_are_refused, set_up, tear_down)
 {
     expect("POST", "/api/v1/nodes", NODE, NULL);
-    create_pod("kube-system", "other", "", 81);
-    create_pod("default", "own", "", 82);
+    create_pod("kube-system", "other", "nodeName: n1", 81);
+    create_pod("kube-system", "elsewhere", "nodeName: n2", 84);
+    create_pod("default", "own", "nodeName: n1", 82);
     expect("POST", OTHERS,
         "{\"metadata\":{\"name\":\"a\"},\"spec\":{\"externalIPs\":[\"192.0.2.1\"],\"ports\":[{"
         "\"port\":83}]}}",
@@ -203,7 +204,7 @@ TEST_WITH(a_listener_is_refused_by_protocol_unless_it_is_an_own_pod, set_up, tea
     expect("PATCH", "/api/v1/nodes/n1",
         "{\"metadata\":{\"annotations\":{\"reckon.dev/listening-ports\":\"80/TCP,514/UDP\"}}}",
         NULL);
-    create_pod("default", "own", "hostNetwork: true,", 80);
+    create_pod("default", "own", "nodeName: n1, hostNetwork: true", 80);
     create("a", "192.0.2.1", 80, "is in use");
     expect("PATCH", "/api/v1/namespaces/default/pods/own/status",
         "{\"status\":{\"phase\":\"Running\"}}", NULL);
