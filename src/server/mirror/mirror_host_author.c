@@ -20,7 +20,10 @@
 /* These limits keep the largest actor within a log entry's header. */
 enum { TEXT_MAX = 512, GROUPS_MAX = 64, PACKED_MAX = 8192 };
 
-enum { QUEUED_MAX = 2048 }; /* Queued changes that are searched for those of one object. */
+enum {
+    QUEUED_MAX = 2048,  /* Queued changes that are searched for those of one object. */
+    OVERDUE_MS = 180000 /* No watch stalls longer, so an older time is a client's invention. */
+};
 
 static struct bytes truncate_utf8(struct bytes text)
 {
@@ -247,6 +250,34 @@ static bool awaits_audit(const struct mirror_author *author)
                author->causes.reactor.size == 0);
 }
 
+/* Mark a gap if a change is recorded late. The source made it between `from_ms` and `to_ms`. The
+ * latter is 0 if that is unknown. */
+static void mark_if_late(struct mirror_host *host, const struct mirror_change *change,
+    uint64_t from_ms, uint64_t to_ms, struct arena *arena)
+{
+    const uint64_t now_ms = env_wall_ms(host->options.env);
+    const uint64_t oldest_ms =
+        change->missed_ms != 0 && change->missed_ms + OVERDUE_MS < change->seen_ms
+            ? change->missed_ms
+            : change->seen_ms - OVERDUE_MS;
+    struct api_resource resource = {0};
+    struct object_key key;
+
+    if (to_ms == 0) {
+        from_ms = to_ms = change->missed_ms != 0 ? change->missed_ms : change->seen_ms;
+    }
+    if (change->seen_ms == 0 ||
+        (to_ms + MIRROR_HOST_LATE_MS >= change->seen_ms &&
+            change->seen_ms + host->delay_ms + MIRROR_HOST_LATE_MS >= now_ms)) {
+        return;
+    }
+    CHECK(object_key_decode(change->key, &key) == ERR_OK);
+    resource.group = key.group;
+    resource.plural = key.resource;
+    mirror_status_add_gap(&host->status, from_ms > oldest_ms ? from_ms : oldest_ms, now_ms,
+        api_resource_name(&resource, arena), "changes arrived late, or the clocks differ");
+}
+
 /* Mark a gap if the source's time of the change shows that it is late. */
 static void check_arrival(struct mirror_host *host, const struct mirror_change *change,
     const struct mirror_write *write, const struct doc *record, struct arena *arena)
@@ -255,10 +286,9 @@ static void check_arrival(struct mirror_host *host, const struct mirror_change *
         change->is_listed || write->ends_deletion ? 0 : (uint64_t)tree_int(record, "time");
 
     if (write->is_dated) {
-        mirror_host_check_change(
-            host, change, write->request.from_ms, write->request.from_ms + 1000, arena);
+        mark_if_late(host, change, write->request.from_ms, write->request.from_ms + 1000, arena);
     } else {
-        mirror_host_check_change(host, change, time_ms - MIRROR_HOST_MARGIN_MS, time_ms, arena);
+        mark_if_late(host, change, time_ms - MIRROR_HOST_MARGIN_MS, time_ms, arena);
     }
 }
 

@@ -21,6 +21,7 @@
 #define MIRROR_HOST_MARGIN_MS                                                                      \
     1000 /* A gap begins this much early: changes may have been in flight. */
 
+#define MIRROR_HOST_LATE_MS 2000 /* A change that takes longer, beyond the delay, is late. */
 #define MIRROR_HOST_RECENT_MAX 4096
 
 /* A recorded change, kept as a neighbour for the next changes of its object. */
@@ -99,11 +100,6 @@ uint64_t mirror_host_check_resources(struct mirror_host *host);
 /* Open or extend a gap that lasts until the next mirror_host_settle() succeeds. */
 void mirror_host_open_gap(
     struct mirror_host *host, uint64_t from_ms, struct bytes resource, const char *reason);
-
-/* Mark a gap if a change is recorded late. The source made it between `from_ms` and `to_ms`, which
- * are 0 if that is unknown. */
-void mirror_host_check_change(struct mirror_host *host, const struct mirror_change *change,
-    uint64_t from_ms, uint64_t to_ms, struct arena *arena);
 
 /* The callback of `lag_timer`. */
 void mirror_host_check_lag(void *data);

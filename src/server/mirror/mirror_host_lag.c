@@ -2,15 +2,12 @@
 /* Notices when a mirror is behind its source although no request has failed. */
 #include "server/mirror/mirror_host_impl.h"
 
-#include "base/check.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
 
 enum {
-    LATE_MS = 2000,      /* A change that takes longer than this, beyond the delay, is late. */
-    OVERDUE_MS = 180000, /* No watch stalls longer, so an older time is a client's invention. */
-    SILENCE_MS = 10000,  /* A source that has sent nothing for this long is probed. */
+    SILENCE_MS = 10000, /* A source that has sent nothing for this long is probed. */
     PROBE_MS = 5000,
     PUBLISH_MS = 60000 /* Each change of the status is a log entry. */
 };
@@ -26,31 +23,6 @@ void mirror_host_open_gap(
     env_timer_stop(host->settle_timer);
     mirror_status_open_gap(&host->status, from_ms - MIRROR_HOST_MARGIN_MS, resource, reason);
     mirror_host_wake(host);
-}
-
-void mirror_host_check_change(struct mirror_host *host, const struct mirror_change *change,
-    uint64_t from_ms, uint64_t to_ms, struct arena *arena)
-{
-    const uint64_t now_ms = env_wall_ms(host->options.env);
-    const uint64_t oldest_ms =
-        change->missed_ms != 0 && change->missed_ms + OVERDUE_MS < change->seen_ms
-            ? change->missed_ms
-            : change->seen_ms - OVERDUE_MS;
-    struct api_resource resource = {0};
-    struct object_key key;
-
-    if (to_ms == 0) {
-        from_ms = to_ms = change->missed_ms != 0 ? change->missed_ms : change->seen_ms;
-    }
-    if (change->seen_ms == 0 || (to_ms + LATE_MS >= change->seen_ms &&
-                                    change->seen_ms + host->delay_ms + LATE_MS >= now_ms)) {
-        return;
-    }
-    CHECK(object_key_decode(change->key, &key) == ERR_OK);
-    resource.group = key.group;
-    resource.plural = key.resource;
-    mirror_status_add_gap(&host->status, from_ms > oldest_ms ? from_ms : oldest_ms, now_ms,
-        api_resource_name(&resource, arena), "changes arrived late, or the clocks differ");
 }
 
 static void on_probed(void *data, const struct api_outcome *outcome)
@@ -98,7 +70,7 @@ void mirror_host_check_lag(void *data)
     if (current_ms != 0 && !mirror_status_has_gap(&host->status) &&
         now_ms - host->published_ms >= PUBLISH_MS) {
         /* Changes from before that time may still be in the queue. */
-        const uint64_t recorded_ms = now_ms - host->delay_ms - LATE_MS;
+        const uint64_t recorded_ms = now_ms - host->delay_ms - MIRROR_HOST_LATE_MS;
 
         timestamp_write_ms(current_ms < recorded_ms ? current_ms : recorded_ms, text);
         mirror_status_set(&host->status, "currentUntil", doc_text(text));
