@@ -176,6 +176,25 @@ enum err mirror_audit_add(struct mirror_audit *audit, const struct doc *records,
     return err;
 }
 
+struct doc mirror_audit_latest(
+    const struct mirror_audit *audit, uint32_t count_max, struct arena *arena)
+{
+    struct tree tree = {.arena = arena};
+    struct doc records = doc_array(), doc;
+
+    for (struct list *link = audit->records.prev;
+         link != &audit->records && records.count < count_max; link = link->prev) {
+        const struct mirror_audit_record *record =
+            LIST_ITEM(link, struct mirror_audit_record, link);
+
+        if (record->is_expected &&
+            doc_msgpack_decode(record->packed, arena, &doc, NULL) == ERR_OK) {
+            tree_append(&tree, &records, doc);
+        }
+    }
+    return records;
+}
+
 void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms)
 {
     while (audit->size > MIRROR_AUDIT_SIZE_MAX ||

@@ -96,6 +96,10 @@ void mirror_audit_deinit(struct mirror_audit *audit);
 MUST_USE enum err mirror_audit_add(
     struct mirror_audit *audit, const struct doc *records, uint64_t now_ms);
 
+/* An array of the `count_max` expected records that arrived last, as far as the arena has room. */
+struct doc mirror_audit_latest(
+    const struct mirror_audit *audit, uint32_t count_max, struct arena *arena);
+
 /* Drop the records that are too old at `now_ms` to be waited for. */
 void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms);
 

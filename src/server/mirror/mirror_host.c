@@ -20,8 +20,9 @@ enum {
     RETRY_MS = 2000,
     TRIM_MS = 5000,
     LAG_MS = 1000,
-    ANSWER_MS = 250,  /* A change may arrive this long before its request ends. */
-    COUNT_MS = 60000, /* Each change of the status is a log entry. */
+    EARLIER_MAX = 200, /* Punctual records that are stored with the first overdue ones. */
+    ANSWER_MS = 250,   /* A change may arrive this long before its request ends. */
+    COUNT_MS = 60000,  /* Each change of the status is a log entry. */
     NAMES_MAX = 16 << 20
 };
 
@@ -339,6 +340,26 @@ static bool is_overdue(const struct mirror_host *host, const struct doc *records
     return false;
 }
 
+/* Store overdue records for queries to find. Their alignment needs the adjacent ones too. */
+static enum err store_overdue(
+    struct mirror_host *host, const struct doc *records, struct arena *arena)
+{
+    const uint64_t now_ms = env_wall_ms(host->options.env);
+    const bool was_storing = now_ms < host->storing_ms;
+    struct doc earlier;
+    enum err err;
+
+    if (is_overdue(host, records)) {
+        host->storing_ms = now_ms + MIRROR_AUDIT_LATE_MS;
+    }
+    if (now_ms >= host->storing_ms) {
+        return ERR_OK;
+    }
+    earlier = mirror_audit_latest(&host->audit, was_storing ? 0 : EARLIER_MAX, arena);
+    err = mirror_host_store_audit(host, &earlier, arena);
+    return err != ERR_OK ? err : mirror_host_store_audit(host, records, arena);
+}
+
 enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
@@ -351,7 +372,7 @@ enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
     if (err != ERR_OK || list.type != DOC_ARRAY) {
         return err != ERR_OK ? err : ERR_MALFORMED;
     }
-    err = is_overdue(host, &list) ? mirror_host_store_audit(host, &list, &arena) : ERR_OK;
+    err = store_overdue(host, &list, &arena);
     if (err != ERR_OK) {
         trace(TRACE_WARNING, "mirror", "cannot store late audit events: %s", err_text(err));
     }

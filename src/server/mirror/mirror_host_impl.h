@@ -41,6 +41,7 @@ struct mirror_host {
     /* mirror_host.c */
     struct env_timer *discovery_timer, *trim_timer;
     uint64_t counted_ms; /* When the status last got new counts of audit events. */
+    uint64_t storing_ms; /* Until this wall time, the records of the webhook go into the log. */
     struct api_request *request;
     struct api_resources *discovery;
     struct api_resources *discovered; /* NULL until the first discovery has ended. */

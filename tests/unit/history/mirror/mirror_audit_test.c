@@ -181,6 +181,9 @@ TEST(unreadable_and_unmatched_records_are_counted)
     add(&audit, "b", "change: update, user: bob, revision: 8, time: 9000", 9100);
     add(&audit, "c", "change: update, user: 'system:node:a', time: 9000", 9100);
     assert_by(&audit, one_of(0, 1), "ann");
+    assert_int_equal(mirror_audit_latest(&audit, 9, yaml_doc_arena()).count, 2);
+    assert_true(text_is(
+        tree_text(mirror_audit_latest(&audit, 1, yaml_doc_arena()).elements, "user"), "bob"));
     mirror_audit_expire(&audit, 300000);
     assert_int_equal(audit.unreadable, 1);
     assert_int_equal(audit.unmatched, 1);
