@@ -8,6 +8,7 @@
 #include "agent/restore/used_volumes.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "schema/undeleted_volume.h"
 #include "server/data_dir.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
@@ -59,4 +60,20 @@ TEST(a_damaged_incarnation_file_counts_as_none)
         assert_int_equal(lost_volume_read_incarnation(env, dir), i == 0 ? 10500 : 0);
     }
     assert_int_equal(folder_remove(dir, &(struct error){0}), ERR_OK);
+}
+
+TEST(an_undeleted_volume_predates_a_restore_and_one_without_a_timestamp_does_not)
+{
+    assert_true(lost_volume_predates(
+        yaml_doc("{metadata: {creationTimestamp: '1970-01-01T00:00:20Z', annotations: {%s: a}}}",
+            UNDELETED_VOLUME_ANNOTATION),
+        10500));
+    assert_false(lost_volume_predates(yaml_doc("{metadata: {}}"), 10500));
+}
+
+TEST(only_a_path_below_persistent_names_a_directory)
+{
+    assert_int_equal(lost_volume_directory(volume(0, "persistent/ab/c")).size, 2);
+    assert_int_equal(lost_volume_directory(volume(0, "persistent")).size, 0);
+    assert_int_equal(lost_volume_directory(volume(0, "other/ab")).size, 0);
 }

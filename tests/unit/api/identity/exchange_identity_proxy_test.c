@@ -5,6 +5,7 @@
 #include "api/identity/revocation.h"
 #include "support/credentials.h"
 #include "support/identity_rig.h"
+#include "support/node_paper.h"
 #include "unit/unit.h"
 
 static struct credentials cluster_ca, proxy_ca, proxy;
@@ -105,6 +106,21 @@ TEST_WITH(a_proxy_names_the_user_and_the_groups, setup, teardown)
             "{username: ann, groups: [a, 'system:masters', 'system:authenticated']}");
     }
     ask(401, "GET /version", "");
+}
+
+TEST_WITH(the_headers_of_a_proxy_do_not_reach_a_pod, setup, teardown)
+{
+    AUTO(node_paper_deinit) struct node_paper pod = {0};
+    const char *heard;
+
+    node_paper_init(&pod, rig.api.world.env);
+    rig_store(object_key_of("", "pods", "one", "p"), "{status: {podIP: 127.0.0.1}}");
+    ask(200, PRINTED("POST " ONE "pods/p:%u/proxy/", node_paper_port(&pod)),
+        "User: ann\r\nGroup: system:masters\r\nOther: a\r\n");
+    heard = case_string(buffer_bytes(&pod.heard));
+    yaml_doc_assert_text(heard, "\r\nOther: a\r\n");
+    assert_null(strstr(heard, "User:"));
+    assert_null(strstr(heard, "Group:"));
 }
 
 TEST_WITH(a_user_that_the_log_cannot_record_is_refused, setup, teardown)

@@ -73,6 +73,41 @@ TEST(the_name_of_the_kubelet_client_must_match_exactly)
     assert_false(kubelet_endpoint_allows(&user, &action));
 }
 
+TEST(the_kubelet_client_may_use_only_the_subresources_that_a_kubelet_serves)
+{
+    static const struct {
+        const char *group, *resource, *subresource;
+        bool is_allowed;
+    } rows[] = {{"", "nodes", "checkpoint", true}, {"", "nodes", "configz", true},
+        {"", "nodes", "healthz", true}, {"", "nodes", "log", true}, {"", "nodes", "metrics", true},
+        {"", "nodes", "pods", true}, {"", "nodes", "proxy", true}, {"", "nodes", "stats", true},
+        {"", "nodes", "", false}, {"", "pods", "log", false},
+        {"example.com", "nodes", "proxy", false}};
+    const struct bytes groups[] = {bytes_of_string("other"), bytes_of_string(KUBELET_CLIENT_GROUP)};
+    const struct rbac_user user = {bytes_of_string(KUBELET_CLIENT_NAME), groups, 2};
+
+    FOR_ROWS (rows) {
+        const struct rbac_action action = {.group = bytes_of_string(rows[row].group),
+            .resource = bytes_of_string(rows[row].resource),
+            .subresource = bytes_of_string(rows[row].subresource)};
+
+        ASSERT_ROW(kubelet_endpoint_allows(&user, &action) == rows[row].is_allowed);
+    }
+}
+
+TEST(an_address_that_is_no_host_is_skipped)
+{
+    AUTO(kubelet_rig_deinit) struct kubelet_rig rig = {0};
+
+    kubelet_rig_init(&rig);
+    kubelet_rig_add_node(&rig, 1);
+    kubelet_rig_ask(&rig, 200, "PATCH", "/api/v1/nodes/n1/status",
+        "Content-Type: application/merge-patch+json\r\n",
+        "{status: {daemonEndpoints: null, addresses: [{type: Hostname, address: 'a.example/b'}, "
+        "{type: Hostname, address: n1.example}]}}");
+    assert_string_equal(address_of(&rig, NULL), "n1.example:10250");
+}
+
 TEST(a_node_has_a_kubelet_only_if_it_names_another_runtime)
 {
     static const char *const rows[] = {"", "reckon://1", "containerd://1.7"};
@@ -80,6 +115,7 @@ TEST(a_node_has_a_kubelet_only_if_it_names_another_runtime)
     AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
     struct object_key_bytes encoded;
 
+    assert_false(kubelet_endpoint_exists(NULL));
     assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
     FOR_ROWS (rows) {
         struct object *node =

@@ -60,13 +60,14 @@ static bool is_heard(const char *text)
 TEST_WITH(the_user_is_forwarded_to_the_extension_server, setup, teardown)
 {
     request("GET", GROUP "/v1beta1/namespaces/one/pods/%2A/hits?labelSelector=a%3Db",
-        "X-Remote-User: root\r\n", "");
+        "X-Remote-User: root\r\nX-Other: a\r\n", "");
     assert_int_equal(answer.code, 200);
     api_answer_deinit(&answer);
     assert_true(is_heard(
         "GET " GROUP "/v1beta1/namespaces/one/pods/%2A/hits?labelSelector=a%3Db HTTP/1.1\r\n"));
     assert_true(is_heard("\r\nX-Remote-User: test\r\nX-Remote-Group: system:masters\r\n"));
     assert_false(is_heard("root"));
+    assert_true(is_heard("\r\nX-Other: a\r\n"));
     request("POST", GROUP "/v1beta1/things", "", "{}");
     assert_int_equal(answer.code, 200);
     api_answer_deinit(&answer);

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "support/case_text.h"
 #include "support/kubelet_rig.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
@@ -63,19 +64,51 @@ TEST(a_mirror_pod_gives_its_node_no_access)
     create(&rig, 201, MIRROR, "Node", "nodeName: n1, nodeSelector: {secretName: s}");
     kubelet_rig_ask(&rig, 422, "PATCH", PODS "/m", MERGE, "{metadata: {annotations: null}}");
     kubelet_rig_ask(
+        &rig, 422, "PATCH", PODS "/m", MERGE, "{metadata: {annotations: {" MIRROR ": b}}}");
+    kubelet_rig_ask(
         &rig, 422, "PATCH", PODS "/p", MERGE, "{metadata: {annotations: {" MIRROR ": a}}}");
     kubelet_rig_ask(
         &rig, 422, "PATCH", PODS "/m/status", NODE MERGE, "{metadata: {annotations: null}}");
     assert_null(tree_at(kubelet_rig_ask(&rig, 200, "PATCH", PODS "/m/status", NODE MERGE,
                             "{metadata: {labels: {a: b}}}"),
         "metadata.labels"));
+    kubelet_rig_ask(&rig, 200, "PATCH", PODS "/m", MERGE, "{metadata: {labels: {a: b}}}");
     kubelet_rig_ask(&rig, 403, "GET", "/api/v1/namespaces/default/secrets/s", NODE, "");
 }
 
-TEST(a_resource_claim_is_a_reference_but_not_a_credential)
-{
-    const struct doc *pod = yaml_doc("{spec: {resourceClaims: [{name: gpu}]}}");
+#define VOLUME(source) "volumes: [{emptyDir: {}}, {" source "}]"
+#define PROJECTED(source) VOLUME("projected: {sources: [{downwardAPI: {}}, {" source ": {}}]}")
+#define CONTAINER(list, member) list ": [{name: first}, {" member "}]"
 
-    assert_string_equal(mirror_pod_reference(pod), "resourceclaims");
-    assert_null(mirror_pod_credential(pod));
+TEST(each_kind_of_reference_is_found_and_only_secrets_and_tokens_are_credentials)
+{
+    static const char *const rows[][2] = {{VOLUME("secret: {}"), "secrets"},
+        {VOLUME("configMap: {}"), "configmaps"},
+        {VOLUME("persistentVolumeClaim: {}"), "persistentvolumeclaims"},
+        {VOLUME("ephemeral: {}"), "persistentvolumeclaims"}, {VOLUME("csi: {}"), "csidrivers"},
+        {VOLUME("csi: {nodePublishSecretRef: {}}"), "secrets"},
+        {VOLUME("glusterfs: {}"), "endpoints"}, {VOLUME("azureFile: {}"), "secrets"},
+        {VOLUME("cephfs: {secretRef: {}}"), "secrets"},
+        {VOLUME("cinder: {secretRef: {}}"), "secrets"},
+        {VOLUME("flexVolume: {secretRef: {}}"), "secrets"},
+        {VOLUME("iscsi: {secretRef: {}}"), "secrets"}, {VOLUME("rbd: {secretRef: {}}"), "secrets"},
+        {VOLUME("scaleIO: {secretRef: {}}"), "secrets"},
+        {VOLUME("storageos: {secretRef: {}}"), "secrets"},
+        {PROJECTED("serviceAccountToken"), "serviceaccounts"},
+        {PROJECTED("clusterTrustBundle"), "clustertrustbundles"},
+        {PROJECTED("podCertificate"), "podcertificates"},
+        {CONTAINER("containers", "env: [{valueFrom: {secretKeyRef: {}}}]"), "secrets"},
+        {CONTAINER("containers", "envFrom: [{configMapRef: {}}]"), "configmaps"},
+        {CONTAINER("initContainers", "env: [{valueFrom: {configMapKeyRef: {}}}]"), "configmaps"},
+        {CONTAINER("initContainers", "envFrom: [{secretRef: {}}]"), "secrets"},
+        {"resourceClaims: [{name: gpu}]", "resourceclaims"}};
+
+    FOR_ROWS (rows) {
+        const struct doc *pod = yaml_doc("{spec: {%s}}", rows[row][0]);
+        const char *expected = rows[row][1], *found = mirror_pod_reference(pod);
+
+        ASSERT_ROW(found != NULL && strcmp(found, expected) == 0);
+        ASSERT_ROW((mirror_pod_credential(pod) != NULL) ==
+                   (strcmp(expected, "secrets") == 0 || strcmp(expected, "serviceaccounts") == 0));
+    }
 }

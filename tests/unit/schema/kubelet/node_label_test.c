@@ -8,7 +8,7 @@ TEST(nodes_describe_themselves_but_take_no_roles)
     static const char *const cases[][2] = {{"kubernetes.io", "kubernetes.io/role"},
         {"topology.kubernetes.io/zone", "node-role.kubernetes.io/worker"},
         {"a.node.kubernetes.io/b", "a.node-restriction.kubernetes.io/b"},
-        {"notk8s.io/a", "x.k8s.io/a"}};
+        {"notk8s.io/a", "x.k8s.io/a"}, {"kubelet.kubernetes.io/a", "notkubelet.kubernetes.io/a"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_true(node_label_is_self_assignable(bytes_of_string(cases[i][0])));

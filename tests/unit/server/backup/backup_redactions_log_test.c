@@ -138,6 +138,25 @@ TEST_WITH(a_tombstone_entry_adds_its_masks, setup, teardown)
     assert_true(backup_redactions_cover(&backup.redactions, 8));
 }
 
+TEST_WITH(a_malformed_or_ordinary_entry_redacts_nothing, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = SIZE};
+    const struct purge purge = {
+        .indices = {5}, .taken = {bytes_of_string("\x90")}, .count = 1, .has_taken = true};
+
+    assert_int_equal(purge_encode(&purge, &content), ERR_OK);
+    for (int fault = 6; fault >= 0; fault--) {
+        struct archive_entry entry = entry_of(fault == 1 ? 5 : 6,
+            fault == 2 ? COMMAND_OBJECTS : COMMAND_REDACTION, buffer_bytes(&content));
+
+        entry.entry.type = fault == 3 ? ENTRY_CONFIGURATION : ENTRY_COMMAND;
+        entry.operations = fault == 4;
+        entry.entry.body.size = fault == 5 ? 0 : entry.entry.body.size - (fault == 6);
+        assert_int_equal(backup_redactions_add_entry(&backup.redactions, &entry, place), ERR_OK);
+        assert_int_equal(backup_redactions_find(&backup.redactions, 5) != NULL, fault == 0);
+    }
+}
+
 TEST_WITH(small_redactions_share_one_object, setup, teardown)
 {
     const struct backup_name name = {.kind = BACKUP_REDACTION, .timeline = parent, .index = 2};

@@ -53,6 +53,10 @@ TEST(a_new_pod_may_use_only_listed_secrets)
         assert_false(allows(ACCOUNT("true"), refused[i], NULL));
         assert_true(allows(ACCOUNT("false"), refused[i], NULL));
     }
+    assert_true(allows(ACCOUNT("maybe"), refused[0], NULL));
+    assert_true(
+        allows("{apiVersion: v1, kind: ServiceAccount, metadata: {name: b, namespace: default}}",
+            refused[0], NULL));
     assert_true(allows(ACCOUNT("true"),
         VOLUME("listed") ", imagePullSecrets: [{name: pull}], " ENV("containers", "listed"), NULL));
 }
