@@ -93,15 +93,15 @@ static const struct limit_case cases[] = {
     {"33 labels", "pods", ",'labels':{<33:'l#':'a'>}", POD(""), 1, RUNS},
     {"128 host ports", "pods", "",
         "'spec':{'containers':[{'name':'a','image':'example.org/it:1','ports':"
-        "[<128:{'containerPort':#,'hostPort':#}>]}]}",
+        "[<128:{'containerPort':#,'hostPort':1#}>]}]}",
         1, RUNS},
     {"129 host ports", "pods", "",
         "'spec':{'containers':[{'name':'a','image':'example.org/it:1','ports':"
-        "[<129:{'containerPort':#,'hostPort':#}>]}]}",
+        "[<129:{'containerPort':#,'hostPort':1#}>]}]}",
         1, WARNED, "128 host ports"},
     {"1280 host ports", "pods", "",
         "'spec':{'containers':[{'name':'a','image':'example.org/it:1','ports':"
-        "[<1280:{'containerPort':#,'hostPort':#}>]}]}",
+        "[<1280:{'containerPort':#,'hostPort':1#}>]}]}",
         1, WARNED, "128 host ports"},
     {"32 owners", "configmaps", OWNERS("31"), "'data':{}", 1, STAYS},
     {"33 owners", "configmaps", OWNERS("32"), "'data':{}", 1, STAYS},
