@@ -8,6 +8,7 @@
 #include "agent/host/host_linux.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/env_file_limit.h"
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -17,7 +18,6 @@
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
-#include "cli/remote/file_limit_linux.h"
 #include "cli/remote/remote.h"
 #include "cli/server_command.h"
 #include "schema/field/field.h"
@@ -38,7 +38,7 @@ enum {
 /* Each watch needs a connection of its own. */
 static uint64_t count_possible_watches(void)
 {
-    uint64_t limit = file_limit_raise();
+    uint64_t limit = env_file_limit_raise();
 
     return limit / 2 > RESERVED_FILES ? limit - RESERVED_FILES : limit / 2;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/remote/file_limit_linux.h"
+#include "base/env_file_limit.h"
 
 #include <stdbool.h>
 #include <sys/resource.h>
@@ -36,7 +36,7 @@ static bool is_restored(void)
 static bool is_raised(void)
 {
     return setrlimit(RLIMIT_NOFILE, &(struct rlimit){SOFT, HARD}) == 0 &&
-           file_limit_raise() == HARD && has_soft_limit(HARD) && holds_in_child(is_restored);
+           env_file_limit_raise() == HARD && has_soft_limit(HARD) && holds_in_child(is_restored);
 }
 
 TEST(the_limit_is_raised_but_not_for_child_processes)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/remote/file_limit_linux.h"
+#include "base/env_file_limit.h"
 
 #include <pthread.h>
 #include <sys/resource.h>
@@ -13,7 +13,7 @@ static void restore_in_child(void)
     (void)setrlimit(RLIMIT_NOFILE, &original);
 }
 
-uint64_t file_limit_raise(void)
+uint64_t env_file_limit_raise(void)
 {
     struct rlimit limit;
 
