@@ -82,7 +82,7 @@ static bool read_writes(struct bytes text, struct mirror_audit_change *out)
     for (out->count = 0; out->count < MIRROR_AUDIT_WRITES_MAX && text.size > 0; out->count++) {
         if (!next_number(&text, &from_ms) || !next_number(&text, &length_ms) ||
             !next_number(&text, &manager) || !next_number(&text, &type) ||
-            !next_number(&text, &part) || type > MIRROR_AUDIT_DELETE ||
+            !next_number(&text, &part) || type > MIRROR_AUDIT_FINALIZE ||
             part > MIRROR_AUDIT_STATUS) {
             return false;
         }

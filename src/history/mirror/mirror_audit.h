@@ -47,7 +47,12 @@ struct mirror_audit {
 };
 
 /* The values of both enums are stored in the log. */
-enum mirror_audit_type { MIRROR_AUDIT_CREATE, MIRROR_AUDIT_UPDATE, MIRROR_AUDIT_DELETE };
+enum mirror_audit_type {
+    MIRROR_AUDIT_CREATE,
+    MIRROR_AUDIT_UPDATE,
+    MIRROR_AUDIT_DELETE,
+    MIRROR_AUDIT_FINALIZE /* An update removed the last finalizer, and with it the object. */
+};
 
 /* Whether the request went to the status subresource. */
 enum mirror_audit_part { MIRROR_AUDIT_ANY_PART, MIRROR_AUDIT_NOT_STATUS, MIRROR_AUDIT_STATUS };

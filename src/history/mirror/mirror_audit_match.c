@@ -20,6 +20,7 @@ enum {
 struct search {
     struct mirror_audit_change change;
     struct mirror_audit_record *newest;
+    const struct mirror_audit_record *nameless; /* The newest that may compete with those. */
     bool takes_updates; /* An update that may have created the object fits its creation. */
     bool is_truncated;
     const struct mirror_audit_record *records[RECORDS_MAX]; /* In the order of their times. */
@@ -57,7 +58,26 @@ static bool fits_request(
            (record->manager == 0 || write->manager == 0 || record->manager == write->manager);
 }
 
-/* The response to a deletion may have the revision of an earlier change. */
+static enum mirror_audit_type record_type_of(const struct mirror_audit_write *write)
+{
+    return write->type == MIRROR_AUDIT_FINALIZE ? MIRROR_AUDIT_UPDATE : write->type;
+}
+
+/* Whether an earlier request returned the same revision, so that this one did not produce it. */
+static bool repeats_revision(const struct mirror_audit_record *record)
+{
+    const struct mirror_audit_record *other = record->older;
+
+    for (unsigned i = 0; other != NULL && i < RECORDS_MAX; other = other->older, i++) {
+        if (other->revision == record->revision && other->time_ms < record->time_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The response to a deletion, or to the removal of the last finalizer, may have the revision of an
+ * earlier change. */
 static bool fits(const struct search *search, const struct mirror_audit_record *record,
     const struct mirror_audit_write *write)
 {
@@ -67,9 +87,10 @@ static bool fits(const struct search *search, const struct mirror_audit_record *
     const bool is_included = search->change.is_listed && write->type == MIRROR_AUDIT_CREATE &&
                              record->type == MIRROR_AUDIT_UPDATE && record->is_expected;
 
-    return (record->type == write->type || may_create || is_included) &&
+    return (record->type == record_type_of(write) || may_create || is_included) &&
            (record->revision == 0 || record->type == MIRROR_AUDIT_DELETE ||
-               search->change.is_listed) &&
+               search->change.is_listed ||
+               (write->type == MIRROR_AUDIT_FINALIZE && repeats_revision(record))) &&
            fits_request(record, write);
 }
 
@@ -233,6 +254,53 @@ static uint64_t add_concurrent(const struct search *search, uint64_t rivals, uin
     return chosen & search->fitting[search->change.own];
 }
 
+/* Whether the record fits the start of a graceful deletion that the change only continues. */
+static bool fits_earlier_deletion(
+    const struct search *search, const struct mirror_audit_record *record)
+{
+    const struct mirror_audit_write *writes = search->change.writes;
+
+    for (uint32_t i = search->change.own; i > 0 && writes[i - 1].type != MIRROR_AUDIT_CREATE; i--) {
+        if (writes[i - 1].type == MIRROR_AUDIT_DELETE && fits(search, record, &writes[i - 1])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Extend `chosen` by one fitting record without a name for each user. A named deletion may have
+ * been a dry run, and a named update does not show who created the object. A named creation does.
+ */
+static uint64_t add_nameless(struct search *search, uint64_t chosen)
+{
+    const struct mirror_audit_write *own = &search->change.writes[search->change.own];
+    const struct mirror_audit_record *record = search->nameless;
+    const uint32_t named = search->count;
+
+    for (uint32_t i = 0; i < named; i++) {
+        if ((chosen & bit(i)) != 0 && search->records[i]->type == MIRROR_AUDIT_CREATE) {
+            return chosen;
+        }
+    }
+    for (unsigned i = 0; record != NULL && i < SEARCH_MAX; record = record->older, i++) {
+        bool is_new = record->type == own->type && fits(search, record, own) &&
+                      !fits_earlier_deletion(search, record);
+
+        for (uint32_t j = named; is_new && j < search->count; j++) {
+            is_new = !is_same_user(record, search->records[j]);
+        }
+        if (is_new && search->count == RECORDS_MAX) {
+            break;
+        }
+        if (is_new) {
+            chosen |= bit(search->count);
+            search->records[search->count++] = record;
+        }
+    }
+    search->is_truncated |= record != NULL && record->time_ms + LATER_MS >= own->from_ms;
+    return chosen;
+}
+
 static struct mirror_audit_author take_record(
     const struct search *search, const struct mirror_audit_record *found, struct arena *arena)
 {
@@ -285,9 +353,10 @@ static struct mirror_audit_author decide(struct search *search, bool may_name, s
 {
     const uint64_t rivals = keep_rivals(search);
     const struct mirror_audit_record *found = NULL;
-    const enum mirror_audit_type type = search->change.writes[search->change.own].type;
+    const enum mirror_audit_type type = record_type_of(&search->change.writes[search->change.own]);
     bool is_certain, is_unanimous = true;
-    const uint64_t chosen = add_concurrent(search, rivals, align(search, &is_certain));
+    const uint64_t chosen =
+        add_nameless(search, add_concurrent(search, rivals, align(search, &is_certain)));
 
     for (uint32_t i = 0; i < search->count; i++) {
         const struct mirror_audit_record *record = search->records[i];
@@ -327,10 +396,11 @@ struct mirror_audit_author mirror_audit_find(
     struct mirror_audit *audit, const struct mirror_audit_change *change, struct arena *arena)
 {
     const struct mirror_audit_write *own = &change->writes[change->own];
-    const bool is_merged = change->is_listed && own->type == MIRROR_AUDIT_UPDATE;
+    const bool is_merged = change->is_listed && record_type_of(own) == MIRROR_AUDIT_UPDATE;
     const struct object_key *key = &change->key;
     struct search search = {.change = *change};
     const struct mirror_audit_record *found;
+    struct mirror_audit_record *nameless = NULL;
     struct bytes text = {0};
 
     if (audit->size > 0) {
@@ -345,7 +415,12 @@ struct mirror_audit_author mirror_audit_find(
     if (found != NULL) {
         return take_record(&search, found, arena);
     }
+    if (own->type == MIRROR_AUDIT_DELETE ||
+        (own->type == MIRROR_AUDIT_CREATE && change->is_generated)) {
+        nameless = map_get(&audit->newest, bytes_of(text.base, text.size - key->name.size));
+    }
     if (collect(&search)) {
+        search.nameless = nameless;
         /* A missing record would credit somebody else's part of a merged change to this user. */
         return decide(&search,
             !is_merged || (audit->complete_ms != 0 && audit->complete_ms < own->from_ms), arena);
@@ -354,9 +429,7 @@ struct mirror_audit_author mirror_audit_find(
         search.takes_updates = true;
         return collect(&search) ? decide(&search, true, arena) : (struct mirror_audit_author){0};
     }
-    text.size -= key->name.size;
-    if (own->type == MIRROR_AUDIT_UPDATE ||
-        !collect_nameless(&search, map_get(&audit->newest, text))) {
+    if (!collect_nameless(&search, nameless)) {
         return (struct mirror_audit_author){0};
     }
     return decide(&search, !change->is_listed || own->type == MIRROR_AUDIT_CREATE, arena);

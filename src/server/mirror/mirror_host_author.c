@@ -298,7 +298,8 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
 {
     static const char *const verbs[] = {[MIRROR_AUDIT_CREATE] = "create",
         [MIRROR_AUDIT_UPDATE] = "update",
-        [MIRROR_AUDIT_DELETE] = "delete"};
+        [MIRROR_AUDIT_DELETE] = "delete",
+        [MIRROR_AUDIT_FINALIZE] = "delete"};
     const struct mirror_write write = mirror_write_describe(versions, tree->arena);
     struct mirror_audit_change query = {.revision = change->revision,
         .is_generated = HAS(versions->after, Object.metadata.generateName),

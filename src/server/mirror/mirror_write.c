@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/schema.h"
+#include "schema/tree.h"
 #include "server/mirror/mirror_manager.h"
 #include "state/mirror.h"
 
@@ -95,6 +96,11 @@ static uint64_t describe_request(
         write->manager = mirror_manager_find(NULL, versions->after, arena);
         return mirror_time_ms(GET(versions->after, Object.metadata), "creationTimestamp");
     }
+    if (versions->after == NULL && was_deleted_ms != 0 &&
+        tree_count(GET(versions->before, Object.metadata.finalizers)) > 0) {
+        write->request.type = MIRROR_AUDIT_FINALIZE;
+        return 0;
+    }
     if (versions->after == NULL || (was_deleted_ms == 0 && deleted_ms(versions->after) != 0) ||
         GET_INT(versions->before, Object.metadata.deletionGracePeriodSeconds) !=
             GET_INT(versions->after, Object.metadata.deletionGracePeriodSeconds)) {
@@ -159,6 +165,7 @@ bool mirror_write_is_routine(const struct mirror_write *write,
         return false;
     }
     return write->request.type == MIRROR_AUDIT_DELETE ||
+           write->request.type == MIRROR_AUDIT_FINALIZE ||
            (write->request.type == MIRROR_AUDIT_UPDATE && !changes_spec(versions) &&
                !changes_metadata(versions, false));
 }

@@ -51,7 +51,7 @@ TEST(the_golden_batch_is_found_after_its_deletion)
     /* The change arrived late, and the source dated it. */
     assert_true(is_by(&authors, "7 1800200 0 0 600000 999 0 0 1", "ann"));
     assert_true(is_by(&authors, "7 600200 0 1 600000 999 0 0 1", ""));
-    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 3 1", ""));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 4 1", ""));
     assert_true(is_by(&authors, "7 600200 0 0 600000 999", ""));
     late_authors_deinit(&authors);
     history_rig_deinit(&rig);

@@ -143,6 +143,68 @@ TEST(a_listed_creation_includes_later_edits)
     assert_by(&audit, change, "ann?bob?");
 }
 
+TEST(a_deletecollection_competes_with_a_deletion_that_may_be_a_dry_run)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.writes[0].type = MIRROR_AUDIT_DELETE;
+    change.writes[0].from_ms = 3000;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: delete, user: ann, time: 5000", 9900);
+    add(&audit, "", "change: delete, user: eve, time: 1000", 9900);
+    add(&audit, "", "change: delete, user: ann, time: 8000", 9900);
+    assert_by(&audit, change, "ann");
+    add(&audit, "", "change: delete, user: bob, time: 6000", 9900);
+    assert_by(&audit, change, "ann?bob?");
+}
+
+TEST(a_deletecollection_does_not_compete_for_the_end_of_its_graceful_deletion)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(1, 2);
+
+    change.writes[0] = write_at(5, "");
+    change.writes[0].type = change.writes[1].type = MIRROR_AUDIT_DELETE;
+    change.writes[1].from_ms = 3000;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "", "change: delete, user: bob, time: 5100", 9900);
+    add(&audit, "a", "change: delete, user: kubelet, time: 9100", 9900);
+    assert_by(&audit, change, "kubelet");
+}
+
+TEST(an_edit_does_not_hide_the_creator_of_a_generated_name)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.is_listed = change.is_generated = true;
+    change.writes[0].type = MIRROR_AUDIT_CREATE;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "", "change: create, user: ann, time: 9100", 9900);
+    add(&audit, "a", "change: update, mayCreate: true, user: bob, time: 9500", 9900);
+    assert_by(&audit, change, "bob?ann?");
+    add(&audit, "a", "change: create, user: bob, time: 9200", 9900);
+    assert_by(&audit, change, "bob");
+}
+
+TEST(only_an_update_explains_the_removal_of_the_last_finalizer)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.writes[0].type = MIRROR_AUDIT_FINALIZE;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, revision: 6, time: 9100", 9900);
+    add(&audit, "a", "change: delete, user: viewer, time: 9200", 9900);
+    add(&audit, "", "change: delete, user: viewer, time: 9300", 9900);
+    assert_by(&audit, change, "");
+    add(&audit, "a", "change: update, user: bob, revision: 6, time: 9400", 9900);
+    assert_by(&audit, change, "bob");
+    add(&audit, "a", "change: update, user: eve, time: 9500", 9900);
+    assert_by(&audit, change, "bob?eve?");
+}
+
 TEST(the_delay_follows_the_lateness_of_events)
 {
     AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};

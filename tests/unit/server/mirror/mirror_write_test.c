@@ -62,6 +62,20 @@ TEST(only_deletions_of_managed_workloads_are_routine)
     assert_false(is_routine(&write, "deployments"));
 }
 
+TEST(a_terminating_object_with_finalizers_is_removed_by_an_update)
+{
+    static const char deleted[] = "deletionTimestamp: '1970-01-01T00:09:50Z'";
+    const struct mirror_write write =
+        describe(yaml_doc("{metadata: {" OWNED ", %s, finalizers: [a]}}", deleted), NULL);
+
+    assert_int_equal(write.request.type, MIRROR_AUDIT_FINALIZE);
+    assert_false(write.ends_deletion);
+    assert_true(is_routine(&write, "replicasets"));
+    assert_true(describe(yaml_doc("{metadata: {%s}}", deleted), NULL).ends_deletion);
+    assert_int_equal(describe(yaml_doc("{metadata: {finalizers: [a]}}"), NULL).request.type,
+        MIRROR_AUDIT_DELETE);
+}
+
 TEST(the_owner_of_a_struct_did_not_remove_its_member)
 {
     assert_null(describe(OBJECT(ENTRY("09:59", "fieldsV1: {'f:spec': {}}"), "spec: {paused: true}"),
