@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/json_slice.h"
 #include "base/text.h"
+#include "history/breakage/breakage_access.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -116,27 +117,59 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
     }
 }
 
+/* The member of the status's `refused` for a resource that the checks read; NULL if none. */
+static const struct doc_member *find_needed_refusal(const struct view *view, struct tree *tree)
+{
+    const struct doc *refused;
+    struct doc status;
+    const enum err err = mirror_read(view, tree->arena, &status);
+
+    if (err != ERR_OK) {
+        tree->err = err;
+        return NULL;
+    }
+    refused = tree_at(&status, "refused");
+    for (uint32_t i = 0; i < tree_count(refused) && refused->type == DOC_OBJECT; i++) {
+        const struct doc_member *member = &refused->members[i];
+
+        /* The checks allow for a mirror that is meant to have no Secrets. */
+        if (member->value.type == DOC_STRING && breakage_access_needs(doc_key(member)) &&
+            !(text_is(doc_key(member), "secrets") && tree_is_true(&status, "withoutSecrets"))) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 void exchange_mirror_mark_stale(const struct exchange *exchange, const struct object_key *key,
     struct tree *tree, struct doc *response)
 {
     const struct object *mirror = mirror_find(exchange->shared->window.view);
     const struct doc *earlier = tree_at(response, "notChecked");
+    const struct doc_member *refusal = NULL;
     struct doc omissions, omission = doc_object();
-    struct bytes since;
+    struct bytes since, what = bytes_of_string("data");
 
     if (mirror == NULL || tree_at(response, "staleSince") != NULL) {
         return;
     }
     since = key == NULL ? object_peek_text(mirror, "status", "staleSince")
                         : refused_since(mirror, key->group, key->resource, tree->arena);
+    if (since.size == 0 && key == NULL) {
+        refusal = find_needed_refusal(exchange->shared->window.view, tree);
+    }
+    if (refusal != NULL) {
+        since = doc_bytes(&refusal->value);
+        what = text_format(tree->arena, "copy of %.*s", TEXT_OF(doc_key(refusal)));
+    }
     if (since.size == 0) {
         return;
     }
     omissions = earlier != NULL ? tree_shallow(tree, earlier) : doc_array();
     tree_set(tree, &omission, "reason", doc_text("mirror"));
     tree_set(tree, &omission, "message",
-        tree_format(
-            tree, "could not tell what breaks: the mirror's data is from %.*s", TEXT_OF(since)));
+        tree_format(tree, "could not tell what breaks: the mirror's %.*s is from %.*s",
+            TEXT_OF(what), TEXT_OF(since)));
     tree_append(tree, &omissions, omission);
     tree_set(tree, response, "notChecked", omissions);
     tree_set(tree, response, "staleSince", tree_copy_text(tree, since));

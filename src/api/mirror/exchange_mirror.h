@@ -21,7 +21,7 @@ bool exchange_mirror_allow(struct exchange *exchange);
 void exchange_mirror_warn_of_gap(struct exchange *exchange);
 
 /* Mark the response to a dry run as unreliable if the mirror is out of sync, or cannot follow the
- * resource of `key`. `key` may be NULL. */
+ * resource of `key`. A NULL `key` stands for the resources that the checks read. */
 void exchange_mirror_mark_stale(const struct exchange *exchange, const struct object_key *key,
     struct tree *tree, struct doc *response);
 

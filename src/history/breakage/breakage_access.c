@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/schema.h"
 #include "state/object_key.h"
 
 enum { NAMES_SHOWN = 6 };
@@ -57,6 +58,27 @@ static void describe(const struct breakage_access *access, const char *where,
                 where, TEXT_OF(namespace), TEXT_OF(denied)));
         tree_append(access->tree, omitted, omission);
     }
+}
+
+bool breakage_access_needs(struct bytes resource)
+{
+    /* Those that `kinds` leaves out. */
+    static const char *const others[] = {"endpoints", "endpointslices.discovery.k8s.io",
+        "gateways.gateway.networking.k8s.io", "grpcroutes.gateway.networking.k8s.io",
+        "httproutes.gateway.networking.k8s.io", "namespaces",
+        "referencegrants.gateway.networking.k8s.io", "servicemonitors.monitoring.coreos.com",
+        "validatingadmissionpolicybindings.admissionregistration.k8s.io", NULL};
+    struct bytes group = resource, plural = {0};
+
+    (void)text_next(&group, '.', &plural);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        const struct schema_kind *kind = builtin_kind(kinds[i]);
+
+        if (text_is(plural, kind->plural) && text_is(group, kind->stored_group)) {
+            return true;
+        }
+    }
+    return schema_list_has(others, resource);
 }
 
 void breakage_access_describe(

@@ -22,4 +22,8 @@ struct breakage_access {
 void breakage_access_describe(
     const struct breakage_access *access, const struct doc *namespaces, struct doc *answer);
 
+/* Whether the checks can miss a finding if they lack the objects of this resource, such as
+ * "deployments.apps". */
+bool breakage_access_needs(struct bytes resource);
+
 #endif

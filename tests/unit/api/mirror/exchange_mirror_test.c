@@ -8,6 +8,8 @@
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
+#define OUT_OF_SYNC "\nreckon_mirror_in_sync 0\n"
+
 static struct api_rig rig;
 static struct api_answer answer;
 
@@ -19,7 +21,7 @@ static unsigned ask(const char *method, const char *path, const char *body)
     return answer.code;
 }
 
-static void become_mirror(void)
+static void become_mirror(const char *fields)
 {
     static const uint8_t zeros[OBJECT_UID_SIZE];
     AUTO(buffer_deinit) struct buffer payload = {.size_max = 4096};
@@ -29,7 +31,7 @@ static void become_mirror(void)
         .uid = zeros};
 
     assert_int_equal(
-        doc_msgpack_encode(yaml_doc("status: {server: S, staleSince: T, gaps: [], problems: []}"),
+        doc_msgpack_encode(yaml_doc("status: {server: S, %s, gaps: [], problems: []}", fields),
             DOC_WALK_AS_IS, &payload),
         ERR_OK);
     put.payload = buffer_bytes(&payload);
@@ -44,12 +46,15 @@ TEST(a_mirror_serves_reads_and_refuses_writes)
     api_rig_init(&rig, NULL);
     assert_int_equal(ask("GET", "/record/mirror", ""), 404);
     assert_int_equal(ask("POST", "/", "{}"), 405);
-    become_mirror();
+    become_mirror("staleSince: T");
     assert_int_equal(ask("GET", "/record/mirror", ""), 200);
     assert_true(text_is(api_answer_text(&answer, "server"), "S"));
     assert_int_equal(ask("GET", "/api/v1/pods", ""), 200);
     assert_true(text_is(
         api_answer_header(&answer, "Warning"), "299 - \"the mirror is out of sync since T\""));
+    assert_int_equal(ask("GET", "/metrics", ""), 200);
+    assert_non_null(memmem(
+        buffer_bytes(&answer.text).base, answer.text.size, OUT_OF_SYNC, strlen(OUT_OF_SYNC)));
     assert_int_equal(ask("POST", "/api/v1/namespaces", "{\"metadata\":{\"name\":\"a\"}}"), 405);
     assert_int_equal(ask("POST", "/record/import", "{\"items\":[]}"), 405);
     assert_int_equal(ask("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", "{}"), 201);
@@ -62,4 +67,31 @@ TEST(a_mirror_serves_reads_and_refuses_writes)
     assert_true(text_is(api_answer_text(&answer, "staleSince"), "T"));
     api_answer_deinit(&answer);
     api_rig_deinit(&rig);
+}
+
+/* Whether a dry run is marked as unreliable on a mirror with these fields in its status. */
+static bool cannot_tell(const char *fields)
+{
+    bool is_stale;
+
+    api_rig_init(&rig, NULL);
+    become_mirror(fields);
+    assert_int_equal(ask("POST", "/record/apply",
+                         "{\"dryRun\":true,\"items\":[{\"apiVersion\":\"v1\","
+                         "\"kind\":\"Namespace\",\"metadata\":{\"name\":\"a\"}}]}"),
+        200);
+    is_stale = text_is(api_answer_text(&answer, "staleSince"), "T");
+    assert_int_equal(text_is(api_answer_text(&answer, "verdict"), "uncertain"), is_stale);
+    api_answer_deinit(&answer);
+    api_rig_deinit(&rig);
+    return is_stale;
+}
+
+TEST(a_check_cannot_tell_if_a_resource_that_it_reads_is_refused)
+{
+    assert_true(cannot_tell("refused: {widgets.example.com: U, deployments.apps: T}"));
+    assert_true(cannot_tell("refused: {httproutes.gateway.networking.k8s.io: T}"));
+    assert_true(cannot_tell("refused: {secrets: T}"));
+    assert_false(cannot_tell("withoutSecrets: true, refused: {secrets: T}"));
+    assert_false(cannot_tell("refused: {deployments.example.com: T, events: T}"));
 }
