@@ -80,6 +80,7 @@ static void answer_reply(struct slot *slot, struct api_request *request)
     struct api_outcome outcome = {.code = reply->code,
         .body = body,
         .retry_after_ms = reply->retry_after_s * 1000,
+        .date_ms = reply->date_ms,
         .text = ""};
     const struct doc *message;
     struct doc doc;

@@ -70,6 +70,7 @@ struct api_outcome {
     struct bytes body;       /* As it came. */
     const char *text;        /* For people, where result is not ERR_OK. */
     uint64_t retry_after_ms; /* What the server asks to wait; 0: not told. */
+    uint64_t date_ms;        /* The Date header as a wall time; 0 if there is none. */
 };
 
 typedef void (*api_answered_fn)(void *data, const struct api_outcome *outcome);

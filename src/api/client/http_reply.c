@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/client/http_reply.h"
 
+#include <stdio.h>
+
 #include "api/http/http_head.h"
 #include "base/text.h"
+#include "base/timestamp.h"
+#include "schema/moment.h"
 
 void http_reply_init(struct http_reply *reply, bool is_bodiless)
 {
@@ -69,6 +73,29 @@ static enum err read_status_line(struct bytes line, struct http_reply *reply)
     return ERR_OK;
 }
 
+/* Parse "Fri, 02 Jan 2026 03:04:05 GMT" (RFC 9110, 5.6.7). Returns 0 for any other form. */
+static uint64_t parse_date(struct bytes value)
+{
+    static const char months[][4] = {
+        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    const char *date = (const char *)value.base;
+    char text[MOMENT_TEXT_MAX];
+    struct moment moment;
+    unsigned month = 0;
+
+    if (value.size != TIMESTAMP_HTTP_SIZE || memcmp(date + 25, " GMT", 4) != 0) {
+        return 0;
+    }
+    while (month < 12 && memcmp(date + 8, months[month], 3) != 0) {
+        month++;
+    }
+    (void)snprintf(
+        text, sizeof text, "%.4s-%02u-%.2sT%.8sZ", date + 12, month + 1, date + 5, date + 17);
+    return moment_parse(bytes_of_string(text), &moment) == ERR_OK && moment.seconds > 0
+               ? (uint64_t)moment.seconds * 1000
+               : 0;
+}
+
 static enum err read_header(struct bytes name, struct bytes value, struct http_reply *reply)
 {
     struct bytes word;
@@ -95,6 +122,8 @@ static enum err read_header(struct bytes name, struct bytes value, struct http_r
     } else if (text_is_alike(name, "retry-after") && text_read_uint(value, &number)) {
         reply->has_retry_after = true;
         reply->retry_after_s = number < UINT32_MAX ? number : UINT32_MAX;
+    } else if (text_is_alike(name, "date")) {
+        reply->date_ms = parse_date(value);
     }
     return ERR_OK;
 }

@@ -34,6 +34,7 @@ struct http_reply {
     uint64_t left;    /* Bytes of it still to come. */
     bool has_retry_after;
     uint64_t retry_after_s; /* Retry-After in seconds; 0: not told. */
+    uint64_t date_ms;       /* The Date header as a wall time; 0 if there is none. */
     struct buffer *head;    /* Gets the text of the head; NULL: nobody wants it. */
     struct http_chunks chunks;
 };

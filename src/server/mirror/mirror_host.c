@@ -306,6 +306,7 @@ enum err mirror_host_create(
     }
     host->options = *options;
     host->on_definition_gone = mirror_host_unfollow;
+    host->on_dated_change = mirror_host_track_lag;
     env_random(options->env, host->seed, sizeof host->seed);
     mirror_queue_init(&host->queue);
     mirror_audit_init(&host->audit, host->seed);
@@ -333,7 +334,8 @@ static bool is_overdue(const struct mirror_host *host, const struct doc *records
 {
     FOR_EACH (record, records) {
         if (mirror_audit_is_expected(record) &&
-            (uint64_t)tree_int(record, "time") < host->recorded_ms + ANSWER_MS) {
+            (uint64_t)tree_int(record, "time") <
+                mirror_skew_latest(&host->skew, host->recorded_ms) + ANSWER_MS) {
             return true;
         }
     }

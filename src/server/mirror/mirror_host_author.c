@@ -20,10 +20,7 @@
 /* These limits keep the largest actor within a log entry's header. */
 enum { TEXT_MAX = 512, GROUPS_MAX = 64, PACKED_MAX = 8192 };
 
-enum {
-    QUEUED_MAX = 2048,  /* Queued changes that are searched for those of one object. */
-    OVERDUE_MS = 180000 /* No watch stalls longer, so an older time is a client's invention. */
-};
+enum { QUEUED_MAX = 2048 }; /* Queued changes that are searched for those of one object. */
 
 static struct bytes truncate_utf8(struct bytes text)
 {
@@ -203,8 +200,8 @@ static void add_later(const struct mirror_host *host, const struct mirror_change
         versions = (struct mirror_write_versions){
             .before = decoded++ == 0 ? decode_body(change, arena) : versions.after,
             .after = decode_body(next, arena),
-            .seen_ms = next->seen_ms,
-            .missed_ms = next->missed_ms};
+            .seen_ms = mirror_skew_latest(&host->skew, next->seen_ms),
+            .missed_ms = mirror_skew_earliest(&host->skew, next->missed_ms)};
         if (next->is_listed ||
             (versions.after == NULL && (next->type == MIRROR_PUT || versions.before == NULL))) {
             break;
@@ -250,32 +247,39 @@ static bool awaits_audit(const struct mirror_author *author)
                author->causes.reactor.size == 0);
 }
 
-/* Mark a gap if a change is recorded late. The source made it between `from_ms` and `to_ms`. The
- * latter is 0 if that is unknown. */
+/* Mark a gap if a change is recorded late. The source made it between `from_ms` and `to_ms`, by its
+ * own clock. The latter is 0 if that is unknown. */
 static void mark_if_late(struct mirror_host *host, const struct mirror_change *change,
     uint64_t from_ms, uint64_t to_ms, struct arena *arena)
 {
     const uint64_t now_ms = env_wall_ms(host->options.env);
     const uint64_t oldest_ms =
-        change->missed_ms != 0 && change->missed_ms + OVERDUE_MS < change->seen_ms
+        change->missed_ms != 0 && change->missed_ms + MIRROR_TIMING_OVERDUE_MS < change->seen_ms
             ? change->missed_ms
-            : change->seen_ms - OVERDUE_MS;
-    struct api_resource resource = {0};
+            : change->seen_ms - MIRROR_TIMING_OVERDUE_MS;
     struct object_key key;
+    struct bytes resource;
 
-    if (to_ms == 0) {
-        from_ms = to_ms = change->missed_ms != 0 ? change->missed_ms : change->seen_ms;
-    }
-    if (change->seen_ms == 0 ||
-        (to_ms + MIRROR_HOST_LATE_MS >= change->seen_ms &&
-            change->seen_ms + host->delay_ms + MIRROR_HOST_LATE_MS >= now_ms)) {
+    if (change->seen_ms == 0) {
         return;
     }
     CHECK(object_key_decode(change->key, &key) == ERR_OK);
-    resource.group = key.group;
-    resource.plural = key.resource;
-    mirror_status_add_gap(&host->status, from_ms > oldest_ms ? from_ms : oldest_ms, now_ms,
-        api_resource_name(&resource, arena), "changes arrived late, or the clocks differ");
+    resource = api_resource_name(
+        &(struct api_resource){.group = key.group, .plural = key.resource}, arena);
+    if (to_ms != 0 && !change->is_listed && change->missed_ms == 0) {
+        host->on_dated_change(host, resource, to_ms, change->seen_ms);
+    }
+    if (to_ms == 0) {
+        from_ms = to_ms = change->missed_ms != 0 ? change->missed_ms : change->seen_ms;
+    } else {
+        from_ms = mirror_skew_to_local(&host->skew, from_ms);
+        to_ms = mirror_skew_to_local(&host->skew, to_ms);
+    }
+    if (to_ms + MIRROR_TIMING_LATE_MS < change->seen_ms ||
+        change->seen_ms + host->delay_ms + MIRROR_TIMING_LATE_MS < now_ms) {
+        mirror_status_add_gap(&host->status, from_ms > oldest_ms ? from_ms : oldest_ms, now_ms,
+            resource, MIRROR_HOST_LATE_REASON);
+    }
 }
 
 /* Mark a gap if the source's time of the change shows that it is late. */
@@ -334,8 +338,9 @@ enum err mirror_host_find_author(struct mirror_host *host, const struct mirror_c
     const struct doc *before, const struct doc *after, struct arena *arena,
     struct mirror_author *out_author)
 {
-    const struct mirror_write_versions versions = {
-        before, after, change->seen_ms, change->missed_ms, change->is_listed};
+    const struct mirror_write_versions versions = {before, after,
+        mirror_skew_latest(&host->skew, change->seen_ms),
+        mirror_skew_earliest(&host->skew, change->missed_ms), change->is_listed};
     struct doc annotations = doc_object();
     struct tree tree = {.arena = arena};
     struct object_key key;

@@ -14,6 +14,7 @@
 #include "server/mirror/mirror_host.h"
 #include "server/mirror/mirror_queue.h"
 #include "server/mirror/mirror_status.h"
+#include "server/mirror/mirror_timing.h"
 #include "state/origin.h"
 
 #define MIRROR_HOST_ARENA_MAX (256u << 20)
@@ -21,7 +22,7 @@
 #define MIRROR_HOST_MARGIN_MS                                                                      \
     1000 /* A gap begins this much early: changes may have been in flight. */
 
-#define MIRROR_HOST_LATE_MS 2000 /* A change that takes longer, beyond the delay, is late. */
+#define MIRROR_HOST_LATE_REASON "changes arrived late"
 #define MIRROR_HOST_RECENT_MAX 4096
 
 /* A recorded change, kept as a neighbour for the next changes of its object. */
@@ -58,10 +59,17 @@ struct mirror_host {
     uint64_t heard_ms;     /* Wall time of the last sign of life from the source. */
     uint64_t published_ms; /* When the status last got a new `currentUntil`. */
     bool is_silent;        /* The source did not answer the last probe. */
+    bool is_suspect;       /* The probe was sent because of silence, not just to read the clock. */
+    uint64_t probed_ms;    /* Wall time at which the last probe was sent. */
+    unsigned clock_wait;   /* Calls of mirror_host_check_lag() until the clock is read again. */
+    struct mirror_skew skew;
     /* mirror_host_author.c */
     struct mirror_recent recent[MIRROR_HOST_RECENT_MAX]; /* A ring. */
     uint64_t recent_count;
     uint64_t recorded_ms; /* The latest arrival time of a recorded change. */
+    /* Called when a watched change is recorded whose time in the source is known. */
+    void (*on_dated_change)(
+        struct mirror_host *host, struct bytes resource, uint64_t made_ms, uint64_t seen_ms);
     /* mirror_host_log.c */
     struct env_timer *timer;
     struct seal_keys seal_keys;
@@ -95,6 +103,11 @@ void mirror_host_settle(struct mirror_host *host);
 /* Open a gap for each resource that has been without a watch for too long. Returns the wall time
  * until which all are known to be current, apart from those that the source refuses; 0 if none. */
 uint64_t mirror_host_check_resources(struct mirror_host *host);
+
+/* Take the time by which the source made a watched change. If that shows its watch to lag, keep a
+ * gap open until a punctual change arrives, or the lag has passed. */
+void mirror_host_track_lag(
+    struct mirror_host *host, struct bytes resource, uint64_t made_ms, uint64_t seen_ms);
 
 /* -- mirror_host_lag.c ------------------------------------------------------------------------- */
 

@@ -90,7 +90,8 @@ enum err mirror_host_store_audit(
 {
     uint64_t since_ms = mirror_time_ms(&host->status.fields, "since");
     uint64_t until_ms = mirror_time_ms(&host->status.fields, "auditLogUntil");
-    uint64_t latest_ms = env_wall_ms(host->options.env) + OVERLAP_MS;
+    uint64_t latest_ms =
+        mirror_skew_latest(&host->skew, env_wall_ms(host->options.env)) + OVERLAP_MS;
     char until[TIMESTAMP_MS_SIZE + 1];
     struct doc batches = doc_object();
     struct tree tree = {.arena = arena};

@@ -42,6 +42,8 @@ struct followed {
     uint64_t lost_ms;         /* Wall time since which it is out of sync; 0: it is in sync. */
     uint64_t watched_ms;      /* Wall time at which its watch began. */
     uint64_t resumed_ms;      /* Wall time until which it was current then. */
+    uint64_t lagging_ms;      /* Wall time until which its watch counts as late; 0: it is not. */
+    struct mirror_lag lag;
     unsigned refusals;
     bool is_unavailable; /* It has been reported as such. */
     bool is_awaited;     /* The recording gap stays open until this resource is in sync. */
@@ -68,11 +70,40 @@ void mirror_host_settle(struct mirror_host *host)
         return;
     }
     while (map_next(&host->resources, &cursor, &name, &value)) {
-        if (((struct followed *)value)->is_awaited) {
+        const struct followed *followed = value;
+
+        if (followed->is_awaited || followed->lagging_ms != 0) {
             return;
         }
     }
     env_timer_start(host->settle_timer, SETTLE_MS, 0);
+}
+
+static void stop_lagging(struct followed *followed)
+{
+    if (followed->lagging_ms != 0) {
+        followed->lagging_ms = 0;
+        mirror_host_settle(followed->host);
+    }
+}
+
+void mirror_host_track_lag(
+    struct mirror_host *host, struct bytes resource, uint64_t made_ms, uint64_t seen_ms)
+{
+    struct followed *followed = map_get(&host->resources, resource);
+
+    /* The watch began after `resumed_ms`, so it cannot deliver a change from before. */
+    if (followed == NULL || made_ms < mirror_skew_earliest(&host->skew, followed->resumed_ms) ||
+        !mirror_lag_observe(&followed->lag, made_ms, mirror_skew_earliest(&host->skew, seen_ms))) {
+        return;
+    }
+    if (followed->lag.duration_ms == 0) {
+        stop_lagging(followed);
+        return;
+    }
+    followed->lagging_ms = seen_ms + followed->lag.duration_ms;
+    mirror_host_open_gap(
+        host, seen_ms - followed->lag.duration_ms, resource, MIRROR_HOST_LATE_REASON);
 }
 
 uint64_t mirror_host_check_resources(struct mirror_host *host)
@@ -88,6 +119,9 @@ uint64_t mirror_host_check_resources(struct mirror_host *host)
         const struct list_watch_progress progress = list_watch_progress(followed->watch);
 
         watched += progress.waiting_ms == 0;
+        if (followed->lagging_ms + host->delay_ms < now_ms) {
+            stop_lagging(followed);
+        }
         if (followed->refusals >= REFUSALS_MAX || followed->is_ending) {
             continue;
         }
@@ -523,6 +557,7 @@ void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uin
         }
         (void)map_remove(&host->resources, name);
         stop_awaiting(followed);
+        stop_lagging(followed);
         destroy(followed);
     }
 }

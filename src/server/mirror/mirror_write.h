@@ -14,8 +14,8 @@
 
 struct mirror_write_versions {
     const struct doc *before, *after; /* Either may be NULL. */
-    uint64_t seen_ms;                 /* Wall time of the change's arrival. */
-    uint64_t missed_ms; /* If it may have been missed, the wall time since which; else 0. */
+    uint64_t seen_ms;                 /* The change's arrival, by the source's clock. */
+    uint64_t missed_ms; /* If it may have been missed, the time since which; else 0. */
     bool is_listed;
 };
 

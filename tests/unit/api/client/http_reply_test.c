@@ -204,6 +204,26 @@ static void only_redirects_within_the_server_are_followed(void **cmocka_state)
     }
 }
 
+static void a_date_is_read_or_ignored(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t seconds;
+    } cases[] = {{"Sun, 06 Nov 1994 08:49:37 GMT", 784111777}, {"Sun, 06 Now 1994 08:49:37 GMT", 0},
+        {"Sun, 06 Nov 1994 08:49:37 CET", 0}, {"Sun, 06 Nov 1894 08:49:37 GMT", 0}, {"Sun", 0}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct buffer body = {0};
+        struct http_reply reply;
+        char head[128];
+
+        (void)snprintf(head, sizeof head, "HTTP/1.1 204 OK\r\nDate: %s\r\n\r\n", cases[i].text);
+        assert_int_equal(read_in_steps(head, strlen(head), &reply, &body), ERR_OK);
+        assert_int_equal(reply.date_ms, cases[i].seconds * 1000);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +235,7 @@ int main(void)
         cmocka_unit_test(an_end_in_the_middle_is_told),
         cmocka_unit_test(what_follows_an_upgrade_is_given_as_it_is),
         cmocka_unit_test(the_head_can_be_had_field_by_field),
+        cmocka_unit_test(a_date_is_read_or_ignored),
         cmocka_unit_test(only_redirects_within_the_server_are_followed),
     };
 
