@@ -14,7 +14,8 @@ from tests.programs.harness import TIMEOUT_S, expect, wait_for
 from tests.support import daemon, https
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"
-TOKENS = {user: user + "-token" for user in ("reader", "ann", "bob", "viewer")}
+TOKENS = {user: user + "-token"
+          for user in ("reader", "ann", "bob", "carol", "dave", "eve", "viewer")}
 WIDGETS = harness.resource(
     "apiextensions.k8s.io/v1", "CustomResourceDefinition", "widgets.example.com", spec={
         "group": "example.com", "scope": "Namespaced",
