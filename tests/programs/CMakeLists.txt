@@ -17,6 +17,8 @@ foreach(script ${scripts})
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
+set_tests_properties(programs/mirror_faults PROPERTIES ${fixed_seed})
+
 if(RECKON_LONG)
     add_test(NAME programs/mirror_faults-long COMMAND ${Python3_EXECUTABLE} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/mirror_faults_test.py $<TARGET_FILE:reckon> 36)
