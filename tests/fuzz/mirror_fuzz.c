@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Any bytes as what a mirror's source sends: audit events, and two versions of an object. */
+/* Any bytes as what a mirror's source sends: audit events, and two versions of an object. Also as
+ * the annotation that a late author is found by. */
 #include "api/client/proxy_url.h"
 #include "api/mirror/source_audit.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/doc_msgpack.h"
 #include "base/json_slice.h"
 #include "base/json_stream.h"
+#include "history/mirror/late_authors.h"
 #include "history/mirror/mirror_audit.h"
 #include "schema/builtin.h"
+#include "schema/tree.h"
 #include "server/mirror/mirror_manager.h"
 #include "server/mirror/mirror_object.h"
 #include "server/remote/client_config.h"
@@ -34,6 +38,29 @@ static void read_export(struct bytes input)
     json_stream_deinit(&stream);
 }
 
+/* Match the records with the change that `text`, an entry's annotation, describes. */
+static void find_author(struct mirror_audit *audit, struct bytes text, struct arena *arena)
+{
+    static const char key[] = "\0configmaps\0shop\0app";
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = 1 << 20};
+    const struct entry_header header = {0};
+    struct origin origin = {0};
+    const struct past_change change = {
+        .header = &header, .origin = &origin, .key = bytes_of(key, sizeof key - 1)};
+    struct mirror_audit_change described = {0};
+    struct tree tree = {.arena = arena};
+    struct doc annotations = doc_object();
+
+    tree_set(&tree, &annotations, LATE_AUTHORS_ANNOTATION, doc_string(text));
+    if (tree.err != ERR_OK || doc_msgpack_encode(&annotations, DOC_WALK_AS_IS, &packed) != ERR_OK) {
+        return;
+    }
+    origin.annotations = buffer_bytes(&packed);
+    if (late_authors_describe(&change, arena, &described)) {
+        (void)mirror_audit_find(audit, &described, arena);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
     static const uint8_t key[MIRROR_OBJECT_KEY_SIZE];
@@ -52,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     if (source_audit_decode(input, &arena, &records) == ERR_OK) {
         (void)!mirror_audit_add(&audit, &records, 1);
     }
+    find_author(&audit, input, &arena);
     if (doc_json_decode(json_slice_member(input, "before"), &arena, &before, NULL) == ERR_OK &&
         doc_json_decode(json_slice_member(input, "after"), &arena, &after, NULL) == ERR_OK) {
         (void)mirror_manager_find(&before, &after, &arena);
