@@ -550,6 +550,9 @@ void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uin
 {
     struct followed *followed = map_get(&host->resources, name);
 
+    if (followed == NULL && uid != NULL) { /* The CRD was deleted while the mirror was down. */
+        mirror_status_forget_refusal(&host->status, name);
+    }
     if (followed != NULL && (uid == NULL || memcmp(uid, followed->uid, OBJECT_UID_SIZE) == 0)) {
         mirror_status_clear(&host->status, name);
         if (uid != NULL) {

@@ -149,3 +149,14 @@ const struct doc *mirror_manager_find(
     }
     return best;
 }
+
+bool mirror_manager_owns_change(
+    const struct doc *entry, const struct doc *before, const struct doc *after, struct arena *arena)
+{
+    struct search search = {.arena = arena,
+        .is_renewed = is_renewed(entry, GET(before, Object.metadata.managedFields))};
+
+    return owns_change(&search,
+        (struct frame){
+            .set = GET(entry, ManagedFieldsEntry.fieldsV1), .before = before, .after = after});
+}

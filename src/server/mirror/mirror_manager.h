@@ -17,4 +17,9 @@
 const struct doc *mirror_manager_find(
     const struct doc *before, const struct doc *after, struct arena *arena);
 
+/* Whether the entry has a field that was added or changed. Only such an entry is certain to come
+ * from the API server, because a client may supply managedFields with its write. */
+bool mirror_manager_owns_change(const struct doc *entry, const struct doc *before,
+    const struct doc *after, struct arena *arena);
+
 #endif

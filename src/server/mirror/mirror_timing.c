@@ -47,17 +47,17 @@ static uint64_t shift(const struct mirror_skew *skew, uint64_t time_ms, int64_t 
 
 uint64_t mirror_skew_earliest(const struct mirror_skew *skew, uint64_t time_ms)
 {
-    return shift(skew, time_ms, skew->min_ms);
+    return shift(skew, time_ms, skew->min_ms < 0 ? skew->min_ms : 0);
 }
 
 uint64_t mirror_skew_latest(const struct mirror_skew *skew, uint64_t time_ms)
 {
-    return shift(skew, time_ms, skew->max_ms);
+    return shift(skew, time_ms, skew->max_ms > 0 ? skew->max_ms : 0);
 }
 
 uint64_t mirror_skew_to_local(const struct mirror_skew *skew, uint64_t source_ms)
 {
-    return shift(skew, source_ms, -skew->min_ms);
+    return shift(skew, source_ms, skew->min_ms < 0 ? -skew->min_ms : 0);
 }
 
 bool mirror_lag_observe(struct mirror_lag *lag, uint64_t made_ms, uint64_t seen_ms)
@@ -73,6 +73,6 @@ bool mirror_lag_observe(struct mirror_lag *lag, uint64_t made_ms, uint64_t seen_
     if (made_ms <= lag->punctual_ms || made_ms + MIRROR_TIMING_OVERDUE_MS < seen_ms) {
         return false;
     }
-    lag->duration_ms = seen_ms - made_ms;
+    lag->duration_ms = seen_ms - made_ms > MIRROR_TIMING_ADMISSION_MS ? seen_ms - made_ms : 0;
     return true;
 }

@@ -13,6 +13,9 @@
 #include <stdint.h>
 
 #define MIRROR_TIMING_LATE_MS 2000 /* A change that takes longer to arrive is late. */
+/* Kubernetes dates a write before admission, and a webhook's default timeout is this long. Only a
+ * longer lag shows that the watch itself is behind. */
+#define MIRROR_TIMING_ADMISSION_MS 10000
 /* No watch stalls longer, so an older time is a client's invention. */
 #define MIRROR_TIMING_OVERDUE_MS 180000
 
@@ -31,7 +34,8 @@ void mirror_skew_measure(
 int64_t mirror_skew_seconds(const struct mirror_skew *skew);
 
 /* The earliest and the latest reading of the source's clock at the mirror's `time_ms`. That time
- * itself if it is 0, or if the clocks may agree within a second. */
+ * itself if it is 0, or if the clocks may agree within a second. The two always enclose `time_ms`,
+ * because the Date header may be a proxy's. */
 uint64_t mirror_skew_earliest(const struct mirror_skew *skew, uint64_t time_ms);
 uint64_t mirror_skew_latest(const struct mirror_skew *skew, uint64_t time_ms);
 
@@ -42,7 +46,7 @@ struct mirror_lag {
     /* Changes up to this time of the source have arrived, so a change with such a time is misdated
      * and says nothing about the watch. */
     uint64_t punctual_ms;
-    uint64_t duration_ms; /* The lag of the last change; 0 if it was punctual. */
+    uint64_t duration_ms; /* The lag of the last change; 0 if admission can explain it. */
 };
 
 /* Take a watched change that was made by `made_ms` and arrived at `seen_ms`, both by the source's

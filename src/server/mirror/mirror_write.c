@@ -120,6 +120,10 @@ struct mirror_write mirror_write_describe(
     const uint64_t previous_ms = last_written_ms(versions->before);
     const uint64_t latest_ms = versions->seen_ms + MIRROR_AUDIT_SKEW_MS;
     const bool is_merged = versions->is_listed && versions->before == NULL;
+    const bool may_be_forged =
+        write.request.type == MIRROR_AUDIT_UPDATE && write.manager != NULL &&
+        !write.is_status_only &&
+        !mirror_manager_owns_change(write.manager, versions->before, versions->after, arena);
     uint64_t from_ms =
         versions->seen_ms > MIRROR_AUDIT_LATE_MS ? versions->seen_ms - MIRROR_AUDIT_LATE_MS : 0;
 
@@ -130,7 +134,13 @@ struct mirror_write mirror_write_describe(
      * or a client supplied the entry. */
     write.is_dated = time_ms != 0 && time_ms >= previous_ms &&
                      (time_ms > previous_ms || time_ms + SECOND_MS >= from_ms);
-    if (!versions->is_listed && (write.is_dated || time_ms == 0)) {
+    /* The entry of a removal must not rule out the true request, so it only widens the period. */
+    if (may_be_forged) {
+        from_ms = write.is_dated && time_ms < from_ms ? time_ms : from_ms;
+        write.is_dated = false;
+        write.request.part =
+            write.request.part == MIRROR_AUDIT_STATUS ? MIRROR_AUDIT_ANY_PART : write.request.part;
+    } else if (!versions->is_listed && (write.is_dated || time_ms == 0)) {
         write.request.manager =
             mirror_audit_hash_manager(GET_TEXT(write.manager, ManagedFieldsEntry.manager));
     }

@@ -29,12 +29,14 @@ TEST(a_skew_lasts_until_a_response_contradicts_it)
     mirror_skew_measure(&skew, 120000, 120010, 0);
     mirror_skew_measure(&skew, 130000, 125000, 130000); /* The mirror's clock was set back. */
     assert_int_equal(mirror_skew_seconds(&skew), 3);
-    assert_int_equal(mirror_skew_earliest(&skew, 200000), 203990);
+    assert_int_equal(mirror_skew_earliest(&skew, 200000), 200000);
     assert_int_equal(mirror_skew_latest(&skew, 200000), 205000);
     assert_int_equal(mirror_skew_latest(&skew, 0), 0);
     mirror_skew_measure(&skew, 140000, 140010, 130000);
     assert_int_equal(mirror_skew_seconds(&skew), -9);
     assert_int_equal(mirror_skew_to_local(&skew, 189990), 200000);
+    assert_int_equal(mirror_skew_earliest(&skew, 200000), 189990);
+    assert_int_equal(mirror_skew_latest(&skew, 200000), 200000);
     mirror_skew_measure(&skew, 150000, 150010, 150000);
     assert_int_equal(mirror_skew_seconds(&skew), 0);
 }
@@ -83,6 +85,14 @@ TEST(a_watch_lags_until_a_punctual_change)
     assert_false(mirror_lag_observe(&lag, 900000, 513000));
     assert_int_equal(lag.duration_ms, 12000);
     assert_true(mirror_lag_observe(&lag, 512000, 514000));
+    assert_int_equal(lag.duration_ms, 0);
+}
+
+TEST(a_slow_admission_webhook_is_no_lag)
+{
+    struct mirror_lag lag = {0};
+
+    assert_true(mirror_lag_observe(&lag, 500000, 500000 + MIRROR_TIMING_ADMISSION_MS));
     assert_int_equal(lag.duration_ms, 0);
 }
 

@@ -40,6 +40,20 @@ TEST(a_late_change_has_the_time_of_the_source)
     assert_int_equal(write.request.from_ms, 600000 - MIRROR_AUDIT_LATE_MS);
 }
 
+TEST(an_entry_that_owns_no_changed_field_does_not_narrow_the_search)
+{
+    struct mirror_write write = describe(OBJECT("", "spec: {replicas: 1, paused: true}"),
+        OBJECT(ENTRY("02:00", REPLICAS), "spec: {replicas: 1}"));
+
+    assert_false(write.is_dated);
+    assert_int_equal(write.request.manager, 0);
+    assert_int_equal(write.request.from_ms, 120000);
+    assert_true(write.request.to_ms >= versions.seen_ms);
+    write = describe(yaml_doc("{metadata: {labels: {a: b}}}"),
+        yaml_doc("{metadata: {managedFields: [" ENTRY("09:59", READY) "]}}"));
+    assert_int_equal(write.request.part, MIRROR_AUDIT_ANY_PART);
+}
+
 TEST(a_status_write_does_not_explain_or_hide_a_removal)
 {
     const struct mirror_write write =
