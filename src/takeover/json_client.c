@@ -40,6 +40,7 @@ enum err json_client_call(struct json_client *client, const char *path, const st
     AUTO(arena_deinit) struct arena previous = client->arena; /* The request may point into it. */
     struct api_outcome outcome;
 
+    (void)previous;
     *client->error = (struct error){0};
     client->arena = (struct arena){.size_max = ARENA_MAX};
     client->result = blocking_call_send(
