@@ -155,7 +155,7 @@ void exchange_mirror_mark_stale(const struct exchange *exchange, const struct ob
     }
     since = key == NULL ? object_peek_text(mirror, "status", "staleSince")
                         : refused_since(mirror, key->group, key->resource, tree->arena);
-    if (since.size == 0 && key == NULL) {
+    if (since.size == 0 && key == NULL && object_peek_has(mirror, "status", "refused")) {
         refusal = find_needed_refusal(exchange->shared->window.view, tree);
     }
     if (refusal != NULL) {
