@@ -170,7 +170,7 @@ def half_a_replacement_says_how_to_go_on(shop):
     shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"},"immutable":true}')
     failing = os.path.join(shop.folder, "failing")
     with open(failing, "w", encoding="utf-8") as file:
-        file.write('#!/bin/sh\nfor request; do :; done\n'
+        file.write('#!/bin/sh\nrequest=/proc/$$/fd/0\n'
                    'if grep -q progress "$request" && ! grep -q plan "$request"; then exit 1; fi\n'
                    'exec %s "$@"\n' % kubectl)
     os.chmod(failing, 0o755)
