@@ -502,7 +502,7 @@ struct extension {
 
 /* RFC 5280, 4.2.1: what a certificate may be used for. The end is where value is NULL. */
 static const struct extension authority_extensions[] = {
-    {NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+    {NID_basic_constraints, "critical,CA:TRUE"}, /* No path length: it cross-signs its successor. */
     {NID_key_usage, "critical,digitalSignature,keyCertSign,cRLSign"},
     {NID_subject_key_identifier, "hash"},
     {0},

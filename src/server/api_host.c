@@ -18,6 +18,7 @@
 #include "log/entry.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "server/ca_rotation.h"
 #include "server/config/default_objects.h"
 #include "server/config/manifest_dir.h"
 #include "server/data_dir.h"
@@ -29,6 +30,7 @@
 #include "server/mirror/mirror_host.h"
 #include "server/oidc/oidc_host.h"
 #include "server/recovery/incarnation.h"
+#include "server/rotation/rotation_view.h"
 #include "server/seal_keeper.h"
 #include "state/level.h"
 #include "state/mirror.h"
@@ -81,6 +83,7 @@ struct api_host {
     char cluster_address[IP_TEXT_MAX]; /* As in the certificate, */
     struct cluster_config config;      /* and the domain of this. */
     uint64_t incarnation;              /* As in the certificate too. */
+    uint64_t rotation;                 /* The revision of the CA rotation that it reflects. */
     struct state_machine_listener listener;
 };
 
@@ -144,18 +147,18 @@ static enum err follow_authority(struct api_host *host, struct error *error)
 
 /* Nodes are asked as the server that we are: what it may ends with its membership. Extension API
  * servers are asked as the front proxy. */
-static enum err make_client_tls(struct api_host *host, bool is_proxy, struct error *error)
+static enum err make_client_tls(
+    struct api_host *host, const struct authority *issuer, bool is_proxy, struct error *error)
 {
     const struct api_host_options *options = &host->options;
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
     struct tls_options tls = {.authority = buffer_bytes(&options->authority->certificate),
         .accepts = TLS_ACCEPT(PKI_ROLE_CLIENT)};
-    enum err err =
-        is_proxy
-            ? authority_issue_proxy(options->env, options->authority, &certificate, &key, error)
-            : authority_issue_server(options->env, options->authority, options->server_id,
-                  options->advertise, &certificate, &key, error);
+    enum err err = is_proxy
+                       ? authority_issue_proxy(options->env, issuer, &certificate, &key, error)
+                       : authority_issue_server(options->env, options->authority,
+                             options->server_id, options->advertise, &certificate, &key, error);
 
     if (err != ERR_OK) {
         return err;
@@ -254,7 +257,16 @@ static uint64_t read_incarnation(const struct api_host *host)
     return incarnation_of(state_get(state_machine_state(host->options.machine), &key));
 }
 
-static enum err make_tls(struct api_host *host, struct error *error)
+static uint64_t read_rotation(const struct api_host *host)
+{
+    const struct object_key key = ca_rotation_key();
+    const struct object *object = state_get(state_machine_state(host->options.machine), &key);
+
+    return object != NULL ? object_revision(object) : 0;
+}
+
+static enum err issue_certificates(
+    struct api_host *host, const struct authority *issuer, struct error *error)
 {
     static const char *const protocols[] = {"h2", "http/1.1", "http/1.0", NULL};
     AUTO(buffer_deinit) struct buffer certificate = {0};
@@ -282,8 +294,7 @@ static enum err make_tls(struct api_host *host, struct error *error)
     buffer_init(&certificate, DATA_FILE_SIZE_MAX);
     buffer_init(&key, DATA_FILE_SIZE_MAX);
     if (err == ERR_OK) {
-        err = authority_issue_api(
-            host->options.env, host->options.authority, &names, &certificate, &key, error);
+        err = authority_issue_api(host->options.env, issuer, &names, &certificate, &key, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -293,20 +304,31 @@ static enum err make_tls(struct api_host *host, struct error *error)
     err = host->options.access.test_keys != NULL ? set_test_tls(host, tls, error)
                                                  : set_tls(&host->tls, &tls, error);
     if (err == ERR_OK) {
-        err = make_client_tls(host, false, error);
+        err = make_client_tls(host, issuer, false, error);
     }
     if (err == ERR_OK) {
-        err = make_client_tls(host, true, error);
+        err = make_client_tls(host, issuer, true, error);
     }
     if (err != ERR_OK || (err = follow_authority(host, error)) != ERR_OK) {
         return err;
     }
     if (host->kubelets != NULL) {
-        return kubelet_host_renew(
-            host->kubelets, &host->options.access.kubelets, host->options.authority, error);
+        return kubelet_host_renew(host->kubelets, &host->options.access.kubelets, issuer, error);
     }
-    return kubelet_host_configure(host->options.env, &host->options.access.kubelets,
-        host->options.authority, &host->kubelet_settings, error);
+    return kubelet_host_configure(
+        host->options.env, &host->options.access.kubelets, issuer, &host->kubelet_settings, error);
+}
+
+static enum err make_tls(struct api_host *host, struct error *error)
+{
+    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
+    AUTO(authority_deinit) struct authority issuer = {0};
+    enum err err = rotation_view_issuer(
+        view, host->options.authority, env_wall_ms(host->options.env), &issuer);
+
+    host->rotation = read_rotation(host);
+    return err == ERR_OK ? issue_certificates(host, &issuer, error)
+                         : error_set(error, err, "cannot read the CA rotation: %s", err_text(err));
 }
 
 void api_host_renew(struct api_host *host)
@@ -330,13 +352,13 @@ void api_host_follow_config(struct api_host *host)
     }
 }
 
-/* A server applies the entry of a recovery only after it has started or joined. */
+/* A server may apply a recovery or a CA rotation step only after it has started or joined. */
 static void on_state_changed(void *data, const struct change_list *changes)
 {
     struct api_host *host = data;
 
     default_objects_observe(&host->defaults, changes);
-    if (read_incarnation(host) != host->incarnation) {
+    if (read_incarnation(host) != host->incarnation || read_rotation(host) != host->rotation) {
         api_host_renew(host);
     }
 }

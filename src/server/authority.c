@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/env_address.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "schema/groups/apiregistration/proxy_name.h"
 #include "schema/syntax.h"
 #include "security/adopt/key_bundle.h"
@@ -51,6 +52,7 @@ void authority_init(struct authority *authority, const uint8_t cluster_id[16])
     *authority = (struct authority){0};
     buffer_init(&authority->certificate, DATA_FILE_SIZE_MAX);
     buffer_init(&authority->key, DATA_FILE_SIZE_MAX);
+    buffer_init(&authority->chain, DATA_FILE_SIZE_MAX);
     memcpy(authority->cluster_id, cluster_id, sizeof authority->cluster_id);
     authority_name_cluster(cluster_id, authority->cluster_name);
 }
@@ -64,6 +66,9 @@ enum err authority_copy(const struct authority *authority, struct authority *cop
     copy->life_ms = authority->life_ms;
     err =
         buffer_append(&copy->certificate, authority->certificate.base, authority->certificate.size);
+    if (err == ERR_OK) {
+        err = buffer_append(&copy->chain, authority->chain.base, authority->chain.size);
+    }
     return err == ERR_OK ? buffer_append(&copy->key, authority->key.base, authority->key.size)
                          : err;
 }
@@ -76,6 +81,7 @@ uint64_t authority_life_ms(const struct authority *authority)
 void authority_deinit(struct authority *authority)
 {
     buffer_deinit(&authority->certificate);
+    buffer_deinit(&authority->chain);
     pki_secret_deinit(&authority->key);
 }
 
@@ -101,12 +107,21 @@ static enum err init_signed(struct env *env, const struct authority *authority,
 {
     struct pki_identity signer;
     enum err err = pki_identity_read(buffer_bytes(&authority->certificate), &signer, error);
+    char end[TIMESTAMP_SIZE + 1];
 
-    if (err == ERR_OK) {
-        init_profile(env, authority, authority_life_ms(authority), profile);
-        profile->not_after_ms = smaller(profile->not_after_ms, signer.not_after_ms);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err;
+    if (env_wall_ms(env) >= signer.not_after_ms) {
+        timestamp_write(signer.not_after_ms, end);
+        return error_set(error, ERR_INVALID,
+            "the CA expired at %s: check the clock, or get a new CA with reckon snapshot save "
+            "--offline and reckon snapshot restore",
+            end);
+    }
+    init_profile(env, authority, authority_life_ms(authority), profile);
+    profile->not_after_ms = smaller(profile->not_after_ms, signer.not_after_ms);
+    return ERR_OK;
 }
 
 enum err authority_make(struct env *env, struct authority *authority, struct error *error)
@@ -129,7 +144,7 @@ struct bytes authority_signing(const struct authority *authority)
     return pki_next(&rest, &block) ? block : buffer_bytes(&authority->certificate);
 }
 
-static struct pki_authority authority_of(const struct authority *authority)
+struct pki_authority authority_signer(const struct authority *authority)
 {
     struct pki_authority signer = {
         .certificate = authority_signing(authority), .key = buffer_bytes(&authority->key)};
@@ -142,6 +157,31 @@ static struct pki_authority authority_of(const struct authority *authority)
         }
     }
     return signer;
+}
+
+uint64_t authority_created_ms(struct bytes certificate)
+{
+    struct pki_identity ca;
+
+    if (pki_identity_read(certificate, &ca, NULL) != ERR_OK || ca.cluster_id[0] == '\0' ||
+        ca.not_after_ms < AUTHORITY_YEARS * YEAR_MS) {
+        return 0;
+    }
+    return ca.not_after_ms - AUTHORITY_YEARS * YEAR_MS;
+}
+
+static enum err issue_with_chain(const struct authority *authority,
+    const struct pki_profile *profile, struct buffer *out_certificate, struct buffer *out_key,
+    struct error *error)
+{
+    const struct pki_authority signer = authority_signer(authority);
+    enum err err = pki_certificate_issue(&signer, profile, out_certificate, out_key, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = buffer_append(out_certificate, authority->chain.base, authority->chain.size);
+    return err == ERR_OK ? err : error_set(error, err, "no buffer space for a certificate");
 }
 
 static enum err fail_damaged(
@@ -185,7 +225,7 @@ static enum err check_files(const struct authority *authority, const char *dir, 
     if (check_certificates(authority, buffer_bytes(&adopted), &cause) != ERR_OK) {
         return fail_damaged(dir, "ca.crt", &cause, error);
     }
-    signer = authority_of(authority);
+    signer = authority_signer(authority);
     if (pki_keys_check(buffer_bytes(&authority->key), &cause) != ERR_OK ||
         pki_key_match(signer.certificate, signer.key, &cause) != ERR_OK) {
         return fail_damaged(dir, "ca.key", &cause, error);
@@ -248,7 +288,7 @@ enum err authority_issue_server(struct env *env, const struct authority *authori
     const char *address, struct buffer *out_certificate, struct buffer *out_key,
     struct error *error)
 {
-    struct pki_authority signer = authority_of(authority);
+    struct pki_authority signer = authority_signer(authority);
     char host[ENV_HOST_MAX];
     char name[PKI_NAME_MAX];
     const char *names[2];
@@ -266,7 +306,7 @@ enum err authority_issue_server(struct env *env, const struct authority *authori
 enum err authority_sign_server(struct env *env, const struct authority *authority, uint64_t id,
     const char *address, struct bytes request, struct buffer *out_certificate, struct error *error)
 {
-    struct pki_authority signer = authority_of(authority);
+    struct pki_authority signer = authority_signer(authority);
     char host[ENV_HOST_MAX];
     char name[PKI_NAME_MAX];
     const char *names[2];
@@ -297,7 +337,7 @@ enum err authority_sign_node(struct env *env, const struct authority *authority,
     static const char *const names[] = {NODE_CERTIFICATE_NAME, NULL};
     const char *const addresses[] = {address, NULL};
     static const char *const organizations[] = {"system:nodes", NULL};
-    struct pki_authority signer = authority_of(authority);
+    struct pki_authority signer = authority_signer(authority);
     char common_name[PKI_NAME_MAX + 1];
     struct pki_profile profile;
     enum err err;
@@ -325,7 +365,7 @@ enum err authority_sign_client(struct env *env, const struct authority *authorit
     struct error *error)
 {
     const char *organizations[PKI_ORGANIZATIONS_MAX + 1] = {0};
-    struct pki_authority signer = authority_of(authority);
+    struct pki_authority signer = authority_signer(authority);
     struct pki_profile profile;
     enum err err = init_signed(env, authority, &profile, error);
 
@@ -423,7 +463,6 @@ enum err authority_issue_api(struct env *env, const struct authority *authority,
     const struct authority_api_names *names, struct buffer *out_certificate, struct buffer *out_key,
     struct error *error)
 {
-    struct pki_authority signer = authority_of(authority);
     struct sans sans = {0};
     char service[ENV_HOST_MAX], incarnation[PKI_NAME_MAX + 1];
     const char *const organizations[] = {incarnation, NULL};
@@ -458,7 +497,7 @@ enum err authority_issue_api(struct env *env, const struct authority *authority,
     profile.dns_names = sans.lists[0];
     profile.ip_addresses = sans.lists[1];
     profile.usages = PKI_USAGE_SERVER;
-    return pki_certificate_issue(&signer, &profile, out_certificate, out_key, error);
+    return issue_with_chain(authority, &profile, out_certificate, out_key, error);
 }
 
 enum err authority_sign_kubelet(struct env *env, const struct authority *authority,
@@ -466,7 +505,7 @@ enum err authority_sign_kubelet(struct env *env, const struct authority *authori
     struct error *error)
 {
     static const char *const organizations[] = {"system:nodes", NULL};
-    struct pki_authority signer = authority_of(authority);
+    struct pki_authority signer = authority_signer(authority);
     struct request_names names;
     struct pki_profile profile;
     enum err err = request_names_decode(request, &names, error);
@@ -494,7 +533,6 @@ enum err authority_issue_client(struct env *env, const struct authority *authori
     struct error *error)
 {
     const char *const organizations[] = {group, NULL};
-    struct pki_authority signer = authority_of(authority);
     struct pki_profile profile;
     enum err err = init_signed(env, authority, &profile, error);
 
@@ -504,7 +542,7 @@ enum err authority_issue_client(struct env *env, const struct authority *authori
     profile.common_name = name;
     profile.organizations = organizations;
     profile.usages = PKI_USAGE_CLIENT;
-    return pki_certificate_issue(&signer, &profile, out_certificate, out_key, error);
+    return issue_with_chain(authority, &profile, out_certificate, out_key, error);
 }
 
 enum err authority_issue_proxy(struct env *env, const struct authority *authority,

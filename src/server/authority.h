@@ -23,8 +23,10 @@
 
 struct authority {
     struct buffer certificate; /* PEM: of the one that signs, then of others that are trusted. */
-    struct buffer key; /* PEM: the cluster's first one, from which other secrets follow, then
-                          those that came later; one of them is the signing one's. */
+    struct buffer key;   /* PEM: the cluster's first one, from which other secrets follow, then
+                            those that came later; one of them is the signing one's. */
+    struct buffer chain; /* PEM that follows the certificates of authority_issue_api() and
+                            authority_issue_client(); usually empty. */
     uint8_t cluster_id[16];
     char cluster_name[PKI_CLUSTER_ID_MAX + 1]; /* The same in hexadecimal. */
     uint64_t life_ms;                          /* Of what it signs; 0: AUTHORITY_LIFE_DAYS. */
@@ -38,6 +40,12 @@ MUST_USE enum err authority_copy(const struct authority *authority, struct autho
 
 /* The certificate that signs, without the others. */
 struct bytes authority_signing(const struct authority *authority);
+
+/* That certificate and its key; they point into `authority`. */
+struct pki_authority authority_signer(const struct authority *authority);
+
+/* When authority_make() created the CA with this PEM certificate; 0 for any other CA. */
+uint64_t authority_created_ms(struct bytes certificate);
 
 /* How long what it signs is valid. */
 uint64_t authority_life_ms(const struct authority *authority);

@@ -8,6 +8,7 @@
 #include "base/timestamp.h"
 #include "schema/field/field.h"
 #include "security/adopt/key_bundle.h"
+#include "security/rotation/cross_certificate.h"
 #include "security/seal.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
@@ -16,6 +17,8 @@
 #define RESOURCE "authorities"
 #define NAME "next"
 #define OBJECT_PATH JOIN_RECORD_GROUP "/" RESOURCE "/" NAME
+#define CROSS "reckon.dev/cross-certificate"
+#define PREVIOUS "reckon.dev/previous-ca"
 
 enum { SCRATCH_MAX = 1 << 20 };
 
@@ -56,7 +59,7 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
     AUTO(buffer_deinit) struct buffer sealed = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * DATA_FILE_SIZE_MAX};
     struct tree tree = {.arena = arena};
-    struct doc certificate, key;
+    struct doc certificate, key, previous;
     enum err err;
 
     authority_init(&next, present->cluster_id);
@@ -78,10 +81,68 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
     }
     certificate = tree_copy_text(&tree, buffer_bytes(&next.certificate));
     key = tree_copy_text(&tree, buffer_bytes(&encoded));
+    previous = tree_copy_text(&tree, buffer_bytes(&present->certificate));
     *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_TRUSTED,
+        .previous = doc_bytes(&previous),
         .certificate = doc_bytes(&certificate),
         .key = doc_bytes(&key)};
     return tree.err;
+}
+
+enum err ca_rotation_cross_sign(struct env *env, const struct authority *present,
+    struct arena *arena, struct ca_rotation *ca_rotation, struct error *error)
+{
+    AUTO(authority_deinit) struct authority old = {0};
+    AUTO(buffer_deinit) struct buffer cross = {.size_max = DATA_FILE_SIZE_MAX};
+    struct ca_rotation first_step = *ca_rotation;
+    struct tree tree = {.arena = arena};
+    uint8_t serial[PKI_SERIAL_SIZE];
+    struct pki_authority signer;
+    struct doc copy;
+    bool is_changed;
+    enum err err = authority_copy(present, &old);
+
+    first_step.phase = CA_ROTATION_TRUSTED;
+    if (err == ERR_OK) {
+        err = ca_rotation_apply(&old, &first_step, &is_changed, error);
+    }
+    if (err != ERR_OK || ca_rotation->cross.size > 0 ||
+        !cross_certificate_is_allowed(buffer_bytes(&old.certificate))) {
+        return err;
+    }
+    signer = authority_signer(&old);
+    env_random(env, serial, sizeof serial);
+    err = cross_certificate_create(&signer, ca_rotation->certificate, serial, &cross, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    copy = tree_copy_text(&tree, buffer_bytes(&cross));
+    ca_rotation->cross = doc_bytes(&copy);
+    return tree.err;
+}
+
+uint64_t ca_rotation_cross_end_ms(const struct ca_rotation *ca_rotation)
+{
+    struct pki_identity cross;
+
+    return ca_rotation->cross.size > 0 &&
+                   pki_identity_read(ca_rotation->cross, &cross, NULL) == ERR_OK
+               ? cross.not_after_ms
+               : 0;
+}
+
+bool ca_rotation_is_in(struct bytes certificates, struct bytes bundle)
+{
+    struct bytes block;
+    bool has_block = false;
+
+    while (pki_next(&certificates, &block)) {
+        if (bundle.size == 0 || memmem(bundle.base, bundle.size, block.base, block.size) == NULL) {
+            return false;
+        }
+        has_block = true;
+    }
+    return has_block;
 }
 
 enum err ca_rotation_encode(
@@ -89,12 +150,17 @@ enum err ca_rotation_encode(
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     char now[TIMESTAMP_SIZE + 1];
-    struct doc metadata = doc_object();
+    struct doc metadata = doc_object(), annotations = doc_object();
     struct doc object = doc_object();
     struct tree tree = {.arena = &arena};
 
     timestamp_write(wall_ms, now);
     SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(now));
+    tree_set_some(&tree, &annotations, CROSS, ca_rotation->cross);
+    tree_set_some(&tree, &annotations, PREVIOUS, ca_rotation->previous);
+    if (annotations.count > 0) {
+        SET_FIELD(&tree, &metadata, ObjectMeta.annotations, annotations);
+    }
     SET_FIELD(&tree, &object, Authority.metadata, metadata);
     SET_FIELD(
         &tree, &object, Authority.phase, doc_text(ca_rotation_phase_name(ca_rotation->phase)));
@@ -114,7 +180,9 @@ enum err ca_rotation_decode(
     }
     *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_PHASES,
         .certificate = GET_TEXT(&object, Authority.certificate),
-        .key = GET_TEXT(&object, Authority.sealedKey)};
+        .key = GET_TEXT(&object, Authority.sealedKey),
+        .cross = tree_text(GET(&object, Authority.metadata.annotations), CROSS),
+        .previous = tree_text(GET(&object, Authority.metadata.annotations), PREVIOUS)};
     for (unsigned phase = 0; phase < CA_ROTATION_PHASES; phase++) {
         if (TEXT_IS(&object, Authority.phase, ca_rotation_phase_name(phase))) {
             out_ca_rotation->phase = phase;
@@ -183,6 +251,16 @@ static enum err add_lasting_keys(struct buffer *out, struct bytes keys)
     return err;
 }
 
+/* A server that has missed the last step of the previous rotation still has the CA that it retired.
+ * The recorded bundle omits that one. */
+static struct bytes old_bundle(
+    const struct authority *authority, const struct ca_rotation *ca_rotation)
+{
+    const struct bytes own = buffer_bytes(&authority->certificate);
+
+    return ca_rotation_is_in(ca_rotation->previous, own) ? ca_rotation->previous : own;
+}
+
 static enum err write_texts(const struct authority *authority,
     const struct ca_rotation *ca_rotation, const struct buffer *key, struct authority *out)
 {
@@ -200,7 +278,7 @@ static enum err write_texts(const struct authority *authority,
         return err;
     }
     if (ca_rotation->phase != CA_ROTATION_ALONE) {
-        err = add_others(&out->certificate, buffer_bytes(&authority->certificate), certificate);
+        err = add_others(&out->certificate, old_bundle(authority, ca_rotation), certificate);
     }
     if (err != ERR_OK) {
         return err;

@@ -8,6 +8,7 @@
 #include "base/trace.h"
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
+#include "server/rotation/rotation_view.h"
 #include "state/object.h"
 
 /* How often the wall clock is checked: it may jump, and the machine may sleep. */
@@ -481,9 +482,13 @@ static bool is_due(const struct certificates *certificates)
 {
     const struct certificates_options *options = &certificates->options;
     uint64_t now_ms = env_wall_ms(options->env);
+    uint64_t cutover_ms = rotation_view_cutover_ms(options->authority);
 
     if (now_ms < certificates->issued_ms) {
         return is_clock_plausible(options);
+    }
+    if (certificates->issued_ms < cutover_ms && now_ms >= cutover_ms) {
+        return true;
     }
     return now_ms >= pki_identity_due_ms(&certificates->own) ||
            now_ms - certificates->issued_ms >= authority_life_ms(options->authority) / 3 * 2;

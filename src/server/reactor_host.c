@@ -18,6 +18,7 @@
 #include "controllers/scheduler/scheduler.h"
 #include "log/client.h"
 #include "log/entry.h"
+#include "server/rotation/rotation_view.h"
 #include "server/seal_file.h"
 #include "state/object_peek.h"
 
@@ -43,7 +44,7 @@ struct thinking {
     uint64_t term;
     uint64_t now_ms;      /* Wall clock. */
     uint64_t listened_ms; /* As reactor_host.listened_ms. */
-    struct buffer root_certificate;
+    struct published_bundle root_certificate;
     struct list decided; /* Of struct deciding: what came out. */
     uint64_t next_ms;    /* When the crew wants to think again. */
     uint64_t look_ns;    /* When the reactor that thinks began to look. */
@@ -250,7 +251,7 @@ static void on_failed(
 
 static struct bytes root_certificate(void *data)
 {
-    return buffer_bytes(&((struct reactor_host *)data)->thinking.root_certificate);
+    return buffer_bytes(&((struct reactor_host *)data)->thinking.root_certificate.pem);
 }
 
 static struct secret_decrypter decrypter(void *data)
@@ -509,18 +510,6 @@ static void note_time(void *data)
     host->looked_ms = now_ms;
 }
 
-/* Without memory for it the crew knows no certificate, and looks again. */
-static void copy_certificate(struct reactor_host *host)
-{
-    struct bytes certificate = buffer_bytes(&host->options.authority->certificate);
-    struct buffer *copy = &host->thinking.root_certificate;
-
-    if (!bytes_are_equal(buffer_bytes(copy), certificate)) {
-        buffer_clear(copy);
-        (void)!buffer_append(copy, certificate.base, certificate.size);
-    }
-}
-
 static void on_turn(void *data)
 {
     struct reactor_host *host = data;
@@ -533,9 +522,9 @@ static void on_turn(void *data)
     }
     note_time(host);
     host->is_thinking = true;
-    copy_certificate(host);
     crew_mail_take(&thinking->mail, &host->mail);
     thinking->view = state_view(state_machine_state(host->options.machine));
+    published_bundle_update(&thinking->root_certificate, thinking->view, host->options.authority);
     thinking->term = host->term;
     thinking->now_ms = env_wall_ms(host->options.env);
     thinking->listened_ms = host->listened_ms;
@@ -688,7 +677,6 @@ enum err reactor_host_create(
     list_init(&host->thinking.decided);
     env_random(options->env, seed, sizeof seed);
     scheduler_metrics_init(&host->figures, seed);
-    buffer_init(&host->thinking.root_certificate, ROOT_MAX);
     if (options->dir != NULL) { /* The API server reports a damaged key file. */
         (void)!seal_file_load(options->env, options->dir, &host->roots, &(struct error){0});
     }
@@ -777,7 +765,7 @@ void reactor_host_destroy(struct reactor_host **pointer)
         settle(host);
     }
     crew_destroy(&host->crew);
-    buffer_deinit(&host->thinking.root_certificate);
+    published_bundle_deinit(&host->thinking.root_certificate);
     buffer_deinit(&host->proxy_ca);
     seal_keys_deinit(&host->roots);
     env_timer_destroy(&host->turn_timer);

@@ -9,6 +9,7 @@ One server, one node and real containers, in a network namespace of its own. Nee
 exits 77 (ctest: skipped) without.
 """
 
+import json
 import os
 import ssl
 import subprocess
@@ -72,8 +73,8 @@ def outlives_its_certificates(here):
 
 def step(here):
     """Return the output of `reckon authority rotate`, or nothing if a member is not ready yet."""
-    done = subprocess.run([here.reckon, "authority", "rotate", "--data", here.server(1)], text=True,
-                          capture_output=True, check=False, timeout=machine.TIMEOUT_S)
+    done = subprocess.run([here.reckon, "authority", "rotate", "--force", "--data", here.server(1)],
+                          text=True, capture_output=True, check=False, timeout=machine.TIMEOUT_S)
     print("$ reckon authority rotate\n%s%s" % (done.stdout, done.stderr), flush=True)
     return done.stdout if done.returncode == 0 else ""
 
@@ -83,6 +84,9 @@ def gets_another_authority(here):
     before = container(here)
     token = here.k("create", "token", "default", tells=False).strip()
     for told in ["trusted in addition", "now the signing CA", "no longer trusted"]:
+        here.until(lambda: not json.loads(subprocess.check_output(
+            [here.reckon, "ca", "status", "--json", "--data", here.server(1)]))["notReady"],
+            "the node follows")
         here.until(lambda told=told: told in step(here), "the authority is %s" % told)
     here.until(lambda: subprocess.run(here.command(["get", "nodes"]), capture_output=True,
                                       check=False).returncode == 0, "the kubeconfig follows")

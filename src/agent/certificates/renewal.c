@@ -20,7 +20,8 @@ enum {
     NAME_SIZE = 320,
     WORK_MAX = 256 << 10,
     CERTIFICATE_MAX = 128 << 10,
-    /* Delay before renewing again if the node's CAs still lag behind a CA rotation. */
+    /* Delay before renewing again if the node's CAs still lag behind a CA rotation. It doubles
+     * each time that the servers answer with such a bundle. */
     AGAIN_MS = 1000,
     CHECK_MIN_MS = 10000, /* Also the polling interval for an unapproved request. */
     CHECK_MAX_MS = 3600 * 1000
@@ -34,6 +35,9 @@ struct renewal {
     struct api_request *request;
     struct reflector *authorities;
     uint64_t failures;
+    uint64_t again_ms;
+    bool is_outdated;      /* The rotation object was replaced since the last renewal. */
+    bool is_confirmed;     /* The servers have sent `trusted` since the rotation object changed. */
     struct buffer trusted; /* The CAs as PEM, with the signing CA first. */
     struct buffer key;     /* The key of the pending request. */
     char name[NAME_SIZE];  /* The request awaiting approval, or "". */
@@ -54,7 +58,7 @@ static void schedule_check(struct renewal *renewal)
     uint64_t left_ms =
         renewal->due_ms > now_ms + CHECK_MIN_MS ? renewal->due_ms - now_ms : CHECK_MIN_MS;
 
-    left_ms = is_current(renewal) ? left_ms : AGAIN_MS;
+    left_ms = is_current(renewal) ? left_ms : renewal->again_ms;
     env_timer_start(renewal->timer, left_ms < CHECK_MAX_MS ? left_ms : CHECK_MAX_MS, 0);
 }
 
@@ -76,7 +80,13 @@ static bool is_current(const struct renewal *renewal)
     unsigned count = 0, position = 0;
 
     if (next == NULL) {
-        return true;
+        /* A restore may have discarded the rotation that added a second CA. */
+        return renewal->is_confirmed || renewal->authorities == NULL ||
+               !reflector_is_synced(renewal->authorities) || !pki_next(&rest, &block) ||
+               !pki_next(&rest, &block);
+    }
+    if (renewal->is_outdated) {
+        return false;
     }
     text = GET_TEXT(next, Authority.certificate);
     if (!pki_next(&text, &next_ca)) {
@@ -97,8 +107,9 @@ static void on_ca_changed(
     struct renewal *renewal = data;
 
     (void)key;
-    (void)before;
-    (void)now;
+    renewal->is_confirmed = false;
+    renewal->is_outdated = before != NULL && now != NULL && !doc_is_equal(before, now);
+    renewal->again_ms = AGAIN_MS;
     /* Defer the check to a timer, so that it runs after the reflector has updated its cache. */
     env_timer_start(renewal->timer, 0, 0);
 }
@@ -131,7 +142,13 @@ static enum err take(struct renewal *renewal, struct bytes encoded, struct error
     buffer_clear(&renewal->trusted);
     text = buffer_bytes(&certificate);
     (void)pki_next(&text, &own);
-    return buffer_append(&renewal->trusted, text.base, text.size);
+    err = buffer_append(&renewal->trusted, text.base, text.size);
+    renewal->is_confirmed = true;
+    renewal->is_outdated = false;
+    if (!is_current(renewal) && renewal->again_ms < CHECK_MAX_MS) {
+        renewal->again_ms *= 2;
+    }
+    return err;
 }
 
 static bool is_refused(const struct doc *request)
@@ -289,6 +306,7 @@ enum err renewal_create(const struct renewal_options *options, struct renewal **
     }
     renewal->options = *options;
     renewal->due_ms = options->due_ms;
+    renewal->again_ms = AGAIN_MS;
     snprintf(renewal->user, sizeof renewal->user, "system:node:%s", options->node);
     clear_request(renewal);
     renewal->trusted = (struct buffer){.size_max = CERTIFICATE_MAX};

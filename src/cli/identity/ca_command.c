@@ -14,13 +14,22 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "cli/console_query.h"
+#include "cli/identity/ca_dependents.h"
 #include "cli/output/shown_print.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
+#include "state/level.h"
 
-enum { ARENA_MAX = 4 << 20, BODY_MAX = 256 << 10, PAGE = 100, PROBE_MS = 5000, POLL_MS = 20 };
+enum {
+    ARENA_MAX = 256 << 20,
+    SHOWN_MAX = 50,
+    BODY_MAX = 256 << 10,
+    PAGE = 100,
+    PROBE_MS = 5000,
+    POLL_MS = 20
+};
 
 struct rotation {
     struct console console;
@@ -32,6 +41,10 @@ struct rotation {
     struct tls_context *tls; /* Used for the readiness probes. */
     struct bytes after;      /* The pagination cursor of the node list. */
     struct doc not_ready;    /* The servers and nodes that are not ready, with reasons. */
+    uint32_t servers_not_ready;
+    struct doc dependents; /* The pods and other nodes that may depend on the old CA. */
+    uint32_t pods;         /* How many of them are pods. */
+    unsigned level;        /* The cluster level. */
 };
 
 static void rotation_deinit(struct rotation *rotation)
@@ -83,6 +96,16 @@ static enum err ignore_foreign_rotation(struct rotation *rotation, struct error 
     return err;
 }
 
+static enum err on_level(void *data, const struct state_record *record, struct error *error)
+{
+    struct rotation *rotation = data;
+    struct level_record level;
+
+    (void)error;
+    rotation->level = level_decode(record->body, &level) == ERR_OK ? level.level : LEVEL_FIRST;
+    return ERR_OK;
+}
+
 static enum err open_rotation(
     struct rotation *rotation, const struct arguments *arguments, struct error *error)
 {
@@ -90,7 +113,7 @@ static enum err open_rotation(
     enum err err = console_open(&rotation->console, arguments, error);
 
     arena_init(&rotation->arena, ARENA_MAX);
-    rotation->not_ready = doc_array();
+    rotation->not_ready = rotation->dependents = doc_array();
     if (err != ERR_OK) {
         return err;
     }
@@ -111,7 +134,74 @@ static enum err open_rotation(
     if (err != ERR_OK) {
         return err;
     }
+    query.key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER);
+    err = console_query_read(&rotation->console, &query, on_level, rotation, error);
+    if (err != ERR_OK) {
+        return err;
+    }
     return ignore_foreign_rotation(rotation, error);
+}
+
+static bool is_idle(const struct rotation *rotation)
+{
+    return !rotation->exists || rotation->ca_rotation.phase == CA_ROTATION_ALONE;
+}
+
+/* Whether a cross-certificate lets clients verify the API with the old CA. */
+static bool is_cross_signed(const struct rotation *rotation)
+{
+    return rotation->exists &&
+           ca_rotation_cross_end_ms(&rotation->ca_rotation) > env_wall_ms(rotation->console.env);
+}
+
+/* Servers before 0.9.0 show such clients a certificate that they cannot verify. */
+static bool has_older_servers(const struct rotation *rotation)
+{
+    return rotation->level < LEVEL_CHARGES;
+}
+
+/* -- Pods and nodes that depend on the old CA -------------------------------------------------- */
+
+static void add_dependent(
+    struct rotation *rotation, const char *kind, const struct object_key *key, const char *why)
+{
+    struct doc finding = doc_object();
+    struct tree tree = {.arena = &rotation->arena};
+
+    tree_set(&tree, &finding, "kind", doc_text(kind));
+    if (key->namespace.size > 0) {
+        tree_set(&tree, &finding, "namespace", tree_copy_text(&tree, key->namespace));
+    }
+    tree_set(&tree, &finding, "name", tree_copy_text(&tree, key->name));
+    tree_set(&tree, &finding, "text", doc_text(why));
+    tree_append(&tree, &rotation->dependents, finding);
+    if (!rotation->console.arguments->json &&
+        (key->namespace.size == 0 || rotation->pods <= SHOWN_MAX)) {
+        printf("%s ", kind);
+        shown_text_print(stdout, key->namespace, false);
+        printf("%s", key->namespace.size > 0 ? "/" : "");
+        shown_text_print(stdout, key->name, false);
+        printf(" %s\n", why);
+    }
+}
+
+static void on_pod_found(void *data, const struct object_key *key)
+{
+    struct rotation *rotation = data;
+
+    rotation->pods++;
+    add_dependent(rotation, "pod", key, "started before the new CA was published: restart it");
+}
+
+static enum err find_pods(struct rotation *rotation, struct error *error)
+{
+    enum err err = ca_dependents_find_pods(
+        &rotation->console, rotation->ca_rotation.certificate, on_pod_found, rotation, error);
+
+    if (!rotation->console.arguments->json && rotation->pods > SHOWN_MAX) {
+        printf("and %u more pods: reckon ca status --json lists all\n", rotation->pods - SHOWN_MAX);
+    }
+    return err;
 }
 
 /* -- Readiness probes -------------------------------------------------------------------------- */
@@ -193,6 +283,7 @@ static void probe_server(struct rotation *rotation, const struct replica_member 
     client_destroy(&probe.client);
     if (err != ERR_OK) {
         snprintf(who, sizeof who, "server %" PRIu64, member->id);
+        rotation->servers_not_ready++;
         report_not_ready(rotation, who, error.code != ERR_OK ? error.text : err_text(err));
     }
 }
@@ -242,7 +333,7 @@ static void probe_node(struct rotation *rotation, struct bytes name, const char 
     }
 }
 
-/* Probe a node if it is Ready. Other nodes do not block the rotation; they must join again. */
+/* Only an agent that is Ready can be probed. Other nodes count as depending on the old CA. */
 static void probe_node_if_ready(
     struct rotation *rotation, struct bytes name, const struct doc *node)
 {
@@ -250,8 +341,17 @@ static void probe_node_if_ready(
     const struct doc *port = GET(node, Node.status.daemonEndpoints.kubeletEndpoint.Port);
     char address[ENV_ADDRESS_MAX];
 
-    for (uint32_t i = 0;
-         condition_is_true(node, "Ready") && port != NULL && i < tree_count(addresses); i++) {
+    if (ca_dependents_is_kubelet(node)) {
+        add_dependent(rotation, "node", &(struct object_key){.name = name},
+            "runs a kubelet: give it the new CA file, and a new client certificate after step 2");
+        return;
+    }
+    if (!condition_is_true(node, "Ready")) {
+        add_dependent(rotation, "node", &(struct object_key){.name = name},
+            "is not Ready: start it before the last step, or it must rejoin afterwards");
+        return;
+    }
+    for (uint32_t i = 0; port != NULL && i < tree_count(addresses); i++) {
         struct bytes host = GET_TEXT(&addresses->elements[i], NodeAddress.address);
         if (TEXT_IS(&addresses->elements[i], NodeAddress.type, "InternalIP")) {
             snprintf(address, sizeof address,
@@ -361,30 +461,58 @@ static enum err write_phase(
                          : error_set(error, err, "%s", err_text(err));
 }
 
-static bool is_idle(const struct rotation *rotation)
+/* Refuse a step that cuts off the pods and nodes that were found, unless it is forced. */
+static enum err check_dependents(const struct rotation *rotation, struct error *error)
 {
-    return !rotation->exists || rotation->ca_rotation.phase == CA_ROTATION_ALONE;
+    if (rotation->dependents.count == 0 || rotation->console.arguments->force) {
+        return ERR_OK;
+    }
+    return error_set(error, ERR_BUSY,
+        "%u pods or nodes may still depend on the old CA: see above and try again, or add --force",
+        rotation->dependents.count);
 }
 
-static enum err take_step(
-    struct rotation *rotation, struct console_outcome *out_outcome, struct error *error)
+/* The object of the previous rotation is replaced, and its cross-certificate with it. */
+static enum err begin(struct rotation *rotation, struct error *error)
 {
-    enum err err;
+    enum err err = is_cross_signed(rotation) ? find_pods(rotation, error) : ERR_OK;
 
-    if (is_idle(rotation)) {
-        err = ca_rotation_begin(rotation->console.env, &rotation->authority, &rotation->arena,
-            &rotation->ca_rotation, error);
-    } else {
-        err = probe_all(rotation, error);
-        if (err == ERR_OK && rotation->not_ready.count > 0) {
-            return error_set(error, ERR_BUSY,
-                "%u servers or nodes are not ready for the next step: see above and try again; "
-                "remove a permanently lost server with reckon member remove",
-                rotation->not_ready.count);
-        }
-        rotation->ca_rotation.phase++;
+    if (err == ERR_OK) {
+        err = check_dependents(rotation, error);
     }
-    return err == ERR_OK ? write_phase(rotation, out_outcome, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    return ca_rotation_begin(rotation->console.env, &rotation->authority, &rotation->arena,
+        &rotation->ca_rotation, error);
+}
+
+static enum err advance(struct rotation *rotation, struct error *error)
+{
+    const bool cuts_off =
+        rotation->ca_rotation.phase == CA_ROTATION_SIGNING || has_older_servers(rotation);
+    enum err err = probe_all(rotation, error);
+
+    if (err == ERR_OK && cuts_off) {
+        err = find_pods(rotation, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (rotation->servers_not_ready > 0 ||
+        (rotation->not_ready.count > 0 && !rotation->console.arguments->force)) {
+        return error_set(error, ERR_BUSY,
+            "%u servers or nodes are not ready for the next step: see above and try again; "
+            "remove a permanently lost server with reckon member remove",
+            rotation->not_ready.count);
+    }
+    err = cuts_off ? check_dependents(rotation, error) : ERR_OK;
+    if (err == ERR_OK && !has_older_servers(rotation)) {
+        err = ca_rotation_cross_sign(rotation->console.env, &rotation->authority, &rotation->arena,
+            &rotation->ca_rotation, error);
+    }
+    rotation->ca_rotation.phase++;
+    return err;
 }
 
 /* Whether the files of the data directory reflect the step. The server writes admin.crt last. */
@@ -430,6 +558,35 @@ static void await_files(struct rotation *rotation)
     }
 }
 
+/* Say what the step that was just taken means for clients that have only the old CA. */
+static void print_consequences(const struct rotation *rotation, bool was_cross_signed)
+{
+    char end[TIMESTAMP_SIZE + 1];
+
+    if (rotation->ca_rotation.phase == CA_ROTATION_TRUSTED) {
+        printf("%sBefore the last step, restart the pods that reckon ca status lists, and give the "
+               "new pki/ca.crt to load balancers and other clients.\n",
+            was_cross_signed ? "Clients that trust only the CA that the previous rotation retired "
+                               "stop working now.\n"
+                             : "");
+    } else if (rotation->ca_rotation.phase == CA_ROTATION_SIGNING) {
+        printf("Join tokens from before this step stop working now. %s\n",
+            has_older_servers(rotation)
+                ? "Clients that trust only the old CA stop working now too, because some servers "
+                  "are older than 0.9.0."
+                : "Other clients keep working until the last step.");
+    } else if (is_cross_signed(rotation)) {
+        timestamp_write(ca_rotation_cross_end_ms(&rotation->ca_rotation), end);
+        printf("Kubeconfigs with a client certificate of the old CA stop working now. Clients that "
+               "trust only the old CA can verify the API until the next rotation begins, or "
+               "until %s.\n",
+            end);
+    } else {
+        printf("Kubeconfigs with a client certificate of the old CA stop working now, and so do "
+               "clients that trust only the old CA.\n");
+    }
+}
+
 enum exit_code run_authority_rotate(const struct arguments *arguments)
 {
     static const char *const messages[] = {
@@ -443,15 +600,21 @@ enum exit_code run_authority_rotate(const struct arguments *arguments)
     struct console_outcome outcome = {0};
     struct error error = {0};
     enum err err = open_rotation(&rotation, arguments, &error);
+    const bool was_cross_signed = err == ERR_OK && is_cross_signed(&rotation);
 
     if (err == ERR_OK) {
-        err = take_step(&rotation, &outcome, &error);
+        err = is_idle(&rotation) ? begin(&rotation, &error) : advance(&rotation, &error);
+    }
+    if (err == ERR_OK) {
+        err = write_phase(&rotation, &outcome, &error);
     }
     if (err != ERR_OK) {
+        (void)fflush(stdout);
         return console_fail(&rotation.console, "ca rotate", &error);
     }
     await_files(&rotation);
     printf("%s (entry %" PRIu64 ")\n", messages[rotation.ca_rotation.phase], outcome.index);
+    print_consequences(&rotation, was_cross_signed);
     return EXIT_CODE_OK;
 }
 
@@ -467,6 +630,7 @@ static enum err print_json(struct rotation *rotation, const char *end, struct er
     tree_set(&tree, &object, "end", doc_text(end));
     tree_set(&tree, &object, "phase", doc_text(ca_rotation_phase_name(phase)));
     tree_set(&tree, &object, "notReady", rotation->not_ready);
+    tree_set(&tree, &object, "dependents", rotation->dependents);
     err = tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, &json) : tree.err;
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
@@ -479,6 +643,11 @@ static enum err print_json(struct rotation *rotation, const char *end, struct er
 static void print_text(const struct rotation *rotation, const char *end)
 {
     printf("the signing CA expires at %s\n", end);
+    if (rotation->dependents.count > 0) {
+        printf("%u pods or nodes may still depend on the old CA; restart pods with kubectl rollout "
+               "restart or kubectl delete pod\n",
+            rotation->dependents.count);
+    }
     if (is_idle(rotation)) {
         printf("no CA rotation is in progress; start one with: reckon ca rotate\n");
     } else {
@@ -496,7 +665,8 @@ enum exit_code run_authority_status(const struct arguments *arguments)
 
     if (open_rotation(&rotation, arguments, &error) != ERR_OK ||
         pki_identity_read(authority_signing(&rotation.authority), &identity, &error) != ERR_OK ||
-        (!is_idle(&rotation) && probe_all(&rotation, &error) != ERR_OK)) {
+        (!is_idle(&rotation) && probe_all(&rotation, &error) != ERR_OK) ||
+        (rotation.exists && find_pods(&rotation, &error) != ERR_OK)) {
         return console_fail(&rotation.console, "ca status", &error);
     }
     timestamp_write(identity.not_after_ms, end);

@@ -10,6 +10,7 @@
 #include "server/data_dir.h"
 #include "server/kubelet/bootstrap_signer.h"
 #include "server/kubelet/kubelet_scraper.h"
+#include "server/rotation/ca_copies.h"
 
 enum { STEP_MS = 1000 };
 
@@ -23,6 +24,7 @@ struct kubelet_host {
     struct api_client *client;
     struct kubelet_scraper *scraper;
     struct bootstrap_signer signer;
+    struct ca_copies ca_copies;
 };
 
 /* Carries a view to the thread. */
@@ -152,6 +154,9 @@ static void on_step_posted(struct env_job *job)
 
     if (host->scraper != NULL) { /* NULL while the host is being destroyed. */
         kubelet_scraper_step(host->scraper, step->view);
+        if (step->view != NULL) {
+            ca_copies_step(&host->ca_copies, step->view);
+        }
         if (step->view != NULL && host->options.signs_cluster_info) {
             bootstrap_signer_step(&host->signer, step->view, env_wall_ms(host->env));
         }
@@ -188,6 +193,7 @@ static enum err start(struct kubelet_host *host)
         return err;
     }
     host->signer = (struct bootstrap_signer){.client = host->client, .roots = host->options.roots};
+    host->ca_copies = (struct ca_copies){.client = host->client, .roots = host->options.roots};
     err = kubelet_scraper_create(host->env, host->client, host->options.settings, &host->scraper);
     return err == ERR_OK ? env_posix_thread_start(host->env, "kubelets", &host->thread) : err;
 }

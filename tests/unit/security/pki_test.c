@@ -118,7 +118,7 @@ static void an_authority_signs_certificates_and_nothing_else(void **cmocka_state
     (void)cmocka_state;
     assert_non_null(x509);
     assert_int_equal(X509_check_ca(x509), 1);
-    assert_int_equal(X509_get_pathlen(x509), 0);
+    assert_int_equal(X509_get_pathlen(x509), -1);
     assert_int_equal(X509_self_signed(x509, 1), 1);
     assert_int_equal(
         pki_identity_read(buffer_bytes(&authority.certificate), &identity, NULL), ERR_OK);
