@@ -92,17 +92,20 @@ def certificate(folder, subject="/CN=webhook", names="IP:127.0.0.1"):
 class Kubernetes:
     """etcd and kube-apiserver, with the interface of server_group.Group for one server."""
 
+    api_host = "127.0.0.1"
+
     def __init__(self, folder):
         self.folder = folder
         self.processes = {}
         self.ports = {name: free_port() for name in ("api", "etcd", "peer")}
-        self.cert, self.key = certificate(folder, "/O=system:masters/CN=admin")
+        self.cert, self.key = certificate(folder, "/O=system:masters/CN=admin",
+                                          "IP:" + self.api_host)
         self.tls = https.context(self.cert, self.cert, self.key)
         pathlib.Path(folder, "kubeconfig").write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "admin",
             "contexts": [{"name": "admin", "context": {"cluster": "peer", "user": "admin"}}],
             "clusters": [{"name": "peer", "cluster": {
-                "server": "https://127.0.0.1:%d" % self.ports["api"],
+                "server": "https://%s:%d" % (self.api_host, self.ports["api"]),
                 "certificate-authority": str(self.cert)}}],
             "users": [{"name": "admin", "user": {
                 "client-certificate": str(self.cert), "client-key": str(self.key)}}]}))
@@ -134,7 +137,7 @@ class Kubernetes:
     def start_api(self, *flags):
         self.spawn(
             "kube-apiserver", "--etcd-servers=http://127.0.0.1:%d" % self.ports["etcd"],
-            "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+            "--bind-address=" + self.api_host, "--advertise-address=" + self.api_host,
             "--secure-port=%d" % self.ports["api"], "--tls-cert-file=%s" % self.cert,
             "--tls-private-key-file=%s" % self.key, "--client-ca-file=%s" % self.cert,
             "--service-account-issuer=https://kubernetes.default.svc",
@@ -162,7 +165,7 @@ class Kubernetes:
         wait_for(path + " is served", is_served)
 
     def connect(self):
-        return https.Client(self.ports["api"], self.tls)
+        return https.Client("%s:%d" % (self.api_host, self.ports["api"]), self.tls)
 
     def ask(self, _number, method, path, body=None):
         with self.connect() as client:

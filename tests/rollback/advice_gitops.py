@@ -5,51 +5,21 @@ import contextlib
 import copy
 import json
 import shutil
-import subprocess
 
-from tests.programs import harness
 from tests.programs.harness import expect
+from tests.releases import argo_cd
 from tests.rollback.advice import follows
-from tests.rollback.cluster import Resource
 from tests.support.polling import wait_for
 
 GIT = "git -C repo -c user.name=ci -c user.email=ci@example.com "
-REDIS_PORT, REPO_PORT = 6379, 8081  # The defaults; the test has a network of its own.
-
-
-def spawn(user, command):
-    process = user.cluster.stack.enter_context(subprocess.Popen(
-        "exec env %s >> argocd.log 2>&1" % command, shell=True, cwd=user.cluster.folder,
-        env={**user.cluster.environment, "TMPDIR": str(user.cluster.folder)}))
-    user.cluster.stack.callback(process.kill)
 
 
 def start_argo_cd(user):
     """Return an Application that keeps the user's namespace as the repository describes it."""
-    cluster, namespace = user.cluster, user.namespace.name
-    for one in harness.public_definitions():
-        if one["metadata"]["name"] in ("applications.argoproj.io", "appprojects.argoproj.io"):
-            user.create(one["kind"], one["metadata"]["name"], spec=one["spec"])
-            names = one["spec"]["names"]
-            cluster.resources[names["kind"]] = Resource(
-                "argoproj.io/v1alpha1", names["plural"], True)
-    metadata = {"labels": {"app.kubernetes.io/part-of": "argocd"}}
-    user.create("ConfigMap", "argocd-cm", metadata=metadata)
-    user.create("Secret", "argocd-secret", metadata=metadata, stringData={"server.secretkey": "-"})
-    user.create("AppProject", "default", spec={
-        "sourceRepos": ["*"], "destinations": [{"server": "*", "namespace": "*"}]})
-    for name in "argocd-application-controller", "argocd-repo-server":
-        (cluster.folder / name).symlink_to(shutil.which("argocd"))
-    redis = "--redis 127.0.0.1:%d" % REDIS_PORT
-    spawn(user, "redis-server --bind 127.0.0.1 --save ''")
-    spawn(user, "ARGOCD_GPG_ENABLED=false argocd-repo-server --revision-cache-expiration 1s "
-          + redis)
-    spawn(user, "ARGOCD_FAKE_IN_CLUSTER=true argocd-application-controller -n %s %s --repo-server "
-          "127.0.0.1:%d --app-resync 2 --app-resync-jitter 0" % (namespace, redis, REPO_PORT))
-    return user.create("Application", "shop", spec={
-        "project": "default", "syncPolicy": {"automated": {"selfHeal": True}},
-        "source": {"repoURL": "file://%s/repo" % cluster.folder, "path": "."},
-        "destination": {"server": "https://kubernetes.default.svc", "namespace": namespace}})
+    argo_cd.ArgoCd(user.cluster, user.namespace.name).start(resync_s=2)
+    return user.create("Application", "shop", spec=argo_cd.application_spec(
+        user.cluster.folder / "repo", user.namespace.name,
+        syncPolicy={"automated": {"selfHeal": True}}))
 
 
 def commit(user, colour):

@@ -3,6 +3,7 @@
 
 import collections
 import contextlib
+import copy
 import json
 import os
 import pathlib
@@ -52,22 +53,40 @@ class Cluster:
         self.folder = pathlib.Path(
             stack.enter_context(tempfile.TemporaryDirectory(prefix="reckon-rollback-")))
         if is_kubernetes:
-            peer = stack.enter_context(harness.Kubernetes(str(self.folder)))
-            peer.begin(1)
-            self.kubeconfig, self.data = str(self.folder / "kubeconfig"), None
-            self.client, self.anonymous = peer.connect(), https.context(peer.cert)
+            self.start_kubernetes()
         else:
-            servers, api = world.start(reckon, str(self.folder))
-            stack.callback(servers.abort)
-            stack.push(self.show_log)
-            self.kubeconfig, self.data = servers.config(1), servers.data(1)
-            self.client, self.anonymous = api.client, https.anonymous_context(self.data)
+            self.start_reckon()
+        self.client = self.connect()
         (self.folder / "reckon").symlink_to(reckon)
         self.environment = {
             **os.environ, "HOME": str(self.folder), "KUBECONFIG": self.kubeconfig,
             "PATH": "%s:%s" % (self.folder, os.environ["PATH"])}
         self.resources = {"Widget": Resource("example.com/v1", "widgets", True)}
         self.discover()
+
+    def start_kubernetes(self):
+        peer = self.stack.enter_context(harness.Kubernetes(str(self.folder)))
+        peer.begin(1)
+        self.kubeconfig, self.data = str(self.folder / "kubeconfig"), None
+        self.connect, self.ca = peer.connect, peer.cert
+
+    def start_reckon(self):
+        servers, api = world.start(self.reckon, str(self.folder))
+        self.stack.callback(servers.abort)
+        self.stack.push(self.show_log)
+        self.kubeconfig, self.data = servers.config(1), servers.data(1)
+        self.connect, self.ca = api.connect, self.data + "/pki/ca.crt"
+
+    @property
+    def anonymous(self):
+        return https.context(self.ca)
+
+    def for_thread(self):
+        """The same cluster with connections of its own."""
+        other = copy.copy(self)
+        other.client = self.connect()
+        other.mirror = self.mirror and self.connect_mirror()
+        return other
 
     def log(self):
         return (self.folder / "trace1").read_text()
@@ -92,11 +111,14 @@ class Cluster:
         self.stack.callback(process.wait)
         self.stack.callback(process.kill)
         self.run("reckon kubeconfig --data mirror > mirror.kubeconfig")
-        config = https.Kubeconfig(self.folder / "mirror.kubeconfig")
-        self.mirror = https.Client(config.address, config.context())
+        self.mirror = self.connect_mirror()
         wait_for("the mirror is in sync",
                  lambda: "in sync" in self.run("reckon mirror status --data mirror")[1],
                  retry_on=())
+
+    def connect_mirror(self):
+        config = https.Kubeconfig(self.folder / "mirror.kubeconfig")
+        return https.Client(config.address, config.context())
 
     def await_mirror(self, keys):
         """Wait until the mirror has recorded the current versions of these objects."""
@@ -113,14 +135,30 @@ class Cluster:
     def token(self, key):
         return self.client.ask("POST", self.path(key) + "/token", {"spec": {}})["status"]["token"]
 
-    def service_account(self, name, agent):
-        """A client with the token of a new ServiceAccount that may do everything."""
-        key = Key("ServiceAccount", "kube-system", name)
+    def admin_token(self, key):
+        """The token of a new ServiceAccount that may do everything."""
         self.create(key)
-        self.create(Key("ClusterRoleBinding", "", name), subjects=[key._asdict()],
+        self.create(Key("ClusterRoleBinding", "", key.name), subjects=[key._asdict()],
                     roleRef={"kind": "ClusterRole", "name": "cluster-admin"})
-        return https.Client(self.client.connection.port, self.anonymous, self.token(key),
+        return self.token(key)
+
+    def service_account(self, name, agent):
+        token = self.admin_token(Key("ServiceAccount", "kube-system", name))
+        return https.Client(self.client.connection.port, self.anonymous, token,
                             {"User-Agent": agent})
+
+    def account_kubeconfig(self, key):
+        """The path of a kubeconfig for admin_token(key)."""
+        path, connection = self.folder / (key.name + ".kubeconfig"), self.client.connection
+        path.write_text(json.dumps({
+            "current-context": "test",
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+            "users": [{"name": "test", "user": {"token": self.admin_token(key)}}],
+            "clusters": [{"name": "test", "cluster": {
+                "server": "https://%s:%d" % (connection.host, connection.port),
+                "certificate-authority": str(self.ca)}}]}))
+        path.chmod(0o600)
+        return path
 
     def path(self, key):
         resource = self.resources[key.kind]
@@ -168,3 +206,9 @@ class Cluster:
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=TIMEOUT_S, check=False)
         return done.returncode, done.stdout
+
+    def check(self, command):
+        """The output of a shell command that must succeed."""
+        code, output = self.run(command)
+        harness.expect(code == 0, "%s succeeds, but it printed: %s" % (command, output))
+        return output
