@@ -115,6 +115,9 @@ enum err history_rig_write_body(struct history_rig *rig, enum command_kind kind,
         .time_ms = rig->time_ms,
         .actor.user = bytes_of_string(rig->user),
         .actor.method = rig->method,
+        .actor.agent = rig->agent,
+        .actor.command = rig->command,
+        .actor.credential = rig->credential,
         .causes = rig->causes};
     enum err outcome;
 

@@ -32,7 +32,7 @@ struct history_rig {
     /* Tests may set these properties of the next entries. */
     uint64_t time_ms;
     const char *user;
-    struct bytes method;
+    struct bytes method, agent, command, credential;
     const struct origin *origin; /* NULL: write COMMAND_OBJECTS. */
     bool is_packed;              /* Write COMMAND_PACKED; requires an origin. */
     struct causes causes;

@@ -39,7 +39,7 @@ MAY_INCLUDE = {
     "writer": ["base", "schema", "cel", "crd", "security/seal", "security/rbac", "state"],
     "api": ["base", "schema", "crd", "security", "writer", "history/diff", "history/rollback",
             "history/breakage/breakage",
-            "history/mirror/mirror_digest", "history/replay/authors/gitops_tracking",
+            "history/mirror/mirror_digest", "history/releases/gitops_tracking",
             "history/fork", "history/query/query", "state/view", "state/command", "state/change",
             "state/object", "state/level", "state/origin", "state/when", "state/fork",
             "state/mirror", "state/incarnation_key",

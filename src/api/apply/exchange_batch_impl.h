@@ -13,7 +13,7 @@
 #include "api/apply/exchange_stage.h"
 #include "api/history/exchange_rollback_impl.h"
 #include "base/map.h"
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 
 struct exchange_batch_document {
     const struct doc *object;

@@ -17,7 +17,7 @@
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/shown_print.h"
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 #include "history/rollback/execution/rollback_deadline.h"
 #include "schema/field/field.h"
 

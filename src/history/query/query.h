@@ -36,6 +36,8 @@ struct history_query {
     unsigned flags;
     /* Set for a mirror with imported audit records; else NULL. */
     struct late_authors *late_authors;
+    /* Set if authors are to name their release (query_releases.h); else NULL. */
+    struct query_releases *releases;
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);

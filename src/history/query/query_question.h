@@ -59,6 +59,9 @@ struct query_question {
     struct bytes selector;     /* For history: a label selector. */
     struct bytes revision;     /* For history: only the entry that contains this revision. */
     struct bytes range;        /* For history, "true": the result names the revisions it covers. */
+    struct bytes release;      /* For history and diff: only the changes of this release. */
+    struct bytes group;        /* For history, "releases": one item for each release. */
+    struct bytes released_by;  /* For changes: the value of --not-released-by. */
     const struct doc *objects; /* For a backtest or audit matches: the request's items. */
 };
 

@@ -11,7 +11,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_deletion.h"
-#include "history/replay/authors/authorship.h"
+#include "history/releases/gitops_tracking.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -354,8 +354,9 @@ static struct bytes examine_inputs(struct step *step)
     /* The input of a user or a deployment tool is outside the cluster. */
     if (step->is_builtin
             ? text_is(step->write->field, "spec.replicas")
-            : !authorship_is_deploy_tool(tree_text(tree_at(&step->write->item, "who"), "with")) &&
-                  !authorship_is_deploy_tool(step->writer.name) &&
+            : !gitops_tracking_is_deploy_tool(
+                  tree_text(tree_at(&step->write->item, "who"), "with")) &&
+                  !gitops_tracking_is_deploy_tool(step->writer.name) &&
                   (step->is_unknown || incidents_account(step->writer.name, &namespace).size > 0)) {
         (void)incidents_written(step->search, step->after, step->write->first - 1, on_key, step);
     }

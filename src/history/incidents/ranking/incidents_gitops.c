@@ -4,7 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 
 enum { STATUS_MS = 10000 }; /* A tool reports a sync within this time. */
 

@@ -3,7 +3,7 @@
 #include "history/incidents/result/incidents_result.h"
 
 #include "base/text.h"
-#include "history/replay/authors/authorship.h"
+#include "history/releases/gitops_tracking.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -50,8 +50,8 @@ static enum err on_release_change(void *data, const struct past_change *change)
         return ERR_CANCELED;
     }
     if (!is_deployed(search, change) ||
-        (collection->is_tool && !authorship_is_deploy_tool(actor->agent) &&
-            !authorship_is_deploy_tool(actor->user))) {
+        (collection->is_tool && !gitops_tracking_is_deploy_tool(actor->agent) &&
+            !gitops_tracking_is_deploy_tool(actor->user))) {
         return ERR_OK;
     }
     collection->time_ms = time_ms;
@@ -81,8 +81,8 @@ static struct incident_release read_release(
     struct past_walk earlier = walk;
     struct past_point entry;
 
-    collection.is_tool = walk.who.session.size == 0 &&
-                         (authorship_is_deploy_tool(with) || authorship_is_deploy_tool(user));
+    collection.is_tool = walk.who.session.size == 0 && (gitops_tracking_is_deploy_tool(with) ||
+                                                           gitops_tracking_is_deploy_tool(user));
     tree_set_bytes(
         &search->tree, &collection.release.objects, cause->key, doc_bool(cause->is_deletion));
     if (walk.who.session.size > 0 || collection.is_tool) {

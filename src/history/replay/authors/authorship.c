@@ -2,36 +2,12 @@
 #include "history/replay/authors/authorship.h"
 
 #include "base/text.h"
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/past_scope.h"
 #include "schema/field/field.h"
 #include "schema/schema.h"
 #include "state/mirror.h"
-
-static const char *const gitops_tools[] = {
-    "argocd", "fleetagent", "flux", "helm-controller", "kustomize-controller", NULL};
-
-static bool begins_with_one(struct bytes name, const char *const *prefixes)
-{
-    while (*prefixes != NULL && !text_begins(name, *prefixes)) {
-        prefixes++;
-    }
-    return *prefixes != NULL;
-}
-
-/* A match begins a word, so that "influxdb" is not taken for "flux". */
-static bool contains_one(struct bytes name, const char *const *words)
-{
-    for (size_t i = 0; i < name.size; i++) {
-        const bool is_inside = i > 0 && name.base[i - 1] >= 'a' && name.base[i - 1] <= 'z';
-
-        if (!is_inside && begins_with_one(bytes_of(name.base + i, name.size - i), words)) {
-            return true;
-        }
-    }
-    return false;
-}
 
 enum authorship authorship_of_entry(const struct entry_header *header)
 {
@@ -70,23 +46,19 @@ bool authorship_is_component(struct bytes manager)
            text_begins(manager, "api-priority-and-fairness-");
 }
 
-bool authorship_is_deploy_tool(struct bytes name)
-{
-    static const char *const others[] = {"helm", "Helm", "fleet", "kapp", "Terraform", "terraform",
-        "pulumi", "kluctl", "nelm", "skaffold", "spinnaker", "tanka", "timoni", "werf", "zarf",
-        "kubectl-client-side-apply", NULL};
-
-    return contains_one(name, gitops_tools) || contains_one(name, others);
-}
-
 bool authorship_may_be_operator(struct bytes manager)
 {
     static const char *const clients[] = {"kubectl", "reckon", "k9s", "headlamp", "dashboard",
         "Mozilla", "lens", "node-fetch", "curl", "Wget", "Python", "python", "OpenAPI-Generator",
         "Go-http-client", "HashiCorp", "ansible", "before-first-apply", "unknown", NULL};
 
-    return manager.size > 0 && !text_is(manager, "oc") && !begins_with_one(manager, clients) &&
-           !authorship_is_component(manager) && !authorship_is_deploy_tool(manager);
+    for (const char *const *client = clients; *client != NULL; client++) {
+        if (text_begins(manager, *client)) {
+            return false;
+        }
+    }
+    return manager.size > 0 && !text_is(manager, "oc") && !authorship_is_component(manager) &&
+           !gitops_tracking_is_deploy_tool(manager);
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -124,25 +96,4 @@ bool authorship_is_endpoints_controller(struct bytes managed_by)
         "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io", NULL};
 
     return schema_list_has(controllers, managed_by);
-}
-
-struct bytes authorship_gitops_tool(const struct doc *object)
-{
-    const struct doc *labels = GET(object, Object.metadata.labels);
-    const struct doc *annotations = GET(object, Object.metadata.annotations);
-    struct object_key key;
-    const struct gitops_source *source =
-        gitops_tracking_find(labels, annotations, bytes_of(NULL, 0), &key);
-
-    if (source != NULL) {
-        return bytes_of_string(source->tool);
-    }
-    FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
-        struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
-
-        if (begins_with_one(name, gitops_tools)) {
-            return name;
-        }
-    }
-    return bytes_of(NULL, 0);
 }

@@ -31,9 +31,6 @@ enum authorship authorship_of_secret(const struct entry_header *header);
 /* Whether a field manager is a part of Kubernetes. */
 bool authorship_is_component(struct bytes manager);
 
-/* Whether a field manager, user agent or user name is that of a tool that applies manifests. */
-bool authorship_is_deploy_tool(struct bytes name);
-
 /* Whether a field manager may be a program that makes its own decisions. Components, deployment
  * tools, interactive clients and the default names of client libraries are not. */
 bool authorship_may_be_operator(struct bytes manager);
@@ -47,8 +44,5 @@ bool authorship_is_edited(const struct doc *object);
 /* Whether a value of a `managed-by` label hands Endpoints or an EndpointSlice to a built-in
  * controller. */
 bool authorship_is_endpoints_controller(struct bytes managed_by);
-
-/* The GitOps tool that keeps applying the object; empty if there is none. */
-struct bytes authorship_gitops_tool(const struct doc *object);
 
 #endif

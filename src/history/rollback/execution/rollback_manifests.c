@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/diff/diff_patch.h"
-#include "history/replay/authors/authorship.h"
+#include "history/releases/gitops_tracking.h"
 #include "history/rollback/plan/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -202,7 +202,7 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
     struct doc request = doc_object(), expected;
 
     tree_set_some(tree, &request, "managedBy",
-        authorship_gitops_tool(step->old.type != DOC_NULL ? &step->old : &step->wanted));
+        gitops_tracking_tool_of(step->old.type != DOC_NULL ? &step->old : &step->wanted));
     if (obstacle != NULL) {
         tree_set(tree, &request, "obstacle", explain_obstacle(tree, step, obstacle));
         return request;

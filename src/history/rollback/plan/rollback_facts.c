@@ -7,6 +7,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "history/releases/gitops_tracking.h"
 #include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
@@ -149,7 +150,7 @@ void rollback_facts_note_gitops(struct rollback_planner *planner, struct rollbac
 {
     struct tree *tree = planner->tree;
     const struct bytes tool =
-        authorship_gitops_tool(step->now != NULL ? &step->old : &step->wanted);
+        gitops_tracking_tool_of(step->now != NULL ? &step->old : &step->wanted);
 
     if (tool.size == 0 || step->verb == ROLLBACK_REFUSE) {
         return;

@@ -4,7 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
-#include "history/replay/authors/authorship.h"
+#include "history/releases/gitops_tracking.h"
 #include "unit/unit.h"
 
 static void check(const char *managers, const char *scaler, const char *applier)
@@ -19,7 +19,7 @@ static void check(const char *managers, const char *scaler, const char *applier)
     tree_set(&tree, &metadata, "managedFields", list);
     tree_set(&tree, &object, "metadata", metadata);
     assert_true(text_is(rollback_managers_scaler(&object), scaler));
-    assert_true(text_is(authorship_gitops_tool(&object), applier));
+    assert_true(text_is(gitops_tracking_tool_of(&object), applier));
 }
 
 TEST(tools_are_known_by_their_names)

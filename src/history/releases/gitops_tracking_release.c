@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules by which Helm, Argo CD and Flux track, apply and prune the objects of a release. */
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 
 #include "base/text.h"
 #include "base/text_match.h"
@@ -37,6 +37,11 @@ static bool has_option(const struct doc *object, const char *key, const char *va
 {
     return text_is_alike(annotation_of(object, key), value) ||
            text_is_alike(label_of(object, key), value);
+}
+
+const char *gitops_tracking_word(enum gitops_tool tool)
+{
+    return tools[tool].word;
 }
 
 bool gitops_tracking_parse(
@@ -145,6 +150,13 @@ bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manif
 
 /* -- Members ----------------------------------------------------------------------------------- */
 
+/* argocd-server makes the edits of people in Argo CD's UI. */
+bool gitops_tracking_is_manager(enum gitops_tool tool, struct bytes name)
+{
+    return text_is_alike(name, tools[tool].manager) ||
+           (text_contains(name, tools[tool].manager_part) && !text_is(name, "argocd-server"));
+}
+
 /* The tool's entry in managedFields, preferably that of a server-side apply; NULL if it has none.
  */
 static const struct doc *find_entry(const struct gitops_release *release, const struct doc *live)
@@ -153,11 +165,9 @@ static const struct doc *find_entry(const struct gitops_release *release, const 
 
     FOR_EACH (entry, GET(live, Object.metadata.managedFields)) {
         const struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
-        /* argocd-server makes the edits of people in Argo CD's UI. */
         const bool is_own = release->manager.size > 0
                                 ? bytes_are_equal(name, release->manager)
-                                : text_contains(name, tools[release->tool].manager_part) &&
-                                      !text_is(name, "argocd-server");
+                                : gitops_tracking_is_manager(release->tool, name);
 
         if (is_own && GET_TEXT(entry, ManagedFieldsEntry.subresource).size == 0 &&
             (found == NULL || TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply"))) {
@@ -188,12 +198,24 @@ static bool is_labelled(const struct gitops_release *release, const struct doc *
            bytes_are_equal(key.namespace, release->key.namespace);
 }
 
+/* reckon's controllers record no managedFields. */
+static bool is_made_by_controller(const struct doc *live)
+{
+    FOR_EACH (owner, GET(live, Object.metadata.ownerReferences)) {
+        if (GET_BOOL(owner, OwnerReference.controller)) {
+            return true;
+        }
+    }
+    return label_of(live, "endpoints.kubernetes.io/managed-by").size > 0;
+}
+
 /* Controllers copy labels and annotations to the objects that they create. */
 bool gitops_tracking_is_member(const struct gitops_release *release, const struct doc *live)
 {
     return is_labelled(release, live) && gitops_tracking_hook(release->tool, live).size == 0 &&
            (find_entry(release, live) != NULL ||
-               GET_COUNT(live, Object.metadata.managedFields) == 0);
+               (GET_COUNT(live, Object.metadata.managedFields) == 0 &&
+                   !is_made_by_controller(live)));
 }
 
 static bool is_ignored_by_flux(const struct doc *object)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "history/replay/authors/gitops_tracking.h"
+#include "history/releases/gitops_tracking.h"
 
 #include "base/text.h"
 #include "support/yaml_doc.h"
@@ -62,4 +62,16 @@ TEST(the_instance_label_counts_only_if_argo_cd_wrote_the_object)
     assert_true(gitops_tracking_is_member(&own, yaml_doc(WRITTEN_BY("argocd-controller"))));
     assert_false(gitops_tracking_is_member(&other, yaml_doc(WRITTEN_BY("argocd-controller"))));
     assert_false(gitops_tracking_is_member(&own, yaml_doc(WRITTEN_BY("helm"))));
+}
+
+TEST(what_a_controller_made_is_no_member)
+{
+#define LABELS "kustomize.toolkit.fluxcd.io/name: a, kustomize.toolkit.fluxcd.io/namespace: b"
+    const struct gitops_release release = release_of("flux/b/a", "{}");
+
+    assert_true(gitops_tracking_is_member(&release, yaml_doc("metadata: {labels: {" LABELS "}}")));
+    assert_false(gitops_tracking_is_member(&release,
+        yaml_doc("metadata: {labels: {" LABELS ", endpoints.kubernetes.io/managed-by: c}}")));
+    assert_false(gitops_tracking_is_member(&release,
+        yaml_doc("metadata: {labels: {" LABELS "}, ownerReferences: [{controller: true}]}")));
 }

@@ -5,11 +5,13 @@
  *
  * Thread   any: pure functions.
  */
-#ifndef HISTORY_REPLAY_AUTHORS_GITOPS_TRACKING_H
-#define HISTORY_REPLAY_AUTHORS_GITOPS_TRACKING_H
+#ifndef HISTORY_RELEASES_GITOPS_TRACKING_H
+#define HISTORY_RELEASES_GITOPS_TRACKING_H
 
 #include "schema/tree.h"
 #include "state/object_key.h"
+
+enum gitops_tool { GITOPS_NONE, GITOPS_HELM, GITOPS_ARGO_CD, GITOPS_FLUX };
 
 /* A kind of object from which a tool applies others. */
 struct gitops_source {
@@ -23,12 +25,21 @@ struct gitops_source {
 const struct gitops_source *gitops_tracking_find(const struct doc *labels,
     const struct doc *annotations, struct bytes writer, struct object_key *out_key);
 
+/* Find the Application or Kustomization of `tool` only. With `is_by_argo_cd`, the label that charts
+ * also set counts. */
+bool gitops_tracking_owner(enum gitops_tool tool, const struct doc *labels,
+    const struct doc *annotations, bool is_by_argo_cd, struct object_key *out_key);
+
 /* The source with a key that gitops_tracking_find() has returned. */
 const struct gitops_source *gitops_tracking_source(const struct object_key *key);
 
-/* -- gitops_tracking_release.c ----------------------------------------------------------------- */
+/* Whether a field manager, user agent or user name is that of a tool that applies manifests. */
+bool gitops_tracking_is_deploy_tool(struct bytes name);
 
-enum gitops_tool { GITOPS_NONE, GITOPS_HELM, GITOPS_ARGO_CD, GITOPS_FLUX };
+/* The GitOps tool that keeps applying the object; empty if there is none. */
+struct bytes gitops_tracking_tool_of(const struct doc *object);
+
+/* -- gitops_tracking_release.c ----------------------------------------------------------------- */
 
 /* A Helm release, an Argo CD Application or a Flux Kustomization. */
 struct gitops_release {
@@ -48,6 +59,9 @@ struct gitops_action {
     struct bytes manager;
 };
 
+/* "helm", "argocd" or "flux". */
+const char *gitops_tracking_word(enum gitops_tool tool);
+
 /* Parse "TOOL/[NAMESPACE/]NAME", into which the result points. False if it is malformed. */
 bool gitops_tracking_parse(
     struct bytes text, struct bytes destination, struct gitops_release *out_release);
@@ -64,6 +78,9 @@ bool gitops_tracking_is_idle_hook(struct bytes events);
 
 /* Whether the manifest is a hook that leaves nothing for workloads to use. */
 bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manifest);
+
+/* Whether a field manager or program name is the tool's own. */
+bool gitops_tracking_is_manager(enum gitops_tool tool, struct bytes name);
 
 /* Whether the tool has deployed `live`, of which only the metadata is read, for this release. */
 bool gitops_tracking_is_member(const struct gitops_release *release, const struct doc *live);

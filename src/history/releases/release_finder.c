@@ -1,0 +1,715 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/releases/release_finder_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/text_match.h"
+#include "history/releases/commit_link.h"
+#include "history/replay/replay.h"
+#include "state/mirror.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
+#include "state/view_resource.h"
+
+#define APPLY_COMMAND "reckon apply"
+#define ACCOUNT_PREFIX "system:serviceaccount:"
+
+enum { OWNERS_MAX = 8, ABBREVIATED_MIN = 4 };
+
+void release_finder_deinit(struct release_finder *finder)
+{
+    arena_deinit(&finder->arena);
+    arena_deinit(&finder->scratch);
+    buffer_deinit(&finder->timelines);
+    view_release(&finder->applications);
+}
+
+static void prepare(struct release_finder *finder)
+{
+    if (finder->positions.type == DOC_NULL) {
+        arena_init(&finder->arena, RELEASE_FINDER_ARENA_MAX);
+        arena_init(&finder->scratch, RELEASE_FINDER_ARENA_MAX);
+        buffer_init(&finder->timelines, RELEASE_FINDER_ARENA_MAX);
+        finder->positions = doc_object();
+    }
+    arena_reset(&finder->scratch);
+}
+
+/* -- Permissions ------------------------------------------------------------------------------- */
+
+static bool may_read(const struct release_finder *finder, struct object_key key, uint64_t revision)
+{
+    const struct history_query *query = finder->query;
+    struct object_key_bytes encoded;
+
+    return object_key_encode(&key, &encoded) == ERR_OK &&
+           (query->is_allowed == NULL ||
+               query->is_allowed(
+                   query->data, &(struct past_change){
+                                    .key = object_key_bytes_of(&encoded), .revision = revision}));
+}
+
+/* A Helm release is read from several records, so access to one by its name is not enough. */
+static bool may_list_helm(const struct release_finder *finder, struct bytes resource,
+    struct bytes namespace, uint64_t revision)
+{
+    return may_read(finder,
+        (struct object_key){.resource = resource,
+            .namespace = namespace,
+            .name = bytes_of_string(RELEASE_HELM_PREFIX)},
+        revision);
+}
+
+/* This is checked before any record is read, so that not even the time depends on a hidden one. */
+static bool may_search(const struct release_finder *finder, const struct release_owner *owner)
+{
+    if (owner->tool != GITOPS_HELM) {
+        return may_read(
+            finder, release_record_key(owner->tool, owner->namespace, owner->name), INT64_MAX);
+    }
+    return may_list_helm(finder, bytes_of_string("secrets"), owner->namespace, INT64_MAX) ||
+           may_list_helm(finder, bytes_of_string("configmaps"), owner->namespace, INT64_MAX);
+}
+
+static bool may_see(const struct release_finder *finder, const struct release *release)
+{
+    struct object_key key;
+
+    if (object_key_decode(release->record, &key) != ERR_OK) {
+        return false;
+    }
+    return release->tool == GITOPS_HELM
+               ? may_list_helm(finder, key.resource, key.namespace, release->first)
+               : may_read(finder, key, release->first);
+}
+
+/* -- Other objects that a release needs -------------------------------------------------------- */
+
+/* Marks and references omit Argo CD's own namespace. It is that of the controller's account `user`,
+ * or "argocd", or else the only one with such an Application. */
+static enum err locate_application(
+    struct release_finder *finder, struct bytes user, struct release_owner *owner)
+{
+    const struct object_key wanted =
+        release_record_key(GITOPS_ARGO_CD, owner->namespace, owner->name);
+    const struct history_query *query = finder->query;
+    const struct object *object;
+    struct object_key_range range;
+    struct past_point point;
+    struct view_list list;
+    struct object_key key;
+    enum err err = object_key_range_of(wanted.group, wanted.resource, VIEW_ALL_NAMESPACES, &range);
+
+    owner->namespace = bytes_of_string("argocd");
+    if (text_begins(user, ACCOUNT_PREFIX)) {
+        user = bytes_of(user.base + strlen(ACCOUNT_PREFIX), user.size - strlen(ACCOUNT_PREFIX));
+        (void)text_next(&user, ':', &owner->namespace);
+        return ERR_OK;
+    }
+    if (err == ERR_OK && !query->has_state && finder->applications == NULL) {
+        err = past_view(query->log, &(struct when){.time_ms = UINT64_MAX},
+            &(struct past_scope){.range = &range}, &finder->applications, &point);
+    }
+    if (err == ERR_OK) {
+        err = view_list_init(&list, query->has_state ? query->types : finder->applications, &range,
+            bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            bytes_are_equal(key.name, wanted.name) && may_read(finder, key, INT64_MAX)) {
+            owner->namespace = key.namespace;
+            if (text_is(key.namespace, "argocd")) {
+                break;
+            }
+        }
+    }
+    return err;
+}
+
+/* A Kustomization names a GitRepository, which has the URL. It is read once for each span. */
+static enum err read_source(
+    struct release_finder *finder, const struct release_span *span, struct found_release *found)
+{
+    AUTO(view_release) struct view *view = NULL;
+    const struct found_release *other = span->newest;
+    struct release *release = &found->release;
+    struct past_point point;
+    struct object_key key;
+
+    if (found->has_read_source || found->source.size == 0 || release->is_truncated ||
+        object_key_decode(found->source, &key) != ERR_OK ||
+        !may_read(finder, key, release->first)) {
+        return ERR_OK;
+    }
+    while (other != NULL &&
+           !(other->has_read_source && bytes_are_equal(other->source, found->source))) {
+        other = other->older;
+    }
+    if (other != NULL) {
+        release->repository = other->release.repository;
+    } else {
+        const enum err err =
+            past_view(finder->query->log, &(struct when){.revision = release->first},
+                &(struct past_scope){.key = found->source}, &view, &point);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (view_get(view, &key) != NULL) {
+            release->repository = commit_link_repository(
+                object_peek_text(view_get(view, &key), "spec", "url"), &finder->arena);
+        }
+    }
+    release->link = commit_link_make(release->repository, release->version, &finder->arena);
+    found->has_read_source = true;
+    return ERR_OK;
+}
+
+/* -- reckon apply ------------------------------------------------------------------------------ */
+
+struct entry_facts {
+    struct tree *tree;
+    bool is_apply;
+    struct release release;
+};
+
+static bool is_apply(const struct entry_header *header)
+{
+    return text_is(header->actor.command, APPLY_COMMAND) &&
+           mirror_author_source(header->actor.method) == NULL;
+}
+
+static enum err on_entry(void *data, const struct archive_entry *entry)
+{
+    struct entry_facts *facts = data;
+    struct entry_header header;
+
+    facts->release.first = entry->revision;
+    facts->release.last = entry->revision + entry->operations - 1;
+    facts->is_apply = entry->entry.type == ENTRY_COMMAND &&
+                      entry_header_decode(entry->entry.header, &header) == ERR_OK &&
+                      is_apply(&header);
+    if (facts->is_apply) {
+        facts->release.action = RELEASE_APPLY;
+        facts->release.result = RELEASE_SUCCEEDED;
+        facts->release.initiator = facts->release.user =
+            release_copy_text(facts->tree, header.actor.user);
+        facts->release.first_ms = facts->release.last_ms = header.time_ms;
+    }
+    return facts->tree->err;
+}
+
+/* Set `finder->apply` to the release in the entry at `index`, or to NULL if that is no apply. */
+static enum err read_apply(struct release_finder *finder, uint64_t index, uint64_t revision)
+{
+    struct entry_facts facts = {.tree = &(struct tree){.arena = &finder->arena}};
+    enum err err;
+
+    if (finder->apply != NULL && revision >= finder->apply->first &&
+        revision <= finder->apply->last) {
+        return ERR_OK;
+    }
+    finder->apply = NULL;
+    err = past_log_read_to(finder->query->log, index, index, on_entry, &facts);
+    if (err != ERR_OK || !facts.is_apply) {
+        return err;
+    }
+    finder->apply = arena_alloc(&finder->arena, sizeof *finder->apply);
+    if (finder->apply == NULL) {
+        return arena_refusal(&finder->arena, sizeof *finder->apply);
+    }
+    *finder->apply = facts.release;
+    return ERR_OK;
+}
+
+/* -- The release of a change ------------------------------------------------------------------- */
+
+/* A release that a change claims to belong to. */
+struct claim {
+    struct release_owner owner;
+    struct bytes name; /* Of the release; empty: any of the owner. */
+    enum release_role role;
+};
+
+struct search {
+    struct release_finder *finder;
+    const struct past_change *change;
+    const struct object *object;
+    const struct release *only; /* Ignore the claims of other owners; may be NULL. */
+    struct tree work;
+    struct release_author author;
+    struct claim claims[OWNERS_MAX];
+    uint32_t count;
+};
+
+static void add_claim(struct search *search, struct release_owner owner, enum release_role role)
+{
+    const struct release *only = search->only;
+
+    if (only != NULL && (owner.tool != only->tool ||
+                            (owner.name.size > 0 && !bytes_are_equal(owner.name, only->name)))) {
+        return;
+    }
+    if (search->count < OWNERS_MAX) {
+        search->claims[search->count++] = (struct claim){.owner = owner, .role = role};
+    }
+}
+
+static bool mentions(struct bytes packed, const char *text)
+{
+    return packed.size > 0 && memmem(packed.base, packed.size, text, strlen(text)) != NULL;
+}
+
+/* A quick test that rules out nearly all objects that no tool has deployed. */
+static bool may_have_marks(const struct object *object)
+{
+    const struct bytes annotations = object_peek_value(object, "metadata", "annotations");
+    const struct bytes labels = object_peek_value(object, "metadata", "labels");
+
+    return mentions(annotations, "helm.sh/") || mentions(annotations, "argocd.") ||
+           mentions(labels, "/instance") || mentions(labels, ".fluxcd.io/");
+}
+
+/* Helm gives a hook no annotation with the release's name. */
+static void add_helm_claims(
+    struct search *search, const struct doc *labels, const struct doc *annotations)
+{
+    struct release_owner owner = {GITOPS_HELM,
+        tree_text(annotations, "meta.helm.sh/release-namespace"),
+        tree_text(annotations, "meta.helm.sh/release-name")};
+    const struct bytes storage = tree_text(labels, "helm.toolkit.fluxcd.io/namespace");
+    const bool is_hook = tree_text(annotations, "helm.sh/hook").size > 0;
+    struct object_key key;
+
+    if (is_hook && owner.name.size == 0 && object_key_decode(search->change->key, &key) == ERR_OK) {
+        owner.namespace = key.namespace;
+        owner.name = tree_text(labels, "app.kubernetes.io/instance");
+        if (owner.name.size > 0) {
+            add_claim(search, owner, RELEASE_HOOK);
+        }
+        owner.name = bytes_of(NULL, 0);
+    } else if (owner.name.size == 0) {
+        return;
+    }
+    add_claim(search, owner, is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+    /* Flux keeps Helm's records beside the HelmRelease. */
+    if (storage.size > 0 && !bytes_are_equal(storage, owner.namespace)) {
+        owner.namespace = storage;
+        add_claim(search, owner, is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+    }
+}
+
+static void add_claims(struct search *search, const struct object *object)
+{
+    const struct doc labels = release_peek(&search->work, object, "metadata", "labels");
+    const struct doc annotations = release_peek(&search->work, object, "metadata", "annotations");
+    const struct release_author *author = &search->author;
+    const bool is_hook = tree_text(&annotations, "helm.sh/hook").size > 0 ||
+                         tree_text(&annotations, "argocd.argoproj.io/hook").size > 0;
+    const bool may_be_argo_cd = text_contains(author->program, "argocd") ||
+                                text_contains(author->identity, "argocd") ||
+                                (!author->is_verified && author->program.size == 0);
+    struct object_key key;
+
+    add_helm_claims(search, &labels, &annotations);
+    if (gitops_tracking_owner(GITOPS_FLUX, &labels, &annotations, false, &key)) {
+        add_claim(
+            search, (struct release_owner){GITOPS_FLUX, key.namespace, key.name}, RELEASE_MEMBER);
+    }
+    if (gitops_tracking_owner(GITOPS_ARGO_CD, &labels, &annotations, may_be_argo_cd, &key)) {
+        add_claim(search, (struct release_owner){GITOPS_ARGO_CD, key.namespace, key.name},
+            is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+    }
+}
+
+static bool contains(
+    struct search *search, const struct found_release *found, enum release_role role)
+{
+    const struct release *release = &found->release;
+    const uint64_t revision = search->change->revision;
+    const uint64_t first = role == RELEASE_RECORD ? found->records_first : release->first;
+    const uint64_t last = role == RELEASE_RECORD ? found->records_last : release->last;
+
+    if (revision < first || (last != 0 && revision > last) || !may_see(search->finder, release)) {
+        return false;
+    }
+    /* The request for a sync may come from anyone. */
+    return revision == release->first ||
+           (found->has_writer && release_author_matches(&search->work, release->tool,
+                                     &found->writer, &search->author, search->object));
+}
+
+static enum err check_claim(
+    struct search *search, struct claim claim, struct release_membership *out)
+{
+    struct found_release *match = NULL;
+    struct release_span *span = NULL;
+    enum err err = ERR_OK;
+
+    if (claim.owner.tool == GITOPS_ARGO_CD && claim.owner.namespace.size == 0) {
+        err = locate_application(search->finder, search->author.identity, &claim.owner);
+    }
+    if (err != ERR_OK || !may_search(search->finder, &claim.owner)) {
+        return err;
+    }
+    err = release_span_find(search->finder, &claim.owner, search->change->index, &span);
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (struct found_release *found = span->newest; found != NULL; found = found->older) {
+        if (!contains(search, found, claim.role)) {
+            continue;
+        }
+        if (match != NULL) {
+            return ERR_OK; /* A hook that could be that of either release. */
+        }
+        match = found;
+    }
+    if (match == NULL) {
+        return ERR_OK;
+    }
+    *out = (struct release_membership){.release = &match->release,
+        .role = claim.role,
+        .is_verified = search->author.is_verified && match->writer.is_verified};
+    return read_source(search->finder, span, match);
+}
+
+static bool is_status_update(const struct past_change *change)
+{
+    return change->origin != NULL && text_is(change->origin->request.subresource, "status");
+}
+
+static enum err classify(struct search *search, struct release_membership *out)
+{
+    const struct past_change *change = search->change;
+    const enum gitops_tool tool = release_record_tool(search->object);
+    const bool is_record =
+        tool != GITOPS_NONE && release_is_bookkeeping(change->before, change->after);
+    struct object_key key;
+    enum err err = ERR_OK;
+
+    if (!is_record && (is_status_update(change) || !may_have_marks(search->object))) {
+        return ERR_OK;
+    }
+    search->author = release_author_of(search->finder->query, &search->work, change);
+    search->author = release_author_copy(&search->work, &search->author);
+    if (!is_record) {
+        add_claims(search, search->object);
+    } else if (object_key_decode(change->key, &key) == ERR_OK) {
+        add_claim(search,
+            (struct release_owner){tool, key.namespace,
+                tool == GITOPS_HELM ? release_helm_record_of(search->object).name : key.name},
+            RELEASE_RECORD);
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < search->count && out->release == NULL; i++) {
+        err = check_claim(search, search->claims[i], out);
+    }
+    return err != ERR_OK ? err : search->work.err;
+}
+
+/* The server allocates a Service's address in the entry that writes the Service. */
+static bool is_allocation(const struct past_change *change)
+{
+    static const char prefix[] = "networking.k8s.io\0ipaddresses";
+    struct bytes manager;
+
+    return change->key.size > sizeof prefix &&
+           memcmp(change->key.base, prefix, sizeof prefix) == 0 && change->header->operations > 1 &&
+           object_peek_label(change->after != NULL ? change->after : change->before,
+               bytes_of_string("ipaddress.kubernetes.io/managed-by"), &manager);
+}
+
+struct allocation {
+    struct search search;
+    struct release_membership *membership;
+};
+
+static enum err on_service(void *data, const struct past_change *change)
+{
+    struct allocation *allocation = data;
+
+    allocation->search.change = change;
+    allocation->search.object = change->after != NULL ? change->after : change->before;
+    return classify(&allocation->search, allocation->membership);
+}
+
+static enum err classify_allocation(struct search *search, struct release_membership *out)
+{
+    const struct doc parent = release_peek(&search->work, search->object, "spec", "parentRef");
+    const struct past_log *log = search->finder->query->log;
+    const struct object_key key = {.resource = bytes_of_string("services"),
+        .namespace = tree_text(&parent, "namespace"),
+        .name = tree_text(&parent, "name")};
+    struct allocation allocation = {*search, out};
+    struct entry_facts facts = {.tree = &search->work};
+    struct object_key_bytes encoded;
+    enum err err;
+
+    if (!may_read(search->finder, key, search->change->revision) ||
+        object_key_encode(&key, &encoded) != ERR_OK) {
+        return search->work.err;
+    }
+    err = past_log_read_to(log, search->change->index, search->change->index, on_entry, &facts);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = past_changes(log, &(struct past_walk){.scope.key = object_key_bytes_of(&encoded),
+                                .after = facts.release.first - 1,
+                                .to = facts.release.last,
+                                .status = PAST_STATUS_IGNORED,
+                                .on_change = on_service,
+                                .data = &allocation});
+    out->role = out->release != NULL ? RELEASE_RECORD : RELEASE_OUTSIDE;
+    return err;
+}
+
+static enum err classify_applied(struct search *search, struct release_membership *out)
+{
+    struct release_finder *finder = search->finder;
+    const struct past_change *change = search->change;
+    struct object_key key;
+    enum err err = read_apply(finder, change->index, change->revision);
+
+    if (err != ERR_OK || finder->apply == NULL || object_key_decode(change->key, &key) != ERR_OK) {
+        return err;
+    }
+    *out = (struct release_membership){.release = finder->apply,
+        .role =
+            is_allocation(change) || registry_kind_of(finder->query->types, &key) == NULL ||
+                    (text_is(key.group, "reckon.dev") && text_is(key.resource, "rollbackdeadlines"))
+                ? RELEASE_RECORD
+                : RELEASE_MEMBER,
+        .is_verified = true};
+    return ERR_OK;
+}
+
+static enum err find_membership(struct release_finder *finder, const struct past_change *change,
+    const struct release *only, struct release_membership *out)
+{
+    struct search search = {.finder = finder,
+        .change = change,
+        .object = change->after != NULL ? change->after : change->before,
+        .only = only,
+        .work.arena = &finder->scratch};
+
+    *out = (struct release_membership){0};
+    if (search.object == NULL || !author_is_user(change->header) ||
+        text_is(change->header->actor.method, MIRROR_BY_INITIAL)) {
+        return ERR_OK;
+    }
+    prepare(finder);
+    if (is_apply(change->header)) {
+        return classify_applied(&search, out);
+    }
+    return is_allocation(change) && gitops_tracking_is_deploy_tool(change->header->actor.agent)
+               ? classify_allocation(&search, out)
+               : classify(&search, out);
+}
+
+enum err release_finder_of_change(
+    struct release_finder *finder, const struct past_change *change, struct release_membership *out)
+{
+    return find_membership(finder, change, NULL, out);
+}
+
+/* -- References -------------------------------------------------------------------------------- */
+
+static bool has_version(const struct release *release, struct bytes wanted)
+{
+    struct bytes rest = release->versions, version;
+
+    if (wanted.size == 0 || release->action == RELEASE_UNINSTALL) {
+        return wanted.size == 0 || text_is(wanted, "uninstall");
+    }
+    while (text_next(&rest, ',', &version)) {
+        if (commit_link_is_commit(version) && wanted.size >= ABBREVIATED_MIN &&
+            wanted.size < version.size) {
+            version.size = wanted.size;
+        }
+        if (bytes_are_equal(version, wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct match {
+    struct found_release *found;
+    const struct release_span *span;
+};
+
+/* Search the spans from the one with the entry at `index` backwards. */
+static enum err find_match(struct release_finder *finder, const struct release_owner *owner,
+    const struct release_reference *reference, uint64_t index, struct match *match)
+{
+    uint64_t base = 0;
+    enum err err = replay_find_base(finder->query->log, &base);
+
+    for (index = index > base ? index : base + 1; err == ERR_OK && index > base;) {
+        struct release_span *span = NULL;
+
+        err = release_span_find(finder, owner, index, &span);
+        if (err != ERR_OK) {
+            return err;
+        }
+        for (struct found_release *found = span->newest; found != NULL; found = found->older) {
+            const struct release *release = &found->release;
+            const bool is_final = !release->is_repeat || reference->revision != 0;
+
+            if ((reference->revision != 0 && release->first > reference->revision) ||
+                !has_version(release, reference->version) || !may_see(finder, release)) {
+                continue;
+            }
+            if (is_final || match->found == NULL) {
+                *match = (struct match){found, span};
+            }
+            if (is_final) {
+                return ERR_OK;
+            }
+        }
+        index = span->after;
+    }
+    return err;
+}
+
+static enum err resolve(struct release_finder *finder, const struct release_reference *reference,
+    const struct release **out_release)
+{
+    const struct past_log *log = finder->query->log;
+    struct release_owner owner = {reference->tool, reference->namespace, reference->name};
+    struct past_point point = {0};
+    struct match match = {0};
+    enum err err = reference->revision != 0
+                       ? past_find(log, &(struct when){.revision = reference->revision}, &point)
+                       : past_log_last(log, &point.index);
+
+    if (reference->tool == GITOPS_NONE) {
+        err = err == ERR_OK ? read_apply(finder, point.index, reference->revision) : ERR_NOT_FOUND;
+        *out_release = finder->apply;
+        return err;
+    }
+    err = err == ERR_GONE ? ERR_OK : err; /* The release may have been pending since then. */
+    if (err == ERR_OK && owner.tool == GITOPS_ARGO_CD && owner.namespace.size == 0) {
+        err = locate_application(finder, bytes_of(NULL, 0), &owner);
+    }
+    if (err == ERR_OK && may_search(finder, &owner)) {
+        err = find_match(finder, &owner, reference, point.index, &match);
+    }
+    if (err != ERR_OK || match.found == NULL) {
+        return err;
+    }
+    *out_release = &match.found->release;
+    return read_source(finder, match.span, match.found);
+}
+
+/* An apply has no record, so it exists for a user who may read one of its changes. */
+static enum err check_apply(struct release_finder *finder, const struct release *release)
+{
+    struct release_changes changes = {0};
+    const enum err err = release_finder_changes(finder, release, &changes);
+
+    return err == ERR_OK && changes.count == 0 ? ERR_NOT_FOUND : err;
+}
+
+enum err release_finder_resolve(struct release_finder *finder,
+    const struct release_reference *reference, const struct release **out_release,
+    struct error *error)
+{
+    static const char *const records[] = {[GITOPS_NONE] = "its objects",
+        [GITOPS_HELM] = "Helm's Secrets",
+        [GITOPS_ARGO_CD] = "the Application",
+        [GITOPS_FLUX] = "the Kustomization"};
+    const struct release *release = NULL;
+    enum err err;
+
+    prepare(finder);
+    err = resolve(finder, reference, &release);
+    if (err == ERR_OK && release != NULL && release->tool == GITOPS_NONE) {
+        err = check_apply(finder, release);
+    }
+    if (err == ERR_NOT_FOUND || (err == ERR_OK && release == NULL)) {
+        return error_set(error, ERR_NOT_FOUND,
+            "the retained history has no such release%s%.*s, or you may not list %s",
+            reference->namespace.size > 0 ? " in the namespace " : "",
+            TEXT_OF(reference->namespace), records[reference->tool]);
+    }
+    if (err == ERR_OK) {
+        *out_release = release;
+    }
+    return err;
+}
+
+/* -- The changes of a release ------------------------------------------------------------------ */
+
+struct collection {
+    struct release_finder *finder;
+    const struct release *release;
+    struct buffer items; /* Newest first. */
+    bool has_hidden;
+};
+
+static bool is_terminating(const struct object *object)
+{
+    return object == NULL || object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+static enum err collect(void *data, const struct past_change *change)
+{
+    struct collection *collection = data;
+    const struct history_query *query = collection->finder->query;
+    struct tree tree = {.arena = &collection->finder->arena};
+    struct release_membership membership;
+    struct release_change item;
+    struct object_key key;
+    const enum err err =
+        find_membership(collection->finder, change, collection->release, &membership);
+
+    if (err != ERR_OK || membership.release == NULL ||
+        membership.release->first != collection->release->first ||
+        object_key_decode(change->key, &key) != ERR_OK ||
+        registry_kind_of(query->types, &key) == NULL) {
+        return err;
+    }
+    if (query->is_allowed != NULL && !query->is_allowed(query->data, change)) {
+        collection->has_hidden |= membership.role != RELEASE_RECORD;
+        return ERR_OK;
+    }
+    item = (struct release_change){.key = release_copy_text(&tree, change->key),
+        .revision = change->revision,
+        .index = change->index,
+        .role = membership.role,
+        .is_verified = membership.is_verified,
+        .is_creation = change->before == NULL,
+        .is_deletion = is_terminating(change->after)};
+    return tree.err != ERR_OK ? tree.err : buffer_append(&collection->items, &item, sizeof item);
+}
+
+enum err release_finder_changes(
+    struct release_finder *finder, const struct release *release, struct release_changes *out)
+{
+    struct collection collection = {.finder = finder,
+        .release = release,
+        .items.size_max = RELEASE_CHANGES_MAX * sizeof(struct release_change)};
+    enum err err = past_changes(finder->query->log,
+        &(struct past_walk){.after = release->is_truncated ? 0 : release->first - 1,
+            .to = release->last,
+            .is_newest_first = true,
+            .who = {.is_asking = true, .skips_routine = true},
+            .status = PAST_STATUS_IGNORED,
+            .on_change = collect,
+            .data = &collection});
+    const uint32_t count = (uint32_t)(collection.items.size / sizeof(struct release_change));
+    struct release_change *items = arena_alloc_array(&finder->arena, count, sizeof *items);
+
+    for (uint32_t i = 0; items != NULL && i < count; i++) {
+        memcpy(&items[count - 1 - i], collection.items.base + i * sizeof *items, sizeof *items);
+    }
+    buffer_deinit(&collection.items);
+    if (err == ERR_OK && items == NULL && count > 0) {
+        err = ERR_NO_MEMORY;
+    }
+    if (err == ERR_OK) {
+        *out = (struct release_changes){items, count, collection.has_hidden};
+    }
+    return err;
+}

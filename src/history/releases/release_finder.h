@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Derives releases from the log (docs/internals/decisions/0400-releases.md). Nothing is stored.
+ *
+ * The tool's record gives a release its bounds. A change between them belongs to it if the object
+ * has the tool's labels or annotations for it, and the author is the one who writes the record.
+ *
+ * Owner    one per query, in the caller's storage. Set `query` in a zeroed struct, and call deinit.
+ *          Results live until then. Compare releases by `first`, not by address.
+ * Thread   as history/replay/past.h. It may be called from the callback of a walk.
+ * Limit    an object without a tool's marks costs no read. Otherwise, the records are read from the
+ *          preceding historical snapshot on, and kept. It is fastest to ask newest first.
+ * Errors   as past_changes(), ERR_TOO_BIG and ERR_NO_MEMORY.
+ * Promise  a release whose record the query's user may not read does not exist.
+ */
+#ifndef HISTORY_RELEASES_RELEASE_FINDER_H
+#define HISTORY_RELEASES_RELEASE_FINDER_H
+
+#include "history/query/query.h"
+#include "history/releases/release.h"
+
+#define RELEASE_CHANGES_MAX 100000
+
+struct release_finder {
+    /* Its log, types, late_authors and is_allowed are used. It must outlive the finder. */
+    const struct history_query *query;
+    /* The rest is private. */
+    struct arena arena, scratch;
+    struct doc positions;      /* Of the timelines, by tool, namespace and name. */
+    struct buffer timelines;   /* An array. */
+    struct view *applications; /* The current state, if the query has none. */
+    struct release *apply;     /* The last one that was found. */
+};
+
+void release_finder_deinit(struct release_finder *finder);
+
+enum release_role {
+    RELEASE_OUTSIDE, /* The change belongs to no release. */
+    RELEASE_MEMBER,
+    RELEASE_HOOK,
+    RELEASE_RECORD /* The tool's bookkeeping for this release. */
+};
+
+struct release_membership {
+    const struct release *release; /* NULL for RELEASE_OUTSIDE. */
+    enum release_role role;
+    /* The authors of the change and the record were authenticated. Otherwise, a mirror knows only a
+     * field manager or nothing, so anybody could have made the change. */
+    bool is_verified;
+};
+
+/* Find the release of a change, which may come from a walk that ignores the status. */
+MUST_USE enum err release_finder_of_change(struct release_finder *finder,
+    const struct past_change *change, struct release_membership *out);
+
+/*
+ * Find the newest release that matches. Unless the reference has a revision, one that is not a
+ * repeat is preferred. ERR_NOT_FOUND comes with a message, which is the same for a hidden release.
+ */
+MUST_USE enum err release_finder_resolve(struct release_finder *finder,
+    const struct release_reference *reference, const struct release **out_release,
+    struct error *error);
+
+struct release_change {
+    struct bytes key; /* Encoded. */
+    uint64_t revision, index;
+    enum release_role role;
+    bool is_verified;
+    bool is_creation;
+    bool is_deletion; /* It removes the object or makes it terminating. */
+};
+
+struct release_changes {
+    const struct release_change *items; /* Oldest first. An object can have several. */
+    uint32_t count;
+    /* Others are left out, because the user may not read them. This must not reach the user. */
+    bool has_hidden;
+};
+
+/* List the changes from `first` to `last` that belong to the release, in all namespaces.
+ * ERR_TOO_BIG beyond RELEASE_CHANGES_MAX. */
+MUST_USE enum err release_finder_changes(
+    struct release_finder *finder, const struct release *release, struct release_changes *out);
+
+#endif

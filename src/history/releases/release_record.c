@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the objects in which Helm, Argo CD and Flux record what they deploy. */
+#include "history/releases/release_impl.h"
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/text_match.h"
+#include "schema/field/field.h"
+#include "state/object_peek.h"
+
+enum { SCRATCH_MAX = 256 << 20, VERSION_MAX = 80 };
+
+struct doc release_peek(
+    struct tree *tree, const struct object *object, const char *first, const char *second)
+{
+    const struct bytes packed =
+        object != NULL ? object_peek_value(object, first, second) : bytes_of(NULL, 0);
+    struct doc value = doc_null();
+
+    if (packed.size > 0 && tree->err == ERR_OK) {
+        tree->err = doc_msgpack_decode(packed, tree->arena, &value, NULL);
+    }
+    return tree->err == ERR_OK ? value : doc_null();
+}
+
+struct bytes release_copy_text(struct tree *tree, struct bytes text)
+{
+    const struct doc copied = text.size > 0 ? tree_copy_text(tree, text) : doc_null();
+
+    return copied.type == DOC_STRING ? doc_bytes(&copied) : bytes_of(NULL, 0);
+}
+
+static struct object_key key_of(const struct object *object)
+{
+    struct object_key key;
+
+    return object != NULL && object_key_decode(object_key_encoded(object), &key) == ERR_OK
+               ? key
+               : (struct object_key){0};
+}
+
+/* -- Helm -------------------------------------------------------------------------------------- */
+
+static struct bytes label_of(const struct object *object, const char *key)
+{
+    struct bytes value;
+
+    return object_peek_label(object, bytes_of_string(key), &value) ? value : bytes_of(NULL, 0);
+}
+
+static bool take_prefix(struct bytes *text, struct bytes prefix)
+{
+    if (prefix.size == 0 || text->size < prefix.size ||
+        memcmp(text->base, prefix.base, prefix.size) != 0) {
+        return false;
+    }
+    *text = bytes_of(text->base + prefix.size, text->size - prefix.size);
+    return true;
+}
+
+/* The name must agree with the labels, so that labelling an object does not make it a record. */
+struct release_helm_record release_helm_record_of(const struct object *object)
+{
+    struct object_key key = key_of(object);
+    struct release_helm_record record = {0};
+
+    if (key.group.size > 0 || !take_prefix(&key.name, bytes_of_string(RELEASE_HELM_PREFIX)) ||
+        (!text_is(key.resource, "secrets") && !text_is(key.resource, "configmaps"))) {
+        return record;
+    }
+    record.name = label_of(object, "name");
+    record.version = label_of(object, "version");
+    record.status = label_of(object, "status");
+    record.is_pending =
+        text_begins(record.status, "pending-") || text_is(record.status, "uninstalling");
+    return text_is(label_of(object, "owner"), "helm") && take_prefix(&key.name, record.name) &&
+                   take_prefix(&key.name, bytes_of_string(".v")) &&
+                   bytes_are_equal(key.name, record.version) &&
+                   text_read_uint(record.version, &record.number)
+               ? record
+               : (struct release_helm_record){0};
+}
+
+enum err release_helm_ranges(
+    struct bytes namespace, struct bytes name, struct object_key_range out_ranges[2])
+{
+    static const char *const resources[] = {"secrets", "configmaps"};
+    const size_t size = strlen(RELEASE_HELM_PREFIX);
+    uint8_t prefix[OBJECT_KEY_NAME_MAX] = RELEASE_HELM_PREFIX;
+
+    if (namespace.size == 0 || name.size >= sizeof prefix - size) {
+        return ERR_INVALID;
+    }
+    if (name.size > 0) {
+        memcpy(prefix + size, name.base, name.size);
+        prefix[size + name.size] = '.';
+    }
+    for (size_t i = 0; i < 2; i++) {
+        const struct object_key key = {.resource = bytes_of_string(resources[i]),
+            .namespace = namespace,
+            .name = bytes_of(prefix, name.size > 0 ? size + name.size + 1 : size)};
+
+        if (object_key_encode(&key, &out_ranges[i].begin) != ERR_OK) {
+            return ERR_INVALID;
+        }
+        out_ranges[i].end = out_ranges[i].begin;
+        out_ranges[i].end.base[out_ranges[i].end.size - 1]++;
+    }
+    return ERR_OK;
+}
+
+bool release_is_helm_record(const struct object *object)
+{
+    return release_helm_record_of(object).name.size > 0;
+}
+
+/* -- Argo CD and Flux -------------------------------------------------------------------------- */
+
+struct object_key release_record_key(
+    enum gitops_tool tool, struct bytes namespace, struct bytes name)
+{
+    struct object_key key =
+        tool == GITOPS_ARGO_CD
+            ? object_key_of("argoproj.io", "applications", "", "")
+            : object_key_of("kustomize.toolkit.fluxcd.io", "kustomizations", "", "");
+
+    key.namespace = namespace;
+    key.name = name;
+    return key;
+}
+
+enum gitops_tool release_record_tool(const struct object *object)
+{
+    const struct object_key key = key_of(object);
+
+    if (key.group.size == 0) {
+        return release_is_helm_record(object) ? GITOPS_HELM : GITOPS_NONE;
+    }
+    for (enum gitops_tool tool = GITOPS_ARGO_CD; tool <= GITOPS_FLUX; tool++) {
+        const struct object_key record = release_record_key(tool, key.namespace, key.name);
+
+        if (bytes_are_equal(key.resource, record.resource) &&
+            bytes_are_equal(key.group, record.group)) {
+            return tool;
+        }
+    }
+    return GITOPS_NONE;
+}
+
+struct doc release_flux_ready(struct tree *tree, const struct object *record)
+{
+    const struct doc conditions = release_peek(tree, record, "status", "conditions");
+
+    for (uint32_t i = 0; conditions.type == DOC_ARRAY && i < conditions.count; i++) {
+        if (text_is(tree_text(&conditions.elements[i], "type"), "Ready")) {
+            return conditions.elements[i];
+        }
+    }
+    return doc_null();
+}
+
+bool release_record_is_pending(
+    struct tree *tree, enum gitops_tool tool, const struct object *record)
+{
+    struct doc ready;
+
+    if (record == NULL || tool == GITOPS_HELM) {
+        return release_helm_record_of(record).is_pending;
+    }
+    if (tool == GITOPS_ARGO_CD) {
+        return object_peek_has(record, "operation", "sync");
+    }
+    ready = release_flux_ready(tree, record);
+    return text_is(tree_text(&ready, "status"), "Unknown");
+}
+
+static struct bytes check_version(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        const int byte = text.base[i];
+
+        if (!text_is_letter(byte) && !text_is_digit(byte) && byte != '.' && byte != '-' &&
+            byte != '_' && byte != '+') {
+            return bytes_of(NULL, 0);
+        }
+    }
+    return text.size <= VERSION_MAX ? text : bytes_of(NULL, 0);
+}
+
+/* What follows the last colon or slash. */
+static struct bytes last_part(struct bytes text)
+{
+    for (size_t i = text.size; i > 0; i--) {
+        if (text.base[i - 1] == ':' || text.base[i - 1] == '/') {
+            return bytes_of(text.base + i, text.size - i);
+        }
+    }
+    return text;
+}
+
+struct bytes release_flux_version(const struct object *record, const char *field)
+{
+    return check_version(last_part(object_peek_text(record, "status", field)));
+}
+
+struct bytes release_argo_cd_version(const struct doc *sync, uint32_t i)
+{
+    const struct doc *list = tree_at(sync, "revisions");
+    const struct doc *value = i == 0 ? tree_at(sync, "revision") : NULL;
+
+    if (tree_count(list) > i && list->type == DOC_ARRAY) {
+        value = &list->elements[i];
+    }
+    return value != NULL && value->type == DOC_STRING ? check_version(last_part(doc_bytes(value)))
+                                                      : bytes_of(NULL, 0);
+}
+
+/* -- Bookkeeping ------------------------------------------------------------------------------- */
+
+static bool is_unchanged(
+    const struct object *before, const struct object *after, const char *first, const char *second)
+{
+    return bytes_are_equal(
+        object_peek_value(before, first, second), object_peek_value(after, first, second));
+}
+
+static struct doc user_annotations(struct tree *tree, const struct object *object)
+{
+    static const char *const requests[] = {"argocd.argoproj.io/refresh",
+        "argocd.argoproj.io/hydrate", "notified.notifications.argoproj.io",
+        "reconcile.fluxcd.io/requestedAt"};
+    struct doc annotations = release_peek(tree, object, "metadata", "annotations");
+
+    if (annotations.type != DOC_OBJECT) {
+        return doc_object();
+    }
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+        (void)doc_object_remove(&annotations, bytes_of_string(requests[i]));
+    }
+    return annotations;
+}
+
+bool release_is_bookkeeping(const struct object *before, const struct object *after)
+{
+    static const char *const metadata[] = {
+        "labels", "finalizers", "ownerReferences", "deletionTimestamp"};
+    const struct object *object = after != NULL ? after : before;
+    const enum gitops_tool tool = release_record_tool(object);
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc old, new, sync;
+
+    if (tool == GITOPS_HELM) {
+        return before == NULL || release_is_helm_record(before);
+    }
+    if (before == NULL || after == NULL ||
+        (tool == GITOPS_NONE && !text_is(key_of(object).group, "helm.toolkit.fluxcd.io")) ||
+        !is_unchanged(before, after, "spec", NULL)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof metadata / sizeof metadata[0]; i++) {
+        if (!is_unchanged(before, after, "metadata", metadata[i])) {
+            return false;
+        }
+    }
+    old = user_annotations(&tree, before);
+    new = user_annotations(&tree, after);
+    /* `argocd app sync --local` puts what it deploys into the operation. */
+    sync = release_peek(
+        &tree, is_unchanged(before, after, "operation", NULL) ? NULL : after, "operation", "sync");
+    return tree.err == ERR_OK && doc_is_equal(&old, &new) && tree_at(&sync, "manifests") == NULL;
+}
+
+/* -- What a tool believes ---------------------------------------------------------------------- */
+
+static void read_helm_state(const struct view *view, const struct object_key_range *range,
+    struct bytes name, struct release_state *state)
+{
+    const struct object *object;
+    struct view_list list;
+    uint64_t latest = 0, deployed = 0;
+
+    if (view_list_init(&list, view, range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        const struct release_helm_record record = release_helm_record_of(object);
+        const bool is_deployed = text_is(record.status, "deployed");
+
+        if (!bytes_are_equal(record.name, name)) {
+            continue;
+        }
+        state->exists = true;
+        state->deployed_count += is_deployed;
+        if (is_deployed && record.number >= deployed) {
+            deployed = record.number;
+            state->deployed = record.version;
+        }
+        if (record.number >= latest) {
+            latest = record.number;
+            state->latest = record.version;
+            state->status = record.status;
+            state->is_pending = record.is_pending;
+        }
+    }
+}
+
+static void read_argo_cd_state(
+    struct tree *tree, const struct object *record, struct release_state *state)
+{
+    const struct doc history = release_peek(tree, record, "status", "history");
+    const struct doc sync = release_peek(tree, record, "status", "sync");
+    const struct doc policy = release_peek(tree, record, "spec", "syncPolicy");
+    const struct doc *automated = tree_at(&policy, "automated");
+
+    if (history.type == DOC_ARRAY && history.count > 0) {
+        state->deployed = release_argo_cd_version(&history.elements[history.count - 1], 0);
+    }
+    state->latest = release_argo_cd_version(&sync, 0);
+    state->status = tree_text(&sync, "status");
+    state->corrects_drift =
+        tree_is_true(automated, "selfHeal") &&
+        (tree_at(automated, "enabled") == NULL || tree_is_true(automated, "enabled"));
+}
+
+static void read_flux_state(
+    struct tree *tree, const struct object *record, struct release_state *state)
+{
+    const struct doc ready = release_flux_ready(tree, record);
+    const struct doc suspend = release_peek(tree, record, "spec", "suspend");
+
+    state->deployed = release_flux_version(record, "lastAppliedRevision");
+    state->latest = release_flux_version(record, "lastAttemptedRevision");
+    state->status = tree_text(&ready, "reason");
+    state->corrects_drift = suspend.type != DOC_BOOL || !suspend.boolean;
+}
+
+enum err release_read_state(const struct view *view, enum gitops_tool tool, struct bytes namespace,
+    struct bytes name, struct arena *arena, struct release_state *out)
+{
+    const struct object_key key = release_record_key(tool, namespace, name);
+    const struct object *record = tool > GITOPS_HELM ? view_get(view, &key) : NULL;
+    struct release_state state = {.exists = record != NULL};
+    struct tree tree = {.arena = arena};
+    struct object_key_range ranges[2];
+
+    if (tool == GITOPS_HELM && name.size > 0 &&
+        release_helm_ranges(namespace, name, ranges) == ERR_OK) {
+        for (size_t i = 0; i < 2 && !state.exists; i++) {
+            read_helm_state(view, &ranges[i], name, &state);
+        }
+    } else if (record != NULL) {
+        state.is_pending = release_record_is_pending(&tree, tool, record);
+        (tool == GITOPS_FLUX ? read_flux_state : read_argo_cd_state)(&tree, record, &state);
+    }
+    if (tree.err == ERR_OK) {
+        *out = state;
+    }
+    return tree.err;
+}
