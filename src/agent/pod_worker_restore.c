@@ -110,5 +110,8 @@ struct doc pod_worker_keep_ephemeral(
 void pod_worker_report_again(struct pod_worker *worker)
 {
     worker->is_status_due = true;
+    if (worker->life.stage == POD_RUNNING) {
+        pod_worker_refresh(worker); /* The restore may have discarded the key of its tokens. */
+    }
     pod_worker_wake(worker);
 }

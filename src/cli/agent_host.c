@@ -342,7 +342,13 @@ static enum err make_parts(struct agent_host *host, struct error *error)
     if (err == ERR_OK) {
         err = packet_filter_linux_create(host->env, &host->filter, error);
     }
-    return err == ERR_OK ? volumes_host_create(host->env, from->dir, &host->volumes, error) : err;
+    if (err == ERR_OK) {
+        err = volumes_host_create(host->env, from->dir, &host->volumes, error);
+    }
+    if (err == ERR_OK) {
+        volumes_host_follow_incarnation(host->volumes, &host->incarnation.newest);
+    }
+    return err;
 }
 
 /* "ADDRESS:PORT" of this node. */

@@ -29,7 +29,51 @@ struct listing {
     struct doc tokens;
     const char *role;
     uint64_t now_ms;
+    struct status_record status;
+    /* The first revision at which a server had the address of a current member. A token has the
+     * addresses of its time, so an older one reaches no server. */
+    uint64_t reachable_since;
 };
+
+static enum err on_server(void *data, const struct state_record *stored, struct error *error)
+{
+    struct listing *listing = data;
+    const struct replica_status *status = &listing->status.replica;
+    struct join_server server;
+    struct object_key key;
+
+    (void)error;
+    if (object_key_decode(stored->key, &key) != ERR_OK ||
+        join_record_decode_server(stored->body, &server) != ERR_OK) {
+        return ERR_OK;
+    }
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        /* The first server gets its record only when it is removed. */
+        const uint64_t since = text_is(key.name, "1") ? 0 : stored->created_revision;
+
+        if (text_is(server.address, status->members[i].address) &&
+            since < listing->reachable_since) {
+            listing->reachable_since = since;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err read_servers(struct console *console, struct listing *listing, struct error *error)
+{
+    const struct state_query query = {.kind = STATE_QUERY_LIST,
+        .key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", ""),
+        .limit = STATE_QUERY_LIST_MAX};
+    enum err err = console_status(console, &listing->status, error);
+
+    listing->reachable_since = UINT64_MAX;
+    for (uint32_t i = 0; err == ERR_OK && i < listing->status.replica.members_count; i++) {
+        if (listing->status.replica.members[i].id == 1) {
+            listing->reachable_since = 0;
+        }
+    }
+    return err == ERR_OK ? console_query_read(console, &query, on_server, listing, error) : err;
+}
 
 static enum err add_token(void *data, const struct state_record *stored, struct error *error)
 {
@@ -50,6 +94,9 @@ static enum err add_token(void *data, const struct state_record *stored, struct 
     tree_set(tree, &token, "usesLeft", doc_int((int64_t)record.more_uses + 1));
     tree_set(tree, &token, "expires", tree_copy_text(tree, bytes_of_string(expires)));
     tree_set(tree, &token, "expired", doc_bool(record.expires_ms <= listing->now_ms));
+    if (stored->created_revision < listing->reachable_since) {
+        tree_set(tree, &token, "serversGone", doc_bool(true));
+    }
     if (record.node.size > 0) {
         tree_set(tree, &token, "node", tree_copy_text(tree, record.node));
     }
@@ -86,7 +133,9 @@ static enum err write_table(const struct doc *tokens, struct buffer *out)
         text_table_add(&table, tree_text(token, "role"));
         text_table_format(&table, "%" PRId64, tree_int(token, "usesLeft"));
         text_table_format(&table, "%.*s%s", TEXT_OF(tree_text(token, "expires")),
-            tree_is_true(token, "expired") ? " (expired)" : "");
+            tree_is_true(token, "expired")       ? " (expired)"
+            : tree_is_true(token, "serversGone") ? " (its servers are gone)"
+                                                 : "");
         text_table_add(&table, tree_text(token, "node"));
         text_table_end_line(&table);
     }
@@ -115,6 +164,7 @@ enum exit_code run_token_list(const struct arguments *arguments)
 
     tree_init(&listing.tree, &arena);
     if (console_open(&console, arguments, &error) != ERR_OK ||
+        read_servers(&console, &listing, &error) != ERR_OK ||
         read_tokens(&console, &listing, JOIN_RECORD_TOKENS, "server", &error) != ERR_OK ||
         read_tokens(&console, &listing, JOIN_RECORD_NODE_TOKENS, "node", &error) != ERR_OK ||
         print_tokens(&listing.tokens, arguments->json, &error) != ERR_OK) {

@@ -491,6 +491,7 @@ static enum err judge_server(const struct asking *asking, struct error *error)
     struct replica_status status;
     struct join_server server;
     const struct object *object;
+    uint64_t last_id = 0;
 
     join_record_name_server(asking->server_id, name);
     replica_status(asking->doorkeeper->options.replica, &status);
@@ -507,6 +508,13 @@ static enum err judge_server(const struct asking *asking, struct error *error)
         }
     }
     object = find(asking->doorkeeper, JOIN_RECORD_SERVERS, name);
+    walk_servers(asking->doorkeeper, take_last, &last_id);
+    /* Only a restore skips IDs. The first server has no record while it is a member. */
+    if (object == NULL && asking->server_id > 1 && asking->server_id < last_id) {
+        return error_set(error, ERR_GONE,
+            "server %s was removed from the cluster by a restore to a point before it joined",
+            name);
+    }
     if (object == NULL || join_record_decode_server(object_body(object), &server) != ERR_OK) {
         return error_set(error, ERR_CONFLICT, "server %s is not known to the cluster", name);
     }

@@ -247,7 +247,7 @@ def key_rotation(run):
 @step("whole", "one-phase")
 def ca_rotation(run, extent):
     for _ in range(3 if extent == "whole" else 1):
-        eventually(run.cluster.admin, run.server(), "ca", "rotate")
+        eventually(run.cluster.admin, run.server(), "ca", "rotate", "--force")
         for number in run.cluster.servers:
             wait_for("all servers follow the rotation",
                      lambda at=number: not run.cluster.query(at, "ca", "status")[0]["notReady"],

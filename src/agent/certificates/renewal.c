@@ -114,6 +114,11 @@ static void on_ca_changed(
     env_timer_start(renewal->timer, 0, 0);
 }
 
+static void on_cas_listed(void *data)
+{
+    env_timer_start(((struct renewal *)data)->timer, 0, 0);
+}
+
 /* -- The response ------------------------------------------------------------------------------ */
 
 static enum err take(struct renewal *renewal, struct bytes encoded, struct error *error)
@@ -278,7 +283,8 @@ static void on_timer_expired(void *data)
 
 static enum err start(struct renewal *renewal, const struct renewal_options *options)
 {
-    static const struct reflector_hooks hooks = {.on_changed = on_ca_changed};
+    static const struct reflector_hooks hooks = {
+        .on_changed = on_ca_changed, .on_synced = on_cas_listed};
     const struct reflector_options authorities = {.env = options->env,
         .client = options->client,
         .path = AUTHORITIES,

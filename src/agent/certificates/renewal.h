@@ -6,7 +6,7 @@
  * certificate in the response. Otherwise the node polls until someone approves the request.
  *
  * During a CA rotation (the object `authorities/next`), the node renews in each phase until its CA
- * bundle matches that phase.
+ * bundle matches that phase. If it has several CAs without a rotation, it renews once.
  *
  * Owner    create/destroy; the client outlives it.
  * Thread   loop thread.

@@ -27,4 +27,8 @@
 MUST_USE enum err volumes_host_create(
     struct env *env, const char *data_dir, struct volumes **out_volumes, struct error *error);
 
+/* Fetch all tokens again whenever `*incarnation`, which outlives `volumes`, changes: a restored
+ * cluster may lack the key that signed them. */
+void volumes_host_follow_incarnation(struct volumes *volumes, const uint64_t *incarnation);
+
 #endif

@@ -39,6 +39,16 @@ void volumes_host_forget_tokens(struct volumes_host *host, const char *pod_uid)
     }
 }
 
+void volumes_host_follow_incarnation(struct volumes *volumes, const uint64_t *incarnation)
+{
+    LIST_ITEM(volumes, struct volumes_host, volumes)->incarnation = incarnation;
+}
+
+static uint64_t incarnation_of(const struct volumes_host *host)
+{
+    return host->incarnation != NULL ? *host->incarnation : 0;
+}
+
 static struct volumes_token *find_token(struct volumes_host *host, const struct volumes_ask *ask)
 {
     for (struct list *link = host->tokens.next; link != &host->tokens; link = link->next) {
@@ -88,6 +98,7 @@ static void keep_token(struct volumes_host *host, const struct volumes_ask *ask,
     token->audience = strdup(ask->audience);
     token->expiration_seconds = ask->expiration_seconds;
     token->refresh_at_ms = refresh_at_ms;
+    token->incarnation = incarnation_of(host);
     arena_init(&token->arena, 1u << 20);
     if (token->audience == NULL || doc_copy(answer, &token->arena, &token->answer) != ERR_OK) {
         destroy_token(token);
@@ -282,7 +293,8 @@ static bool take_kept_token(struct volumes_call *call, struct volumes_fetch *fet
         fetch->part->ask.kind == VOLUMES_TOKEN ? find_token(call->host, &fetch->part->ask) : NULL;
     struct doc *copy;
 
-    if (token == NULL || token->refresh_at_ms <= env_wall_ms(call->host->env)) {
+    if (token == NULL || token->refresh_at_ms <= env_wall_ms(call->host->env) ||
+        token->incarnation != incarnation_of(call->host)) {
         return false;
     }
     /* Not fetch->answer: that would count as fetched. */

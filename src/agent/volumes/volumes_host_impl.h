@@ -35,10 +35,11 @@ struct volumes_host {
     struct grpc_stop stop; /* Of what is asked of drivers. */
     bool is_ending;
     char data_dir[VOLUMES_DIR_MAX];
-    char dir[VOLUMES_DIR_MAX]; /* Of the pods' volumes. */
-    struct list calls;         /* Of struct volumes_call, until they are answered. */
-    struct list tokens;        /* Of struct volumes_token. */
-    struct list driven;        /* Of struct volumes_driven. */
+    char dir[VOLUMES_DIR_MAX];   /* Of the pods' volumes. */
+    struct list calls;           /* Of struct volumes_call, until they are answered. */
+    struct list tokens;          /* Of struct volumes_token. */
+    const uint64_t *incarnation; /* The cluster's newest; NULL: it never changes. */
+    struct list driven;          /* Of struct volumes_driven. */
 };
 
 /* A CSI or `local` volume of a pod: it is looked at again while the pod runs. */
@@ -58,6 +59,7 @@ struct volumes_token {
     char *audience;
     int64_t expiration_seconds;
     uint64_t refresh_at_ms; /* Wall clock: when another one is due. */
+    uint64_t incarnation;   /* Of the cluster that issued it. */
     struct arena arena;     /* Of the answer. */
     struct doc answer;
 };

@@ -12,6 +12,7 @@
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/doctor/controller_check.h"
+#include "cli/doctor/credential_check.h"
 #include "cli/doctor/doctor_machine_linux.h"
 #include "cli/doctor/migration_check.h"
 #include "cli/doctor/pod_checks_linux.h"
@@ -427,6 +428,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_witness(&record.witness, report);
     check_backup(console, &record, report);
     check_certificates(console, report);
+    credential_check_run(console, print_finding, report);
     err = check_level(console, report, error);
     if (err == ERR_OK) {
         err = rbac_check_cluster(console, print_finding, report, error);

@@ -15,11 +15,13 @@
 #include "base/timestamp.h"
 #include "cli/console_query.h"
 #include "cli/identity/ca_dependents.h"
+#include "cli/join_token.h"
 #include "cli/output/shown_print.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
+#include "server/join_record.h"
 #include "state/level.h"
 
 enum {
@@ -44,6 +46,7 @@ struct rotation {
     uint32_t servers_not_ready;
     struct doc dependents; /* The pods and other nodes that may depend on the old CA. */
     uint32_t pods;         /* How many of them are pods. */
+    struct doc tokens;     /* The IDs of the join tokens that name the old CA. */
     unsigned level;        /* The cluster level. */
 };
 
@@ -113,7 +116,7 @@ static enum err open_rotation(
     enum err err = console_open(&rotation->console, arguments, error);
 
     arena_init(&rotation->arena, ARENA_MAX);
-    rotation->not_ready = rotation->dependents = doc_array();
+    rotation->not_ready = rotation->dependents = rotation->tokens = doc_array();
     if (err != ERR_OK) {
         return err;
     }
@@ -487,6 +490,52 @@ static enum err begin(struct rotation *rotation, struct error *error)
         &rotation->ca_rotation, error);
 }
 
+static enum err on_token(void *data, const struct state_record *record, struct error *error)
+{
+    struct rotation *rotation = data;
+    struct tree tree = {.arena = &rotation->arena};
+    struct object_key key;
+    enum err err = object_key_decode(record->key, &key);
+
+    (void)error;
+    if (err != ERR_OK) {
+        return err;
+    }
+    tree_append(&tree, &rotation->tokens, tree_copy_text(&tree, key.name));
+    return tree.err;
+}
+
+static enum err find_tokens(struct rotation *rotation, struct error *error)
+{
+    struct state_query query = {.kind = STATE_QUERY_LIST,
+        .key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_TOKENS, "", ""),
+        .limit = PAGE};
+    enum err err = console_query_read(&rotation->console, &query, on_token, rotation, error);
+
+    query.key.resource = bytes_of_string(JOIN_RECORD_NODE_TOKENS);
+    return err == ERR_OK ? console_query_read(&rotation->console, &query, on_token, rotation, error)
+                         : err;
+}
+
+/* Nobody can join with them any more, so they must not stay listed. */
+static void delete_tokens(struct rotation *rotation)
+{
+    FOR_EACH (token, &rotation->tokens) {
+        char id[JOIN_RECORD_NAME_MAX];
+        struct error error = {0};
+        bool is_deleted = false;
+
+        snprintf(id, sizeof id, "%.*s", TEXT_OF(doc_bytes(token)));
+        if (join_token_delete(&rotation->console, id, &is_deleted, &error) != ERR_OK) {
+            fprintf(stderr, "reckon ca rotate: cannot delete join token %s: %s\n", id, error.text);
+            return;
+        }
+        if (is_deleted) {
+            printf("deleted join token %s, which names the old CA\n", id);
+        }
+    }
+}
+
 static enum err advance(struct rotation *rotation, struct error *error)
 {
     const bool cuts_off =
@@ -510,6 +559,9 @@ static enum err advance(struct rotation *rotation, struct error *error)
     if (err == ERR_OK && !has_older_servers(rotation)) {
         err = ca_rotation_cross_sign(rotation->console.env, &rotation->authority, &rotation->arena,
             &rotation->ca_rotation, error);
+    }
+    if (err == ERR_OK && rotation->ca_rotation.phase == CA_ROTATION_TRUSTED) {
+        err = find_tokens(rotation, error);
     }
     rotation->ca_rotation.phase++;
     return err;
@@ -615,6 +667,7 @@ enum exit_code run_authority_rotate(const struct arguments *arguments)
     await_files(&rotation);
     printf("%s (entry %" PRIu64 ")\n", messages[rotation.ca_rotation.phase], outcome.index);
     print_consequences(&rotation, was_cross_signed);
+    delete_tokens(&rotation);
     return EXIT_CODE_OK;
 }
 

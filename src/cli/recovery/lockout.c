@@ -9,11 +9,12 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "log/client.h"
+#include "server/ca_rotation.h"
 #include "server/join_record.h"
 #include "server/recovery/incarnation.h"
 #include "state/view_resource.h"
 
-enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80 };
+enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80, ID_BLOCK = 1000 };
 
 struct lockout {
     struct env *env;
@@ -141,6 +142,35 @@ static enum err raise_incarnation(struct lockout *lockout)
     return err == ERR_OK ? add_operation(lockout, incarnation_key(), buffer_bytes(&body)) : err;
 }
 
+/* This comes last, and leaves the tokens that do not fit into the entry. They admit nobody. */
+static enum err delete_tokens(struct lockout *lockout, const char *resource)
+{
+    const struct object *object;
+    struct object_key key;
+    struct view_list list;
+    enum err err = view_list_resource(&list, lockout->view, bytes_of_string(JOIN_RECORD_GROUP),
+        bytes_of_string(resource), VIEW_ALL_NAMESPACES);
+
+    while (err == ERR_OK && lockout->count < OPERATIONS_MAX &&
+           (object = view_list_next(&list)) != NULL) {
+        err = object_key_decode(object_key_encoded(object), &key);
+        if (err == ERR_OK) {
+            err = add_operation(lockout, key, bytes_of(NULL, 0));
+        }
+    }
+    return err;
+}
+
+static enum err forget_former_ca(struct lockout *lockout)
+{
+    enum err err = add_operation(lockout, ca_rotation_key(), bytes_of(NULL, 0));
+
+    if (err == ERR_OK) {
+        err = delete_tokens(lockout, JOIN_RECORD_TOKENS);
+    }
+    return err == ERR_OK ? delete_tokens(lockout, JOIN_RECORD_NODE_TOKENS) : err;
+}
+
 static enum err encode_header(const struct lockout_options *options, uint32_t operations,
     struct bytes body, struct buffer *out_header)
 {
@@ -188,6 +218,9 @@ enum err lockout_encode(
         return err;
     }
     err = raise_incarnation(&lockout);
+    if (err == ERR_OK && options->has_new_ca) {
+        err = forget_former_ca(&lockout);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -208,7 +241,8 @@ enum err lockout_encode_skip(
                : err;
 }
 
-uint64_t lockout_unused_id(const struct view *view, const struct members *members)
+uint64_t lockout_unused_id(
+    const struct view *view, const struct members *members, uint64_t restores)
 {
     struct view_list list;
     const struct object *object;
@@ -221,5 +255,5 @@ uint64_t lockout_unused_id(const struct view *view, const struct members *member
     while ((object = view_list_next(&list)) != NULL) {
         last = read_id(object, &id) && id > last ? id : last;
     }
-    return last + 1;
+    return (last / ID_BLOCK < restores ? restores : last / ID_BLOCK + 1) * ID_BLOCK + 1;
 }

@@ -21,6 +21,7 @@ struct lockout_options {
     const char *command; /* The CLI command, for the audit log. */
     struct bytes
         timeline; /* The body of the timeline object (api/history/timeline.h); empty: unchanged. */
+    bool has_new_ca; /* Also delete what names the former CA: its rotation and join tokens. */
 };
 
 /* Encode the header and body of the lockout entry. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
@@ -32,7 +33,10 @@ MUST_USE enum err lockout_encode(
 MUST_USE enum err lockout_encode_skip(
     const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body);
 
-/* An ID that no server in the state or among the members has had. */
-uint64_t lockout_unused_id(const struct view *view, const struct members *members);
+/* An ID for a restored server. It starts a new block of a thousand, because servers that joined
+ * after the restored point have the IDs that follow those in `view` and `members`. `restores`
+ * counts the restores of the same backup, including this one: each takes another block. */
+uint64_t lockout_unused_id(
+    const struct view *view, const struct members *members, uint64_t restores);
 
 #endif

@@ -21,6 +21,7 @@
 #include "log/purge.h"
 #include "security/pki.h"
 #include "server/backup/backup_hashes.h"
+#include "server/ca_rotation.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
@@ -28,7 +29,7 @@
  * have seen writes that were never shipped. */
 #define REVISION_MARGIN (UINT64_C(1) << 22)
 
-enum { SERVER_RETENTION_DAYS = 30, PURGED_MAX = 64 << 20 };
+enum { SERVER_RETENTION_DAYS = 30, PURGED_MAX = 64 << 20, ROTATION_MAX = 1 << 20 };
 
 static const struct archive_ops *const ops = &archive_lmdb_ops;
 
@@ -45,6 +46,7 @@ struct restoring {
     struct members members;
     struct buffer erased;   /* Indices of the entries that later entries purge. */
     struct buffer bodiless; /* Indices of the writes after `start` whose body the backup lacks. */
+    struct buffer rotation; /* The CA rotation object at its latest last step after `start`. */
     struct backup_redactions redactions;
     uint64_t first_ms, last_ms;
     uint64_t redacted_ms; /* The time of the last restored redaction; 0: none. */
@@ -59,6 +61,7 @@ static void restoring_deinit(struct restoring *restoring)
     run_unref(&restoring->run);
     buffer_deinit(&restoring->erased);
     buffer_deinit(&restoring->bodiless);
+    buffer_deinit(&restoring->rotation);
     backup_redactions_deinit(&restoring->redactions);
     backup_source_close(&restoring->source);
 }
@@ -225,6 +228,49 @@ static enum err store_files(struct restoring *restoring, const char *dir, struct
     return err;
 }
 
+static enum err record_rotation(
+    struct restoring *restoring, const struct archive_entry *entry, uint32_t kind)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ROTATION_MAX};
+    const struct object_key key = ca_rotation_key();
+    struct command_reader reader;
+    struct operation operation;
+    struct ca_rotation rotation;
+
+    command_body_open_entry(&body, kind, entry);
+    command_body_read(&body, &reader);
+    if (!command_reader_next(&reader, &operation) || operation.kind != OPERATION_PUT ||
+        !bytes_are_equal(operation.key.group, key.group) ||
+        !bytes_are_equal(operation.key.resource, key.resource) ||
+        ca_rotation_decode(operation.payload, &arena, &rotation) != ERR_OK ||
+        rotation.phase != CA_ROTATION_ALONE) {
+        return ERR_OK;
+    }
+    buffer_clear(&restoring->rotation);
+    return buffer_append(&restoring->rotation, operation.payload.base, operation.payload.size);
+}
+
+/* After a redaction, the server starts from the state at the target and replays nothing. That state
+ * has only the newest rotation, so the CA files must reflect the one that ended before it. */
+static enum err apply_rotation(struct restoring *restoring, const char *dir, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ROTATION_MAX};
+    AUTO(authority_deinit) struct authority authority = {0};
+    struct ca_rotation rotation;
+    bool is_changed = false;
+    enum err err = ca_rotation_decode(buffer_bytes(&restoring->rotation), &arena, &rotation);
+
+    authority_init(&authority, restoring->source.owner.cluster_id);
+    if (err == ERR_OK) {
+        err = authority_load(restoring->source.env, dir, &authority, error);
+    }
+    if (err == ERR_OK) {
+        err = ca_rotation_apply(&authority, &rotation, &is_changed, error);
+    }
+    return is_changed ? authority_save(restoring->source.env, dir, &authority, error) : err;
+}
+
 /* -- Merkle hashes ----------------------------------------------------------------------------- */
 
 /* The restored entries yield their own hashes, but retention must keep those of checkpoints. */
@@ -361,6 +407,10 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     if (err == ERR_OK) {
         err = backup_redactions_add_entry(&restoring->redactions, entry,
             (struct backup_place){.limit = UINT64_MAX, .is_restored = true});
+    }
+    if (err == ERR_OK && entry->index > restoring->start.index && entry->operations == 1 &&
+        !entry->is_purged && command_body_is(header.kind)) {
+        err = record_rotation(restoring, entry, header.kind);
     }
     if (err == ERR_OK && entry->is_purged && entry->operations > 0 &&
         entry->index > restoring->start.index) {
@@ -529,7 +579,8 @@ static enum err begin_timeline(struct restoring *restoring)
     err = backup_timeline_encode(&restoring->timeline, &record);
     options.view = view;
     options.timeline = buffer_bytes(&record);
-    options.server_id = identity.server_id = lockout_unused_id(view, &restoring->members);
+    options.server_id = identity.server_id =
+        lockout_unused_id(view, &restoring->members, (restoring->timeline.timeline >> 32) - 1);
     memcpy(identity.cluster_id, source->owner.cluster_id, sizeof identity.cluster_id);
     if (err != ERR_OK) {
         return err;
@@ -587,6 +638,9 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     }
     err = fill_archive(restoring, error);
     ops->close(&restoring->archive);
+    if (err == ERR_OK && has_redactions(restoring) && restoring->rotation.size > 0) {
+        err = apply_rotation(restoring, dir, error);
+    }
     return err == ERR_OK || error->code != ERR_OK
                ? err
                : error_set(error, err, "%s/archive: %s", dir, err_text(err));
@@ -666,6 +720,7 @@ static enum err restore(struct restoring *restoring, const struct arguments *arg
     }
     backup_redactions_init(&restoring->redactions);
     buffer_init(&restoring->bodiless, PURGED_MAX);
+    buffer_init(&restoring->rotation, ROTATION_MAX);
     err = plan(restoring, arguments, error);
     if (err != ERR_OK) {
         return err;

@@ -113,7 +113,8 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
         .view = view,
         .members = &members,
         .address = address,
-        .command = "reckon restore"};
+        .command = "reckon restore",
+        .has_new_ca = !keeps_ca};
     struct archive_identity identity;
     struct journal_position journal;
     struct archive_mark mark;
@@ -130,7 +131,7 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
         err = copy_timeline(view, &timeline);
     }
     if (err == ERR_OK && keeps_ca) {
-        identity.server_id = lockout_unused_id(view, &members);
+        identity.server_id = lockout_unused_id(view, &members, 1);
         err = archive_lmdb_replace_identity(archive, &identity);
     }
     if (err != ERR_OK) {

@@ -42,12 +42,14 @@ struct review {
     review_fn on_object;
     struct arena arena;
     struct map directories; /* By "NODE/NAME". "NODE/" says that the node has reported. */
+    struct map owners;      /* The node that a volume names, as a C string, by its directory. */
     unsigned nodes, silent_nodes, findings;
 };
 
 static void review_deinit(struct review *review)
 {
     map_deinit(&review->directories);
+    map_deinit(&review->owners);
     arena_deinit(&review->arena);
 }
 
@@ -121,8 +123,9 @@ static enum err review_node(struct review *review, struct object_key key, const 
     if (review->console != NULL && is_silent(review, node)) {
         warn(review,
             "node %.*s has not reported its volumes since the restore; if it knows no server's "
-            "address, run on it: reckon reconnect HOST:PORT",
-            TEXT_OF(key.name));
+            "address, run on it: reckon reconnect HOST:PORT; if it has another CA, join it again "
+            "with a token from: reckon token create --node %.*s",
+            TEXT_OF(key.name), TEXT_OF(key.name));
     }
     if (!volume_inventory_read(node, review->incarnation, &names)) {
         return ERR_OK;
@@ -148,6 +151,18 @@ static struct bytes node_of(const struct doc *volume)
     return bytes_of_string("");
 }
 
+static enum err add_owner(struct review *review, struct bytes node, struct bytes name)
+{
+    char *owner = arena_alloc(&review->arena, node.size + 1);
+    const uint8_t *key = arena_copy(&review->arena, name);
+
+    if (owner == NULL || key == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    (void)snprintf(owner, node.size + 1, "%.*s", TEXT_OF(node));
+    return map_set(&review->owners, bytes_of(key, name.size), owner);
+}
+
 static enum err review_volume(
     struct review *review, struct object_key key, const struct doc *volume)
 {
@@ -167,7 +182,7 @@ static enum err review_volume(
             is_to_erase ? "it stays Released" : "its pods do not start", TEXT_OF(node),
             is_to_erase ? "create" : "restore or create", TEXT_OF(name));
     }
-    return ERR_OK;
+    return name.size > 0 ? add_owner(review, node, name) : ERR_OK;
 }
 
 static enum err review_trash(
@@ -186,7 +201,7 @@ static enum err review_trash(
             is_missing ? "its directory was erased, or its disk is not mounted"
                        : "if the claim was undeleted after the restored point, undelete it again");
     }
-    return ERR_OK;
+    return add_owner(review, node, key.name);
 }
 
 static void review_directories(struct review *review)
@@ -196,8 +211,14 @@ static void review_directories(struct review *review)
 
     for (uint32_t cursor = 0; map_next(&review->directories, &cursor, &key, &value);) {
         const struct directory *directory = value;
+        const char *owner = map_get(&review->owners, directory->name);
 
-        if (!directory->is_known) {
+        if (!directory->is_known && owner != NULL) {
+            warn(review,
+                "persistent/%.*s on node %.*s has the data of a volume of node %s; keep it, and "
+                "join the machine under that name, or move the directory to that node",
+                TEXT_OF(directory->name), TEXT_OF(directory->node), owner);
+        } else if (!directory->is_known) {
             warn(review,
                 "directory persistent/%.*s on node %.*s belongs to no volume; create a "
                 "PersistentVolume for it, or delete it",
@@ -292,6 +313,7 @@ static enum err review_all(struct review *review, struct error *error)
 
     env_random(review->env, seed, sizeof seed);
     map_init(&review->directories, seed, MAP_COUNT_MAX);
+    map_init(&review->owners, seed, MAP_COUNT_MAX);
     arena_init(&review->arena, ARENA_MAX);
     timestamp_write(review->incarnation, review->restored_at);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {

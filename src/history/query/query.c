@@ -331,6 +331,21 @@ static enum err open_pair(const struct history_query *history_query, const struc
                : err;
 }
 
+/* Return `value`, which may be NULL, with a note in place of what could not be decrypted. */
+static const struct doc *mask_ciphertext(struct tree *tree, const struct doc *value)
+{
+    struct doc list = doc_array();
+
+    if (!secret_is_in_doc(value)) {
+        return value;
+    }
+    tree_append(tree, &list, *value);
+    if (tree->err == ERR_OK) {
+        tree->err = secret_mask_all(&list, doc_text("(encrypted with a dropped key)"), tree->arena);
+    }
+    return tree->err == ERR_OK ? &list.elements[0] : value;
+}
+
 /* After a key rotation, a Secret's earlier values are not shown. They are still decrypted for the
  * comparison, because otherwise the new encryption would look like a change. */
 static void compare_encrypted(const struct history_query *history_query, struct tree *tree,
@@ -351,6 +366,8 @@ static void compare_encrypted(const struct history_query *history_query, struct 
     /* `shown` has the same fields in the same order, and also those that were only re-encrypted. */
     for (uint32_t i = 0, next = 0; i < shown.count && next < diff->count; i++) {
         if (bytes_are_equal(shown.fields[i].path, diff->fields[next].path)) {
+            shown.fields[i].before = mask_ciphertext(tree, shown.fields[i].before);
+            shown.fields[i].after = mask_ciphertext(tree, shown.fields[i].after);
             diff->fields[next++] = shown.fields[i];
         }
     }
@@ -391,7 +408,8 @@ enum err query_patch(const struct history_query *history_query, struct tree *tre
     if (pair.kind->builtin == KIND_SECRET && !(history_query->flags & QUERY_SECRETS)) {
         return ERR_FORBIDDEN;
     }
-    *out_patch = diff_patch(tree, pair.kind, &pair.old, &pair.new, DIFF_PATCH_WRITABLE);
+    *out_patch = diff_patch(tree, pair.kind, &pair.old,
+        secret_has(pair.kind) ? mask_ciphertext(tree, &pair.new) : &pair.new, DIFF_PATCH_WRITABLE);
     return ERR_OK;
 }
 
@@ -405,7 +423,8 @@ enum err query_document(const struct history_query *history_query, struct tree *
         !(history_query->flags & QUERY_SECRETS)) {
         return ERR_FORBIDDEN;
     }
-    *out_doc = tree_shallow(tree, &pair.new);
+    *out_doc = tree_shallow(tree,
+        err == ERR_OK && secret_has(pair.kind) ? mask_ciphertext(tree, &pair.new) : &pair.new);
     return err;
 }
 

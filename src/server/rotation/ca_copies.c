@@ -8,6 +8,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "server/ca_rotation.h"
+#include "server/recovery/incarnation.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "writer/secret.h"
@@ -38,7 +39,7 @@ static void on_answered(void *data, const struct api_outcome *outcome)
     }
 }
 
-/* Set one value of `data`, unless the object has changed in the meantime. */
+/* Set values of `data`, unless the object has changed in the meantime. */
 static void patch(struct pass *pass, struct tree *tree, const char *resource,
     const struct doc *object, struct doc data)
 {
@@ -79,11 +80,26 @@ static bool is_current(const struct pass *pass, struct bytes encoded)
            ca_rotation_is_in(pass->bundle, buffer_bytes(&pem));
 }
 
+static const struct object *find_cluster_info(const struct view *view)
+{
+    const struct object_key key = object_key_of("", "configmaps", "kube-public", "cluster-info");
+
+    return view_get(view, &key);
+}
+
+/* cluster-info counts too, because a rollback may bring back a former CA in it. */
+static uint64_t last_change(const struct view *view, const struct object *source)
+{
+    const struct object *info = find_cluster_info(view);
+
+    return object_revision(
+        info != NULL && object_revision(info) > object_revision(source) ? info : source);
+}
+
 static void update_cluster_info(struct pass *pass)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    const struct object_key key = object_key_of("", "configmaps", "kube-public", "cluster-info");
-    const struct object *object = view_get(pass->view, &key);
+    const struct object *object = find_cluster_info(pass->view);
     struct tree tree = {.arena = &arena};
     struct doc info, data = doc_object();
     struct bytes config, rest, value = {0};
@@ -116,6 +132,17 @@ static const struct seal_key *find_key(void *data, const uint8_t id[SEAL_ID_SIZE
     return seal_keys_find(&pass->keys, pass->view, id);
 }
 
+/* Whether a restore has replaced the CA in this base64 text, and the token signing keys with it. */
+static bool is_from_before_restore(const struct pass *pass, struct bytes encoded)
+{
+    AUTO(buffer_deinit) struct buffer pem = {.size_max = BUNDLE_MAX};
+    const struct object_key restore = incarnation_key(), rotation = ca_rotation_key();
+
+    return view_get(pass->view, &restore) != NULL && view_get(pass->view, &rotation) == NULL &&
+           base64_decode(encoded, &pem) == ERR_OK && pem.size > 0 &&
+           !ca_rotation_is_in(pass->bundle, buffer_bytes(&pem));
+}
+
 static void update_secret(struct pass *pass, const struct object *object)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
@@ -131,6 +158,9 @@ static void update_secret(struct pass *pass, const struct object *object)
         return;
     }
     tree_set(&tree, &data, "ca.crt", doc_string(pass->encoded));
+    if (is_from_before_restore(pass, tree_text(GET(&secret, Secret.data), "ca.crt"))) {
+        tree_set(&tree, &data, "token", doc_text("")); /* The API issues a new one. */
+    }
     patch(pass, &tree, "secrets", &secret, data);
 }
 
@@ -173,7 +203,7 @@ void ca_copies_step(struct ca_copies *copies, const struct view *view)
     struct pass pass = {.copies = copies, .view = view};
     struct doc map;
 
-    if (source == NULL || object_revision(source) == copies->revision || copies->pending > 0) {
+    if (source == NULL || last_change(view, source) == copies->revision || copies->pending > 0) {
         return;
     }
     if (is_first_batch && copies->has_failed && ++copies->pause < PAUSE_STEPS) {
@@ -193,6 +223,6 @@ void ca_copies_step(struct ca_copies *copies, const struct view *view)
         update_cluster_info(&pass);
     }
     if (update_secrets(&pass) && !copies->is_dirty) {
-        copies->revision = object_revision(source);
+        copies->revision = last_change(view, source);
     }
 }

@@ -2,7 +2,7 @@
 /*
  * Copies the CA bundle of kube-system/kube-root-ca.crt into service account token Secrets and into
  * the kubeconfig of kube-public/cluster-info. It is an API client and not a controller, because
- * controllers cannot decrypt Secrets.
+ * controllers cannot decrypt Secrets. After a restore with a new CA, it also renews their tokens.
  *
  * Owner    the caller's storage; it outlives the client's requests.
  * Thread   loop thread.
@@ -18,7 +18,7 @@ struct ca_copies {
     struct api_client *client;
     const struct seal_keys *roots;
     /* Private. */
-    uint64_t revision; /* That of the ConfigMap when all copies were found up to date. */
+    uint64_t revision; /* The ConfigMaps' newest when all copies were found up to date. */
     struct object_key_bytes after; /* The last Secret of a batch; empty: start at the first. */
     bool is_dirty;                 /* The scan has sent a request, and so must be repeated. */
     unsigned pending;              /* Requests in flight. */

@@ -284,6 +284,7 @@ def key_rotation(group):
     group.ask(1, "PATCH", CORE + "secrets/db", {"stringData": {"edited": "other"}})
     text = query(group, "diff", start + "..", "--show-secrets")
     expect("edited" in text and not re.search("same|first|Zmlyc3Q", text), text)
+    expect("(encrypted with a dropped key)" in text, text)
 
 
 CASES = [restore, damage, damaged_history, join_after_move, unverified, continuous,

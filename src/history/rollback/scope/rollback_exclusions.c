@@ -65,7 +65,11 @@ static const char *exclusion_by_kind(const struct rollback_subject *subject)
     case KIND_PERSISTENT_VOLUME:
         return "a PersistentVolume is rolled back only if you name it";
     case KIND_CONFIG_MAP:
-        return text_is(subject->key.name, "kube-root-ca.crt") ? "the server maintains it" : NULL;
+        return text_is(subject->key.name, "kube-root-ca.crt") ||
+                       (text_is(subject->key.namespace, "kube-system") &&
+                           text_is(subject->key.name, "extension-apiserver-authentication"))
+                   ? "the server maintains it"
+                   : NULL;
     default:
         /* An upgrade added this default object, and the leader would recreate it. */
         return subject->then == NULL &&

@@ -141,3 +141,24 @@ TEST_WITH(an_unusable_certificate_is_requested_again, setup, teardown)
     api_rig_run_for(&rig, 60000);
     assert_int_equal(renewals, 2);
 }
+
+TEST_WITH(the_ca_of_a_discarded_rotation_causes_one_renewal, setup, teardown)
+{
+    const struct renewal_options options = {.env = rig.world.env,
+        .client = client,
+        .node = "n1",
+        .due_ms = UINT64_MAX,
+        .trusted = bytes_of_string("-----BEGIN A-----\n-----END A-----\n"
+                                   "-----BEGIN B-----\n-----END B-----\n"),
+        .on_renewed = on_renewed};
+
+    renewal_destroy(&renewal);
+    assert_int_equal(renewal_create(&options, &renewal), ERR_OK);
+    api_rig_run_for(&rig, 5000);
+    assert_true(answer_request("Approved"));
+    api_rig_run_for(&rig, 60000);
+    assert_int_equal(renewals, 1);
+    delete_requests();
+    run_for_days(1);
+    assert_false(answer_request("Approved"));
+}

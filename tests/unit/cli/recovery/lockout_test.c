@@ -40,12 +40,13 @@ TEST(revisions_are_skipped_and_ids_are_not_reused)
     assert_int_equal(env_posix_create(&env), ERR_OK);
     assert_int_equal(members_add(&members, 3, "a:1", true), ERR_OK);
     options.env = env;
-    options.server_id = lockout_unused_id(view, &members);
-    assert_int_equal(options.server_id, 4);
+    options.server_id = lockout_unused_id(view, &members, 1);
+    assert_int_equal(options.server_id, 1001);
     assert_int_equal(apply(state, &options, lockout_encode_skip), ERR_MALFORMED);
     assert_int_equal(apply(state, &options, lockout_encode), ERR_OK);
     view_release(&view);
     view = state_view(state);
     assert_int_equal(object_revision(view_get(view, &key)), ENTRY_OPERATIONS_MAX + 1);
-    assert_int_equal(lockout_unused_id(view, &(struct members){0}), 5);
+    assert_int_equal(lockout_unused_id(view, &(struct members){0}, 1), 2001);
+    assert_int_equal(lockout_unused_id(view, &(struct members){0}, 3), 3001);
 }

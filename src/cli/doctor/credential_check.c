@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/doctor/credential_check.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "cli/console_query.h"
+#include "cli/history/fork/console_fork.h"
+#include "cli/identity/ca_dependents.h"
+#include "cli/recovery/restore_review.h"
+#include "schema/field/condition.h"
+#include "schema/field/field.h"
+#include "server/ca_rotation.h"
+#include "server/remote/client_config.h"
+
+#define KUBECONFIG "/etc/reckon/kubeconfig"
+#define YEAR_MS (UINT64_C(365) * 24 * 3600 * 1000)
+
+enum { ARENA_MAX = 64 << 20, PAGE = 500, NAMES_MAX = 200, EXPIRY_WARNING_DIVISOR = 10 };
+
+/* How many objects were found, and the names of the first few. */
+struct names {
+    unsigned count, shown;
+    char text[NAMES_MAX];
+};
+
+struct check {
+    struct console *console;
+    doctor_finding_fn on_finding;
+    void *data;
+    struct arena arena;
+    struct bytes bundle; /* As the cluster publishes it; the console's may be older. */
+    bool has_rotation;
+    struct ca_rotation rotation;
+    struct bytes step_time; /* Of the rotation's latest step. */
+    struct names pods, nodes;
+};
+
+static void check_deinit(struct check *check)
+{
+    arena_deinit(&check->arena);
+}
+
+__attribute__((format(printf, 3, 4))) static void warn(
+    const struct check *check, const char *next, const char *format, ...)
+{
+    struct doctor_finding finding = {.name = "credentials", .state = DOCTOR_WARNING};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(finding.text, sizeof finding.text, format, arguments);
+    va_end(arguments);
+    (void)snprintf(finding.next, sizeof finding.next, "%s", next);
+    check->on_finding(check->data, &finding);
+}
+
+/* -- Expiry ------------------------------------------------------------------------------------ */
+
+/* In the last tenth of its validity period, but at most a year ahead. */
+static bool expires_soon(const struct pki_identity *identity, uint64_t now_ms)
+{
+    uint64_t ahead_ms = (identity->not_after_ms - identity->not_before_ms) / EXPIRY_WARNING_DIVISOR;
+
+    return identity->not_after_ms < now_ms + (ahead_ms < YEAR_MS ? ahead_ms : YEAR_MS);
+}
+
+static void check_ca(const struct check *check)
+{
+    char end[TIMESTAMP_SIZE + 1];
+    struct pki_identity ca;
+
+    if (pki_identity_read(check->bundle, &ca, NULL) == ERR_OK &&
+        expires_soon(&ca, env_wall_ms(check->console->env))) {
+        timestamp_write(ca.not_after_ms, end);
+        warn(check, "reckon ca rotate", "the CA expires at %s, and every certificate with it", end);
+    }
+}
+
+const char *credential_check_kubeconfig(
+    struct bytes certificate, struct bytes ca, struct bytes bundle, uint64_t now_ms)
+{
+    struct bytes rest = bundle, signing = bundle;
+    struct pki_identity client;
+
+    (void)pki_next(&rest, &signing);
+    if (pki_identity_read(certificate, &client, NULL) != ERR_OK) {
+        return "has a damaged certificate";
+    }
+    if (client.not_after_ms <= now_ms) {
+        return "has expired";
+    }
+    if (pki_certificate_verify(bundle, certificate, now_ms, NULL) != ERR_OK) {
+        return "has a certificate of a CA that the cluster does not trust";
+    }
+    if (pki_certificate_verify(signing, certificate, now_ms, NULL) != ERR_OK ||
+        !ca_rotation_is_in(signing, ca)) {
+        return "depends on a CA that does not sign any more";
+    }
+    return expires_soon(&client, now_ms) ? "expires soon" : NULL;
+}
+
+static void check_kubeconfig(struct check *check)
+{
+    struct env *env = check->console->env;
+    char cluster[PKI_CLUSTER_ID_MAX + 1], end[TIMESTAMP_SIZE + 1];
+    struct client_config config;
+    struct pki_identity client;
+    const char *problem;
+
+    authority_name_cluster(check->console->cluster_id, cluster);
+    if (client_config_load(env, KUBECONFIG, &(struct client_config_options){.is_api = true},
+            &check->arena, &config, &(struct error){0}) != ERR_OK ||
+        pki_identity_read(config.certificate.data, &client, NULL) != ERR_OK ||
+        strcmp(client.cluster_id, cluster) != 0) {
+        return; /* This machine has none for this cluster. */
+    }
+    problem = credential_check_kubeconfig(
+        config.certificate.data, config.authority.data, check->bundle, env_wall_ms(env));
+    if (problem != NULL) {
+        timestamp_write(client.not_after_ms, end);
+        warn(check, "reckon kubeconfig | install -m 600 /dev/stdin " KUBECONFIG,
+            KUBECONFIG " %s (its certificate ends at %s)", problem, end);
+    }
+}
+
+/* -- Pods and nodes ---------------------------------------------------------------------------- */
+
+static void add_name(struct names *names, const struct object_key *key)
+{
+    const size_t size = strlen(names->text);
+
+    if (names->count++ == names->shown &&
+        size + key->namespace.size + key->name.size + sizeof ", /" <= sizeof names->text) {
+        (void)snprintf(names->text + size, sizeof names->text - size, "%s%.*s%s%.*s",
+            size > 0 ? ", " : "", TEXT_OF(key->namespace), key->namespace.size > 0 ? "/" : "",
+            TEXT_OF(key->name));
+        names->shown++;
+    }
+}
+
+static const char *ellipsis(const struct names *names)
+{
+    return names->shown < names->count ? " and others" : "";
+}
+
+static void on_pod_found(void *data, const struct object_key *key)
+{
+    add_name(&((struct check *)data)->pods, key);
+}
+
+/* During a rotation, every node that is not Ready may miss it. Afterwards, only a node that was
+ * already down at the last step has. */
+static enum err on_node(void *data, const struct state_record *record, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct check *check = data;
+    struct object_key key;
+    struct doc node;
+    enum err err = object_key_decode(record->key, &key);
+
+    if (err == ERR_OK) {
+        err = doc_msgpack_decode(record->body, &arena, &node, error);
+    }
+    if (err == ERR_OK && !condition_is_true(&node, "Ready") &&
+        (check->rotation.phase != CA_ROTATION_ALONE ||
+            bytes_compare(GET_TEXT(condition_find(&node, "Ready"), NodeCondition.lastHeartbeatTime),
+                check->step_time) <= 0)) {
+        add_name(&check->nodes, &key);
+    }
+    return err;
+}
+
+static enum err check_nodes(struct check *check, struct error *error)
+{
+    const struct state_query query = {
+        .kind = STATE_QUERY_LIST, .key = object_key_of("", "nodes", "", ""), .limit = PAGE};
+    enum err err = console_query_read(check->console, &query, on_node, check, error);
+
+    if (check->nodes.count == 0) {
+        return err;
+    }
+    if (check->rotation.phase == CA_ROTATION_ALONE) {
+        warn(check, "reckon token create --node NAME",
+            "%u nodes may have missed the CA rotation; if they do not become Ready, join them "
+            "again with a new token: %s%s",
+            check->nodes.count, check->nodes.text, ellipsis(&check->nodes));
+    } else {
+        warn(check, "reckon ca status",
+            "%u nodes are not Ready, and must be before the CA rotation ends: %s%s",
+            check->nodes.count, check->nodes.text, ellipsis(&check->nodes));
+    }
+    return err;
+}
+
+static enum err check_pods(struct check *check, struct bytes ca, struct error *error)
+{
+    enum err err = ca_dependents_find_pods(check->console, ca, on_pod_found, check, error);
+
+    if (check->pods.count > 0) {
+        warn(check,
+            check->has_rotation ? "reckon ca status" : "kubectl delete pod -n NAMESPACE NAME",
+            "%u pods started before the CA was replaced; restart those that use the API: %s%s",
+            check->pods.count, check->pods.text, ellipsis(&check->pods));
+    }
+    return err;
+}
+
+/* -- Reading the state ------------------------------------------------------------------------- */
+
+static enum err keep(
+    struct check *check, struct bytes *body, struct doc *out_doc, struct error *error)
+{
+    *body = bytes_of(arena_copy(&check->arena, *body), body->size);
+    return body->base != NULL ? doc_msgpack_decode(*body, &check->arena, out_doc, error)
+                              : ERR_NO_MEMORY;
+}
+
+static enum err on_bundle(void *data, const struct state_record *record, struct error *error)
+{
+    struct check *check = data;
+    struct bytes body = record->body;
+    struct doc map;
+    enum err err = keep(check, &body, &map, error);
+
+    if (err == ERR_OK) {
+        check->bundle = tree_text(GET(&map, ConfigMap.data), "ca.crt");
+    }
+    return err;
+}
+
+static enum err on_rotation(void *data, const struct state_record *record, struct error *error)
+{
+    struct check *check = data;
+    struct bytes body = record->body;
+    struct doc object;
+    enum err err = keep(check, &body, &object, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    check->has_rotation = true;
+    check->step_time = GET_TEXT(&object, Authority.metadata.creationTimestamp);
+    return ca_rotation_decode(body, &check->arena, &check->rotation);
+}
+
+static enum err check_dependents(struct check *check, struct error *error)
+{
+    uint64_t incarnation = 0;
+    enum err err = restore_review_incarnation(check->console, &incarnation, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (check->has_rotation && incarnation != 0 &&
+        !ca_rotation_is_in(check->rotation.certificate, check->bundle)) {
+        warn(check, "reckon object delete reckon.dev/authorities//next",
+            "a CA rotation from before the restore makes the nodes renew their certificates again "
+            "and again");
+        check->has_rotation = false;
+    }
+    if (!check->has_rotation) {
+        return incarnation != 0 ? check_pods(check, check->bundle, error) : ERR_OK;
+    }
+    err = check_pods(check, check->rotation.certificate, error);
+    return err == ERR_OK ? check_nodes(check, error) : err;
+}
+
+static enum err run(struct check *check, struct error *error)
+{
+    struct state_query query = {.kind = STATE_QUERY_GET,
+        .key = object_key_of("", "configmaps", "kube-system", "kube-root-ca.crt")};
+    char fork[CONSOLE_FORK_TEXT_MAX];
+    enum err err = console_query_read(check->console, &query, on_bundle, check, error);
+
+    if (err != ERR_OK || check->bundle.size == 0) {
+        return err;
+    }
+    check_ca(check);
+    check_kubeconfig(check);
+    err = console_fork_read(check->console, fork, error);
+    if (err != ERR_OK || fork[0] != '\0') {
+        return err; /* A fork's pods do not run. */
+    }
+    query.key = ca_rotation_key();
+    err = console_query_read(check->console, &query, on_rotation, check, error);
+    return err == ERR_OK ? check_dependents(check, error) : err;
+}
+
+void credential_check_run(struct console *console, doctor_finding_fn on_finding, void *data)
+{
+    AUTO(check_deinit)
+    struct check check = {
+        .console = console, .on_finding = on_finding, .data = data, .arena.size_max = ARENA_MAX};
+    struct error error = {0};
+    enum err err = run(&check, &error);
+
+    if (err != ERR_OK) {
+        warn(
+            &check, "", "cannot be checked: %s", error.code != ERR_OK ? error.text : err_text(err));
+    }
+}
