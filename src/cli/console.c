@@ -9,6 +9,7 @@
 #include "cli/access/admin_login.h"
 #include "cli/output/shown_print.h"
 #include "server/authority.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 
@@ -19,7 +20,7 @@ enum { STATUS_MS = 2000 };
 static enum err read_flagged(
     struct console *console, const char *path, struct buffer *out, struct error *error)
 {
-    return path != NULL ? data_dir_read_path(console->env, path, out, error) : ERR_OK;
+    return path != NULL ? key_file_read(console->env, path, out, error) : ERR_OK;
 }
 
 /* The administrator's certificate that a founding server keeps; elsewhere the authority's key,
@@ -252,6 +253,13 @@ static enum err explain(struct console *console, enum err err, struct error *err
 enum err console_propose(struct console *console, uint32_t kind, struct bytes body,
     struct console_outcome *out_outcome, struct error *error)
 {
+    return console_propose_caused(console, kind, body, 0, out_outcome, error);
+}
+
+enum err console_propose_caused(struct console *console, uint32_t kind, struct bytes body,
+    uint64_t cause, struct console_outcome *out_outcome, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer causes = {.size_max = ENTRY_HEADER_MAX};
     struct proposing proposing = {
         .proposal = {.kind = kind,
             .body = body,
@@ -259,10 +267,15 @@ enum err console_propose(struct console *console, uint32_t kind, struct bytes bo
             .on_done = on_proposed},
         .console = console,
     };
-    enum err err;
+    enum err err = cause != 0
+                       ? causes_encode(&(struct causes){.indices = {cause}, .count = 1}, &causes)
+                       : ERR_OK;
 
+    proposing.proposal.causes = buffer_bytes(&causes);
     client_make_id(console->env, &proposing.proposal.id);
-    err = client_propose(console->client, &proposing.proposal);
+    if (err == ERR_OK) {
+        err = client_propose(console->client, &proposing.proposal);
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }

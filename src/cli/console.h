@@ -53,6 +53,10 @@ void console_close(struct console *console);
 MUST_USE enum err console_propose(struct console *console, uint32_t kind, struct bytes body,
     struct console_outcome *out_outcome, struct error *error);
 
+/* The same with the entry `cause` in its header; 0: none. */
+MUST_USE enum err console_propose_caused(struct console *console, uint32_t kind, struct bytes body,
+    uint64_t cause, struct console_outcome *out_outcome, struct error *error);
+
 /* Propose changes of objects and wait until they are made. */
 MUST_USE enum err console_write(struct console *console, const struct operation *operations,
     uint32_t count, struct console_outcome *out_outcome, struct error *error);

@@ -575,7 +575,7 @@ static enum err propose_purge(struct console *console, uint64_t index, struct by
         return err;
     }
     purge.has_taken = level >= LEVEL_ORIGINS && taken.size > 0 && taken.size < TAKEN_MAX;
-    err = console_entries_purge(console, &purge, out_outcome, error);
+    err = console_entries_purge(console, &purge, 0, out_outcome, error);
     error_prefix(error, "entry %" PRIu64, index);
     return err;
 }

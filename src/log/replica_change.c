@@ -10,6 +10,8 @@
  * Were it to crash with the entry in its log alone, it could not stand for election, and of two
  * servers the other could not win one (thesis 4.2.2).
  *
+ * Catching up appends nothing, so it yields to other changes. The learner stays and asks again.
+ *
  * A change that loses its leader is answered with ERR_LEADERSHIP_LOST: its entry may still be
  * committed by the next one, so who asked looks at the members again.
  */
@@ -21,6 +23,8 @@
 #include "base/check.h"
 #include "log/health/replica_health.h"
 #include "log/replica_propose.h"
+
+enum { UNREACHABLE_MS = 10000 };
 
 enum change_phase {
     CHANGE_NONE,
@@ -51,11 +55,20 @@ static void finish(struct replica *replica, enum err err, const char *text)
 void replica_change_answer(struct replica *replica)
 {
     struct replica_change *change = replica->change;
-    struct error error = replica->change_error;
+    struct replica_change *displaced = replica->displaced;
+    struct error error = replica->change_error, busy = {0};
+    const bool is_over = replica->is_change_over;
 
-    if (replica->is_change_over) {
+    replica->displaced = NULL;
+    if (is_over) {
         replica->change = NULL;
         replica->is_change_over = false;
+    }
+    if (displaced != NULL) {
+        error_set(&busy, ERR_BUSY, "another change of the members goes first");
+        displaced->on_done(displaced, &busy);
+    }
+    if (is_over) {
         change->on_done(change, &error);
     }
 }
@@ -97,6 +110,22 @@ static void start_catching_up(struct replica *replica)
     consensus_watch(replica->consensus, replica->change->id);
 }
 
+static void check_reachable(struct replica *replica)
+{
+    const struct replica_change *change = replica->change;
+    const uint64_t now_ms = env_now_ms(replica->env);
+    struct error error = {0};
+
+    if (peers_is_up(replica->peers, change->id)) {
+        replica->learner_seen_ms = now_ms;
+    } else if (now_ms - replica->learner_seen_ms >= UNREACHABLE_MS) {
+        error_set(&error, ERR_CONNECTION,
+            "the leader cannot connect to server %llu at %s: check the firewall and --advertise",
+            (unsigned long long)change->id, change->address);
+        finish(replica, error.code, error.text);
+    }
+}
+
 static void advance_catching_up(struct replica *replica)
 {
     struct replica_change *change = replica->change;
@@ -108,6 +137,7 @@ static void advance_catching_up(struct replica *replica)
         break;
     case CONSENSUS_STALLED:
         start_catching_up(replica); /* Until the change's own time is up. */
+        check_reachable(replica);
         break;
     case CONSENSUS_CAUGHT_UP:
         consensus_unwatch(replica->consensus);
@@ -118,6 +148,7 @@ static void advance_catching_up(struct replica *replica)
         }
         break;
     default:
+        check_reachable(replica);
         break;
     }
 }
@@ -190,6 +221,7 @@ static enum err begin_add(struct replica *replica, struct replica_change *change
 {
     const struct member *member = members_find(consensus_members(replica->consensus), change->id);
 
+    replica->learner_seen_ms = env_now_ms(replica->env);
     if (member == NULL) {
         change->phase = CHANGE_ADDING;
         return append_member(replica, change->id, change->address, false);
@@ -242,6 +274,22 @@ static enum err begin_transfer(struct replica *replica, struct replica_change *c
     return err;
 }
 
+/* Free the slot for `next` if it only waits for a learner. Among new servers, one that is reachable
+ * keeps it. */
+static void displace_catch_up(struct replica *replica, const struct replica_change *next)
+{
+    struct replica_change *current = replica->change;
+
+    if (current == NULL || current->phase != CHANGE_CATCHING_UP || replica->is_change_over ||
+        replica->displaced != NULL ||
+        (next->kind == REPLICA_ADD && peers_is_up(replica->peers, current->id))) {
+        return;
+    }
+    consensus_unwatch(replica->consensus);
+    replica->displaced = current;
+    replica->change = NULL;
+}
+
 enum err replica_change(struct replica *replica, struct replica_change *change)
 {
     enum err err;
@@ -252,6 +300,7 @@ enum err replica_change(struct replica *replica, struct replica_change *change)
     if (!replica->is_started || replica->role != REPLICA_LEADER) {
         return ERR_NOT_LEADER;
     }
+    displace_catch_up(replica, change);
     if (replica->change != NULL || consensus_is_changing(replica->consensus) ||
         consensus_is_transferring(replica->consensus)) {
         return ERR_BUSY;

@@ -222,6 +222,7 @@ struct replica {
     uint64_t uncommitted_bytes; /* Proposed here in this term and not applied yet. */
     uint64_t growth_pending;    /* Sum of the `growth` of all proposals. */
     uint64_t request_next;      /* Random at first; replica_read.c takes numbers too. */
+    uint64_t erasure_index;     /* On a leader: no later entry is a purge or a redaction. */
     uint32_t proposals_count;
     uint64_t proposals_total;
 
@@ -241,6 +242,8 @@ struct replica {
     struct replica_change *change;
     bool is_change_over; /* It is answered at the end of this turn, with change_error. */
     struct error change_error;
+    struct replica_change *displaced; /* Answered with ERR_BUSY at the end of this turn. */
+    uint64_t learner_seen_ms;         /* When the server that is being added was last connected. */
 
     /* replica_history.c */
     struct history_fetch history;
@@ -269,15 +272,6 @@ void replica_on_peer_up(void *data, uint64_t id);
 
 /* -- replica_receive.c -- */
 void replica_on_frame(void *data, uint64_t id, struct frame *frame);
-
-/* -- replica_space.c -- */
-/* Follower: whether to store these entries; if not they are dropped, and sent again. */
-bool replica_space_accepts(
-    struct replica *replica, const struct message_append *append, const struct run *run);
-/* Follower: whether a full disk keeps it from reaching entry `index`. */
-bool replica_space_blocks(const struct replica *replica, uint64_t index);
-/* Leader: whether enough followers have disk space to commit new commands. */
-bool replica_space_has_majority(const struct replica *replica);
 
 /* -- replica_send.c -- */
 void replica_send_message(struct replica *replica, const struct consensus_message *message);

@@ -20,6 +20,8 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/pack.h"
+#include "log/replica_space.h"
 
 /* A large command is not repeated while a link of 1 Mbit/s may still be carrying it. */
 enum { SLOW_LINK_BYTES_PER_MS = 125 };
@@ -326,6 +328,26 @@ static enum err admit(struct replica *replica, struct proposal *proposal, uint32
     return ERR_OK;
 }
 
+/* A redaction's replacements repeat the rest of each entry, so they would bring back what a later
+ * erasure has removed. Its cause is the last entry that its plan has seen. The refusal must precede
+ * the log, which would otherwise keep those replacements. */
+static enum err check_redaction(const struct replica *replica, const struct proposal *proposal)
+{
+    struct pack_reader reader;
+    uint64_t planned;
+
+    if (proposal->kind != COMMAND_REDACTION) {
+        return ERR_OK;
+    }
+    pack_reader_init(&reader, proposal->causes);
+    (void)pack_read_array(&reader, UINT32_MAX);
+    if (pack_read_array(&reader, ENTRY_CAUSES_MAX) == 0) {
+        return ERR_OK;
+    }
+    planned = pack_read_uint(&reader, UINT64_MAX);
+    return planned < replica->erasure_index ? ERR_CONFLICT : ERR_OK;
+}
+
 /* As the leader, take in a proposal whose link is in no list. */
 static enum err lead(struct replica *replica, struct proposal *proposal)
 {
@@ -360,6 +382,9 @@ static enum err lead(struct replica *replica, struct proposal *proposal)
     note_since(replica, proposal);
     err = judge_age(replica, proposal, now_ms);
     if (err == ERR_OK) {
+        err = check_redaction(replica, proposal);
+    }
+    if (err == ERR_OK) {
         err = admit(replica, proposal, parts.operations, &growth, &replacement);
     }
     if (err != ERR_OK) {
@@ -370,13 +395,17 @@ static enum err lead(struct replica *replica, struct proposal *proposal)
         entry_body_hash(body, parts.body_hash);
     }
     err = append(replica, proposal, body, &parts, now_ms);
-    if (err == ERR_OK) {
-        proposal->growth = growth;
-        replica->growth_pending += growth;
-        list_remove(&proposal->link);
-        list_push_back(&replica->opened, &proposal->link);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err;
+    if (proposal->kind == COMMAND_PURGE || proposal->kind == COMMAND_REDACTION) {
+        replica->erasure_index = consensus_next_index(replica->consensus) + proposal->index;
+    }
+    proposal->growth = growth;
+    replica->growth_pending += growth;
+    list_remove(&proposal->link);
+    list_push_back(&replica->opened, &proposal->link);
+    return ERR_OK;
 }
 
 /* -- Away -------------------------------------------------------------------------------------- */
@@ -606,6 +635,7 @@ void replica_propose_lead(struct replica *replica)
 
     inflight_deinit(&replica->inflight);
     replica->uncommitted_bytes = 0;
+    replica->erasure_index = last;
     for (uint64_t index = replica->applied + 1; index <= last; index++) {
         uint32_t position;
         struct entry entry;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "log/replica_space.h"
 
 /* A follower that asked for an index. */
 struct remote_read {

@@ -11,6 +11,7 @@
 #include "log/replica_image.h"
 #include "log/replica_propose.h"
 #include "log/replica_read.h"
+#include "log/replica_space.h"
 
 /* -- Entries ----------------------------------------------------------------------------------- */
 

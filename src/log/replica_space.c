@@ -4,7 +4,7 @@
  * over to a voter that has space. If a majority is full, the leader refuses commands while the
  * journals still have room for elections, so that reads keep working, even across restarts.
  */
-#include "log/replica_impl.h"
+#include "log/replica_space.h"
 
 /* Whether a new leader may be waiting for these entries. It serves no reads until its barrier entry
  * and all earlier entries are committed. */

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`reckon redact` succeeds only if no server has the value, and otherwise names the servers."""
 
+import fcntl
 import os
 import subprocess
 import sys
@@ -26,8 +27,8 @@ def redact(group, number, *flags):
          group.address(number), *flags], input=VALUE, text=True, capture_output=True, check=False)
 
 
-def has_value(group, number):
-    return subprocess.run(["grep", "-rqF", VALUE, group.data(number)], check=False).returncode == 0
+def has_value(group, number, value=VALUE):
+    return subprocess.run(["grep", "-rqF", value, group.data(number)], check=False).returncode == 0
 
 
 def find_entry(group, name):
@@ -96,7 +97,47 @@ def trimmed_server(group):
     expect(done.returncode == 1 and "nothing was erased: server 2" in done.stderr, done)
 
 
-CASES = [trimmed_server, unwritable_queue, fetching_server]
+def two_at_once(group):
+    """Two commands plan on the same entries while nothing can be committed."""
+    values = [VALUE, "the-other-leaked-password"]
+    group.begin(2)
+    group.ask(1, "POST", MAPS, {"metadata": {"name": "app"}, "data": dict(zip("ab", values))})
+    with group.connect() as client:
+        revision = client.get(MAPS)["metadata"]["resourceVersion"]
+    group.ask(1, "DELETE", MAPS + "/app")
+    commands = []
+    for number, value in enumerate(values, 1):
+        # The command flushes its plan before it commits, and a full pipe holds it there.
+        reading, writing = os.pipe()
+        os.write(writing, b"\n" * fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ))
+        command = subprocess.Popen(
+            ["stdbuf", "-oL", group.reckon, "redact", "--value-stdin", "--yes", "--timeout", "60",
+             "--data", group.data(number)], stdin=subprocess.PIPE, stdout=writing, stderr=writing)
+        os.close(writing)
+        command.stdin.write(value.encode())
+        command.stdin.close()
+        wait_for("the command has planned", lambda pid=command.pid: is_writing_output(pid))
+        commands.append((command, reading))
+    outputs = []
+    for command, reading in commands:
+        with open(reading, encoding="utf-8") as pipe:
+            outputs.append(pipe.read().strip())
+        expect(command.wait() == 0, outputs)
+    expect("Searching again" in outputs[1], outputs)
+    for number in 1, 2:
+        wait_for("the past is readable",
+                 lambda n=number: group.ask(n, "GET", f"/at/{revision}{MAPS}/app")[0] == 200)
+        past = group.ask(number, "GET", f"/at/{revision}{MAPS}/app")[1]
+        expect(past.count("RedactedByReckon") == 2 and "leaked" not in past, past)
+        expect(not any(has_value(group, number, value) for value in values), "no file has a value")
+
+
+def is_writing_output(pid):
+    with open(f"/proc/{pid}/wchan", encoding="ascii") as file:
+        return "pipe_write" in file.read()
+
+
+CASES = [trimmed_server, unwritable_queue, fetching_server, two_at_once]
 
 
 def main():

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -275,6 +276,53 @@ static void a_server_that_never_comes_does_not_block_the_others(void **cmocka_st
     assert_int_equal(voters_of(rig_leader(&rig)), 4);
 }
 
+static void begin_adding(struct rig_server *leader, struct rig_change *request, uint64_t id)
+{
+    assert_int_equal(
+        rig_change(leader, request, REPLICA_ADD, id, rig.servers[id - 1].address), ERR_OK);
+    rig_run_ms(&rig, 200);
+    assert_int_equal(request->answers, 0);
+}
+
+static void an_unreachable_learner_yields_to_every_other_change(void **cmocka_state)
+{
+    static const enum replica_change_kind kinds[] = {REPLICA_ADD, REPLICA_TRANSFER, REPLICA_REMOVE};
+    struct rig_change waiting, request;
+
+    (void)cmocka_state;
+    start(3);
+    rig_commit(rig_leader(&rig), 1);
+    rig_start(&rig.servers[3], 0);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        struct rig_server *leader = rig_leader(&rig);
+        const uint64_t id = kinds[i] == REPLICA_REMOVE ? 5 : 4;
+
+        rig_run_ms(&rig, 300);
+        begin_adding(leader, &waiting, 5);
+        assert_int_equal(
+            rig_change(leader, &request, kinds[i], id, rig.servers[id - 1].address), ERR_OK);
+        rig_wait_change(&rig, &request);
+        assert_int_equal(request.error.code, ERR_OK);
+        assert_int_equal(waiting.answers, 1);
+        assert_int_equal(waiting.error.code, ERR_BUSY);
+    }
+    assert_int_equal(rig_status(rig_leader(&rig)).members_count, 4);
+}
+
+static void an_unreachable_learner_is_told_so(void **cmocka_state)
+{
+    struct rig_change request;
+
+    (void)cmocka_state;
+    start(3);
+    rig_commit(rig_leader(&rig), 1);
+    begin_adding(rig_leader(&rig), &request, 5);
+    rig_run_ms(&rig, 11000);
+    assert_int_equal(request.answers, 1);
+    assert_int_equal(request.error.code, ERR_CONNECTION);
+    assert_non_null(strstr(request.error.text, rig.servers[4].address));
+}
+
 static void what_cannot_be_done_is_refused(void **cmocka_state)
 {
     struct rig_server *leader;
@@ -374,6 +422,8 @@ int main(void)
         FIVE(proposals_during_a_transfer_are_committed_once),
         FIVE(a_dead_member_is_replaced),
         FIVE(a_server_that_never_comes_does_not_block_the_others),
+        FIVE(an_unreachable_learner_yields_to_every_other_change),
+        FIVE(an_unreachable_learner_is_told_so),
         FIVE(what_cannot_be_done_is_refused),
         FIVE(members_that_were_archived_can_be_changed_after_a_restart),
         FIVE(who_was_away_follows_a_leader_that_joined_meanwhile),

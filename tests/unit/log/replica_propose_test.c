@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
+#include "log/client.h"
 #include "sim/puppet.h"
 #include "support/register_machine.h"
 
@@ -366,6 +368,90 @@ static void proposals_wait_out_a_leaderless_time(void **cmocka_state)
     }
 }
 
+static void on_erased(
+    struct proposal *base, enum err result, bool is_committed, uint64_t index, uint64_t revision)
+{
+    struct rig_proposal *proposal = LIST_ITEM(base, struct rig_proposal, proposal);
+
+    (void)revision;
+    proposal->answers++;
+    proposal->result = is_committed ? ERR_OK : result;
+    proposal->index = index;
+}
+
+/* Propose an erasure that was planned up to the entry `planned`, or that does not say. */
+static void erase(
+    struct rig_server *server, struct rig_proposal *proposal, uint32_t kind, uint64_t planned)
+{
+    static const uint8_t body[ENTRY_SALT_SIZE + 2] = {[ENTRY_SALT_SIZE] = 0x90, 0x90};
+    AUTO(buffer_deinit) struct buffer actor = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer causes = {.size_max = ENTRY_HEADER_MAX};
+
+    assert_int_equal(actor_encode(&(struct actor){0}, &actor), ERR_OK);
+    assert_int_equal(
+        causes_encode(&(struct causes){.indices = {planned}, .count = planned != 0}, &causes),
+        ERR_OK);
+    *proposal = (struct rig_proposal){.proposal = {.kind = kind,
+                                          .actor = buffer_bytes(&actor),
+                                          .causes = buffer_bytes(&causes),
+                                          .body = bytes_of(body, sizeof body),
+                                          .on_done = on_erased}};
+    client_make_id(env_sim_host_env(server->host), &proposal->proposal.id);
+    proposal->result = replica_propose(server->replica, &proposal->proposal);
+    proposal->answers = proposal->result != ERR_OK;
+}
+
+static enum err result_of(struct rig_proposal *proposal)
+{
+    rig_wait_answer(&rig, proposal);
+    return proposal->result;
+}
+
+static void a_redaction_is_refused_after_an_erasure_that_it_has_not_seen(void **cmocka_state)
+{
+    static const uint32_t kinds[] = {COMMAND_REDACTION, COMMAND_PURGE};
+    struct rig_server *leader = rig_leader(&rig);
+    struct rig_proposal first, second;
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        uint64_t planned;
+
+        rig_commit(leader, 2 * i);
+        planned = rig_status(leader).applied_index;
+        rig_commit(leader, 2 * i + 1); /* Other entries do not matter. */
+        erase(leader, &first, kinds[i], planned);
+        erase(i == 0 ? leader : follower_of(leader), &second, COMMAND_REDACTION, planned);
+        assert_int_equal(result_of(&first), ERR_OK);
+        assert_int_equal(result_of(&second), ERR_CONFLICT);
+        assert_int_equal(rig_status(leader).last_index, first.index);
+        erase(leader, &second, COMMAND_REDACTION, first.index);
+        assert_int_equal(result_of(&second), ERR_OK);
+    }
+    erase(leader, &first, COMMAND_REDACTION, 0); /* From an older command. */
+    assert_int_equal(result_of(&first), ERR_OK);
+}
+
+static void a_new_leader_refuses_a_redaction_that_was_planned_before(void **cmocka_state)
+{
+    struct rig_server *leader = rig_leader(&rig);
+    struct rig_proposal first, second;
+    uint64_t planned;
+
+    (void)cmocka_state;
+    rig_commit(leader, 1);
+    planned = rig_status(leader).applied_index;
+    erase(leader, &first, COMMAND_REDACTION, planned);
+    assert_int_equal(result_of(&first), ERR_OK);
+    rig_crash(leader, ENV_SIM_KILLED);
+    leader = rig_leader(&rig);
+    erase(leader, &second, COMMAND_REDACTION, planned);
+    assert_int_equal(result_of(&second), ERR_CONFLICT);
+    rig_commit(leader, 2);
+    erase(leader, &second, COMMAND_REDACTION, rig_status(leader).applied_index);
+    assert_int_equal(result_of(&second), ERR_OK);
+}
+
 #define THREE(test) cmocka_unit_test_setup_teardown(test, setup_three, teardown)
 #define PUPPETS(test) cmocka_unit_test_setup_teardown(test, setup_puppets, teardown)
 
@@ -386,6 +472,8 @@ int main(void)
         THREE(a_heartbeat_waits_out_a_leaderless_time),
         THREE(a_body_that_is_none_is_refused_at_once),
         THREE(proposals_wait_out_a_leaderless_time),
+        THREE(a_redaction_is_refused_after_an_erasure_that_it_has_not_seen),
+        THREE(a_new_leader_refuses_a_redaction_that_was_planned_before),
         PUPPETS(a_proposal_that_nobody_can_commit_times_out),
     };
 

@@ -83,7 +83,7 @@ enum err console_entries_level(struct console *console, unsigned *out_level, str
     return console_query_ask(console, &query, on_level, out_level, error);
 }
 
-enum err console_entries_purge(struct console *console, const struct purge *purge,
+enum err console_entries_purge(struct console *console, const struct purge *purge, uint64_t planned,
     struct console_outcome *out_outcome, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
@@ -99,8 +99,8 @@ enum err console_entries_purge(struct console *console, const struct purge *purg
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = console_propose(console, purge->has_taken ? COMMAND_REDACTION : COMMAND_PURGE,
-        buffer_bytes(&body), out_outcome, error);
+    err = console_propose_caused(console, purge->has_taken ? COMMAND_REDACTION : COMMAND_PURGE,
+        buffer_bytes(&body), planned, out_outcome, error);
     return err == ERR_OK && out_outcome->result != ERR_OK
                ? error_set(error, out_outcome->result, "%s", err_text(out_outcome->result))
                : err;

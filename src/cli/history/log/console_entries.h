@@ -25,9 +25,10 @@ MUST_USE enum err console_entries_level(
 
 /*
  * Make every server permanently erase the bodies of these entries. Any outcome other than ERR_OK is
- * an error.
+ * an error. With replacements, `planned` is the last entry that they take into account, and else 0.
+ * ERR_CONFLICT: nothing was logged, because a later entry may be another purge or redaction.
  */
 MUST_USE enum err console_entries_purge(struct console *console, const struct purge *purge,
-    struct console_outcome *out_outcome, struct error *error);
+    uint64_t planned, struct console_outcome *out_outcome, struct error *error);
 
 #endif

@@ -21,6 +21,7 @@
 #include "cli/number_text.h"
 #include "cli/recovery/backup_flags.h"
 #include "history/query/query_question.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
 #include "state/level.h"
@@ -28,6 +29,7 @@
 enum {
     VALUE_MAX = 1 << 20,
     ROUND_SIZE_MAX = 64 << 20,
+    CONFLICTS_MAX = 16,
     ROUND_SHARE = 4,       /* A round takes at most this part of the memory budget. */
     OLD_ENTRIES_MAX = 8000 /* Servers before 0.6.0 drop purges that overflow their queue. */
 };
@@ -177,8 +179,9 @@ static enum err connect_to_longest_history(
     return console_open(&redacting->console, &redacting->redirected, &redacting->error);
 }
 
-/* If two commands plan on the same log, each one's replacements keep the other's values. The lock
- * is on an existing file, so that it works on a full disk. Only another holder is a failure. */
+/* The leader orders redactions of the log, but not those of the backup, and not before 0.9.0. The
+ * lock is on an existing file, so that it works on a full disk. Only another holder is a failure.
+ */
 static enum err lock_data_dir(struct redacting *redacting, const char *dir)
 {
     char path[PATH_MAX];
@@ -223,7 +226,7 @@ static enum err load_keys(struct redacting *redacting, const struct arguments *a
     seal_keys_init(&redacting->roots, NULL);
     seal_keys_init(&redacting->keys, &redacting->roots);
     if (arguments->seal_key != NULL) {
-        err = data_dir_read_path(env, arguments->seal_key, &text, error);
+        err = key_file_read(env, arguments->seal_key, &text, error);
         return err == ERR_OK ? seal_file_decode(buffer_bytes(&text), &redacting->roots, error)
                              : err;
     }
@@ -286,13 +289,14 @@ static enum err plan_again(struct redacting *redacting)
 /* After ERR_BUSY, let the server finish the earlier redaction, and plan again. */
 static enum err await_earlier(struct redacting *redacting, enum err err)
 {
-    if (err != ERR_BUSY) {
-        return err;
+    for (unsigned i = 0; err == ERR_BUSY && i < CONFLICTS_MAX; i++) {
+        fprintf(stderr, "Waiting for the server to finish an earlier redaction.\n");
+        if (!redact_command_await(&redacting->redaction, &redacting->console, true)) {
+            return err;
+        }
+        err = plan_again(redacting);
     }
-    fprintf(stderr, "Waiting for the server to finish an earlier redaction.\n");
-    return redact_command_await(&redacting->redaction, &redacting->console, true)
-               ? plan_again(redacting)
-               : err;
+    return err;
 }
 
 static size_t round_size(void)
@@ -371,23 +375,47 @@ static enum err check_servers(struct redacting *redacting)
         redaction->entries_total, OLD_ENTRIES_MAX);
 }
 
-static enum err next_round(struct redacting *redacting)
+static enum err plan_rest(struct redacting *redacting)
 {
-    struct redaction *redaction = &redacting->redaction;
-    enum err err;
+    enum err err = await_earlier(redacting, plan_again(redacting));
 
-    if (!redact_command_await(redaction, &redacting->console, false)) {
-        return error_set(&redacting->error, ERR_TIMEOUT, "the server makes no progress");
-    }
-    err = await_earlier(redacting, plan_again(redacting));
     if (err != ERR_OK) {
         return err;
     }
-    if (redact_command_count(redaction, REDACTION_LIVE) > 0) {
+    if (redact_command_count(&redacting->redaction, REDACTION_LIVE) > 0) {
         return error_set(&redacting->error, ERR_INVALID, "a live object has the value again");
     }
-    printf("%" PRIu64 " entries remain\n", redaction->entries_total);
-    return redact_command_commit(redaction, &redacting->console, false, &redacting->error);
+    printf("%" PRIu64 " entries remain\n", redacting->redaction.entries_total);
+    return ERR_OK;
+}
+
+static enum err commit_round(struct redacting *redacting)
+{
+    for (unsigned i = 0; i < CONFLICTS_MAX; i++) {
+        enum err err = redact_command_commit(
+            &redacting->redaction, &redacting->console, false, &redacting->error);
+
+        if (err != ERR_CONFLICT) {
+            return err;
+        }
+        fprintf(stderr, "Searching again, because of another redaction or a new leader.\n");
+        err = plan_rest(redacting);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return error_set(&redacting->error, ERR_CONFLICT, "other redactions went first every time");
+}
+
+static enum err next_round(struct redacting *redacting)
+{
+    enum err err;
+
+    if (!redact_command_await(&redacting->redaction, &redacting->console, false)) {
+        return error_set(&redacting->error, ERR_TIMEOUT, "the server makes no progress");
+    }
+    err = plan_rest(redacting);
+    return err == ERR_OK ? commit_round(redacting) : err;
 }
 
 static enum err await_servers(struct redacting *redacting)
@@ -419,7 +447,7 @@ static enum exit_code fail(struct redacting *redacting, const struct arguments *
 static enum err erase(struct redacting *redacting)
 {
     const struct redaction *redaction = &redacting->redaction;
-    enum err err = redact_command_commit(redaction, &redacting->console, false, &redacting->error);
+    enum err err = commit_round(redacting);
 
     while (err == ERR_OK && redaction->unlisted > 0) {
         err = next_round(redacting);

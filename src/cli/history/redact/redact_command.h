@@ -26,7 +26,8 @@ void redact_command_print_recipients(
 
 /*
  * Commit the plan's current round, in as many log entries as it needs. A dry run builds and checks
- * the same entries, and proposes none.
+ * the same entries, and proposes none. ERR_CONFLICT: the log has another erasure, or a new leader,
+ * since the plan was made, and the rest must be planned again.
  */
 MUST_USE enum err redact_command_commit(const struct redaction *redaction, struct console *console,
     bool is_dry_run, struct error *error);

@@ -20,6 +20,7 @@ enum {
 struct commit {
     struct console *console;
     bool is_dry_run;
+    uint64_t planned; /* The last entry that the plan has seen, or that it has committed. */
     struct error *error;
 };
 
@@ -29,7 +30,7 @@ static enum err fail_to_encode(const struct commit *commit, enum err err)
 }
 
 /* Commit one redaction entry that purges as many log entries as fit, and advance `*next`. */
-static enum err purge_batch(const struct commit *commit, const struct buffer *all, size_t *next)
+static enum err purge_batch(struct commit *commit, const struct buffer *all, size_t *next)
 {
     const struct redaction_entry *entries = (const void *)all->base;
     size_t count = all->size / sizeof *entries, first = *next, size = 0;
@@ -51,8 +52,9 @@ static enum err purge_batch(const struct commit *commit, const struct buffer *al
         err = purge_encode(&purge, &body);
         return err == ERR_OK ? err : fail_to_encode(commit, err);
     }
-    err = console_entries_purge(commit->console, &purge, &outcome, commit->error);
+    err = console_entries_purge(commit->console, &purge, commit->planned, &outcome, commit->error);
     if (err == ERR_OK) {
+        commit->planned = outcome.index;
         printf("redaction committed as entry %" PRIu64
                "; every server will erase the values from %" PRIu32 " entries\n",
             outcome.index, purge.count);
@@ -91,7 +93,10 @@ static enum err mask_batch(
 enum err redact_command_commit(const struct redaction *redaction, struct console *console,
     bool is_dry_run, struct error *error)
 {
-    const struct commit commit = {.console = console, .is_dry_run = is_dry_run, .error = error};
+    struct commit commit = {.console = console,
+        .is_dry_run = is_dry_run,
+        .planned = redaction->options.log->last_index,
+        .error = error};
     const struct tombstone_mask *masks = (const void *)redaction->masks.base;
     size_t count = redaction->masks.size / sizeof *masks;
     enum err err = ERR_OK;
