@@ -79,6 +79,7 @@ foreach(form single member)
     e2e_test(damage_${form} damage/matrix ${form})
 endforeach()
 e2e_test(damage_losses damage/losses)
+e2e_test(damage_full_backup damage/full_backup)
 # Sick servers: crashes in a copy of reckon that has bugs, and hung disks.
 add_executable(reckon_buggy ${PROJECT_SOURCE_DIR}/src/cli/main.c availability/injected_crashes.c)
 target_link_libraries(reckon_buggy PRIVATE cli)

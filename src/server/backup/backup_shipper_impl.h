@@ -65,12 +65,16 @@ struct backup_snapshots {
     size_t offset;           /* Where the next object to upload starts in `objects`. */
     uint64_t position;       /* The number of the next object to upload. */
     uint64_t copied_ms;
-    bool wants_oldest;   /* The log waits for a copy of the oldest retained state. */
-    bool is_oldest;      /* That is being copied. */
-    uint64_t cleanup_ms; /* When retention runs next. */
-    uint64_t expected;   /* The entry that must be restorable before retention deletes anything. */
-    uint64_t cutoff_ms;  /* Retention keeps every point since then. */
-    bool is_intact;      /* The entry `expected` can be restored. */
+    uint64_t progress_ms; /* When the upload last advanced, or the copy was made. */
+    uint64_t progress;    /* `position` at that time. */
+    bool wants_oldest;    /* The log waits for a copy of the oldest retained state. */
+    bool is_oldest;       /* That is being copied. */
+    uint64_t cleanup_ms;  /* When retention runs next. */
+    uint64_t cleaned_ms;  /* When it last ended. */
+    bool is_abandoning;   /* It also deletes the uploaded parts of `name`. */
+    uint64_t expected;    /* The entry that must be restorable before retention deletes anything. */
+    uint64_t cutoff_ms;   /* Retention keeps every point since then. */
+    bool is_intact;       /* The entry `expected` can be restored. */
 };
 
 struct backup_shipper {

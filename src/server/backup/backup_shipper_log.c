@@ -160,6 +160,11 @@ static void on_uploaded(struct env_job *job)
         shipper->snapshot_wanted =
             log->erased > shipper->snapshot_wanted ? log->erased : shipper->snapshot_wanted;
     }
+    /* The new entries may fit without a second copy of the uploaded ones. */
+    if (log->task.result == ERR_NO_SPACE && log->is_closing) {
+        buffer_consume(&log->entries, log->sent);
+        log->sent = 0;
+    }
     if (log->task.result == ERR_PENDING ||
         !backup_task_finish(shipper, &log->task, log->task.result)) {
         shipper->behind_ms = log->first_ms != 0 ? log->first_ms : shipper->behind_ms;

@@ -199,7 +199,8 @@ static void on_copied(struct store_job *job, enum err result)
     snapshots->task.is_busy = false;
     snapshots->offset = 0;
     snapshots->position = 0;
-    snapshots->copied_ms = env_now_ms(shipper->options.env);
+    snapshots->progress = 0;
+    snapshots->copied_ms = snapshots->progress_ms = env_now_ms(shipper->options.env);
     if (shipper->log.task.failure.code == ERR_OK) {
         shipper->log.task.next_ms = 0;
     }
@@ -249,6 +250,10 @@ static void on_uploaded(struct env_job *job)
     struct backup_shipper *shipper = shipper_of(job);
     struct backup_snapshots *snapshots = &shipper->snapshots;
 
+    if (snapshots->position != snapshots->progress) {
+        snapshots->progress = snapshots->position;
+        snapshots->progress_ms = env_now_ms(shipper->options.env);
+    }
     if (backup_task_finish(shipper, &snapshots->task, snapshots->task.result)) {
         trace(TRACE_INFO, "backup", "uploaded a snapshot at entry %" PRIu64 " (%zu bytes)",
             snapshots->name.index, snapshots->objects.size);
@@ -262,11 +267,19 @@ static void on_uploaded(struct env_job *job)
 
 /* -- Retention --------------------------------------------------------------------------------- */
 
-static enum err on_name_expired(void *data, const char *name)
+/* The parts of an unfinished upload look like leftovers if a snapshot is dated later. */
+static enum err on_name_expired(void *data, const char *text)
 {
-    struct backup_task *task = data;
+    struct backup_snapshots *snapshots = data;
+    struct backup_task *task = &snapshots->task;
+    struct backup_name name;
 
-    return task->store->ops->remove(task->store, name, &task->error);
+    if (snapshots->objects.size > 0 && backup_name_parse(bytes_of_string(text), &name) == ERR_OK &&
+        name.kind == BACKUP_PART && name.index == snapshots->name.index &&
+        name.time_ms == snapshots->name.time_ms) {
+        return ERR_OK;
+    }
+    return task->store->ops->remove(task->store, text, &task->error);
 }
 
 static enum err load_history(
@@ -305,7 +318,7 @@ static void clean_up(struct env_job *job)
         backup_catalog_has_parts(&catalog, backup_history_snapshot(&history, NULL));
     if (snapshots->is_intact) {
         err = backup_catalog_expire(
-            &catalog, timeline, snapshots->cutoff_ms, now_ms, on_name_expired, task);
+            &catalog, timeline, snapshots->cutoff_ms, now_ms, on_name_expired, snapshots);
     }
     task->result = err;
 }
@@ -320,13 +333,114 @@ static void on_cleaned_up(struct env_job *job)
     if (result != ERR_OK && delay_ms > CLEANUP_RETRY_MS) {
         delay_ms = result == ERR_UNAVAILABLE ? 0 : CLEANUP_RETRY_MS;
     }
-    snapshots->cleanup_ms = env_now_ms(shipper->options.env) + delay_ms;
+    snapshots->cleaned_ms = env_now_ms(shipper->options.env);
+    snapshots->cleanup_ms = snapshots->cleaned_ms + delay_ms;
     if (backup_task_finish(shipper, &snapshots->task, result) && !snapshots->is_intact) {
         trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading them again",
             snapshots->task.store->options.url);
         shipper->has_lost_objects = true;
     }
 }
+
+static void set_cutoff(struct backup_shipper *shipper)
+{
+    struct env *env = shipper->options.env;
+
+    shipper->snapshots.cutoff_ms = running_time_cutoff(shipper->options.clock, env_now_ms(env),
+        env_wall_ms(env), shipper->options.settings.retention_ms);
+}
+
+/* -- Making room ------------------------------------------------------------------------------- */
+
+/* S3 has no status for a full bucket, so every refusal counts. */
+static bool is_refused(const struct backup_task *task)
+{
+    return task->failure.code != ERR_OK && task->failure.code != ERR_UNAVAILABLE;
+}
+
+static bool is_room_wanted(const struct backup_shipper *shipper)
+{
+    const uint64_t period_ms = backup_shipper_period_ms(shipper);
+
+    return (is_refused(&shipper->log.task) || is_refused(&shipper->snapshots.task)) &&
+           env_now_ms(shipper->options.env) - shipper->snapshots.cleaned_ms >=
+               (period_ms < CLEANUP_RETRY_MS ? period_ms : CLEANUP_RETRY_MS);
+}
+
+/* The snapshot object itself may have been stored although its upload failed. */
+static enum err remove_uploaded(struct backup_snapshots *snapshots)
+{
+    struct backup_task *task = &snapshots->task;
+    const uint64_t count = snapshots->position;
+    char text[BACKUP_NAME_SIZE];
+    enum err err;
+
+    backup_name_write(&snapshots->name, text);
+    err = task->store->ops->remove(task->store, text, &task->error);
+    for (uint64_t i = 0; err == ERR_OK && i < count; i++) {
+        const struct backup_name part = backup_name_part(&snapshots->name, i);
+
+        snapshots->offset = 0;
+        snapshots->position = 0;
+        backup_name_write(&part, text);
+        err = task->store->ops->remove(task->store, text, &task->error);
+    }
+    return err;
+}
+
+static void make_room(struct env_job *job)
+{
+    struct backup_snapshots *snapshots = &shipper_of(job)->snapshots;
+
+    /* A leader whose timeline was closed must not delete anything. */
+    if (snapshots->is_abandoning) {
+        snapshots->is_abandoning =
+            backup_fence_check(snapshots->task.store, snapshots->name.timeline,
+                &snapshots->task.error) == ERR_OK &&
+            remove_uploaded(snapshots) == ERR_OK;
+    }
+    clean_up(job);
+}
+
+/* The failure of the upload stays until one succeeds. */
+static void on_room_made(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    if (snapshots->task.result != ERR_OK && !backup_shipper_is_closed(shipper)) {
+        trace(TRACE_WARNING, "backup", "cannot apply retention: %s", snapshots->task.error.text);
+    }
+    if (snapshots->is_abandoning) {
+        buffer_deinit(&snapshots->objects);
+    }
+    snapshots->task.is_busy = false;
+    snapshots->task.error = (struct error){0};
+    snapshots->cleaned_ms = env_now_ms(shipper->options.env);
+}
+
+/* Retention normally waits for a snapshot that is due, which may itself wait for room. A copy that
+ * is stuck is given up, because the state may have become smaller since. */
+static void start_making_room(struct backup_shipper *shipper, uint64_t applied)
+{
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    snapshots->is_abandoning = snapshots->objects.size > 0 && !snapshots->is_oldest &&
+                               is_refused(&snapshots->task) &&
+                               env_now_ms(shipper->options.env) - snapshots->progress_ms >=
+                                   backup_shipper_period_ms(shipper);
+    if (snapshots->is_abandoning) {
+        shipper->snapshot_wanted = applied;
+    }
+    /* After a gap in the log, only the newest snapshot itself can be restored. */
+    snapshots->expected = shipper->snapshot_needed > shipper->snapshot_index
+                              ? shipper->snapshot_index
+                              : shipper->shipped;
+    set_cutoff(shipper);
+    backup_task_submit(&snapshots->task, make_room, on_room_made);
+}
+
+/* -- Scheduling -------------------------------------------------------------------------------- */
 
 static void start_copy(struct backup_shipper *shipper)
 {
@@ -357,7 +471,9 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
             snapshots->task.failure.code != ERR_OK)) {
         shipper->snapshot_wanted = status->applied_index;
     }
-    if (snapshots->objects.size > 0) {
+    if (is_room_wanted(shipper)) {
+        start_making_room(shipper, status->applied_index);
+    } else if (snapshots->objects.size > 0) {
         if (shipper->shipped >= snapshots->name.index ||
             env_now_ms(env) - snapshots->copied_ms >= LOG_WAIT_MS) {
             backup_task_submit(&snapshots->task, upload, on_uploaded);
@@ -365,8 +481,7 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
     } else if (!snapshots->wants_oldest && shipper->snapshot_wanted <= shipper->snapshot_index) {
         if (env_now_ms(env) >= snapshots->cleanup_ms) {
             snapshots->expected = shipper->shipped;
-            snapshots->cutoff_ms = running_time_cutoff(
-                shipper->options.clock, env_now_ms(env), wall_ms, settings->retention_ms);
+            set_cutoff(shipper);
             backup_task_submit(&snapshots->task, clean_up, on_cleaned_up);
         }
     } else if (!snapshots->wants_oldest && status->image_index < shipper->snapshot_wanted) {
