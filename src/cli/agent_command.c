@@ -18,6 +18,7 @@
 #include "cli/arguments.h"
 #include "cli/daemon/daemon_log.h"
 #include "cli/daemon/service_manager_linux.h"
+#include "cli/join_token.h"
 #include "cli/node/agent_lock_linux.h"
 #include "cli/node/node_removal.h"
 #include "security/pki.h"
@@ -128,18 +129,9 @@ static void on_shutdown_signal(void *data, int number)
 static enum err read_token(struct env *env, const struct arguments *arguments,
     struct buffer *out_text, struct error *error)
 {
-    enum err err = ERR_OK;
+    enum err err = join_token_read(env, arguments->token_file, arguments->join, out_text, error);
 
-    if (arguments->token_file != NULL) {
-        err = data_dir_read_path(env, arguments->token_file, out_text, error);
-        err = err == ERR_NOT_FOUND ? ERR_OK : err;
-    } else if (arguments->join != NULL) {
-        err = buffer_append(out_text, arguments->join, strlen(arguments->join));
-    }
-    while (err == ERR_OK && out_text->size > 0 && out_text->base[out_text->size - 1] <= ' ') {
-        out_text->size--;
-    }
-    return err == ERR_OK ? buffer_append(out_text, "", 1) : err;
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 /* Joining, a pull, the start of a pod: each needs more than a node does that stands still. */

@@ -32,6 +32,7 @@
 #include "log/archive_lmdb.h"
 #include "log/transfer/archive_import.h"
 #include "server/backup/backup_store.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
 
@@ -399,7 +400,7 @@ static enum err read_keys(struct env *env, const struct arguments *arguments, co
     enum err err = ERR_OK;
 
     if (arguments->seal_key != NULL) {
-        err = data_dir_read_path(env, arguments->seal_key, &text, error);
+        err = key_file_read(env, arguments->seal_key, &text, error);
         if (err == ERR_OK) {
             err = seal_file_decode(buffer_bytes(&text), keys, error);
             error_prefix(error, "%s", arguments->seal_key);

@@ -7,6 +7,7 @@
 #include "cli/console_query.h"
 #include "cli/history/fork/console_fork.h"
 #include "server/authority.h"
+#include "server/config/key_file.h"
 #include "server/join_record.h"
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
@@ -154,4 +155,27 @@ enum exit_code join_token_print(
     }
     printf("%s\n", text);
     return EXIT_CODE_OK;
+}
+
+/* A token has no white space, so a line break in it comes from a terminal or a mail program. */
+enum err join_token_read(
+    struct env *env, const char *path, const char *given, struct buffer *out, struct error *error)
+{
+    size_t size = out->size;
+    enum err err = path != NULL ? key_file_read(env, path, out, error) : ERR_OK;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (path == NULL && given != NULL && buffer_append(out, given, strlen(given)) != ERR_OK) {
+        return error_set(error, ERR_TOO_BIG, "the join token is too long");
+    }
+    for (size_t i = size; i < out->size; i++) {
+        if (out->base[i] > ' ') {
+            out->base[size++] = out->base[i];
+        }
+    }
+    out->size = size;
+    err = buffer_append(out, "", 1);
+    return err == ERR_OK ? err : error_set(error, err, "the join token is too long");
 }

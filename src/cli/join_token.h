@@ -24,4 +24,9 @@ MUST_USE enum err join_token_delete(
 enum exit_code join_token_print(
     const struct arguments *arguments, const char *resource, const char *words);
 
+/* Append the token in the file `path` or, if that is NULL, the token `given`, and a NUL. Both may
+ * be NULL. Errors as key_file_read(). */
+MUST_USE enum err join_token_read(
+    struct env *env, const char *path, const char *given, struct buffer *out, struct error *error);
+
 #endif

@@ -27,6 +27,7 @@
 #include "cli/daemon/service_manager_linux.h"
 #include "cli/history/fork/fork_world.h"
 #include "cli/history/incidents/incident_flags.h"
+#include "cli/join_token.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/setup/unit_paths_linux.h"
 #include "controllers/roster.h"
@@ -192,23 +193,6 @@ static enum err run_in(struct running *running, struct server_options *options)
             has_new_address ? "because the network is up" : "to repair the store");
         running->error = (struct error){0};
     }
-}
-
-/* The token from --join or the file of --token-file. */
-static enum err read_token(struct env *env, const struct arguments *arguments,
-    struct buffer *out_text, struct error *error)
-{
-    enum err err = ERR_OK;
-
-    if (arguments->token_file != NULL) {
-        err = data_dir_read_path(env, arguments->token_file, out_text, error);
-    } else {
-        err = buffer_append(out_text, arguments->join, strlen(arguments->join));
-    }
-    while (err == ERR_OK && out_text->size > 0 && out_text->base[out_text->size - 1] <= ' ') {
-        out_text->size--;
-    }
-    return err == ERR_OK ? buffer_append(out_text, "", 1) : err;
 }
 
 /* A follower that hears nothing for the length of an election holds one: a heartbeat that is late
@@ -505,7 +489,8 @@ static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
     }
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
     if (arguments->join != NULL || arguments->token_file != NULL) {
-        if (read_token(env, arguments, &token, &error) != ERR_OK) {
+        if (join_token_read(env, arguments->token_file, arguments->join, &token, &error) !=
+            ERR_OK) {
             return finish(arguments, &error);
         }
         options.token = (const char *)token.base;

@@ -64,18 +64,24 @@ static enum err add_root(struct bytes authority, struct seal_keys *keys, struct 
 enum err seal_file_decode(struct bytes text, struct seal_keys *keys, struct error *error)
 {
     struct bytes line;
+    unsigned number = 0;
     enum err err = ERR_OK;
 
     if (text_begins(text, "-----BEGIN")) {
         return add_root(text, keys, error);
     }
     while (err == ERR_OK && text_next(&text, '\n', &line)) {
+        number++;
         err = line.size > 0 ? read_line(line, keys) : ERR_OK;
     }
-    return err == ERR_OK
-               ? ERR_OK
-               : error_set(error, err, "%s",
-                     err == ERR_MALFORMED ? "the file contains no encryption keys" : err_text(err));
+    if (err == ERR_MALFORMED) {
+        return error_set(error, err,
+            "line %u is not an encryption key: expected 16 hexadecimal digits, a space and 128 "
+            "more, "
+            "as reckon encryption key prints them",
+            number);
+    }
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
 }
 
 /* Load the keys, and return the key file's content in `out_text`. */

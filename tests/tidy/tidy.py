@@ -65,7 +65,7 @@ MAY_INCLUDE = {
                  "agent/images/folder_linux", "server/adopt", "server/authority", "server/config",
                  "server/data_dir", "server/join_record", "server/recovery/removal_marker",
                  "server/seal_file"],
-    "ui": ["base", "schema", "api/client", "api/http", "api/route", "server/data_dir",
+    "ui": ["base", "schema", "api/client", "api/http", "api/route", "server/config/key_file",
            "server/oidc/oidc_fetch"],
     "cli": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",
             "agent", "server", "history", "takeover", "ui"],

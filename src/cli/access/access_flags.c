@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "schema/schema.h"
 #include "security/pki.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 #include "server/remote/admission_config.h"
 
 static bool read_ttl(const char *text, const char *fallback, uint64_t *out_ms)
@@ -132,7 +132,7 @@ static enum err load_proxy(struct env *env, const struct arguments *arguments, s
             "an authenticating proxy needs --requestheader-client-ca-file and "
             "--requestheader-username-headers");
     }
-    err = data_dir_read_path(env, proxy.ca_file, &ca, error);
+    err = key_file_read(env, proxy.ca_file, &ca, error);
     if (err != ERR_OK) {
         return err;
     }

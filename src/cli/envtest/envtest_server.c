@@ -8,7 +8,7 @@
 #include "base/trace.h"
 #include "cli/local/hollow.h"
 #include "cli/server_command.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 #include "server/remote/admission_config.h"
 
 #define DISABLED "dns,servicelb,local-storage"
@@ -42,7 +42,7 @@ static bool read_file(
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = PKI_PEM_SIZE_MAX};
 
-    if (path != NULL && data_dir_read_path(server->env, path, &text, error) != ERR_OK) {
+    if (path != NULL && key_file_read(server->env, path, &text, error) != ERR_OK) {
         return false;
     }
     if (text.size > 0) {

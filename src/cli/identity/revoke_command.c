@@ -16,6 +16,7 @@
 #include "security/token.h"
 #include "server/authority.h"
 #include "server/certificates.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 
@@ -109,18 +110,25 @@ static enum err read_config(const struct console *console, const struct doc *con
     return read_certificate(console, buffer_bytes(&pem), out_id, error);
 }
 
-static enum err read_text(const struct console *console, struct bytes text,
+/* A kubeconfig is parsed as it is, because its indentation matters. */
+static enum err read_file(const struct console *console, const char *path, struct bytes content,
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc config;
+    enum err err;
 
-    if (text_begins(text, "-----BEGIN")) {
-        return read_certificate(console, text, out_id, error);
+    if (doc_yaml_decode(content, &arena, &config, NULL) == ERR_OK && config.type == DOC_OBJECT) {
+        return read_config(console, &config, out_id, error);
     }
-    return doc_yaml_decode(text, &arena, &config, NULL) == ERR_OK && config.type == DOC_OBJECT
-               ? read_config(console, &config, out_id, error)
-               : read_token(text, out_id, error);
+    err = key_file_read_value(console->env, path, &text, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return text_begins(buffer_bytes(&text), "-----BEGIN")
+               ? read_certificate(console, buffer_bytes(&text), out_id, error)
+               : read_token(buffer_bytes(&text), out_id, error);
 }
 
 /* The operand is a credential ID, or a file with a certificate, token or kubeconfig. */
@@ -128,7 +136,6 @@ static enum err read_operand(struct console *console, const char *operand,
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer file = {.size_max = DATA_FILE_SIZE_MAX};
-    struct bytes text;
     enum err err = data_dir_read_path(console->env, operand, &file, error);
 
     if (err == ERR_NOT_FOUND) {
@@ -144,11 +151,7 @@ static enum err read_operand(struct console *console, const char *operand,
     if (err != ERR_OK) {
         return err;
     }
-    text = buffer_bytes(&file);
-    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
-        text.size--;
-    }
-    err = read_text(console, text, out_id, error);
+    err = read_file(console, operand, buffer_bytes(&file), out_id, error);
     error_prefix(error, "%s", operand);
     return err;
 }

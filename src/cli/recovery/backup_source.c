@@ -10,6 +10,7 @@
 #include "log/log_cursor.h"
 #include "security/pki.h"
 #include "server/backup/backup_files.h"
+#include "server/config/key_file.h"
 
 enum { RETRIES = 8 };
 
@@ -18,7 +19,7 @@ enum { RETRIES = 8 };
 static enum err read_key(struct backup_source *source, const char *path, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = data_dir_read_path(source->env, path, &text, error);
+    enum err err = key_file_read(source->env, path, &text, error);
 
     if (err != ERR_OK) {
         return err;

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "security/pki.h"
 #include "server/backup/backup_object.h"
+#include "server/config/key_file.h"
 
 enum { PAGE = 4096, MAGIC_SIZE = 16, FOOTER_SIZE = MAGIC_SIZE + 8, SECTION_MAX = 1 << 20 };
 
@@ -131,7 +132,7 @@ static enum err write_keys(struct env *env, const char *dir, const char *key_pat
     AUTO(pki_secret_deinit) struct buffer content = {.size_max = SECTION_MAX};
     AUTO(seal_key_destroy) struct seal_key *key = NULL;
     struct backup_snapshot snapshot;
-    enum err err = data_dir_read_path(env, key_path, &text, error);
+    enum err err = key_file_read(env, key_path, &text, error);
 
     if (err == ERR_OK) {
         err = backup_key_decode(buffer_bytes(&text), &key, error);

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "security/adopt/key_bundle.h"
 #include "security/jwt.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 
 struct source {
     struct env *env;
@@ -38,7 +38,7 @@ static enum err read_blocks(const struct source *source, const char *name, const
 
     snprintf(path, sizeof path, "%s/%s", source->dir, name);
     snprintf(marker, sizeof marker, "%s-----", label_end);
-    err = data_dir_read_path(source->env, path, &text, error);
+    err = key_file_read(source->env, path, &text, error);
     if (err != ERR_OK) {
         return err;
     }

@@ -138,16 +138,10 @@ enum err backup_key_decode(struct bytes text, struct seal_key **out_key, struct 
     const size_t prefix = sizeof KEY_PREFIX - 1;
     uint8_t bytes[KEY_SIZE];
 
-    if (text_begins(text, "\xef\xbb\xbf")) {
-        text = bytes_of(text.base + 3, text.size - 3);
-    }
     if (text_begins(text, "-----BEGIN")) {
         return backup_key_derive(text, out_key, error);
     }
-    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
-        text.size--;
-    }
-    text = text_trim(text);
+    text.size -= text.size > 0 && text.base[text.size - 1] == '\n';
     if (!text_begins(text, KEY_PREFIX) ||
         !read_hex(bytes_of(text.base + prefix, text.size - prefix), bytes, sizeof bytes)) {
         return error_set(error, ERR_MALFORMED,

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/env_posix_thread.h"
 #include "base/trace.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 #include "server/kubelet/bootstrap_signer.h"
 #include "server/kubelet/kubelet_scraper.h"
 #include "server/rotation/ca_copies.h"
@@ -37,10 +37,10 @@ struct step {
 static enum err read_client(struct env *env, const struct kubelet_options *flags,
     struct buffer *out_certificate, struct buffer *out_key, struct error *error)
 {
-    enum err err = data_dir_read_path(env, flags->certificate_file, out_certificate, error);
+    enum err err = key_file_read(env, flags->certificate_file, out_certificate, error);
 
     if (err == ERR_OK) {
-        err = data_dir_read_path(env, flags->key_file, out_key, error);
+        err = key_file_read(env, flags->key_file, out_key, error);
     }
     if (err == ERR_OK) {
         err = pki_key_match(buffer_bytes(out_certificate), buffer_bytes(out_key), error);
@@ -55,7 +55,7 @@ static enum err read_client(struct env *env, const struct kubelet_options *flags
  * system's roots. */
 static enum err read_ca(struct env *env, const char *path, struct buffer *out, struct error *error)
 {
-    enum err err = data_dir_read_path(env, path, out, error);
+    enum err err = key_file_read(env, path, out, error);
 
     if (err == ERR_OK && (out->size == 0 || !pki_has_certificate(buffer_bytes(out)))) {
         return error_set(error, ERR_MALFORMED, "%s has no PEM certificate", path);

@@ -13,6 +13,7 @@
 #include "base/utf8.h"
 #include "schema/tree.h"
 #include "security/pki.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 #include "server/oidc/oidc_claims.h"
 #include "server/oidc/oidc_provider.h"
@@ -261,7 +262,7 @@ static enum err read_text(
         return data_dir_read_path(host->env, flags->authentication_config, out_text, error);
     }
     if (flags->ca_file != NULL) {
-        err = data_dir_read_path(host->env, flags->ca_file, &file, error);
+        err = key_file_read(host->env, flags->ca_file, &file, error);
         authority = buffer_bytes(&file);
         if (err == ERR_OK && (!utf8_is_valid(authority) || !pki_has_certificate(authority))) {
             err = error_set(error, ERR_INVALID, "%s: expected certificates in PEM", flags->ca_file);

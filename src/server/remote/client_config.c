@@ -8,6 +8,7 @@
 #include "schema/config/config_shape.h"
 #include "schema/field/field.h"
 #include "schema/tree.h"
+#include "server/config/key_file.h"
 #include "server/data_dir.h"
 
 enum { ITEMS_MAX = 1000 };
@@ -284,9 +285,8 @@ static enum err load_value(
         return ERR_OK;
     }
     path = text_format(loading->arena, "%.*s%.*s", TEXT_OF(dir), TEXT_OF(value->file));
-    err = path.size == 0
-              ? ERR_NO_MEMORY
-              : data_dir_read_path(loading->env, (const char *)path.base, &content, error);
+    err = path.size == 0 ? ERR_NO_MEMORY
+                         : key_file_read(loading->env, (const char *)path.base, &content, error);
     if (err == ERR_OK && content.size == 0) {
         return error_set(error, ERR_INVALID, "%.*s is empty", TEXT_OF(path));
     }
@@ -315,9 +315,6 @@ static enum err load_token(
     struct bytes *token = &value->data;
     enum err err = load_value(loading, value, error);
 
-    if (text_begins(*token, "\xef\xbb\xbf")) {
-        *token = bytes_of(token->base + 3, token->size - 3);
-    }
     while (token->size > 0 && token->base[token->size - 1] <= ' ') {
         token->size--;
     }

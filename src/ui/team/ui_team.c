@@ -6,26 +6,20 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 
 enum { FILE_SIZE_MAX = 4 << 20, MAINTENANCE_MS = 1000, HTTPS_PORT = 443 };
 
-/* Read an optional file, and strip its byte order mark and trailing white space. */
+/* Read an optional file. */
 static enum err read_file(
     struct ui_team *team, const char *path, struct bytes *out_text, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = FILE_SIZE_MAX};
     enum err err =
-        path != NULL ? data_dir_read_path(team->options.env, path, &text, error) : ERR_OK;
+        path != NULL ? key_file_read_value(team->options.env, path, &text, error) : ERR_OK;
 
     if (path == NULL || err != ERR_OK) {
         return err;
-    }
-    if (text_begins(buffer_bytes(&text), "\ufeff")) {
-        buffer_consume(&text, strlen("\ufeff"));
-    }
-    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
-        text.size--;
     }
     if (text.size == 0) {
         return error_set(error, ERR_INVALID, "%s is empty", path);

@@ -43,7 +43,7 @@ TEST(other_texts_have_no_keys)
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         assert_int_equal(seal_file_decode(bytes_of_string(texts[i]), &keys, &error), ERR_MALFORMED);
-        assert_string_equal(error.text, "the file contains no encryption keys");
+        assert_non_null(strstr(error.text, "line 1 is not an encryption key"));
     }
     assert_int_equal(keys.count, 0);
 }

@@ -386,8 +386,16 @@ static enum err check(const struct arguments *arguments, struct checking *checki
     if (checking->proof.size == 0) {
         return error_set(error, ERR_MALFORMED, "%s is empty", arguments->operands[0]);
     }
-    return checking->proof.base[0] == '{' ? check_proof(arguments, checking, out, error)
-                                          : check_checkpoint(arguments, checking, out, error);
+    if (checking->proof.base[0] == '{') {
+        return check_proof(arguments, checking, out, error);
+    }
+    if (checkpoint_decode(buffer_bytes(&checking->proof), &(struct checkpoint){0}) != ERR_OK) {
+        return error_set(error, ERR_MALFORMED,
+            "%s is malformed: it must begin with the \"{\" of a proof or the three lines of a "
+            "checkpoint",
+            arguments->operands[0]);
+    }
+    return check_checkpoint(arguments, checking, out, error);
 }
 
 /* A proof contains the entry's header, which names no objects. */
@@ -411,7 +419,8 @@ static void print_proved(const struct inclusion_proof *proof)
     }
     text_write_hex(bytes_of(header.body_hash, sizeof header.body_hash), hash);
     (void)printf("  writes:  %" PRIu32 "\n  body:    %s\n"
-                 "The proof has only this SHA-256 hash of the objects and values. To see them:\n"
+                 "The proof has only this SHA-256 hash of the objects and values.\n"
+                 "An administrator can export them:\n"
                  "  reckon log export --from %" PRIu64 " --to %" PRIu64 "\n",
         header.operations, hash, proof->entry, proof->entry);
 }

@@ -5,9 +5,8 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
-#include "base/text.h"
 #include "security/note.h"
-#include "server/data_dir.h"
+#include "server/config/key_file.h"
 
 static enum err add(struct since_file *file, struct bytes note)
 {
@@ -37,60 +36,17 @@ static int compare_sizes(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* In a file without any LF, CRs end the lines. */
-static void convert_lone_crs(struct buffer *text)
-{
-    if (text->size == 0 || memchr(text->base, '\n', text->size) != NULL) {
-        return;
-    }
-    for (size_t i = 0; i < text->size; i++) {
-        text->base[i] = text->base[i] == '\r' ? '\n' : text->base[i];
-    }
-}
-
-/* Remove what editors and mail programs add: a byte order mark, CRs, blanks around lines, and empty
- * lines at both ends. */
-static void normalize(struct buffer *text)
-{
-    struct bytes rest = buffer_rest(
-                     text, text_begins(buffer_bytes(text), "\xef\xbb\xbf") ? 3 : 0, SIZE_MAX),
-                 line;
-    const bool is_ended = text->size > 0 && text->base[text->size - 1] == '\n';
-
-    text->size = 0;
-    while (text_next(&rest, '\n', &line)) {
-        line.size -= line.size > 0 && line.base[line.size - 1] == '\r';
-        line = text_trim(line);
-        if (line.size > 0) {
-            memmove(text->base + text->size, line.base, line.size);
-        }
-        text->size += line.size;
-        if (text->size > 0 && (rest.size > 0 || is_ended)) {
-            text->base[text->size++] = '\n';
-        }
-    }
-    while (text->size > 1 && memcmp(text->base + text->size - 2, "\n\n", 2) == 0) {
-        text->size--;
-    }
-}
-
 enum err since_file_read_text(const char *path, struct buffer *out_text, struct error *error)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     enum err err = env_posix_create(&env);
 
     if (err == ERR_OK) {
-        err = data_dir_read_path(env, path, out_text, error);
+        err = key_file_read(env, path, out_text, error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    if (text_begins(buffer_bytes(out_text), "\xff\xfe") ||
-        text_begins(buffer_bytes(out_text), "\xfe\xff")) {
-        return error_set(error, ERR_INVALID, "%s is in UTF-16: save it as UTF-8", path);
-    }
-    convert_lone_crs(out_text);
-    normalize(out_text);
     /* A whole signature ends with base64 padding. One that a crash cut short stays incomplete. */
     return out_text->size > 0 && out_text->base[out_text->size - 1] == '='
                ? buffer_append(out_text, "\n", 1)

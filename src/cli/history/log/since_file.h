@@ -23,12 +23,12 @@ struct since_file {
 
 /*
  * Read a checkpoint, key or proof into the empty `out_text`, with the line ends that it was signed
- * with. ERR_INVALID for UTF-16; other errors as data_dir_read_path().
+ * with. Errors as key_file_read().
  */
 MUST_USE enum err since_file_read_text(
     const char *path, struct buffer *out_text, struct error *error);
 
-/* ERR_INVALID: the file has no checkpoint; other errors as data_dir_read_path(). */
+/* ERR_INVALID: the file has no checkpoint; other errors as key_file_read(). */
 MUST_USE enum err since_file_read(
     const char *path, struct since_file *out_file, struct error *error);
 

@@ -34,9 +34,7 @@ TEST(an_object_decrypts_only_unchanged_and_under_its_name)
     const struct backup_name name = {.index = 1}, other = {.index = 2};
 
     assert_int_equal(seal_key_create(secret, secret, &key), ERR_OK);
-    assert_int_equal(buffer_append(&text, "\xef\xbb\xbf", 3), ERR_OK);
     assert_int_equal(backup_key_encode(key, &text), ERR_OK);
-    assert_int_equal(buffer_append(&text, "\r\n", 2), ERR_OK);
     assert_int_equal(backup_key_decode(bytes_of(text.base, 40), &saved, NULL), ERR_MALFORMED);
     assert_int_equal(backup_key_decode(buffer_bytes(&text), &saved, NULL), ERR_OK);
     assert_int_equal(
