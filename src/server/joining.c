@@ -164,7 +164,8 @@ enum err joining_check(struct env *env, const char *text, const char *dir, struc
     }
     if (err == ERR_OK && !is_ours) {
         err = error_set(error, ERR_INVALID,
-            "%s belongs to a different cluster than the token: join with an empty data directory",
+            "%s belongs to a different cluster than the token, or lacks its CA: if this server has "
+            "missed a CA rotation, start it without the token; otherwise move the directory away",
             dir);
     }
     token_deinit(&token);

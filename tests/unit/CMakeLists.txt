@@ -11,6 +11,7 @@ string(JOIN "|" threaded "^base/(beacon|env$|env_[^c]|trace|queue|run)"
     "^controllers/crew_job$")
 # Tests that start real servers or containers.
 string(JOIN "|" end_to_end "^cli/([a-z]+/)?(.*_command|admin_api|console.*|data_log|main)$"
+    "^cli/setup/(join_wait|node_rejoin)$"
     "^(cli/recovery/point_restore|cli/recovery/restore_redactions|server/backup/backup_shipper)$"
     "^agent/runtime/(runtime_oci|engine_linux_container|engine_linux_records)$")
 # Tests that the quick ./check leaves out: two need further packages, and the others are the slowest.

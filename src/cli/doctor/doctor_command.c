@@ -15,6 +15,7 @@
 #include "cli/doctor/credential_check.h"
 #include "cli/doctor/doctor_machine_linux.h"
 #include "cli/doctor/migration_check.h"
+#include "cli/doctor/node_login_check.h"
 #include "cli/doctor/pod_checks_linux.h"
 #include "cli/doctor/rbac_check.h"
 #include "cli/doctor/write_conflicts.h"
@@ -85,7 +86,15 @@ static void check_members(const struct replica_status *status, struct report *re
 
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct replica_member *member = &status->members[i];
-        if (!member->is_connected) {
+        if (!member->is_connected && !member->is_voter) {
+            down++;
+            snprintf(finding.text, sizeof finding.text,
+                "server %" PRIu64 " has not completed its join, because it is unreachable at %s: "
+                "start it and open that port, or remove it",
+                member->id, member->address);
+            snprintf(
+                finding.next, sizeof finding.next, "reckon member remove %" PRIu64, member->id);
+        } else if (!member->is_connected) {
             down++;
             snprintf(finding.text, sizeof finding.text,
                 "server %" PRIu64
@@ -451,7 +460,9 @@ static void check_pods(const char *data, struct report *report)
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
         if (snprintf(dir, sizeof dir, "%s%s", data, suffixes[i]) < (int)sizeof dir &&
             pod_checks_is_node(dir)) {
-            pod_checks_run(dir, print_finding, report);
+            if (node_login_check_run(dir, print_finding, report)) {
+                pod_checks_run(dir, print_finding, report);
+            }
             return;
         }
     }

@@ -1,15 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/node/node_login.h"
 
+#include <stdio.h>
+
+#include "api/client/blocking_call.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/access/admin_tls.h"
+#include "cli/node/api_servers.h"
 #include "cli/node/incarnation_file.h"
 #include "cli/node/node_settings.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
 #define NODE_PREFIX "system:node:"
+
+enum { SERVER_TIMEOUT_MS = 4000 };
+
+static enum err read_identity(
+    struct bytes certificate, struct pki_identity *out_identity, struct error *error)
+{
+    enum err err = pki_identity_read(certificate, out_identity, error);
+
+    if (err == ERR_OK && !text_begins(bytes_of_string(out_identity->common_name), NODE_PREFIX)) {
+        return error_set(error, ERR_INVALID, "pki/node.crt is not a node certificate");
+    }
+    return err;
+}
 
 enum err node_login_init(
     struct node_login *login, struct env *env, const char *dir, struct error *error)
@@ -26,16 +43,118 @@ enum err node_login_init(
     if (err != ERR_OK) {
         return err;
     }
-    err = pki_identity_read(buffer_bytes(&certificate), &login->identity, error);
+    err = read_identity(buffer_bytes(&certificate), &login->identity, error);
     if (err != ERR_OK) {
         return err;
     }
-    if (!text_begins(bytes_of_string(login->identity.common_name), NODE_PREFIX)) {
-        return error_set(error, ERR_INVALID, "pki/node.crt is not a node certificate");
-    }
-    login->node = login->identity.common_name + strlen(NODE_PREFIX);
+    login->node = node_login_name(&login->identity);
     return admin_tls_create_from(
         buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), &login->tls, error);
+}
+
+enum err node_login_read_identity(
+    struct env *env, const char *dir, struct pki_identity *out_identity, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = data_dir_read(env, dir, DATA_FILE_NODE_CERTIFICATE, &text, error);
+
+    return err == ERR_OK ? read_identity(buffer_bytes(&text), out_identity, error) : err;
+}
+
+static enum err ask_server(struct api_client_options options, const char *address, const char *node,
+    struct arena *arena, struct doc *out_node, struct error *error)
+{
+    AUTO(api_client_destroy) struct api_client *client = NULL;
+    char target[sizeof "/api/v1/nodes/" + PKI_TEXT_MAX];
+    const struct api_ask ask = {.method = "GET", .target = target, .timeout_ms = SERVER_TIMEOUT_MS};
+    struct api_outcome outcome;
+    enum err err;
+
+    (void)snprintf(target, sizeof target, "/api/v1/nodes/%s", node);
+    options.addresses = &address;
+    options.addresses_count = 1;
+    err = api_client_create(&options, &client);
+    if (err == ERR_OK) {
+        err = blocking_call_send(options.env, client, ask, arena, &outcome, error);
+    }
+    if (err != ERR_OK) {
+        return error_set(error, ERR_UNAVAILABLE, "%s: %s", address, err_text(err));
+    }
+    if (outcome.result == ERR_OK && outcome.doc != NULL) {
+        *out_node = *outcome.doc;
+        return ERR_OK;
+    }
+    if (outcome.code == 0 && outcome.result == ERR_TIMEOUT) {
+        return error_set(error, ERR_UNAVAILABLE, "the API at %s does not answer", address);
+    }
+    if (outcome.result == ERR_UNAUTHORIZED || outcome.result == ERR_TLS) {
+        return error_set(error, ERR_UNAUTHORIZED, "%s", outcome.text);
+    }
+    return error_set(
+        error, outcome.code == 404 ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s", outcome.text);
+}
+
+/* A refusal counts only if no server accepts the node, because an address may have a new owner. */
+static enum err ask_servers(struct api_client_options options, const struct host_list *list,
+    const char *node, struct arena *arena, struct doc *out_node, struct error *error)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        struct error cause = {0};
+        enum err err = ask_server(options, list->items[i], node, arena, out_node, &cause);
+
+        if (err == ERR_OK || err == ERR_NOT_FOUND) {
+            *error = cause;
+            return err;
+        }
+        if (error->code != ERR_UNAUTHORIZED) {
+            *error = cause;
+        }
+    }
+    return error->code;
+}
+
+static void on_incarnation_raised(void *data, uint64_t number)
+{
+    (void)data;
+    (void)number;
+}
+
+enum err node_login_get_node(struct env *env, const char *dir, const char *servers,
+    struct arena *arena, struct doc *out_node, struct error *error)
+{
+    AUTO(node_login_deinit) struct node_login login = {0};
+    AUTO(api_servers_destroy) struct api_servers *saved = NULL;
+    struct incarnation_file incarnation = {.env = env, .dir = dir};
+    struct api_client_options options = {.env = env,
+        .server_name = "kube-apiserver",
+        .agent = "reckon/" RECKON_VERSION,
+        .attempts_max = 1};
+    struct host_list given = {0};
+    struct error cause = {0};
+    enum err err;
+
+    if (node_login_init(&login, env, dir, &cause) != ERR_OK ||
+        incarnation_file_load(&incarnation, &options.incarnation, &cause) != ERR_OK) {
+        return error_set(error, ERR_UNAUTHORIZED, "%s", cause.text);
+    }
+    if (login.identity.not_after_ms <= env_wall_ms(env)) {
+        return error_set(error, ERR_UNAUTHORIZED, "the node's certificate has expired");
+    }
+    options.tls = login.tls;
+    options.incarnation.on_raised = on_incarnation_raised; /* Only the agent writes the file. */
+    (void)!host_list_read(&given, bytes_of_string(servers != NULL ? servers : ""), NULL);
+    (void)error_set(&cause, ERR_UNAVAILABLE, "no server address is known");
+    err = ask_servers(options, &given, login.node, arena, out_node, &cause);
+    if (err != ERR_OK && err != ERR_NOT_FOUND &&
+        api_servers_create(env, dir, &saved, NULL) == ERR_OK) {
+        err = ask_servers(options, api_servers_list(saved), login.node, arena, out_node, &cause);
+    }
+    return err == ERR_OK ? err : error_set(error, err, "%s", cause.text);
+}
+
+const char *node_login_name(const struct pki_identity *identity)
+{
+    return identity->common_name + strlen(NODE_PREFIX);
 }
 
 /* The certificate is written last, because it marks the join as complete. */

@@ -206,7 +206,7 @@ static enum err update_drop_in(
 
 /* Restore the previous configuration. Stop the service first: otherwise systemd would restart it,
  * and a server with the old settings would create its own cluster. */
-static void undo(const struct service_setup *setup, const char *unit, bool was_active)
+static void undo(const struct service_setup *setup, const char *unit)
 {
     const char *const journal[] = {"journalctl", "--no-pager", "-n", "10", "-u", unit, NULL};
 
@@ -214,15 +214,31 @@ static void undo(const struct service_setup *setup, const char *unit, bool was_a
     (void)!service_setup_run(setup->env, journal, NULL, NULL);
     (void)!data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->former), NULL);
     (void)!update_drop_in(setup, buffer_bytes(&setup->former), &(struct error){0});
-    if (was_active) {
+    if (setup->was_active) {
         (void)!systemctl(setup, "start", unit, NULL);
     }
+}
+
+enum err service_setup_edited(
+    struct service_setup *setup, struct arguments *out_settings, struct error *error)
+{
+    *out_settings = (struct arguments){0};
+    return settings_apply(
+        buffer_bytes(&setup->text), setup->subcommand, out_settings, &setup->arena, error);
+}
+
+enum err service_setup_stop(struct service_setup *setup, struct error *error)
+{
+    char unit[UNIT_SIZE];
+
+    snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
+    setup->was_active = systemctl(setup, "is-active", unit, NULL) == ERR_OK;
+    return systemctl(setup, "stop", unit, error);
 }
 
 enum err service_setup_start(struct service_setup *setup, struct error *error)
 {
     char unit[UNIT_SIZE];
-    bool was_active;
     enum err err = update_drop_in(setup, buffer_bytes(&setup->text), error);
 
     if (err == ERR_OK) {
@@ -233,10 +249,10 @@ enum err service_setup_start(struct service_setup *setup, struct error *error)
     }
     snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
     printf("starting %s with %s\n", unit, setup->path);
-    was_active = systemctl(setup, "is-active", unit, NULL) == ERR_OK;
+    setup->was_active |= systemctl(setup, "is-active", unit, NULL) == ERR_OK;
     err = systemctl(setup, "restart", unit, error);
     if (err != ERR_OK) {
-        undo(setup, unit, was_active);
+        undo(setup, unit);
         error_prefix(error, "%s did not start, and its configuration is unchanged", unit);
         return err;
     }

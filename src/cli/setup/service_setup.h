@@ -25,6 +25,7 @@ struct service_setup {
     struct arena arena;
     struct arguments settings; /* Parsed from the original file. */
     bool is_member;            /* Its data directory belongs to a cluster. */
+    bool was_active;           /* It ran before this command stopped or restarted it. */
 };
 
 /* Read the service's configuration from `config_dir`, which must outlive `setup`. It is safe to
@@ -51,6 +52,13 @@ MUST_USE enum err service_setup_set_token(
 /* Check the paths in the edited settings, and create their directories. The start does this too. */
 MUST_USE enum err service_setup_prepare_paths(
     const struct service_setup *setup, struct error *error);
+
+/* Parse the edited settings. They point into `setup`. */
+MUST_USE enum err service_setup_edited(
+    struct service_setup *setup, struct arguments *out_settings, struct error *error);
+
+/* Stop the service, so that its data directory can be changed before service_setup_start(). */
+MUST_USE enum err service_setup_stop(struct service_setup *setup, struct error *error);
 
 /* Write the file and the unit's drop-in for its paths, start or restart the service, wait until it
  * is ready, and enable it. A failure prints the end of the service's journal. */

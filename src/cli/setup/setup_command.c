@@ -11,7 +11,10 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/join_token.h"
+#include "cli/node/node_login.h"
 #include "cli/recovery/restore_review.h"
+#include "cli/setup/join_wait.h"
+#include "cli/setup/node_rejoin.h"
 #include "cli/setup/service_setup.h"
 #include "cli/setup/setup_restore.h"
 #include "server/data_dir.h"
@@ -20,6 +23,8 @@
 
 #define CONFIG_DIR "/etc/reckon"
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+,-./:=@_"
+
+enum { NODE_SIZE_MAX = 16 << 20 };
 
 enum { SERVER_PORT = 7420, MORE_SERVERS = 2, MORE_NODES = 100, PROGRAM_SIZE = PATH_MAX / 2 };
 
@@ -31,6 +36,7 @@ struct setup {
     char token[TOKEN_TEXT_MAX + 1]; /* The join token; empty on the first machine. */
     struct service_setup server, agent;
     bool is_restored; /* The cluster has been restored or recovered. */
+    bool is_joining;  /* The command is reckon join. */
 };
 
 static void setup_deinit(struct setup *setup)
@@ -181,38 +187,84 @@ static enum err start_server(struct setup *setup, struct error *error)
     return service_setup_start(&setup->server, error);
 }
 
-static enum err create_token(const struct setup *setup, const char *resource, uint64_t uses,
-    char out_token[TOKEN_TEXT_MAX + 1], struct error *error)
+/* `node` is the only one that the token admits, or NULL. */
+static enum err create_token(
+    struct setup *setup, const char *resource, uint64_t uses, const char *node, struct error *error)
 {
-    const struct arguments arguments = {.data = setup->server.settings.data, .uses = uses};
+    const struct arguments arguments = {
+        .data = setup->server.settings.data, .uses = uses, .node = node};
     AUTO(console_close) struct console console = {0};
     enum err err = console_open(&console, &arguments, error);
 
-    return err == ERR_OK ? join_token_create(&console, resource, out_token, error) : err;
+    return err == ERR_OK ? join_token_create(&console, resource, setup->token, error) : err;
+}
+
+static enum err give_token(struct setup *setup, bool is_server, struct error *error)
+{
+    enum err err =
+        is_server ? create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, NULL, error) : ERR_OK;
+
+    return err == ERR_OK ? service_setup_set_token(&setup->agent, setup->token, error) : err;
+}
+
+/* An agent ignores a token once it has a certificate. The servers that it knows may be those from
+ * before a restore, so their acceptance counts only if the node also trusts the token's CA. */
+static enum err renew_login(
+    struct setup *setup, const struct arguments *settings, bool is_server, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NODE_SIZE_MAX};
+    const char *dir = setup->agent.settings.data;
+    struct error cause = {.text = "it does not trust the token's CA"};
+    struct pki_identity node;
+    enum err err = ERR_UNAUTHORIZED;
+
+    if (node_rejoin_trusts(&setup->agent, setup->token)) {
+        err = node_login_get_node(
+            setup->env, dir, settings->server, &arena, &(struct doc){0}, &cause);
+    }
+    if (err == ERR_OK || err == ERR_NOT_FOUND) {
+        if (!is_server) {
+            printf("the cluster accepts this node's certificate, so the token is not used\n");
+        }
+        return ERR_OK;
+    }
+    printf("this node needs a new certificate (%s); its data is kept\n", cause.text);
+    (void)fflush(stdout);
+    if (is_server && node_login_read_identity(setup->env, dir, &node, NULL) == ERR_OK) {
+        err = create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, node_login_name(&node), error);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return node_rejoin_run(&setup->agent, settings, setup->token, error);
 }
 
 /* Configure and start the agent. If this machine also runs a server, that server issues the agent's
  * join token. */
 static enum err start_agent(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err = copy_flags(setup->arguments, &setup->agent, error);
+    struct service_setup *agent = &setup->agent;
+    struct arguments settings;
+    enum err err = copy_flags(setup->arguments, agent, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (is_server && !setup->agent.is_member) {
-        err = create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, setup->token, error);
+    if (err == ERR_OK) {
+        err = service_setup_edited(agent, &settings, error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    if (!setup->agent.is_member) {
-        err = service_setup_set_token(&setup->agent, setup->token, error);
+    if (!agent->is_member) {
+        err = give_token(setup, is_server, error);
+    } else if (setup->is_joining) {
+        err = renew_login(setup, &settings, is_server, error);
     }
     if (err != ERR_OK) {
         return err;
     }
-    return service_setup_start(&setup->agent, error);
+    err = service_setup_start(agent, error);
+    return err == ERR_OK && setup->is_joining
+               ? join_wait_node(setup->env, agent->settings.data, settings.server, error)
+               : err;
 }
 
 static enum err write_kubeconfig(const struct setup *setup, struct error *error)
@@ -240,6 +292,9 @@ static enum err start(struct setup *setup, bool is_server, struct error *error)
 {
     enum err err = is_server ? start_server(setup, error) : ERR_OK;
 
+    if (err == ERR_OK && is_server) {
+        err = join_wait_server(setup->server.settings.data, error);
+    }
     if (err == ERR_OK && !setup->arguments->disable_agent) {
         err = start_agent(setup, is_server, error);
     }
@@ -309,7 +364,7 @@ static enum err print_join_commands(struct setup *setup, struct error *error)
     }
     printf("\nFor high availability, run one of these on each of two more machines:\n");
     for (int i = 0; i < MORE_SERVERS && err == ERR_OK; i++) {
-        err = create_token(setup, JOIN_RECORD_TOKENS, 1, setup->token, error);
+        err = create_token(setup, JOIN_RECORD_TOKENS, 1, NULL, error);
         if (err == ERR_OK) {
             printf("\n    reckon join --role server");
             print_server_flags(setup->arguments);
@@ -323,7 +378,7 @@ static enum err print_join_commands(struct setup *setup, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
-    err = create_token(setup, JOIN_RECORD_NODE_TOKENS, MORE_NODES, setup->token, error);
+    err = create_token(setup, JOIN_RECORD_NODE_TOKENS, MORE_NODES, NULL, error);
     if (err != ERR_OK) {
         return err;
     }
@@ -413,36 +468,33 @@ enum exit_code run_init(const struct arguments *arguments)
 static enum err read_token(struct setup *setup, struct error *error)
 {
     const struct arguments *arguments = setup->arguments;
-    AUTO(pki_secret_deinit) struct buffer file = {.size_max = 2 * TOKEN_TEXT_MAX};
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = 2 * TOKEN_TEXT_MAX};
     AUTO(token_deinit) struct token token = {0};
-    enum err err = arguments->token_file == NULL
-                       ? ERR_OK
-                       : data_dir_read_path(setup->env, arguments->token_file, &file, error);
-    struct bytes text = arguments->token_file == NULL ? bytes_of_string(arguments->operands[0])
-                                                      : buffer_bytes(&file);
+    enum err err =
+        join_token_read(setup->env, arguments->token_file, arguments->operands[0], &text, error);
 
-    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
-        text.size--;
-    }
     if (err != ERR_OK) {
         return err;
     }
-    err = token_decode(text, &token, error);
+    err = token_decode(bytes_of(text.base, text.size - 1), &token, error);
     if (err != ERR_OK) {
         return err;
     }
-    snprintf(setup->token, sizeof setup->token, "%.*s", TEXT_OF(text));
+    snprintf(setup->token, sizeof setup->token, "%s", (const char *)text.base);
     return ERR_OK;
 }
 
-/* If the service has already joined a cluster, check that the token is for that cluster. The
- * service would otherwise start and silently ignore the token. */
-static enum err check_cluster(
-    const struct setup *setup, const struct service_setup *service, struct error *error)
+/* If a service has already joined a cluster, check that the token is for that cluster. The service
+ * would otherwise start and silently ignore the token. */
+static enum err check_cluster(const struct setup *setup, struct error *error)
 {
-    return service->is_member
-               ? joining_check(setup->env, setup->token, service->settings.data, error)
-               : ERR_OK;
+    enum err err = setup->server.is_member
+                       ? joining_check(setup->env, setup->token, setup->server.settings.data, error)
+                       : ERR_OK;
+
+    return err == ERR_OK && setup->agent.is_member
+               ? node_rejoin_check_cluster(&setup->agent, setup->token, error)
+               : err;
 }
 
 static enum err join_cluster(struct setup *setup, bool is_server, struct error *error)
@@ -456,17 +508,13 @@ static enum err join_cluster(struct setup *setup, bool is_server, struct error *
     if (err != ERR_OK) {
         return err;
     }
-    err = check_cluster(setup, &setup->server, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_cluster(setup, &setup->agent, error);
+    err = check_cluster(setup, error);
     return err == ERR_OK ? start(setup, is_server, error) : err;
 }
 
 enum exit_code run_join(const struct arguments *arguments)
 {
-    AUTO(setup_deinit) struct setup setup = {.arguments = arguments};
+    AUTO(setup_deinit) struct setup setup = {.arguments = arguments, .is_joining = true};
     bool is_server = arguments->role != NULL && strcmp(arguments->role, "server") == 0;
     struct error error = {0};
     enum err err;

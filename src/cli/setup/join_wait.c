@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/setup/join_wait.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "cli/access/admin_api.h"
+#include "cli/console.h"
+#include "cli/node/node_login.h"
+#include "schema/field/condition.h"
+#include "schema/field/field.h"
+#include "server/data_dir.h"
+
+enum {
+    POLL_MS = 100,
+    SILENCE_MS = 20000, /* For a server that the leader does not reach. */
+    NOTICE_MS = 5000,
+    CATCH_UP_MS = 3600000,
+    NODE_POLL_MS = 250,
+    NODE_MS = 30000,
+    ARENA_MAX = 16 << 20
+};
+
+/* -- A server ---------------------------------------------------------------------------------- */
+
+enum standing { STANDING_UNREACHED, STANDING_CATCHING_UP, STANDING_VOTING };
+
+/* The status is the new server's own, unless even this machine cannot connect to it. */
+static enum standing standing_of(const struct replica_status *status, uint64_t id)
+{
+    if (status->leader_id == 0) {
+        return STANDING_UNREACHED;
+    }
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        const struct replica_member *member = &status->members[i];
+
+        if (member->id == id && member->is_connected) {
+            return member->is_voter ? STANDING_VOTING : STANDING_CATCHING_UP;
+        }
+    }
+    return status->id == id ? STANDING_CATCHING_UP : STANDING_UNREACHED;
+}
+
+static enum err read_server_id(
+    struct env *env, const char *dir, uint64_t *out_id, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    struct pki_identity identity;
+    enum err err = data_dir_read(env, dir, DATA_FILE_SERVER_CERTIFICATE, &text, error);
+
+    if (err == ERR_OK) {
+        err = pki_identity_read(buffer_bytes(&text), &identity, error);
+    }
+    if (err == ERR_OK) {
+        *out_id = identity.server_id;
+    }
+    return err;
+}
+
+static enum err wait_for_vote(struct console *console, uint64_t id, struct error *error)
+{
+    const uint64_t start_ms = env_now_ms(console->env);
+    uint64_t reached_ms = start_ms;
+    bool has_noticed = false;
+
+    do {
+        struct status_record record;
+        const enum standing standing =
+            console_status(console, &record, &(struct error){0}) == ERR_OK
+                ? standing_of(&record.replica, id)
+                : STANDING_UNREACHED;
+        const uint64_t now_ms = env_now_ms(console->env);
+
+        if (standing == STANDING_VOTING) {
+            return ERR_OK;
+        }
+        reached_ms = standing == STANDING_CATCHING_UP ? now_ms : reached_ms;
+        if (now_ms - reached_ms > SILENCE_MS) {
+            return error_set(error, ERR_UNAVAILABLE,
+                "server %" PRIu64 " has not joined, because no leader reaches it at %.100s: open "
+                "that port or restore the quorum, and repeat this command; to give up, run on "
+                "another server: reckon member remove %" PRIu64,
+                id, (const char *)console->addresses.base, id);
+        }
+        if (!has_noticed && now_ms - start_ms > NOTICE_MS) {
+            has_noticed = true;
+            printf("waiting until server %" PRIu64 " has caught up with the leader\n", id);
+            (void)fflush(stdout);
+        }
+    } while (!console->is_interrupted && env_now_ms(console->env) - start_ms < CATCH_UP_MS &&
+             admin_api_pause(console->env, POLL_MS) == ERR_OK);
+    return error_set(error, ERR_TIMEOUT,
+        "server %" PRIu64 " does not vote yet, and keeps trying: see reckon member list", id);
+}
+
+enum err join_wait_server(const char *dir, struct error *error)
+{
+    const struct arguments arguments = {.data = dir};
+    AUTO(console_close) struct console console = {0};
+    uint64_t id = 0;
+    enum err err = console_open(&console, &arguments, error);
+
+    if (err == ERR_OK) {
+        err = read_server_id(console.env, dir, &id, error);
+    }
+    return err == ERR_OK ? wait_for_vote(&console, id, error) : err;
+}
+
+/* -- A node ------------------------------------------------------------------------------------ */
+
+/* A node need not be ready: it may wait for a CNI plugin. Only the control plane writes Unknown. */
+static enum err check_node(
+    struct env *env, const char *dir, const char *servers, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct doc *ready;
+    struct doc node;
+    enum err err = node_login_get_node(env, dir, servers, &arena, &node, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    ready = condition_find(&node, "Ready");
+    return ready != NULL && !TEXT_IS(ready, NodeCondition.status, "Unknown")
+               ? ERR_OK
+               : error_set(error, ERR_UNAVAILABLE, "its agent does not report");
+}
+
+enum err join_wait_node(struct env *env, const char *dir, const char *servers, struct error *error)
+{
+    const uint64_t end_ms = env_now_ms(env) + NODE_MS;
+    struct error cause;
+
+    do {
+        cause = (struct error){0};
+        if (check_node(env, dir, servers, &cause) == ERR_OK) {
+            return ERR_OK;
+        }
+    } while (env_now_ms(env) < end_ms && admin_api_pause(env, NODE_POLL_MS) == ERR_OK);
+    return error_set(error, ERR_UNAVAILABLE,
+        "the cluster has not confirmed this node (%.250s); the agent keeps trying: see journalctl "
+        "-u reckon-agent, and repeat this command",
+        cause.text);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Waits until the cluster confirms a join. A service that has started may still be cut off.
+ *
+ * Thread   one; everything blocks. A failure leaves the service running, and says what to do.
+ */
+#ifndef CLI_SETUP_JOIN_WAIT_H
+#define CLI_SETUP_JOIN_WAIT_H
+
+#include "base/env.h"
+
+/* Wait until the server with the data directory `dir` votes, as long as the leader reaches it. */
+MUST_USE enum err join_wait_server(const char *dir, struct error *error);
+
+/* Wait until the agent of `dir` has reported its Node. `servers` is its setting, or NULL. */
+MUST_USE enum err join_wait_node(
+    struct env *env, const char *dir, const char *servers, struct error *error);
+
+#endif

@@ -1,0 +1,106 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""reckon join succeeds only if the cluster has confirmed it, and brings back a node that is locked
+out, with its data.
+
+    join_test.py RECKON
+"""
+
+import concurrent.futures
+import sys
+import tempfile
+
+from tests.docs import blocks, hosts
+from tests.docs.setup_test import AVAILABILITY, expect_refusal
+
+CERTIFICATE = "/var/lib/reckon/agent/pki/node.crt"
+VOLUME = "/var/lib/reckon/agent/persistent/pvc-1"
+KUBECTL = "reckon kubeconfig > /root/now; kubectl --kubeconfig /root/now "
+
+
+def token(server, flags=""):
+    return server.run("reckon token create " + flags).strip()
+
+
+def rejoin(server, node):
+    create, join = blocks.commands(AVAILABILITY, "Rejoin a node")
+    expect_refusal(node, "reckon doctor", 1, "locked out.*--node %s.*reckon join" % node.name)
+    before = node.path(CERTIFICATE).read_text()
+    expect_refusal(node, "reckon join " + token(server), 1,
+                   "nothing was changed.*token create --node " + node.name)
+    assert node.path(CERTIFICATE).read_text() == before
+    server.run(create.replace("node1", node.name))
+    server.copy("/root/agent.token", node, "/etc/reckon/agent.token")
+    server.run(KUBECTL + "patch node %s --subresource status -p '%s'" % (
+        node.name, '{"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}'))
+    node.run(join)
+    assert " Ready " in server.run(KUBECTL + "get node " + node.name)
+    assert node.path(VOLUME + "/rows").read_text() == "data\n"
+    assert "the token is not used" in node.run(join)
+
+
+def a_locked_out_node_returns(server, node, stranger):
+    # As a mail program on Windows might save it.
+    text = token(server)
+    node.path("/root/token").write_bytes(("\ufeff%s\r\n%s \r\n" % (text[:70], text[70:])).encode())
+    node.run("reckon join --token-file /root/token")
+    node.run("mkdir -p %s; echo data > %s/rows" % (VOLUME, VOLUME))
+    expect_refusal(node, "reckon join " + token(stranger, "--node " + node.name), 1,
+                   "different cluster.*local volumes")
+    assert node.name in stranger.run("reckon token list")
+
+    node.copy(CERTIFICATE, server, "/root/node.crt")
+    server.run("reckon revoke /root/node.crt")
+    rejoin(server, node)
+
+    node.run("systemctl stop reckon-agent")
+    server.run(KUBECTL + "patch node %s --subresource status -p '%s'" % (
+        node.name, '{"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}'))
+    for _ in range(3):
+        server.wait("reckon ca rotate")
+    server.wait(KUBECTL + "get nodes")
+    rejoin(server, node)
+
+
+def firewall(host, hook, port):
+    host.run("nft add table inet closed; nft add chain inet closed ports "
+             "'{ type filter hook %s priority 0; }'; "
+             "nft add rule inet closed ports meta %s != lo tcp dport %d drop"
+             % (hook, "iifname" if hook == "input" else "oifname", port))
+
+
+def an_unreachable_server_has_not_joined(server, new):
+    join = "reckon join --role server --disable-agent --journal-size 16 " + \
+        server.run("reckon member add").strip()
+    firewall(new, "input", 7420)
+    expect_refusal(new, join, 1, "server 2 has not joined.*%s:7420.*member remove 2" % new.address)
+    expect_refusal(server, "reckon doctor", 1, "server 2 has not completed its join")
+    new.wait("grep 'the leader cannot connect to server 2' /var/log/reckon-server.log")
+    new.run("nft delete table inet closed; " + join)
+    assert new.run("reckon member list").count("voter") == 2
+
+
+def a_node_without_the_api_has_not_joined(server, new):
+    join = "reckon join " + token(server)
+    firewall(new, "output", 6443)
+    expect_refusal(new, join, 1, "has not confirmed this node.*6443")
+    new.run("nft delete table inet closed; " + join)
+    server.run(KUBECTL + "get node " + new.name)
+
+
+def main():
+    hosts.enter()
+    with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
+            hosts.Network(sys.argv[1], folder) as network:
+        first, node, other, second, cut_off = (network.add() for _ in range(5))
+        for server in first, other:
+            server.run("reckon init --disable-agent --journal-size 16")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for case in [pool.submit(a_locked_out_node_returns, first, node, other),
+                         pool.submit(an_unreachable_server_has_not_joined, other, second),
+                         pool.submit(a_node_without_the_api_has_not_joined, other, cut_off)]:
+                case.result()
+
+
+if __name__ == "__main__":
+    main()
