@@ -57,7 +57,7 @@ def a_locked_out_node_returns(server, node, stranger):
     server.run(KUBECTL + "patch node %s --subresource status -p '%s'" % (
         node.name, '{"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}'))
     for _ in range(3):
-        server.wait("reckon ca rotate")
+        server.wait("reckon ca rotate --force")
     server.wait(KUBECTL + "get nodes")
     rejoin(server, node)
 

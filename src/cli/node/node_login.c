@@ -61,46 +61,84 @@ enum err node_login_read_identity(
     return err == ERR_OK ? read_identity(buffer_bytes(&text), out_identity, error) : err;
 }
 
-static enum err ask_server(struct api_client_options options, const char *address, const char *node,
-    struct arena *arena, struct doc *out_node, struct error *error)
+static struct api_outcome get(
+    struct api_client_options options, const char *address, const char *target, struct arena *arena)
 {
     AUTO(api_client_destroy) struct api_client *client = NULL;
-    char target[sizeof "/api/v1/nodes/" + PKI_TEXT_MAX];
     const struct api_ask ask = {.method = "GET", .target = target, .timeout_ms = SERVER_TIMEOUT_MS};
     struct api_outcome outcome;
     enum err err;
 
-    (void)snprintf(target, sizeof target, "/api/v1/nodes/%s", node);
     options.addresses = &address;
     options.addresses_count = 1;
     err = api_client_create(&options, &client);
     if (err == ERR_OK) {
-        err = blocking_call_send(options.env, client, ask, arena, &outcome, error);
+        err = blocking_call_send(options.env, client, ask, arena, &outcome, NULL);
     }
-    if (err != ERR_OK) {
-        return error_set(error, ERR_UNAVAILABLE, "%s: %s", address, err_text(err));
+    return err == ERR_OK ? outcome : (struct api_outcome){.result = err, .text = err_text(err)};
+}
+
+static bool is_cut(const struct api_outcome *outcome)
+{
+    return outcome->code == 0 && outcome->result != ERR_TIMEOUT;
+}
+
+/* A handshake that the server refuses looks like a closed port, except that it succeeds without
+ * the certificate. */
+static bool answers_anonymously(
+    struct api_client_options options, const char *dir, const char *address, struct arena *arena)
+{
+    AUTO(buffer_deinit) struct buffer ca = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(tls_context_destroy) struct tls_context *tls = NULL;
+    const struct bytes none = {0};
+
+    if (data_dir_read(options.env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, NULL) != ERR_OK ||
+        admin_tls_create_from(buffer_bytes(&ca), none, none, &tls, NULL) != ERR_OK) {
+        return false;
+    }
+    options.tls = tls;
+    return get(options, address, "/version", arena).code != 0;
+}
+
+struct question {
+    struct api_client_options options;
+    const char *dir;
+    char target[sizeof "/api/v1/nodes/" + PKI_TEXT_MAX];
+    struct arena *arena;
+};
+
+static enum err ask_server(
+    const struct question *question, const char *address, struct doc *out_node, struct error *error)
+{
+    struct api_outcome outcome = get(question->options, address, question->target, question->arena);
+    bool is_refused = outcome.result == ERR_UNAUTHORIZED || outcome.result == ERR_TLS;
+
+    if (!is_refused && is_cut(&outcome) &&
+        answers_anonymously(question->options, question->dir, address, question->arena)) {
+        outcome = get(question->options, address, question->target, question->arena);
+        is_refused = is_cut(&outcome) || outcome.result == ERR_UNAUTHORIZED;
     }
     if (outcome.result == ERR_OK && outcome.doc != NULL) {
         *out_node = *outcome.doc;
         return ERR_OK;
     }
+    if (is_refused) {
+        return error_set(error, ERR_UNAUTHORIZED, "%s", outcome.text);
+    }
     if (outcome.code == 0 && outcome.result == ERR_TIMEOUT) {
         return error_set(error, ERR_UNAVAILABLE, "the API at %s does not answer", address);
-    }
-    if (outcome.result == ERR_UNAUTHORIZED || outcome.result == ERR_TLS) {
-        return error_set(error, ERR_UNAUTHORIZED, "%s", outcome.text);
     }
     return error_set(
         error, outcome.code == 404 ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s", outcome.text);
 }
 
 /* A refusal counts only if no server accepts the node, because an address may have a new owner. */
-static enum err ask_servers(struct api_client_options options, const struct host_list *list,
-    const char *node, struct arena *arena, struct doc *out_node, struct error *error)
+static enum err ask_servers(const struct question *question, const struct host_list *list,
+    struct doc *out_node, struct error *error)
 {
     for (size_t i = 0; i < list->count; i++) {
         struct error cause = {0};
-        enum err err = ask_server(options, list->items[i], node, arena, out_node, &cause);
+        enum err err = ask_server(question, list->items[i], out_node, &cause);
 
         if (err == ERR_OK || err == ERR_NOT_FOUND) {
             *error = cause;
@@ -125,29 +163,32 @@ enum err node_login_get_node(struct env *env, const char *dir, const char *serve
     AUTO(node_login_deinit) struct node_login login = {0};
     AUTO(api_servers_destroy) struct api_servers *saved = NULL;
     struct incarnation_file incarnation = {.env = env, .dir = dir};
-    struct api_client_options options = {.env = env,
-        .server_name = "kube-apiserver",
-        .agent = "reckon/" RECKON_VERSION,
-        .attempts_max = 1};
+    struct question question = {.options = {.env = env,
+                                    .server_name = "kube-apiserver",
+                                    .agent = "reckon/" RECKON_VERSION,
+                                    .attempts_max = 1},
+        .dir = dir,
+        .arena = arena};
     struct host_list given = {0};
     struct error cause = {0};
     enum err err;
 
     if (node_login_init(&login, env, dir, &cause) != ERR_OK ||
-        incarnation_file_load(&incarnation, &options.incarnation, &cause) != ERR_OK) {
+        incarnation_file_load(&incarnation, &question.options.incarnation, &cause) != ERR_OK) {
         return error_set(error, ERR_UNAUTHORIZED, "%s", cause.text);
     }
     if (login.identity.not_after_ms <= env_wall_ms(env)) {
         return error_set(error, ERR_UNAUTHORIZED, "the node's certificate has expired");
     }
-    options.tls = login.tls;
-    options.incarnation.on_raised = on_incarnation_raised; /* Only the agent writes the file. */
+    question.options.tls = login.tls;
+    question.options.incarnation.on_raised = on_incarnation_raised; /* Only the agent saves it. */
+    (void)snprintf(question.target, sizeof question.target, "/api/v1/nodes/%s", login.node);
     (void)!host_list_read(&given, bytes_of_string(servers != NULL ? servers : ""), NULL);
     (void)error_set(&cause, ERR_UNAVAILABLE, "no server address is known");
-    err = ask_servers(options, &given, login.node, arena, out_node, &cause);
+    err = ask_servers(&question, &given, out_node, &cause);
     if (err != ERR_OK && err != ERR_NOT_FOUND &&
         api_servers_create(env, dir, &saved, NULL) == ERR_OK) {
-        err = ask_servers(options, api_servers_list(saved), login.node, arena, out_node, &cause);
+        err = ask_servers(&question, api_servers_list(saved), out_node, &cause);
     }
     return err == ERR_OK ? err : error_set(error, err, "%s", cause.text);
 }
