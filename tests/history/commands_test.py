@@ -263,6 +263,41 @@ def a_tenant_is_told_what_is_missing(shell):
     assert not shell.api.get("/api/v1/services", fieldSelector="metadata.name=own")["items"]
 
 
+def a_tenant_sees_only_its_part_of_a_release(shell):
+    """The tenant of the previous case. Real Helm runs in tests/releases."""
+    def write_record(method, path, status):
+        labels = {"owner": "helm", "name": "shop", "version": "1", "status": status}
+        shell.api.ask(method, "/api/v1/namespaces/default/secrets" + path,
+                      manifest(record, {"release": "c3dvcmRmaXNo"}, "Secret", labels=labels))
+
+    record = "sh.helm.release.v1.shop.v1"
+    marks = {"meta.helm.sh/release-name": "shop", "meta.helm.sh/release-namespace": "default"}
+    write_record("POST", "", "pending-install")
+    shell.create("near", {}, annotations=marks)
+    far = revision_of(shell.api.ask("POST", "/api/v1/namespaces/kube-public/configmaps",
+                                    manifest("far", {}, annotations=marks)))
+    write_record("PUT", "/" + record, "deployed")
+    text = shell.run("show helm/shop@1 --show-secrets --all").stdout
+    assert "near" in text and "far" in text and "c3dvcmRmaXNo" not in text
+    assert far in shell.listed("-A --last 2")
+    rows = shell.on_terminal("history -A --last 1", PAGER="cat", NO_COLOR="1")
+    assert "helm/default/shop@1" in rows and "2 created" in rows and record not in rows
+    tenant = Shell(shell.cluster, None)
+    tenant.login = ["--kubeconfig", str(shell.folder / "tenant")]
+    text = tenant.run("show helm/shop@1 -o json").stdout
+    assert json.loads(text)["release"]["summary"]["counts"]["objects"] == 1 and "far" not in text
+    for role in "view", "reckon:past":
+        shell.api.ask("POST", f"/apis/{RBAC}/v1/clusterrolebindings", {
+            "metadata": {"name": "viewer-" + role},
+            "subjects": [{"kind": "User", "name": "viewer"}],
+            "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": role}})
+    config = shell.folder / "viewer"
+    config.write_text(shell.cluster.run("kubeconfig", "--user", "viewer", *shell.login))
+    tenant.login = ["--kubeconfig", str(config)]
+    assert tenant.run("show helm/shop@1", 1).stderr == tenant.run("show helm/shop@2", 1).stderr
+    assert "shop@1" not in tenant.run("history cm/near -o json").stdout
+
+
 def reasons_are_recorded_and_redacted(shell):
     first = shell.apply("--reason 'a hunter2-token'", manifest("noted", {"a": "1"}))
     shell.patch("noted", data={"a": "2"})
@@ -401,6 +436,7 @@ def main():
                          a_recreated_object_is_another_one,
                          an_empty_revert_fails_if_the_change_stays, omitted_contents_are_named,
                          a_replacement_undoes_no_later_change, a_tenant_is_told_what_is_missing,
+                         a_tenant_sees_only_its_part_of_a_release,
                          reasons_are_recorded_and_redacted, times_are_local,
                          a_terminal_gets_a_pager_and_colour, proofs_take_revisions_and_edited_files,
                          purge_shows_and_erases_the_revision, incidents_start_with_a_list,

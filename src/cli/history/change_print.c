@@ -154,6 +154,10 @@ static void put_values(struct printer *printer, const struct diff_field *field)
     bool fits =
         field->path.size + before.size + after.size + strlen("  :  > ") <= columns_of(printer);
 
+    if (field->is_hidden && has_both && field->before->integer < 0 && field->after->integer < 0) {
+        put(printer, " changed"); /* A mirror knows only digests. */
+        return;
+    }
     put(printer, field->is_order ? " order" : "");
     if (field->before != NULL) {
         put(printer, !fits ? "\n" HUNK_INDENT "- " : has_both ? " " : " - ");

@@ -4,7 +4,6 @@
  */
 #include "cli/history/history_command.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #include "api/http/url.h"
@@ -16,14 +15,13 @@
 #include "cli/access/admin_api.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/kubectl/kubectl_call.h"
-#include "cli/log_text.h"
 #include "cli/output/pager_linux.h"
 #include "cli/output/shown_print.h"
-#include "history/replay/authors/impersonation.h"
+#include "history/releases/release.h"
 #include "schema/field/field.h"
 #include "state/when.h"
 
-enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, FIELDS_MAX = 8, LAST = 100 };
+enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, LAST = 100 };
 
 /* -- Building the query ------------------------------------------------------------------------ */
 
@@ -48,6 +46,10 @@ static void set_range(struct query_question *question, const char *range)
 {
     const char *dots = strstr(range, "..");
 
+    if (release_is_reference(bytes_of_string(range))) {
+        question->release = bytes_of_string(range);
+        return;
+    }
     question->from =
         dots == NULL ? bytes_of_string(range) : bytes_of(range, (size_t)(dots - range));
     question->to = dots == NULL ? bytes_of(NULL, 0) : bytes_of_string(dots + 2);
@@ -70,6 +72,27 @@ static enum err set_namespace(struct query_run *query_run, bool is_all)
         &query_run->call, &query_run->arena, &question->namespace, &query_run->error);
 }
 
+/* A reference to a Helm release may name the namespace. Otherwise one is needed even with -A. */
+static enum err set_release_namespace(struct query_run *query_run)
+{
+    struct query_question *question = &query_run->question;
+    struct release_reference reference;
+
+    if (!release_parse(question->release, bytes_of(NULL, 0), &reference)) {
+        query_run->is_usage = true;
+        return error_set(&query_run->error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES,
+            TEXT_OF(question->release));
+    }
+    if (query_run->arguments->namespace != NULL) {
+        return set_namespace(query_run, false);
+    }
+    question->namespace = reference.tool == GITOPS_HELM ? reference.namespace : bytes_of(NULL, 0);
+    return question->namespace.size > 0
+               ? ERR_OK
+               : kubectl_call_namespace(
+                     &query_run->call, &query_run->arena, &question->namespace, &query_run->error);
+}
+
 static bool is_audit(enum query_verb verb)
 {
     return verb == QUERY_WHO_CAN || verb == QUERY_IMAGES || verb == QUERY_CHANGES ||
@@ -81,6 +104,7 @@ static void set_audit_fields(struct query_question *question, const struct argum
     const char *const *operands = arguments->operands;
 
     question->except = bytes_of_string(arguments->not_by.text);
+    question->released_by = bytes_of_string(arguments->not_released_by.text);
     if (arguments->at != NULL) {
         question->from = question->to = bytes_of_string(arguments->at);
     }
@@ -103,6 +127,7 @@ static void set_history_fields(
     question->selector = bytes_of_string(arguments->selector != NULL ? arguments->selector : "");
     question->whole = bytes_of_string(arguments->patch ? "true" : "");
     question->range = bytes_of_string(arguments->watch ? "true" : "");
+    question->group = bytes_of_string(history_command_groups_releases(arguments) ? "releases" : "");
     if (arguments->revision != 0) {
         question->revision = text_format(arena, "%llu", (unsigned long long)arguments->revision);
     }
@@ -160,7 +185,8 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
     if (question->verb == QUERY_HISTORY) {
         set_history_fields(question, arguments, &query_run->arena);
     }
-    return set_namespace(query_run, arguments->all_namespaces);
+    return question->release.size > 0 ? set_release_namespace(query_run)
+                                      : set_namespace(query_run, arguments->all_namespaces);
 }
 
 /* -- Running the query ------------------------------------------------------------------------- */
@@ -232,7 +258,8 @@ static enum err keep_page(
     FOR_EACH (item, tree_at(page, "items")) {
         struct doc kept = tree_shallow(&writing.tree, item);
 
-        if (query_run->arguments->output == NULL && !query_run->arguments->patch) {
+        if (query_run->arguments->output == NULL && !query_run->arguments->patch &&
+            tree_at(item, "release") == NULL) {
             tree_set(&writing.tree, &kept, "summary",
                 doc_string(history_command_summary(&writing, item)));
             (void)doc_object_remove(&kept, bytes_of_string("fields"));
@@ -253,6 +280,11 @@ static enum err check_understood(struct query_run *query_run, const struct doc *
         (question->revision.size + question->range.size > 0 && tree_at(page, "range") == NULL)) {
         return error_set(&query_run->error, ERR_UNSUPPORTED,
             "the server is too old: show, revert, --grep, -l and --watch need version 0.8.0");
+    }
+    if ((question->release.size > 0 && tree_at(page, "release") == NULL) ||
+        (question->released_by.size > 0 && !tree_is_true(page, "filtered"))) {
+        return error_set(&query_run->error, ERR_UNSUPPORTED,
+            "the server is too old: releases need version 0.9.0");
     }
     return ERR_OK;
 }
@@ -324,13 +356,17 @@ static enum err query_with_logs(struct query_run *query_run, struct doc *out_ans
 
 static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
 {
+    enum err err;
+
     if (query_run->question.verb == QUERY_INCIDENTS && query_run->call.data == NULL &&
         query_run->question.to.size == 0) {
         return query_with_logs(query_run, out_answer);
     }
-    return query_run->question.verb == QUERY_HISTORY
-               ? query_pages(query_run, out_answer)
-               : query_into(query_run, &query_run->arena, out_answer);
+    if (query_run->question.verb == QUERY_HISTORY) {
+        return query_pages(query_run, out_answer);
+    }
+    err = query_into(query_run, &query_run->arena, out_answer);
+    return err == ERR_OK ? check_understood(query_run, out_answer) : err;
 }
 
 /* Extract the JSON patch from a diff. A patch does not name its target, so the diff must contain
@@ -523,7 +559,9 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
     struct query_run query_run = {
         .arguments = arguments, .question = {.verb = verb}, .call = kubectl_call_of(arguments)};
-    const char *name = arguments->revision != 0 ? "show" : query_verb_name(verb);
+    const char *name = arguments->revision != 0 || (verb == QUERY_HISTORY && range != NULL)
+                           ? "show"
+                           : query_verb_name(verb);
     enum err err;
 
     if (!is_audit(verb) &&
@@ -585,89 +623,4 @@ enum err history_command_query_history(const struct arguments *arguments, struct
 {
     return query_live(arguments, &(struct query_question){.verb = QUERY_HISTORY}, false, arena,
         out_answer, error);
-}
-
-/* -- Formatting helpers ------------------------------------------------------------------------ */
-
-struct bytes history_command_summary(struct history_printer *writing, const struct doc *item)
-{
-    const struct doc *fields = doc_get(item, bytes_of_string("fields"));
-    const struct doc *who = doc_get(item, bytes_of_string("who"));
-    struct arena *arena = writing->tree.arena;
-    struct bytes reason = tree_text(who, "reason");
-    struct bytes what = tree_count(fields) == 0
-                            ? tree_text(item, "change")
-                            : history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX);
-
-    if (tree_text(who, "pruned").size > 0) {
-        what = text_format(
-            arena, "%.*s (pruned: %.*s)", TEXT_OF(what), TEXT_OF(tree_text(who, "pruned")));
-    }
-    if (tree_is_true(who, "redacted") || tree_is_true(item, "erased")) {
-        what = text_format(arena, "%.*s (redacted)", TEXT_OF(what));
-    }
-    if (tree_int(who, "back") != 0) {
-        what = text_format(
-            arena, "back to %lld: %.*s", (long long)tree_int(who, "back"), TEXT_OF(what));
-    }
-    return reason.size == 0 ? what
-                            : text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));
-}
-
-struct bytes history_command_since(const char *period, struct arena *arena)
-{
-    size_t size = strlen(period);
-    bool is_duration =
-        size > 0 && isdigit((unsigned char)period[0]) && strchr("smhd", period[size - 1]) != NULL;
-
-    return text_format(arena, "%s%s", is_duration ? "-" : "", period);
-}
-
-struct bytes history_command_name(struct history_printer *writing, const struct doc *object)
-{
-    struct bytes namespace = tree_text(object, "namespace");
-    bool has_namespace = writing->arguments->all_namespaces && namespace.size > 0;
-
-    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
-        TEXT_OF(tree_text(object, "name")), has_namespace ? " -n " : "",
-        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
-}
-
-void history_command_add_author(struct history_printer *writing, const struct doc *who)
-{
-    const struct doc *because = doc_get(who, bytes_of_string("because"));
-    const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
-    struct bytes name = impersonation_author(writing->tree.arena, who);
-    struct bytes source = tree_text(who, "authorSource");
-    struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
-
-    if (login.size > 0) {
-        tree_set_bytes(&writing->tree, &writing->footer,
-            text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(login)),
-            doc_null());
-    }
-    text_table_add(&writing->table, text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name),
-                                        text_is(source, "audit")          ? " (audit)"
-                                        : text_is(source, "fieldManager") ? " (field manager)"
-                                                                          : ""));
-    if (tree_text(who, rule).size > 0) {
-        text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
-    } else if (tree_int(because, "revision") != 0) {
-        text_table_format(
-            &writing->table, "caused by revision %lld", (long long)tree_int(because, "revision"));
-    } else {
-        text_table_add(&writing->table, tree_text(who, "with"));
-    }
-}
-
-struct bytes history_command_fields(struct history_printer *writing, const struct doc *fields,
-    enum diff_form form, uint32_t count_max)
-{
-    struct diff_summary summary;
-    struct diff diff;
-
-    diff_read(&writing->tree, fields, &diff);
-    summary = diff_summarize(&writing->tree, &diff, form, count_max);
-    writing->is_shortened |= summary.is_shortened;
-    return summary.text;
 }

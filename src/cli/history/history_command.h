@@ -36,8 +36,9 @@ struct history_printer {
     struct tree tree;        /* For generated strings. */
     struct text_table table; /* The output. */
     struct doc footer;       /* A set of lines to print below the table. */
-    bool is_shortened; /* A summary left out part of a change, so a note says how to see it. */
-    bool is_continued; /* Earlier changes of the same list have been printed. */
+    bool is_shortened;   /* A summary left out part of a change, so a note says how to see it. */
+    bool is_continued;   /* Earlier changes of the same list have been printed. */
+    bool names_releases; /* The release of a change stands in for its client. */
 };
 
 typedef void (*history_write_fn)(struct history_printer *writing, const struct doc *answer);
@@ -47,8 +48,8 @@ MUST_USE enum err history_command_check_time(struct bytes text, struct error *er
 
 /*
  * Run the query that the arguments describe, and print the result with `on_answered` or in the
- * format of -o. `range` gives the points in time ("4703..4710") and `object` is "TYPE/NAME"; either
- * may be NULL.
+ * format of -o. `range` gives the points in time ("4703..4710") or a release, and `object` is
+ * "TYPE/NAME"; either may be NULL.
  */
 enum exit_code history_command_run(const struct arguments *arguments, enum query_verb verb,
     const char *range, const char *object, history_write_fn on_answered);
@@ -83,6 +84,18 @@ void history_command_print_notes(const struct query_question *question, const st
 /* Print each entry of a history with its author, reason and whole diff. */
 void history_command_write_patches(struct history_printer *writing, const struct doc *answer);
 
+/* Print a release with its summary and the whole diff of each change. */
+void history_command_write_release(struct history_printer *writing, const struct doc *answer);
+
+/* Add the table cells from the author on, for an item that stands for a release. */
+void history_command_add_release(struct history_printer *writing, const struct doc *item);
+
+/* Whether the operand names a single object rather than a namespace or a type. */
+bool history_command_is_single_object(const struct arguments *arguments);
+
+/* Whether `reckon history` lists each release as one row. */
+bool history_command_groups_releases(const struct arguments *arguments);
+
 /* Run `reckon history --watch`, and call `on_answered` for each batch of changes. */
 enum exit_code history_command_watch(
     const struct arguments *arguments, history_write_fn on_answered);
@@ -102,6 +115,9 @@ struct bytes history_command_since(const char *period, struct arena *arena);
 
 /* Format an object name such as "configmap/settings". With -A, the namespace is added. */
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object);
+
+/* The release that a tool made a change for, or else its client. */
+struct bytes history_command_client(const struct doc *who);
 
 /* Add two table cells: the author, and the command used or the cause. */
 void history_command_add_author(struct history_printer *writing, const struct doc *who);

@@ -170,5 +170,8 @@ enum err compliance_run(const struct query_question *question,
     tree_set(tree, out_result, "truncated", doc_bool(is_truncated));
     tree_set(tree, out_result, "omitted", compliance.omitted);
     tree_set(tree, out_result, "items", compliance.items);
+    if (question->released_by.size > 0) {
+        tree_set(tree, out_result, "filtered", doc_bool(true));
+    }
     return tree->err;
 }

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/query_history.h"
+#include "history/query/query_releases.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/redacted.h"
 #include "schema/field/field.h"
@@ -18,6 +19,7 @@ struct search {
     struct history_query unfiltered; /* With QUERY_ALL, so that it checks only permissions. */
     struct arena scratch;            /* Reset for each change. */
     uint64_t unverified;             /* Mirrored changes that match no audit event. */
+    struct doc released;             /* The number of omitted writes of releases, by author. */
 };
 
 struct author {
@@ -114,9 +116,9 @@ static bool is_listed(struct bytes list, bool is_group, struct bytes name)
 
 /* Without QUERY_ACTORS, groups and impersonators are not compared: the result would confirm guesses
  * of what the user may not read. */
-static bool is_excepted(const struct compliance *compliance, const struct author *author)
+static bool is_among(
+    const struct compliance *compliance, const struct author *author, struct bytes list)
 {
-    const struct bytes list = compliance->question->except;
     const struct doc *groups = author->groups.type == DOC_ARRAY ? &author->groups : NULL;
 
     if (!(compliance->query->flags & QUERY_ACTORS)) {
@@ -128,6 +130,39 @@ static bool is_excepted(const struct compliance *compliance, const struct author
         }
     }
     return is_listed(list, false, author->name);
+}
+
+static bool is_excepted(const struct compliance *compliance, const struct author *author)
+{
+    return is_among(compliance, author, compliance->question->except);
+}
+
+/* Anybody who can write a tool's record can make an edit a release. So what counts is the
+ * authenticated author of the change itself, whom the report names. */
+static bool omit_released(
+    struct search *search, const struct past_change *change, const struct author *author)
+{
+    struct compliance *compliance = search->compliance;
+    struct doc *count = tree_member_bytes(&search->released, author->name);
+    struct doc name;
+
+    /* The name is copied first, because a look-up of the release may invalidate it. */
+    if (!author->is_verified || !is_among(compliance, author, compliance->question->released_by)) {
+        return false;
+    }
+    name = tree_copy_text(&(struct tree){.arena = &search->scratch}, author->name);
+    if (name.type != DOC_STRING || !query_releases_find(compliance->query, change).is_verified) {
+        return false;
+    }
+    if (count != NULL) {
+        count->integer++;
+        return true;
+    }
+    name = tree_copy_text(&compliance->tree, doc_bytes(&name));
+    if (name.type == DOC_STRING) {
+        tree_set_bytes(&compliance->tree, &search->released, doc_bytes(&name), doc_int(1));
+    }
+    return true;
 }
 
 /* Whether the change needs --all. Operators write Events and Leases all the time. */
@@ -180,7 +215,7 @@ static enum err on_change(void *data, const struct past_change *change)
         (!(compliance->query->flags & QUERY_ALL) && is_routine(change, &author))) {
         return work.err;
     }
-    is_omitted = is_excepted(compliance, &author);
+    is_omitted = is_excepted(compliance, &author) || omit_released(search, change, &author);
     if (!is_omitted || change->is_redacted) {
         compliance_check_change(compliance, change);
     }
@@ -203,6 +238,25 @@ static enum err on_change(void *data, const struct past_change *change)
     return compliance->tree.err;
 }
 
+static void describe_releases(const struct search *search)
+{
+    struct compliance *compliance = search->compliance;
+    struct tree *tree = &compliance->tree;
+
+    for (uint32_t i = 0; i < search->released.count; i++) {
+        const struct doc_member *author = &search->released.members[i];
+
+        compliance_omit(compliance, "filter",
+            tree_format(tree, "writes that belong to releases by %.*s are omitted: %lld",
+                TEXT_OF(doc_key(author)), (long long)author->value.integer));
+    }
+    if (compliance->question->released_by.size > 0 && search->unverified > 0) {
+        compliance_omit(compliance, "filter",
+            doc_text("a change that matches no audit event is listed even if it seems to belong to "
+                     "a release, because anybody can set labels and field managers"));
+    }
+}
+
 static void describe_filters(const struct search *search)
 {
     struct compliance *compliance = search->compliance;
@@ -216,10 +270,14 @@ static void describe_filters(const struct search *search)
                 "manager, which clients name themselves, or unknown",
                 (unsigned long long)search->unverified));
     }
-    if (except.size > 0 && !(compliance->query->flags & QUERY_ACTORS)) {
+    describe_releases(search);
+    if (except.size + compliance->question->released_by.size > 0 &&
+        !(compliance->query->flags & QUERY_ACTORS)) {
         compliance_omit(compliance, "permissions",
-            doc_text("without get on /record/actors, --not-by matches no groups and no changes "
-                     "under impersonation"));
+            tree_format(tree,
+                "without get on /record/actors, %s matches no groups and no changes "
+                "under impersonation",
+                except.size > 0 ? "--not-by" : "--not-released-by"));
     }
     if (except.size > 0) {
         compliance_omit(compliance, "filter",
@@ -243,6 +301,7 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
 {
     struct search search = {.compliance = compliance,
         .unfiltered = *compliance->query,
+        .released = doc_object(),
         .scratch.size_max = COMPLIANCE_SCRATCH_MAX};
     struct past_walk walk = {.scope = compliance->subject->scope,
         .after = compliance->from.revision,

@@ -239,6 +239,9 @@ static void put_field(struct writer *writer, const struct diff_field *field)
     } else if (field->after == NULL && style->removed != NULL) {
         put(writer, style->removed);
         writer->is_shortened |= !field->is_hidden;
+    } else if (field->is_hidden && field->before != NULL && field->after != NULL &&
+               field->before->integer < 0 && field->after->integer < 0) {
+        put(writer, "changed");
     } else if (!is_short && field_hunks_are_needed(field)) {
         put_hunks(writer, field);
     } else if (field->before != NULL && field->after != NULL) {

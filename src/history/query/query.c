@@ -11,6 +11,7 @@
 #include "history/mirror/late_authors.h"
 #include "history/query/erased_versions.h"
 #include "history/query/query_deletion.h"
+#include "history/query/query_releases.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -235,6 +236,7 @@ struct doc query_author(
     if (history_query->late_authors != NULL) {
         set_late_author(history_query, tree, change, &who);
     }
+    query_releases_name(history_query, tree, change, &who);
     return who;
 }
 

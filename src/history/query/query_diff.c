@@ -7,6 +7,7 @@
 #include "history/query/erased_versions.h"
 #include "history/query/field_authors.h"
 #include "history/query/query_deletion.h"
+#include "history/query/query_releases.h"
 #include "history/replay/authors/authorship.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
@@ -43,11 +44,16 @@ static void put(struct object_map *map, struct object *object)
     object_unref(object_map_put(map, object_ref(object)));
 }
 
+static bool is_selected(const struct history_query *query, const struct past_change *change)
+{
+    return endpoint_edits_is_visible(query, change) && query_releases_selects(query, change);
+}
+
 static enum err collect(void *data, const struct past_change *change)
 {
     struct comparison *comparison = data;
 
-    if (!endpoint_edits_is_visible(comparison->history_query, change)) {
+    if (!is_selected(comparison->history_query, change)) {
         return ERR_OK;
     }
     if (object_map_get(&comparison->seen, change->key) == NULL) {
@@ -179,7 +185,7 @@ static enum err attribute(void *data, const struct past_change *change)
     struct tree *tree = comparison->tree;
     bool is_new, is_gone;
 
-    if (item == NULL || !item->is_pending || !endpoint_edits_is_visible(query, change)) {
+    if (item == NULL || !item->is_pending || !is_selected(query, change)) {
         return ERR_OK;
     }
     is_new = object_map_get(&comparison->then, item->key) == NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "history/query/query_history.h"
+#include "history/query/query_history_impl.h"
 
 #include <stdio.h>
 
@@ -13,29 +13,15 @@
 
 enum { SCRATCH_MAX = 256 << 20 };
 
-struct listing {
-    const struct history_query *history_query;
-    const struct query_history *history;
-    struct tree *tree;
-    struct arena scratch;  /* Reset for each change. */
-    struct arena searched; /* The same, for the description that is searched. */
-    struct doc items;
-    bool has_more;
-    bool skips_erased;      /* A change was filtered out whose erased fields might have matched. */
-    bool splits_entry;      /* The list ends inside a log entry. */
-    uint64_t last_index;    /* The entry of the last item. */
-    uint64_t next_revision; /* Where the next page starts; 0: there is none. */
-};
-
 /* Authors from audit records imported later are not in the log index, so the walk cannot filter by
  * them. */
-static bool filters_late(const struct listing *listing)
+static bool filters_late(const struct history_listing *listing)
 {
     return listing->history_query->late_authors != NULL && listing->history->user.size > 0;
 }
 
 /* Whether the requested user made the change. A failure sets the result tree's error. */
-static bool is_by_user(struct listing *listing, const struct past_change *change)
+static bool is_by_user(struct history_listing *listing, const struct past_change *change)
 {
     const struct author_filter who = {.actor = listing->history->user};
     struct mirror_audit_author late;
@@ -51,7 +37,7 @@ static bool is_by_user(struct listing *listing, const struct past_change *change
 
 /* Endpoints and EndpointSlices are hidden by default, except where a user wrote them. The list of a
  * kubectl session has them also for a service account, because a rollback undoes that list. */
-static bool is_listed(const struct listing *listing, const struct past_change *change)
+static bool is_listed(const struct history_listing *listing, const struct past_change *change)
 {
     return authorship_of_entry(change->header) == AUTHORSHIP_USER ||
                    listing->history->session.size > 0
@@ -67,7 +53,7 @@ static bool has_labels(const struct label_selector *selector, const struct objec
 }
 
 /* Whether the change has the requested labels and text. A failure sets the result tree's error. */
-static bool is_selected(struct listing *listing, const struct past_change *change)
+static bool is_selected(struct history_listing *listing, const struct past_change *change)
 {
     const struct query_history *history = listing->history;
     struct history_query query = *listing->history_query;
@@ -89,45 +75,94 @@ static bool is_selected(struct listing *listing, const struct past_change *chang
     return is_match;
 }
 
-static enum err on_change(void *data, const struct past_change *change)
+bool query_history_has_room(struct history_listing *listing, const struct past_change *change)
 {
-    struct listing *listing = data;
-    const size_t page_size = listing->history->page_size;
-    bool is_full =
-        page_size > 0 && listing->items.count > 0 && listing->tree->arena->size >= page_size;
+    const struct query_history *history = listing->history;
+    const bool is_at_limit = listing->items.count >= history->count_max;
+    const bool is_full =
+        history->page_size > 0 && listing->items.count > 0 && listing->used >= history->page_size;
+
+    if (!is_at_limit && !is_full) {
+        listing->last_index = change->index;
+        return true;
+    }
+    listing->has_more = true;
+    listing->splits_entry = change->index == listing->last_index;
+    listing->next_revision = !is_at_limit || history->groups_releases ? change->revision : 0;
+    return false;
+}
+
+/* An apply of one object says more as an ordinary item. */
+static struct release_membership find_group(
+    const struct history_listing *listing, const struct past_change *change)
+{
+    const struct query_history *history = listing->history;
+    const struct release_membership none = {0};
+    const struct release_membership found =
+        history->groups_releases ? query_releases_find(listing->history_query, change) : none;
+
+    if (history->only_group != NULL) {
+        return found.release != NULL && found.release->first == history->only_group->first ? found
+                                                                                           : none;
+    }
+    return found.release != NULL && found.release->first == found.release->last ? none : found;
+}
+
+/* Each push to a repository makes Argo CD set and remove an annotation of its Applications. */
+static bool is_refresh(const struct past_change *change)
+{
+    return release_is_bookkeeping(change->before, change->after) &&
+           !release_is_helm_record(change->after != NULL ? change->after : change->before) &&
+           bytes_are_equal(object_peek_value(change->before, "operation", NULL),
+               object_peek_value(change->after, "operation", NULL));
+}
+
+static enum err add_change(struct history_listing *listing, const struct past_change *change)
+{
+    struct release_membership membership;
     struct doc item;
     enum err err;
 
-    if (!is_listed(listing, change) || (filters_late(listing) && !is_by_user(listing, change))) {
+    if (!is_listed(listing, change) || (filters_late(listing) && !is_by_user(listing, change)) ||
+        !query_releases_selects(listing->history_query, change)) {
         return listing->tree->err;
     }
     if (!is_selected(listing, change)) {
         listing->skips_erased |= erased_versions_include(change->before, change->after);
         return listing->tree->err;
     }
+    membership = find_group(listing, change);
+    if (membership.release != NULL) {
+        return query_history_add_to_release(listing, change, membership);
+    }
+    if (listing->has_more || listing->history->only_group != NULL ||
+        (listing->history->groups_releases && is_refresh(change))) {
+        return ERR_OK;
+    }
     err = query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item);
-    if (err != ERR_OK || item.type == DOC_NULL) {
-        return err;
+    if (err == ERR_OK && item.type != DOC_NULL && query_history_has_room(listing, change)) {
+        tree_append(listing->tree, &listing->items, item);
     }
-    listing->has_more = listing->items.count >= listing->history->count_max;
-    if (is_full && !listing->has_more) {
-        listing->has_more = true;
-        listing->next_revision = change->revision;
-    }
-    if (listing->has_more) {
-        listing->splits_entry = change->index == listing->last_index;
-        return ERR_CANCELED;
-    }
-    listing->last_index = change->index;
-    tree_append(listing->tree, &listing->items, item);
-    return listing->tree->err;
+    return err != ERR_OK ? err : listing->tree->err;
+}
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct history_listing *listing = data;
+    bool is_incomplete;
+    enum err err;
+
+    listing->used = listing->tree->arena->size;
+    err = add_change(listing, change);
+    is_incomplete = query_history_close_releases(listing, change->revision - 1);
+    return err == ERR_OK && listing->has_more && !is_incomplete ? ERR_CANCELED : err;
 }
 
 enum err query_history_run(const struct history_query *history_query,
     const struct query_history *history, struct arena *arena, struct doc *out_result)
 {
     struct tree tree = {.arena = arena};
-    struct listing listing = {
+    struct history_listing listing = {
         .history_query = history_query, .history = history, .tree = &tree, .items = doc_array()};
     bool is_all = history_query->flags & QUERY_ALL;
     struct past_walk walk = {.scope = history->scope,
@@ -158,9 +193,10 @@ enum err query_history_run(const struct history_query *history_query,
     err = past_changes(history_query->log, &walk);
     arena_deinit(&listing.searched);
     arena_deinit(&listing.scratch);
-    if (err != ERR_OK && !listing.has_more) {
+    if (err != ERR_OK && (err != ERR_CANCELED || !listing.has_more)) {
         return err;
     }
+    (void)query_history_close_releases(&listing, 0);
     tree_set(&tree, &answer, "items", listing.items);
     if (listing.has_more) {
         tree_set(&tree, &answer, "more", doc_bool(true));

@@ -17,6 +17,8 @@
 #define QUERY_HISTORY_MAX 10000
 #define QUERY_HISTORY_PAGE_SIZE (8u << 20)
 
+struct release;
+
 struct query_history {
     struct past_scope scope;
     uint64_t after, to;           /* As in past_walk. */
@@ -27,10 +29,19 @@ struct query_history {
     bool has_controllers; /* List controllers' changes even if the scope is not one object. */
     uint32_t count_max;   /* From 1 to QUERY_HISTORY_MAX. */
     size_t page_size;     /* The result ends once the arena has this many bytes; 0: no limit. */
+    /* One item for each release, with "release" and "who". This needs `history_query.releases`. */
+    bool groups_releases;
+    uint64_t range_to;                /* With that, `to` of the first page. */
+    const struct release *only_group; /* With that, list nothing else; NULL: everything. */
 };
 
 /* Errors as past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */
 MUST_USE enum err query_history_run(const struct history_query *history_query,
     const struct query_history *history, struct arena *arena, struct doc *out_result);
+
+/* Describe the release that the query is limited to, with a summary of the changes that `history`
+ * selects. Errors as above. */
+MUST_USE enum err query_history_describe_release(const struct history_query *query,
+    const struct query_history *history, struct arena *arena, struct doc *out_release);
 
 #endif

@@ -13,6 +13,7 @@
 #include "history/query/query_blame.h"
 #include "history/query/query_diff.h"
 #include "history/query/query_history.h"
+#include "history/query/query_releases.h"
 #include "history/query/query_why.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -33,7 +34,8 @@ const struct query_question_field query_question_fields[] = {PARAMETER(type), PA
     PARAMETER(except), PARAMETER(logs), PARAMETER(grep), PARAMETER(revision), PARAMETER(range),
     {"labelSelector", offsetof(struct query_question, selector)}, PARAMETER(whole),
     PARAMETER(hunks), {"failingSince", offsetof(struct query_question, failing)},
-    {"continue", offsetof(struct query_question, page)}, {NULL, 0}};
+    {"continue", offsetof(struct query_question, page)}, PARAMETER(release), PARAMETER(group),
+    {"exceptReleases", offsetof(struct query_question, released_by)}, {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -124,11 +126,9 @@ static enum err resolve_compliance(const struct query_question *question, const 
     return set_range(subject, error);
 }
 
-enum err query_question_resolve(const struct query_question *question, const struct view *types,
-    struct query_subject *out_subject, struct error *error)
+static enum err resolve_objects(const struct query_question *question, const struct view *types,
+    struct query_subject *subject, struct error *error)
 {
-    struct query_subject *subject = out_subject;
-
     if (question->verb == QUERY_WHO_CAN || question->verb == QUERY_IMAGES) {
         return resolve_compliance(question, types, subject, error);
     }
@@ -168,6 +168,41 @@ enum err query_question_resolve(const struct query_question *question, const str
             subject->kind->singular, TEXT_OF(subject->name));
     }
     return subject->name.size > 0 ? set_key(subject, error) : set_range(subject, error);
+}
+
+static enum err parse_release(
+    const struct query_question *question, struct release_reference *out, struct error *error)
+{
+    if (question->verb > QUERY_DIFF || question->from.size > 0 || question->to.size > 0 ||
+        question->revision.size > 0) {
+        return error_set(error, ERR_INVALID,
+            "release: only for history and diff, and without from, to or revision");
+    }
+    if (!release_parse(question->release, question->namespace, out)) {
+        return error_set(
+            error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES, TEXT_OF(question->release));
+    }
+    return out->tool == GITOPS_HELM && out->namespace.size == 0
+               ? error_set(error, ERR_INVALID, "a namespace is required for %.*s",
+                     TEXT_OF(question->release))
+               : ERR_OK;
+}
+
+/* A release may span namespaces. The subject's then only says where the user's roles count. */
+enum err query_question_resolve(const struct query_question *question, const struct view *types,
+    struct query_subject *out_subject, struct error *error)
+{
+    struct release_reference reference = {0};
+
+    if (question->release.size > 0 && parse_release(question, &reference, error) != ERR_OK) {
+        return ERR_INVALID;
+    }
+    if (question->release.size == 0 || question->type.size > 0) {
+        return resolve_objects(question, types, out_subject, error);
+    }
+    *out_subject = (struct query_subject){
+        .namespace = reference.tool == GITOPS_HELM ? reference.namespace : question->namespace};
+    return ERR_OK;
 }
 
 /* -- Running the query ------------------------------------------------------------------------- */
@@ -375,6 +410,39 @@ static enum err find_range(const struct query_question *question, const struct h
     return err;
 }
 
+/* Revisions; 0 stands for the oldest and the latest. */
+struct range {
+    uint64_t from, to;
+};
+
+/* Limit the query to its release, and take the range from that. */
+static enum err find_release(const struct query_question *question, struct query_releases *releases,
+    uint64_t *out_from, uint64_t *out_to, struct error *error)
+{
+    struct release_reference reference = {0};
+    enum err err = parse_release(question, &reference, error);
+
+    if (err == ERR_OK) {
+        err = release_finder_resolve(&releases->finder, &reference, &releases->only, error);
+    }
+    if (err == ERR_OK) {
+        *out_from = releases->only->is_truncated ? 0 : releases->only->first - 1;
+        *out_to = releases->only->last;
+    }
+    return err;
+}
+
+static enum err add_release(const struct history_query *query, const struct query_subject *subject,
+    struct range range, struct arena *arena, struct doc *answer)
+{
+    const struct query_history history = {
+        .scope = subject->scope, .after = range.from, .to = range.to};
+    struct doc release = doc_null();
+    const enum err err = query_history_describe_release(query, &history, arena, &release);
+
+    return err == ERR_OK ? doc_object_set(answer, arena, bytes_of_string("release"), release) : err;
+}
+
 static unsigned flags_of(const struct query_question *question)
 {
     unsigned flags = text_is(question->all, "true") ? QUERY_ALL : 0;
@@ -418,7 +486,7 @@ static enum err add_caveats(const struct history_query *query,
     struct when start;
     enum err err = ERR_OK;
 
-    if (verb == QUERY_HISTORY || verb == QUERY_INCIDENTS) {
+    if ((verb == QUERY_HISTORY && question->release.size == 0) || verb == QUERY_INCIDENTS) {
         err = query_question_check_subject(query, verb, subject, arena, answer);
     }
     if (err == ERR_OK && (is_range || verb == QUERY_BACKTEST)) {
@@ -436,6 +504,44 @@ static enum err add_caveats(const struct history_query *query,
     return err != ERR_OK ? err : tree.err;
 }
 
+static enum err run_verb(const struct query_question *question, const struct history_query *query,
+    const struct query_subject *subject, struct range range, uint64_t now_ms, struct arena *arena,
+    struct doc *out_result, struct error *error)
+{
+    switch (question->verb) {
+    case QUERY_HISTORY:
+        return run_history(question, query,
+            &(struct query_history){.scope = subject->scope, .after = range.from, .to = range.to},
+            arena, out_result, error);
+    case QUERY_DIFF:
+        return query_diff_run(query,
+            &(struct query_diff){.scope = subject->scope,
+                .after = range.from,
+                .to = range.to,
+                .has_patch = text_is(question->patch, "true"),
+                .is_plan = text_is(question->patch, "plan")},
+            arena, out_result);
+    case QUERY_BLAME:
+        return query_blame_run(query, subject->scope.key, range.to, arena, out_result);
+    case QUERY_WHY:
+        return query_why_run(query, subject->scope.key, range.to, arena, out_result);
+    case QUERY_BACKTEST:
+        return run_backtest(question, query, range.from, arena, out_result, error);
+    case QUERY_INCIDENTS:
+        return run_incidents(question, query, subject, now_ms, arena, out_result, error);
+    case QUERY_WHO_CAN:
+    case QUERY_IMAGES:
+    case QUERY_CHANGES:
+    case QUERY_READS:
+        return compliance_run(question, query, subject, now_ms, arena, out_result, error);
+    case QUERY_AUDIT_MATCHES:
+        return run_audit_matches(question, query, now_ms, arena, out_result);
+    case QUERY_VERBS:
+        break;
+    }
+    return ERR_INVALID;
+}
+
 static enum err run_query(const struct query_question *question,
     const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
     struct doc *out_result, struct error *error)
@@ -445,60 +551,34 @@ static enum err run_query(const struct query_question *question,
     AUTO(late_authors_deinit) struct late_authors late_authors = {0};
     struct history_query query = *history_query;
     struct query_subject subject;
-    uint64_t from = 0, to = 0;
+    struct range range = {0};
+    AUTO(query_releases_deinit) struct query_releases releases = {.finder.query = &query};
     enum err err = query_question_resolve(question, history_query->types, &subject, error);
 
     query.log = &log;
     late_authors_init(&late_authors, history_query->log);
     query.late_authors = late_authors_exist(query.types) ? &late_authors : NULL;
     query.flags |= flags_of(question);
+    query.releases =
+        question->verb <= QUERY_WHY || question->verb == QUERY_CHANGES ? &releases : NULL;
     if (err == ERR_OK) {
-        err = find_range(question, &query, now_ms, &from, &to, error);
+        releases.namespace = subject.namespace;
+        err = question->release.size > 0
+                  ? find_release(question, &releases, &range.from, &range.to, error)
+                  : find_range(question, &query, now_ms, &range.from, &range.to, error);
     }
     if (err != ERR_OK) {
         return explain(err, &query, question, error);
     }
-    switch (question->verb) {
-    case QUERY_HISTORY:
-        err = run_history(question, &query,
-            &(struct query_history){.scope = subject.scope, .after = from, .to = to}, arena,
-            out_result, error);
-        break;
-    case QUERY_DIFF:
-        err = query_diff_run(&query,
-            &(struct query_diff){.scope = subject.scope,
-                .after = from,
-                .to = to,
-                .has_patch = text_is(question->patch, "true"),
-                .is_plan = text_is(question->patch, "plan")},
-            arena, out_result);
-        break;
-    case QUERY_BLAME:
-        err = query_blame_run(&query, subject.scope.key, to, arena, out_result);
-        break;
-    case QUERY_WHY:
-        err = query_why_run(&query, subject.scope.key, to, arena, out_result);
-        break;
-    case QUERY_BACKTEST:
-        err = run_backtest(question, &query, from, arena, out_result, error);
-        break;
-    case QUERY_INCIDENTS:
-        err = run_incidents(question, &query, &subject, now_ms, arena, out_result, error);
-        break;
-    case QUERY_WHO_CAN:
-    case QUERY_IMAGES:
-    case QUERY_CHANGES:
-    case QUERY_READS:
-        err = compliance_run(question, &query, &subject, now_ms, arena, out_result, error);
-        break;
-    case QUERY_AUDIT_MATCHES:
-        err = run_audit_matches(question, &query, now_ms, arena, out_result);
-        break;
-    case QUERY_VERBS:
-        err = ERR_INVALID;
+    err = run_verb(question, &query, &subject, range, now_ms, arena, out_result, error);
+    if (err == ERR_OK && releases.only != NULL) {
+        err = add_release(&query, &subject, range, arena, out_result);
     }
     if (err == ERR_OK) {
-        err = add_caveats(&query, question, &subject, from, now_ms, arena, out_result);
+        err = releases.err;
+    }
+    if (err == ERR_OK) {
+        err = add_caveats(&query, question, &subject, range.from, now_ms, arena, out_result);
     }
     return explain(err, &query, question, error);
 }

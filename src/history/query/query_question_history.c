@@ -15,6 +15,10 @@ static enum err read_filters(const struct query_question *question, struct query
     history->user = question->user;
     history->session = question->session;
     history->text = question->grep;
+    history->groups_releases = question->group.size > 0;
+    if (history->groups_releases && !text_is(question->group, "releases")) {
+        return error_set(error, ERR_INVALID, "group: expected \"releases\"");
+    }
     if (history->text.size > CHANGE_SEARCH_TEXT_MAX) {
         return error_set(
             error, ERR_INVALID, "grep: the text is longer than %d bytes", CHANGE_SEARCH_TEXT_MAX);
@@ -74,6 +78,7 @@ static enum err read_page(struct bytes page, struct query_history *history, stru
 {
     uint64_t to = 0;
 
+    history->range_to = history->to;
     history->page_size = page.size > 0 ? QUERY_HISTORY_PAGE_SIZE : 0;
     if (page.size == 0 || text_is(page, "start")) {
         return ERR_OK;

@@ -12,6 +12,7 @@
 #include "history/replay/entries/command_body.h"
 #include "schema/field/field.h"
 #include "state/command.h"
+#include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
@@ -223,6 +224,29 @@ static void set_manager(
     }
 }
 
+static bool is_api_key(const struct history_query *history_query, struct bytes encoded)
+{
+    struct object_key key;
+
+    return object_key_decode(encoded, &key) == ERR_OK &&
+           registry_kind_of(history_query->types, &key) != NULL;
+}
+
+/* The position of the newest cause that wrote the object with `key`, or else of the newest. */
+static uint32_t find_own_cause(const struct history_query *history_query,
+    const struct causes *causes, const struct object_key_bytes *key)
+{
+    for (uint32_t i = causes->count; i > 0; i--) {
+        struct lookup lookup = {.index = causes->indices[i - 1], .preferred = key};
+
+        if (look_up(history_query, &lookup) &&
+            bytes_are_equal(object_key_bytes_of(&lookup.key), object_key_bytes_of(key))) {
+            return i;
+        }
+    }
+    return causes->count;
+}
+
 /* Queue the causes of the change and return NULL, or return the reason why the chain ends here. */
 static const char *follow(
     struct causal_chain *chain, const struct past_change *change, struct doc *step)
@@ -232,6 +256,7 @@ static const char *follow(
     uint32_t trigger = origin != NULL && origin->has_look ? origin->look.trigger : 0;
     struct target target = {.from = (int)chain->steps.count, .to = change->revision - 1};
     bool is_all = chain->history_query->flags & QUERY_ALL;
+    uint32_t newest = causes->count;
     bool has_causes = false;
 
     if (query_deletion_ends(change)) {
@@ -249,7 +274,14 @@ static const char *follow(
         return NULL;
     }
     target.key = reconciled_key(chain->history_query, change);
-    for (uint32_t i = causes->count; i > 0 && (is_all || i == causes->count); i--) {
+    /* The scheduler decides for all pending pods at once, so its causes are those of all of them.
+     */
+    if (change->before != NULL &&
+        !is_api_key(chain->history_query, object_key_bytes_of(&target.key))) {
+        target.key = key_of(change);
+        newest = is_all ? newest : find_own_cause(chain->history_query, causes, &target.key);
+    }
+    for (uint32_t i = newest; i > 0 && (is_all || i == newest); i--) {
         target.index = causes->indices[i - 1];
         if (target.index < change->index) {
             add_target(chain, &target);
@@ -265,6 +297,9 @@ static const char *follow(
     }
     if (change->before == NULL && causes->reactor.size == 0) {
         return "report";
+    }
+    if (change->before == NULL && mirror_author_source(change->header->actor.method) != NULL) {
+        return "unrecorded";
     }
     if (target.to == 0) {
         return "kept";

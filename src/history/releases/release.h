@@ -68,6 +68,9 @@ struct release_reference {
     uint64_t revision; /* The newest match that began at or before this revision; 0: of all. */
 };
 
+#define RELEASE_EXAMPLES                                                                           \
+    "a release such as helm/shop@3, helm/NAMESPACE/shop@3 or argocd/shop@COMMIT"
+
 /* Whether `text` is meant as a reference, and not as a revision, a time or TYPE/NAME. */
 bool release_is_reference(struct bytes text);
 

@@ -17,6 +17,7 @@ const ENDS = {
   report: "A node reported this change.",
   time: "A timer triggered this change.",
   kept: "Its cause is older than the log's retention.",
+  unrecorded: "Kubernetes does not record its cause.",
   hidden: "You have no permission to see its cause.",
 };
 

@@ -147,6 +147,9 @@ function fieldInLine(field) {
   if (field.summary || field.order) {
     return [h("span", { class: "path" }, field.path), " ", field.summary ?? "reordered"];
   }
+  if (field.secret && field.before?.bytes < 0 && field.after?.bytes < 0) {
+    return [h("span", { class: "path" }, field.path), " changed"];
+  }
   const before = "before" in field && h("span", { class: "before" }, short(value(field.before, field)));
   const after = "after" in field && h("span", { class: "after" }, short(value(field.after, field)));
 

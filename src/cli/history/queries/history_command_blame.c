@@ -69,6 +69,7 @@ static void write_blame(struct history_printer *writing, const struct doc *answe
     const struct doc *deleted = doc_get(answer, bytes_of_string("deleted"));
     struct text_table *table = &writing->table;
 
+    writing->names_releases = true;
     text_table_add_line(
         table, (const char *const[]){"REVISION", "TIME", "USER", "CLIENT", "FIELD", NULL});
     FOR_EACH (item, items) {

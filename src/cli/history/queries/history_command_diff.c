@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
+#include "history/releases/release.h"
 #include "schema/field/field.h"
 
 enum { FIELDS_MAX = 8 };
@@ -156,6 +157,10 @@ static void write_diff(struct history_printer *writing, const struct doc *answer
 
 enum exit_code run_diff(const struct arguments *arguments)
 {
+    struct arguments query = *arguments;
+
+    /* A release may span namespaces, so they are printed. */
+    query.all_namespaces |= release_is_reference(bytes_of_string(arguments->operands[0]));
     return history_command_run(
-        arguments, QUERY_DIFF, arguments->operands[0], arguments->operands[1], write_diff);
+        &query, QUERY_DIFF, arguments->operands[0], arguments->operands[1], write_diff);
 }

@@ -5,15 +5,6 @@
 #include "cli/history/history_command.h"
 #include "schema/field/field.h"
 
-/* Whether the operand names a single object rather than a namespace or a type. */
-static bool is_single_object(const struct history_printer *writing)
-{
-    const char *object = writing->arguments->operands[0];
-
-    return object != NULL && strchr(object, '/') != NULL && strncmp(object, "ns/", 3) != 0 &&
-           strncmp(object, "namespace", strlen("namespace")) != 0;
-}
-
 static void write_history(struct history_printer *writing, const struct doc *answer)
 {
     enum { OBJECT = 4 };
@@ -21,8 +12,9 @@ static void write_history(struct history_printer *writing, const struct doc *ans
         "REVISION", "TIME", "USER", "CLIENT", [OBJECT] = "OBJECT", "CHANGE"};
     const struct doc *items = doc_get(answer, bytes_of_string("items"));
     struct text_table *table = &writing->table;
-    bool is_one = is_single_object(writing);
+    bool is_one = history_command_is_single_object(writing->arguments);
 
+    writing->names_releases = terminal_style_of(stdout).columns > 0;
     for (size_t i = 0; !writing->is_continued && i < sizeof titles / sizeof titles[0]; i++) {
         if (!is_one || i != OBJECT) {
             text_table_add(table, bytes_of_string(titles[i]));
@@ -35,6 +27,11 @@ static void write_history(struct history_printer *writing, const struct doc *ans
         const struct doc *who = doc_get(item, bytes_of_string("who"));
         text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
         text_table_add(table, tree_text(who, "time"));
+        if (tree_at(item, "release") != NULL) {
+            history_command_add_release(writing, item);
+            text_table_end_line(table);
+            continue;
+        }
         history_command_add_author(writing, who);
         if (!is_one) {
             text_table_add(

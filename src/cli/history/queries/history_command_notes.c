@@ -36,9 +36,34 @@ static void note_omissions(const struct doc *omissions)
     }
 }
 
+static void note_incomplete(const struct doc *answer)
+{
+    FOR_EACH (omission, tree_at(answer, "omitted")) {
+        if (!text_is(tree_text(omission, "reason"), "permissions")) {
+            NOTE("Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
+        }
+    }
+}
+
+static void note_release(const struct doc *answer)
+{
+    if (tree_is_true(answer, "more")) {
+        NOTE("This release has too many changes to show: select some with TYPE.");
+    } else if (tree_is_true(answer, "restricted")) {
+        NOTE("You see only what you may list. With a role in one namespace, name it with -n.");
+    } else if (tree_count(tree_at(answer, "items")) == 0) {
+        NOTE("No changes of this release were found.");
+    }
+    if (tree_is_true(tree_at(answer, "release"), "truncated")) {
+        NOTE("Warning: the start of this release is no longer retained.");
+    }
+    note_incomplete(answer);
+}
+
 static void note_entry(const struct query_question *question, const struct doc *answer)
 {
     const long long count = history_command_count_unlisted(answer);
+    const struct bytes release = tree_text(tree_at(answer, "items.0.who.release"), "id");
 
     /* Only a user who may list everything is told whether there are other writes. */
     if (tree_is_true(answer, "more")) {
@@ -53,10 +78,9 @@ static void note_entry(const struct query_question *question, const struct doc *
             question->all.size == 0 ? "Add --all for automatic changes."
                                     : "reckon log show also lists internal and refused writes.");
     }
-    FOR_EACH (omission, tree_at(answer, "omitted")) {
-        if (!text_is(tree_text(omission, "reason"), "permissions")) {
-            NOTE("Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
-        }
+    note_incomplete(answer);
+    if (release.size > 0 && !text_begins(release, "apply:")) {
+        NOTE("This is part of a release: reckon show %.*s prints all of it.", TEXT_OF(release));
     }
 }
 
@@ -101,6 +125,13 @@ static void note_history(const struct query_question *question, const struct doc
     } else if (tree_is_true(answer, "more")) {
         NOTE("Older changes exist: use --last N to list more.");
     }
+    FOR_EACH (item, items) {
+        if (tree_at(item, "release") != NULL) {
+            NOTE("Each release is one row: reckon show %.*s prints its objects.",
+                TEXT_OF(tree_text(tree_at(item, "release"), "title")));
+            break;
+        }
+    }
     if (oldest != NULL) {
         NOTE("Changes up to revision %lld (%.*s) are no longer retained. A backup may have them.",
             (long long)tree_int(oldest, "revision"), TEXT_OF(tree_text(oldest, "time")));
@@ -133,7 +164,9 @@ void history_command_print_notes(const struct query_question *question, const st
         NOTE("The start time is %.*s: starting at the oldest revision.",
             TEXT_OF(tree_text(answer, "clamped")));
     }
-    if (question->revision.size > 0) {
+    if (question->release.size > 0) {
+        note_release(answer);
+    } else if (question->revision.size > 0) {
         note_entry(question, answer);
     } else if (question->verb == QUERY_HISTORY || question->verb == QUERY_DIFF) {
         note_defaults(question, answer);

@@ -9,6 +9,7 @@
 #include "cli/log_text.h"
 #include "cli/output/word_wrap.h"
 #include "history/query/query_history.h"
+#include "history/releases/release.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/field/field.h"
 
@@ -36,6 +37,9 @@ static void print_author(struct arena *arena, const struct doc *who)
                           text_is(source, "fieldManager") ? " (field manager)" : ""));
     print_line("Login:    ", log_text_login(who, tree_text(who, "credential"), arena));
     print_line("Client:   ", tree_text(who, "with"));
+    if (!text_is(tree_text(who, "with"), "reckon apply")) {
+        print_line("Release:  ", tree_text(tree_at(who, "release"), "id"));
+    }
     print_line("Session:  ", tree_text(who, "session"));
     print_line("Date:     ", tree_text(who, "time"));
     print_revision("Cause:    ", tree_int(tree_at(who, "because"), "revision"));
@@ -142,10 +146,15 @@ enum exit_code run_show(const struct arguments *arguments)
 {
     struct arguments query = *arguments;
 
+    query.patch = true;
+    if (release_is_reference(bytes_of_string(arguments->operands[0]))) {
+        query.newest = QUERY_HISTORY_MAX;
+        return history_command_run(&query, QUERY_HISTORY, arguments->operands[0],
+            arguments->operands[1], history_command_write_release);
+    }
     if (!history_command_select_revision(&query, "show")) {
         return EXIT_CODE_USAGE;
     }
-    query.patch = true;
     query.all_namespaces = arguments->namespace == NULL && arguments->operands_count == 1;
     return history_command_run(
         &query, QUERY_HISTORY, NULL, arguments->operands[1], history_command_write_patches);

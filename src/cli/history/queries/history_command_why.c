@@ -17,6 +17,7 @@ static const struct {
     {"report", "origin: a node's status report"},
     {"time", "origin: a timer"},
     {"kept", "its cause is no longer retained"},
+    {"unrecorded", "Kubernetes does not record its cause"},
     {"hidden", "you may not read its cause"},
 };
 
@@ -79,7 +80,7 @@ static struct bytes describe_change(struct history_printer *writing, const struc
 static struct bytes describe_step(struct history_printer *writing, const struct doc *step)
 {
     const struct doc *who = doc_get(step, bytes_of_string("who"));
-    struct bytes what = describe_change(writing, step), with = tree_text(who, "with");
+    struct bytes what = describe_change(writing, step), with = history_command_client(who);
     struct bytes reason = tree_text(who, "reason"), manager = tree_text(step, "manager");
     struct arena *arena = writing->tree.arena;
     const char *end = describe_end(step);
@@ -102,12 +103,15 @@ static struct bytes describe_step(struct history_printer *writing, const struct 
 static void write_why(struct history_printer *writing, const struct doc *answer)
 {
     const struct doc *steps = doc_get(answer, bytes_of_string("steps"));
+    const char *number = terminal_style_of(stdout).columns > 0 ? "revision" : "entry";
     struct text_table *table = &writing->table;
 
     FOR_EACH (step, steps) {
         const struct doc *who = doc_get(step, bytes_of_string("who"));
         struct bytes controller = tree_text(who, "reactor"), address = tree_text(who, "address");
-        text_table_format(table, "entry %lld", (long long)tree_int(who, "entry"));
+
+        /* Scripts may rely on the entry, but the other commands take a revision. */
+        text_table_format(table, "%s %lld", number, (long long)tree_int(who, number));
         if (controller.size > 0 || address.size == 0) {
             text_table_add(table, impersonation_author(writing->tree.arena, who));
         } else {

@@ -117,3 +117,13 @@ TEST_WITH(fields_are_read_back_from_their_documents, set_up, tear_down)
     diff_rig_assert_text(rig, &again, DIFF_LIST,
         "metadata.labels.c: + d; metadata.labels.a: -; data.password: 7 bytes → 1 byte");
 }
+
+TEST_WITH(a_secret_of_unknown_size_has_only_changed, set_up, tear_down)
+{
+    struct diff_rig *rig = *cmocka_state;
+    const struct doc unknown = doc_int(-1);
+    struct diff_field field = {bytes_of_string("data.a"), &unknown, &unknown, .is_hidden = true};
+    const struct diff diff = {.fields = &field, .count = 1};
+
+    diff_rig_assert_text(rig, &diff, DIFF_SENTENCE, "data.a changed");
+}

@@ -2,6 +2,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_why.h"
+#include "state/mirror.h"
 #include "support/dice.h"
 #include "support/history_rig.h"
 #include "support/packed.h"
@@ -226,4 +227,26 @@ TEST_WITH(every_chain_ends, set_up, tear_down)
         arena_reset(&arena);
     }
     arena_deinit(&arena);
+}
+
+TEST_WITH(a_decision_for_many_objects_leads_to_each_ones_own_cause, set_up, tear_down)
+{
+    struct origin origin;
+
+    ask("ann");
+    (void)history_rig_put(&past, "a", "{}");
+    (void)history_rig_put(&past, "b", "{}");
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){1, 2, 0});
+    origin.look.about = bytes_of_string("queue");
+    (void)history_rig_put(&past, "a", "{'data': {'a': '1'}}");
+    assert_chain("a", 0, "3 1 request");
+}
+
+TEST_WITH(a_mirror_has_no_cause_for_what_a_controller_created, set_up, tear_down)
+{
+    (void)history_rig_put(&past, "other", "{}");
+    past.method = bytes_of_string(MIRROR_BY_FIELD_MANAGER);
+    past.causes.reactor = bytes_of_string("kube-controller-manager");
+    (void)history_rig_put(&past, "made", "{}");
+    assert_chain("made", 0, "2 unrecorded");
 }

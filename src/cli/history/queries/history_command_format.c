@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Formats the parts of results that several history subcommands print.
+ */
+#include <ctype.h>
+
+#include "base/text.h"
+#include "base/text_match.h"
+#include "cli/history/history_command.h"
+#include "cli/log_text.h"
+#include "history/replay/authors/impersonation.h"
+
+#define ACCOUNT_PREFIX "system:serviceaccount:"
+#define SHORT_PREFIX "sa:"
+
+enum { FIELDS_MAX = 8 };
+
+struct bytes history_command_summary(struct history_printer *writing, const struct doc *item)
+{
+    const struct doc *fields = doc_get(item, bytes_of_string("fields"));
+    const struct doc *who = doc_get(item, bytes_of_string("who"));
+    struct arena *arena = writing->tree.arena;
+    struct bytes reason = tree_text(who, "reason");
+    struct bytes what = tree_count(fields) == 0
+                            ? tree_text(item, "change")
+                            : history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX);
+
+    if (tree_text(who, "pruned").size > 0) {
+        what = text_format(
+            arena, "%.*s (pruned: %.*s)", TEXT_OF(what), TEXT_OF(tree_text(who, "pruned")));
+    }
+    if (tree_is_true(who, "redacted") || tree_is_true(item, "erased")) {
+        what = text_format(arena, "%.*s (redacted)", TEXT_OF(what));
+    }
+    if (tree_int(who, "back") != 0) {
+        what = text_format(
+            arena, "back to %lld: %.*s", (long long)tree_int(who, "back"), TEXT_OF(what));
+    }
+    return reason.size == 0 ? what
+                            : text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));
+}
+
+struct bytes history_command_since(const char *period, struct arena *arena)
+{
+    size_t size = strlen(period);
+    bool is_duration =
+        size > 0 && isdigit((unsigned char)period[0]) && strchr("smhd", period[size - 1]) != NULL;
+
+    return text_format(arena, "%s%s", is_duration ? "-" : "", period);
+}
+
+struct bytes history_command_name(struct history_printer *writing, const struct doc *object)
+{
+    struct bytes namespace = tree_text(object, "namespace");
+    bool has_namespace = writing->arguments->all_namespaces && namespace.size > 0;
+
+    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
+        TEXT_OF(tree_text(object, "name")), has_namespace ? " -n " : "",
+        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
+}
+
+struct bytes history_command_client(const struct doc *who)
+{
+    const struct bytes title = tree_text(tree_at(who, "release"), "title");
+
+    return title.size > 0 && !text_begins(title, "apply:") ? title : tree_text(who, "with");
+}
+
+static bool is_narrow(const struct history_printer *writing)
+{
+    return writing->names_releases && terminal_style_of(stdout).columns > 0;
+}
+
+/* A terminal has no room for the prefix of service accounts. A user whose name looks like the short
+ * form is quoted. */
+static struct bytes shorten_author(struct arena *arena, struct bytes name)
+{
+    const size_t size = strlen(ACCOUNT_PREFIX);
+
+    if (text_begins(name, SHORT_PREFIX)) {
+        return text_format(arena, "\"%.*s\"", TEXT_OF(name));
+    }
+    return text_begins(name, ACCOUNT_PREFIX)
+               ? text_format(arena, SHORT_PREFIX "%.*s",
+                     TEXT_OF(bytes_of(name.base + size, name.size - size)))
+               : name;
+}
+
+/* A terminal also omits a client that has the name of its service account. */
+static struct bytes find_client(struct history_printer *writing, const struct doc *who)
+{
+    const struct bytes client =
+        writing->names_releases ? history_command_client(who) : tree_text(who, "with");
+    const struct bytes user = tree_text(who, "user");
+    const struct bytes suffix = text_format(writing->tree.arena, ":%.*s", TEXT_OF(client));
+
+    return is_narrow(writing) && suffix.size > 0 && text_begins(user, ACCOUNT_PREFIX) &&
+                   text_ends_with(user, (const char *)suffix.base)
+               ? bytes_of(NULL, 0)
+               : client;
+}
+
+void history_command_add_author(struct history_printer *writing, const struct doc *who)
+{
+    const struct doc *because = doc_get(who, bytes_of_string("because"));
+    const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
+    struct bytes name = impersonation_author(writing->tree.arena, who);
+    struct bytes source = tree_text(who, "authorSource");
+    struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
+
+    if (is_narrow(writing)) {
+        name = shorten_author(writing->tree.arena, name);
+    }
+    if (login.size > 0) {
+        tree_set_bytes(&writing->tree, &writing->footer,
+            text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(login)),
+            doc_null());
+    }
+    text_table_add(&writing->table, text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name),
+                                        text_is(source, "audit")          ? " (audit)"
+                                        : text_is(source, "fieldManager") ? " (field manager)"
+                                                                          : ""));
+    if (tree_text(who, rule).size > 0) {
+        text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
+    } else if (tree_int(because, "revision") != 0) {
+        text_table_format(
+            &writing->table, "caused by revision %lld", (long long)tree_int(because, "revision"));
+    } else {
+        text_table_add(&writing->table, find_client(writing, who));
+    }
+}
+
+struct bytes history_command_fields(struct history_printer *writing, const struct doc *fields,
+    enum diff_form form, uint32_t count_max)
+{
+    struct diff_summary summary;
+    struct diff diff;
+
+    diff_read(&writing->tree, fields, &diff);
+    summary = diff_summarize(&writing->tree, &diff, form, count_max);
+    writing->is_shortened |= summary.is_shortened;
+    return summary.text;
+}
+
+bool history_command_is_single_object(const struct arguments *arguments)
+{
+    const char *object = arguments->operands[0];
+
+    return object != NULL && strchr(object, '/') != NULL && strncmp(object, "ns/", 3) != 0 &&
+           strncmp(object, "namespace", strlen("namespace")) != 0;
+}
+
+/* Whoever searches for changes wants to see those that match. */
+bool history_command_groups_releases(const struct arguments *arguments)
+{
+    return terminal_style_of(stdout).columns > 0 && arguments->output == NULL &&
+           !arguments->patch && !arguments->watch && !arguments->everything &&
+           arguments->grep == NULL && arguments->selector == NULL && arguments->session == NULL &&
+           arguments->revision == 0 && !history_command_is_single_object(arguments);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query_releases.h"
+
+void query_releases_deinit(struct query_releases *releases)
+{
+    release_finder_deinit(&releases->finder);
+}
+
+struct release_membership query_releases_find(
+    const struct history_query *query, const struct past_change *change)
+{
+    struct query_releases *releases = query->releases;
+
+    if (releases != NULL && releases->err == ERR_OK &&
+        releases->last_revision != change->revision) {
+        releases->last_revision = change->revision;
+        releases->err = release_finder_of_change(&releases->finder, change, &releases->last);
+    }
+    return releases != NULL && releases->err == ERR_OK ? releases->last
+                                                       : (struct release_membership){0};
+}
+
+bool query_releases_selects(const struct history_query *query, const struct past_change *change)
+{
+    struct release_membership membership;
+
+    if (query->releases == NULL || query->releases->only == NULL) {
+        return true;
+    }
+    membership = query_releases_find(query, change);
+    return membership.release != NULL && membership.role != RELEASE_RECORD &&
+           membership.release->first == query->releases->only->first;
+}
+
+static void set_title(const struct history_query *query, struct tree *tree,
+    const struct release *release, struct doc *object)
+{
+    const bool is_elsewhere = release->tool == GITOPS_HELM &&
+                              !bytes_are_equal(release->namespace, query->releases->namespace);
+
+    tree_set_some(tree, object, "title",
+        release_format(release, is_elsewhere ? RELEASE_QUALIFIED : RELEASE_SHORT, tree->arena));
+}
+
+void query_releases_name(const struct history_query *query, struct tree *tree,
+    const struct past_change *change, struct doc *who)
+{
+    static const char *const roles[] = {
+        [RELEASE_MEMBER] = "member", [RELEASE_HOOK] = "hook", [RELEASE_RECORD] = "bookkeeping"};
+    const struct release_membership membership = query_releases_find(query, change);
+    struct doc name = doc_object();
+
+    if (membership.release == NULL) {
+        return;
+    }
+    tree_set_some(
+        tree, &name, "id", release_format(membership.release, RELEASE_EXACT, tree->arena));
+    set_title(query, tree, membership.release, &name);
+    tree_set(tree, &name, "role", doc_text(roles[membership.role]));
+    if (!membership.is_verified) {
+        tree_set(tree, &name, "unverified", doc_bool(true));
+    }
+    tree_set(tree, who, "release", name);
+}
+
+struct doc query_releases_describe(
+    const struct history_query *query, struct tree *tree, const struct release *release)
+{
+    struct doc description = release_describe(tree, release);
+
+    set_title(query, tree, release, &description);
+    return description;
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/releases/release_summary.h"
+
+#include "base/text.h"
+#include "base/text_match.h"
+#include "history/diff/diff.h"
+#include "schema/field/field.h"
+
+enum { LINE_SIZE = 90 /* From which the line names no further change. */, DIGEST_SHOWN = 12 };
+
+static const struct {
+    const char *key, *one, *many;
+} parts[] = {
+    [RELEASE_SUMMARY_IMAGES] = {"images"},
+    [RELEASE_SUMMARY_SETTINGS] = {"settings"},
+    [RELEASE_SUMMARY_METADATA] = {"metadata"},
+    [RELEASE_SUMMARY_CREATED] = {"created", "created", "created"},
+    [RELEASE_SUMMARY_DELETED] = {"deleted", "deleted", "deleted"},
+    [RELEASE_SUMMARY_VERSION_LABELS] = {"versionLabels", "version label", "version labels"},
+    [RELEASE_SUMMARY_CHECKSUMS] = {"checksums", "checksum", "checksums"},
+    [RELEASE_SUMMARY_HOOKS] = {"hooks", "hook", "hooks"},
+    [RELEASE_SUMMARY_OBJECTS] = {"objects"},
+};
+
+static bool has_key(struct bytes path, const char *map, const char *const *keys)
+{
+    for (; text_contains(path, map) && *keys != NULL; keys++) {
+        if (text_contains(path, *keys)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum release_summary_part part_of(struct bytes path)
+{
+    static const char *const versions[] = {"app.kubernetes.io/version", "helm.sh/chart", NULL};
+    static const char *const checksums[] = {"checksum", "hash", NULL};
+
+    if (has_key(path, "metadata.labels", versions) ||
+        text_ends_with(path, "metadata.labels.chart") ||
+        text_ends_with(path, "metadata.labels.version")) {
+        return RELEASE_SUMMARY_VERSION_LABELS;
+    }
+    if (has_key(path, "metadata.annotations", checksums)) {
+        return RELEASE_SUMMARY_CHECKSUMS;
+    }
+    if (text_begins(path, "metadata.")) {
+        return RELEASE_SUMMARY_METADATA;
+    }
+    return text_begins(path, "spec.") && text_ends_with(path, ".image") ? RELEASE_SUMMARY_IMAGES
+                                                                        : RELEASE_SUMMARY_SETTINGS;
+}
+
+static struct bytes skip(struct bytes text, size_t size)
+{
+    return bytes_of(text.base + size, text.size - size);
+}
+
+static struct bytes shorten_digest(struct bytes image)
+{
+    const uint8_t *digest = memmem(image.base, image.size, "@sha256:", strlen("@sha256:"));
+    const size_t size = digest != NULL
+                            ? (size_t)(digest - image.base) + strlen("@sha256:") + DIGEST_SHOWN
+                            : SIZE_MAX;
+
+    return bytes_of(image.base, size < image.size ? size : image.size);
+}
+
+/* "web:1.2 → 1.3" if only the tag differs. A change of the registry or path is always shown. */
+static struct bytes describe_image(struct arena *arena, struct bytes before, struct bytes after)
+{
+    size_t name = 0, tag = 0;
+
+    for (size_t i = 0; i < before.size && i < after.size && before.base[i] == after.base[i]; i++) {
+        name = before.base[i] == '/' ? i + 1 : name;
+        tag = before.base[i] == '/' ? 0 : before.base[i] == ':' && tag == 0 ? i + 1 : tag;
+    }
+    if (tag == 0 || text_contains(skip(before, tag), "/") || text_contains(skip(after, tag), "/")) {
+        name = tag = 0;
+    }
+    return text_format(arena, "%.*s → %.*s", TEXT_OF(skip(shorten_digest(before), name)),
+        TEXT_OF(skip(shorten_digest(after), tag)));
+}
+
+static bool is_image(const struct doc *value)
+{
+    return value != NULL && value->type == DOC_STRING && value->count > 0 &&
+           value->count <= 2 * DIFF_VALUE_MAX;
+}
+
+static struct bytes describe_field(
+    struct tree *work, enum release_summary_part part, struct diff_field field)
+{
+    static const char pod_spec[] = "spec.template.spec.";
+
+    if (part == RELEASE_SUMMARY_IMAGES && is_image(field.before) && is_image(field.after)) {
+        return describe_image(work->arena, doc_bytes(field.before), doc_bytes(field.after));
+    }
+    if (text_begins(field.path, pod_spec)) {
+        field.path = skip(field.path, strlen(pod_spec));
+    }
+    return diff_summarize(work, &(struct diff){.fields = &field, .count = 1}, DIFF_SENTENCE, 1)
+        .text;
+}
+
+static bool has_room(const struct release_summary *summary, enum release_summary_part part)
+{
+    return part < RELEASE_SUMMARY_VERSION_LABELS && summary->counts[part] < RELEASE_SUMMARY_LISTED;
+}
+
+static void add(struct release_summary *summary, struct tree *tree, enum release_summary_part part,
+    const struct doc *object, struct bytes text)
+{
+    struct doc entry = doc_object(), copy = doc_null();
+
+    if (has_room(summary, part) && tree->err == ERR_OK) {
+        tree->err = doc_copy(object, tree->arena, &copy);
+        tree_set(tree, &entry, "object", copy);
+        if (text.size > 0) {
+            tree_set(tree, &entry, "text", tree_copy_text(tree, text));
+        }
+        summary->lists[part] = summary->counts[part] > 0 ? summary->lists[part] : doc_array();
+        tree_append(tree, &summary->lists[part], entry);
+    }
+    summary->counts[part]++;
+}
+
+/* Beyond the size of a set, an object counts once for each change. */
+static bool is_new(struct release_summary *summary, struct tree *tree, struct bytes key)
+{
+    struct doc copy;
+
+    summary->seen = summary->seen.type == DOC_OBJECT ? summary->seen : doc_object();
+    if (doc_get(&summary->seen, key) != NULL) {
+        return false;
+    }
+    copy = summary->seen.count < DOC_MEMBERS_MAX ? tree_copy_text(tree, key) : doc_null();
+    if (copy.type == DOC_STRING) {
+        tree_set_bytes(tree, &summary->seen, doc_bytes(&copy), doc_null());
+    }
+    return true;
+}
+
+void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,
+    const struct doc *item, bool is_hook)
+{
+    const struct doc *object = tree_at(item, "object"), *fields = tree_at(item, "fields");
+    const struct bytes change = tree_text(item, "change"), none = {0};
+
+    if (is_new(summary, tree,
+            text_format(work->arena, "%.*s/%.*s/%.*s", TEXT_OF(tree_text(object, "type")),
+                TEXT_OF(tree_text(object, "namespace")), TEXT_OF(tree_text(object, "name"))))) {
+        summary->counts[is_hook ? RELEASE_SUMMARY_HOOKS : RELEASE_SUMMARY_OBJECTS]++;
+    }
+    if (is_hook) {
+        return;
+    }
+    if (text_is(change, "created") || text_is(change, "deleted")) {
+        add(summary, tree,
+            text_is(change, "created") ? RELEASE_SUMMARY_CREATED : RELEASE_SUMMARY_DELETED, object,
+            none);
+        return;
+    }
+    for (uint32_t i = tree_count(fields); i > 0; i--) {
+        struct diff_field field;
+
+        if (diff_read_field(&fields->elements[i - 1], &field)) {
+            const enum release_summary_part part = part_of(field.path);
+
+            add(summary, tree, part, object,
+                has_room(summary, part) ? describe_field(work, part, field) : none);
+        }
+    }
+}
+
+/* -- The result -------------------------------------------------------------------------------- */
+
+static struct bytes join(struct tree *tree, struct bytes line, struct bytes part)
+{
+    return text_format(
+        tree->arena, "%.*s%s%.*s", TEXT_OF(line), line.size > 0 ? ", " : "", TEXT_OF(part));
+}
+
+/* Name the first changed fields, each equal text once, and count the others. */
+static struct bytes name_fields(
+    const struct release_summary *summary, struct tree *tree, const struct doc *result)
+{
+    struct bytes line = bytes_of_string("");
+    struct doc named = doc_array();
+    uint32_t more = 0;
+
+    for (int part = RELEASE_SUMMARY_IMAGES; part <= RELEASE_SUMMARY_METADATA; part++) {
+        more += summary->counts[part];
+        FOR_EACH (entry, doc_get(result, bytes_of_string(parts[part].key))) {
+            const struct bytes text = tree_text(entry, "text");
+            const struct doc shown =
+                part == RELEASE_SUMMARY_IMAGES
+                    ? doc_string(text)
+                    : tree_format(tree, "%.*s: %.*s",
+                          TEXT_OF(tree_text(tree_at(entry, "object"), "name")), TEXT_OF(text));
+
+            if (tree_has(&named, &shown)) {
+                more--;
+            } else if (tree->err == ERR_OK &&
+                       (line.size == 0 || line.size + shown.count <= LINE_SIZE)) {
+                tree_append(tree, &named, shown);
+                line = join(tree, line, doc_bytes(&shown));
+                more--;
+            }
+        }
+    }
+    return more == 0 ? line
+                     : join(tree, line,
+                           text_format(tree->arena, "%u more field%s", more, more == 1 ? "" : "s"));
+}
+
+struct doc release_summary_finish(const struct release_summary *summary, struct tree *tree)
+{
+    struct doc result = doc_object(), counts = doc_object();
+    struct bytes line;
+
+    for (int part = 0; part < RELEASE_SUMMARY_VERSION_LABELS; part++) {
+        struct doc list = doc_array();
+
+        for (uint32_t i = tree_count(&summary->lists[part]); i > 0; i--) {
+            tree_append(tree, &list, summary->lists[part].elements[i - 1]);
+        }
+        tree_set(tree, &result, parts[part].key, list);
+    }
+    line = name_fields(summary, tree, &result);
+    for (int part = 0; part < RELEASE_SUMMARY_PARTS; part++) {
+        const uint32_t count = summary->counts[part];
+
+        tree_set(tree, &counts, parts[part].key, doc_uint(count));
+        if (count > 0 && parts[part].one != NULL) {
+            line = join(tree, line,
+                text_format(
+                    tree->arena, "%u %s", count, count == 1 ? parts[part].one : parts[part].many));
+        }
+    }
+    tree_set(tree, &result, "counts", counts);
+    tree_set(
+        tree, &result, "text", line.size > 0 ? doc_string(line) : doc_text("no changes listed"));
+    return result;
+}

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Releases in the results of queries. */
+#include "history/query/query_releases.h"
+
+#include "base/text.h"
+#include "history/query/query_question.h"
+#include "support/release_rig.h"
+#include "support/yaml_doc.h"
+#include "unit/unit.h"
+
+#define RIG_TEST(name) TEST_WITH(name, release_rig_set_up, release_rig_tear_down)
+#define FORMAT(...) ((const char *)text_format(yaml_doc_arena(), __VA_ARGS__).base)
+
+static struct doc answer;
+
+/* `parameters` are "NAME=VALUE&...". Returns the titles of the releases and the names of the other
+ * items, or the error. */
+static const char *ask(enum query_verb verb, const char *parameters)
+{
+    const struct history_query query = {.log = &release_rig.log, .flags = QUERY_ACTORS};
+    struct query_question question = {.verb = verb, .namespace = bytes_of_string("prod")};
+    struct bytes rest = bytes_of_string(parameters), value, name;
+    struct error error = {0};
+    const char *names = "";
+
+    while (text_next(&rest, '&', &value) && text_next(&value, '=', &name)) {
+        const struct query_question_field *field = query_question_fields;
+
+        while (!text_is(name, field->name)) {
+            field++;
+        }
+        *query_question_text(&question, field) = value;
+    }
+    if (query_question_run(&question, &query, 2000, yaml_doc_arena(), &answer, &error) != ERR_OK) {
+        return err_text(error.code);
+    }
+    for (uint32_t i = 0; i < tree_count(tree_at(&answer, "items")); i++) {
+        const struct doc *item = &tree_at(&answer, "items")->elements[i];
+
+        names = FORMAT("%s%s%.*s%.*s", names, i > 0 ? " " : "",
+            TEXT_OF(tree_text(tree_at(item, "release"), "title")),
+            TEXT_OF(tree_text(tree_at(item, "object"), "name")));
+    }
+    return names;
+}
+
+static const char *text_at(const char *path)
+{
+    const struct doc *value = tree_at(&answer, path);
+
+    return value != NULL ? FORMAT("%.*s", TEXT_OF(doc_bytes(value))) : "";
+}
+
+/* An install, and an upgrade that overlaps another release and two edits. */
+static void deploy(void)
+{
+    (void)release_rig_helm("shop", 1, "pending-install");
+    (void)release_rig_member("shop", "a", "one");
+    (void)release_rig_member("shop", "b", "one");
+    (void)release_rig_helm("shop", 1, "deployed");
+    (void)release_rig_helm("shop", 2, "pending-upgrade");
+    (void)release_rig_member("shop", "a", "two");
+    (void)release_rig_helm("db", 1, "pending-install");
+    release_rig_as("ann", "kubectl/v1.34");
+    (void)release_rig_member("shop", "c", "edited");
+    release_rig_as("ci", "kubectl/v1.34");
+    (void)release_rig_member("shop", "d", "edited");
+    release_rig_as("ci", "Helm/4.2.0");
+    (void)release_rig_helm("db", 1, "failed");
+    (void)release_rig_member("shop", "b", "two");
+    (void)release_rig_put("configmaps/other/e", "metadata: {" HELM_MARKS("shop") "}");
+    (void)release_rig_helm("shop", 1, "superseded");
+    (void)release_rig_helm("shop", 2, "deployed");
+}
+
+RIG_TEST(pages_list_each_release_once_and_complete)
+{
+    static const char *const rows[] = {"helm/shop@2", "helm/db@1", "d", "c", "helm/shop@1"};
+    const char *page = "start";
+
+    deploy();
+    assert_string_equal(
+        ask(QUERY_HISTORY, "group=releases"), "helm/shop@2 helm/db@1 d c helm/shop@1");
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_string_equal(
+            ask(QUERY_HISTORY, FORMAT("group=releases&limit=1&continue=%s", page)), rows[i]);
+        if (i == 0) {
+            assert_string_equal(text_at("items.0.release.summary.text"),
+                "a: data.v one → two, b: data.v one → two");
+        }
+        page = text_at("continue");
+    }
+    assert_string_equal(page, "");
+    assert_string_equal(ask(QUERY_HISTORY, "group=releases&to=7"), "helm/shop@2 helm/shop@1");
+    assert_string_equal(ask(QUERY_HISTORY, "group=releases&namespace=other"), "helm/prod/shop@2");
+    assert_string_equal(ask(QUERY_HISTORY, "group=users"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(a_release_shows_its_members_and_no_values)
+{
+    deploy();
+    assert_string_equal(
+        ask(QUERY_HISTORY, "release=helm/shop@2&all=true&secrets=true&whole=true"), "e b a");
+    assert_string_equal(
+        text_at("release.summary.text"), "a: data.v one → two, b: data.v one → two, 1 created");
+    assert_string_equal(ask(QUERY_HISTORY, "release=helm/shop@2&type=secrets&secrets=true"), "");
+    assert_string_equal(ask(QUERY_DIFF, "release=helm/shop@2&all=true&secrets=true"), "e a b");
+    assert_string_equal(ask(QUERY_DIFF, "release=helm/shop@2&type=cm&name=a"), "a");
+    assert_string_equal(ask(QUERY_HISTORY, "release=helm/db@1"), "");
+    assert_string_equal(text_at("release.result"), "failed");
+    assert_string_equal(ask(QUERY_HISTORY, "release=helm/shop@3"), err_text(ERR_NOT_FOUND));
+    assert_string_equal(ask(QUERY_HISTORY, "release=shop"), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_HISTORY, "release=helm/shop&namespace="), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_HISTORY, "release=helm/shop&to=5"), err_text(ERR_INVALID));
+    assert_string_equal(
+        ask(QUERY_BLAME, "release=helm/shop&type=cm&name=a"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(blame_and_why_name_the_release)
+{
+    deploy();
+    (void)ask(QUERY_WHY, "type=cm&name=a");
+    assert_string_equal(text_at("steps.0.who.release.id"), "helm/prod/shop@2:6");
+    (void)ask(QUERY_BLAME, "type=cm&name=a&to=5");
+    assert_string_equal(text_at("items.0.who.release.title"), "helm/shop@1");
+}
+
+RIG_TEST(a_forged_release_stays_in_an_audit)
+{
+    deploy();
+    assert_string_equal(ask(QUERY_CHANGES, "namespace=&exceptReleases=ci"), "d c");
+    assert_string_equal(
+        text_at("omitted.0.message"), "writes that belong to releases by ci are omitted: 12");
+    release_rig_as("eve", "Helm/4.2.0");
+    (void)release_rig_helm("shop", 3, "pending-upgrade");
+    (void)release_rig_member("shop", "a", "forged");
+    assert_string_equal(ask(QUERY_CHANGES, "namespace=&exceptReleases=ci&type=cm"), "a d c");
+    assert_string_equal(ask(QUERY_CHANGES, "namespace=&exceptReleases=*&type=cm"), "d c");
+    assert_string_equal(
+        text_at("omitted.0.message"), "writes that belong to releases by eve are omitted: 1");
+    release_rig_as_manager("helm");
+    (void)release_rig_member("shop", "b", "forged");
+    assert_string_equal(ask(QUERY_CHANGES, "namespace=&exceptReleases=*&type=cm"), "b d c");
+}

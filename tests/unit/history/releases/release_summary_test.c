@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/releases/release_summary.h"
+
+#include "base/text.h"
+#include "support/yaml_doc.h"
+#include "unit/unit.h"
+
+static struct release_summary summary;
+
+static void add(const char *name, const char *change, const char *fields, bool is_hook)
+{
+    release_summary_add(&summary, yaml_doc_tree(), yaml_doc_tree(),
+        yaml_doc("{object: {type: deployment, name: %s}, change: %s, fields: [%s]}", name, change,
+            fields),
+        is_hook);
+}
+
+static struct doc result;
+
+static const char *finish(void)
+{
+    result = release_summary_finish(&summary, yaml_doc_tree());
+    summary = (struct release_summary){0};
+    return (const char *)text_format(yaml_doc_arena(), "%.*s", TEXT_OF(tree_text(&result, "text")))
+        .base;
+}
+
+static const char *image_change(const char *before, const char *after)
+{
+    add("web", "changed",
+        (const char *)text_format(yaml_doc_arena(),
+            "{path: 'spec.containers[a].image', before: '%s', after: '%s'}", before, after)
+            .base,
+        false);
+    return finish();
+}
+
+TEST(images_and_settings_come_first)
+{
+    const char *image =
+        "{path: 'spec.template.spec.containers[a].image', before: 'a/web:1', after: 'a/web:2'}";
+
+    add("job", "created", "", true);
+    add("web", "changed",
+        "{path: 'metadata.labels[helm.sh/chart]', before: a, after: b}, "
+        "{path: 'spec.template.metadata.labels[app.kubernetes.io/version]', before: a, after: b}, "
+        "{path: 'spec.template.metadata.annotations[checksum/config]', before: a, after: b}, "
+        "{path: metadata.labels.team, after: b}, {path: spec.replicas, before: 1, after: 2}",
+        false);
+    add("web", "changed", image, false);
+    add("worker", "changed", image, false);
+    add("old", "deleted", "", false);
+    assert_string_equal(finish(),
+        "web:1 → 2, web: spec.replicas 1 → 2, web: metadata.labels.team b "
+        "added, 1 deleted, 2 version labels, 1 checksum, 1 hook");
+    assert_int_equal(tree_int(tree_at(&result, "counts"), "objects"), 3);
+    assert_true(text_is(tree_text(tree_at(&result, "images.0.object"), "name"), "worker"));
+    assert_string_equal(finish(), "no changes listed");
+}
+
+TEST(another_registry_is_never_cut_off)
+{
+    assert_string_equal(
+        image_change("host:5000/a/web:1.2", "host:5000/a/web:1.3"), "web:1.2 → 1.3");
+    assert_string_equal(
+        image_change("host:5000/web:1", "host:6000/web:1"), "host:5000/web:1 → host:6000/web:1");
+    assert_string_equal(image_change("a/web:1", "b/web:2"), "a/web:1 → b/web:2");
+    assert_string_equal(image_change("web@sha256:0123456789abcdef", "web@sha256:fedcba9876543210"),
+        "web@sha256:0123456789ab → fedcba987654");
+}
+
+TEST(long_lists_are_counted)
+{
+    for (int i = 0; i < 100; i++) {
+        add((const char *)text_format(yaml_doc_arena(), "web%d", i).base, "changed",
+            "{path: data.a, before: b, after: c}", false);
+    }
+    yaml_doc_assert_text(finish(), ", 96 more fields");
+    assert_int_equal(tree_count(tree_at(&result, "settings")), RELEASE_SUMMARY_LISTED);
+}
