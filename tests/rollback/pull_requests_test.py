@@ -339,7 +339,7 @@ def reader_of_a_mirror(user):
     write(user, "input.yaml", [manifest("Secret", "plain", stringData={"word": "oat"})])
     user.run("reckon apply --dry-run --force-conflicts -f input.yaml --data mirror -n "
              + user.namespace.name)
-    expect("data.word: changed" in user.output, "a digest does not tell the size of the value")
+    expect("unknown size" in user.output, "a digest does not tell the size of the value")
     expect("immutable" in check(user, [secret("barley")], "--force-conflicts", fails=True),
            "a user who may patch sees the difference")
 
