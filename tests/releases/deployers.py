@@ -40,6 +40,9 @@ class Helm:
         (self.folder / "chart/templates/all.yaml").write_text(TEMPLATE)
         self.count = 0
 
+    def identity(self):
+        return self.tool, self.namespace, self.name
+
     def command(self, verb, flags=""):
         return "KUBECONFIG=%s.kubeconfig helm %s %s -n %s %s" % (
             PIPELINE.name, verb, self.name, self.namespace, flags)
@@ -71,6 +74,9 @@ class Application:
         self.folder = cluster.folder / name
         self.origin = cluster.folder / (name + ".git")
         cluster.check("git init -q --bare {0} && git clone -q {0} {1}".format(self.origin, name))
+
+    def identity(self):
+        return self.tool, self.key.namespace, self.name
 
     def git(self, words):
         return self.cluster.check("cd %s && git %s" % (self.folder, words)).strip()

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# Releases of real Helm and Argo CD. Exit code 77: no root or no micromamba.
+if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread" OR NOT TARGET reckon)
+    return()
+endif()
+
+function(releases_test name script)
+    add_test(NAME releases/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon> ${ARGN})
+    set_tests_properties(releases/${name} PROPERTIES LABELS programs ${cluster_load}
+        SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+endfunction()
+
+releases_test(history history_test.py)
+if(RECKON_LONG)
+    releases_test(history-long history_test.py --count 50)
+    releases_test(history-kubernetes history_test.py --count 50 --kubernetes)
+    set_tests_properties(releases/history-long releases/history-kubernetes PROPERTIES TIMEOUT 3600)
+endif()
