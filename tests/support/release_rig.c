@@ -64,7 +64,7 @@ uint64_t release_rig_put(const char *key, const char *yaml)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
 
-    CHECK(doc_msgpack_encode(yaml_doc("{%s}", yaml), DOC_WALK_CANONICAL, &body) == ERR_OK);
+    CHECK(doc_msgpack_encode(yaml_doc("{%s}", yaml), DOC_WALK_AS_IS, &body) == ERR_OK);
     return write_one(OPERATION_PUT, key, buffer_bytes(&body));
 }
 

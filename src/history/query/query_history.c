@@ -113,8 +113,8 @@ static bool is_refresh(const struct past_change *change)
 {
     return release_is_bookkeeping(change->before, change->after) &&
            !release_is_helm_record(change->after != NULL ? change->after : change->before) &&
-           bytes_are_equal(object_peek_value(change->before, "operation", NULL),
-               object_peek_value(change->after, "operation", NULL));
+           !object_peek_has(change->before, "operation", "sync") &&
+           !object_peek_has(change->after, "operation", "sync");
 }
 
 static enum err add_change(struct history_listing *listing, const struct past_change *change)

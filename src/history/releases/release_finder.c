@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/releases/commit_link.h"
+#include "history/replay/entries/entry_outcome.h"
 #include "history/replay/replay.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
@@ -18,6 +19,9 @@ enum { OWNERS_MAX = 8, ABBREVIATED_MIN = 4 };
 
 void release_finder_deinit(struct release_finder *finder)
 {
+    if (finder->outcomes != NULL) {
+        entry_outcome_deinit(finder->outcomes);
+    }
     arena_deinit(&finder->arena);
     arena_deinit(&finder->scratch);
     buffer_deinit(&finder->timelines);
@@ -85,42 +89,52 @@ static bool may_see(const struct release_finder *finder, const struct release *r
 
 /* -- Other objects that a release needs -------------------------------------------------------- */
 
+/* The current state, or at least its Applications. */
+static enum err read_applications(struct release_finder *finder,
+    const struct object_key_range *range, const struct view **out_view)
+{
+    const struct history_query *query = finder->query;
+    struct past_point point;
+    enum err err = ERR_OK;
+
+    if (!query->has_state && finder->applications == NULL) {
+        err = past_view(query->log, &(struct when){.time_ms = UINT64_MAX},
+            &(struct past_scope){.range = range}, &finder->applications, &point);
+    }
+    *out_view = query->has_state ? query->types : finder->applications;
+    return err;
+}
+
 /* Marks and references omit Argo CD's own namespace. It is that of the controller's account `user`,
- * or "argocd", or else the only one with such an Application. */
+ * or "argocd", or else the first one with such an Application. */
 static enum err locate_application(
     struct release_finder *finder, struct bytes user, struct release_owner *owner)
 {
-    const struct object_key wanted =
-        release_record_key(GITOPS_ARGO_CD, owner->namespace, owner->name);
-    const struct history_query *query = finder->query;
+    struct object_key key =
+        release_record_key(GITOPS_ARGO_CD, bytes_of_string("argocd"), owner->name);
+    const struct view *view = NULL;
     const struct object *object;
     struct object_key_range range;
-    struct past_point point;
     struct view_list list;
-    struct object_key key;
-    enum err err = object_key_range_of(wanted.group, wanted.resource, VIEW_ALL_NAMESPACES, &range);
+    enum err err;
 
-    owner->namespace = bytes_of_string("argocd");
+    owner->namespace = key.namespace;
     if (text_begins(user, ACCOUNT_PREFIX)) {
         user = bytes_of(user.base + strlen(ACCOUNT_PREFIX), user.size - strlen(ACCOUNT_PREFIX));
         (void)text_next(&user, ':', &owner->namespace);
         return ERR_OK;
     }
-    if (err == ERR_OK && !query->has_state && finder->applications == NULL) {
-        err = past_view(query->log, &(struct when){.time_ms = UINT64_MAX},
-            &(struct past_scope){.range = &range}, &finder->applications, &point);
+    CHECK(object_key_range_of(key.group, key.resource, VIEW_ALL_NAMESPACES, &range) == ERR_OK);
+    err = read_applications(finder, &range, &view);
+    if (err != ERR_OK || (may_read(finder, key, INT64_MAX) && view_get(view, &key) != NULL)) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = view_list_init(&list, query->has_state ? query->types : finder->applications, &range,
-            bytes_of(NULL, 0), 0);
-    }
+    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
-            bytes_are_equal(key.name, wanted.name) && may_read(finder, key, INT64_MAX)) {
+            bytes_are_equal(key.name, owner->name) && may_read(finder, key, INT64_MAX)) {
             owner->namespace = key.namespace;
-            if (text_is(key.namespace, "argocd")) {
-                break;
-            }
+            break;
         }
     }
     return err;
@@ -339,6 +353,15 @@ static bool contains(
                                      &found->writer, &search->author, search->object));
 }
 
+/* Many objects have an instance label in clusters that never had Argo CD. */
+static bool is_installed(const struct release_finder *finder, const struct release_owner *owner)
+{
+    const struct object_key key = release_record_key(owner->tool, owner->namespace, owner->name);
+
+    return owner->tool == GITOPS_HELM || finder->query->types == NULL ||
+           registry_kind_of(finder->query->types, &key) != NULL;
+}
+
 static enum err check_claim(
     struct search *search, struct claim claim, struct release_membership *out)
 {
@@ -346,6 +369,9 @@ static enum err check_claim(
     struct release_span *span = NULL;
     enum err err = ERR_OK;
 
+    if (!is_installed(search->finder, &claim.owner)) {
+        return ERR_OK;
+    }
     if (claim.owner.tool == GITOPS_ARGO_CD && claim.owner.namespace.size == 0) {
         err = locate_application(search->finder, search->author.identity, &claim.owner);
     }

@@ -309,8 +309,7 @@ static enum release_result follow_argo_cd(
     const struct bytes phase = tree_text(&state, "phase");
 
     if (phase.size > 0 &&
-        !bytes_are_equal(object_peek_value(change->before, "status", "operationState"),
-            object_peek_value(change->after, "status", "operationState"))) {
+        !release_is_unchanged(change->before, change->after, "status", "operationState")) {
         reader->has_progress = true;
         if (!text_is(phase, "Terminating")) {
             set_writer(reader, found, change);
@@ -413,8 +412,7 @@ static void add_sync(struct release_reader *reader, const struct past_change *ch
     enum release_result result = RELEASE_ABANDONED;
 
     if (found != NULL && is_pending &&
-        !bytes_are_equal(object_peek_value(reader->opening, "operation", NULL),
-            object_peek_value(change->after, "operation", NULL))) {
+        !release_is_unchanged(reader->opening, change->after, "operation", NULL)) {
         replace(reader, found, change);
         found = NULL;
     }

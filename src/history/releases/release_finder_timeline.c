@@ -19,7 +19,6 @@ struct loader {
     struct past_cache cache;
     struct past_log log;
     struct partial_replay replay;
-    struct entry_outcome entry_outcome;
     struct arena scratch;
 };
 
@@ -27,7 +26,6 @@ static void loader_deinit(struct loader *loader)
 {
     object_release(&loader->reader.opening);
     partial_replay_deinit(&loader->replay);
-    entry_outcome_deinit(&loader->entry_outcome);
     past_cache_deinit(&loader->cache);
     arena_deinit(&loader->scratch);
 }
@@ -172,14 +170,13 @@ static enum err load(
     }
     span->after = loader.replay.index;
     visit_pending(&loader, resume, NULL);
-    err = partial_replay_advance(
-        &loader.replay, &loader.entry_outcome, span->last, on_entry, &loader);
+    err = partial_replay_advance(&loader.replay, finder->outcomes, span->last, on_entry, &loader);
     if (err == ERR_OK && is_waiting(reader)) {
         err = past_log_last(&loader.log, &end);
     }
     if (err == ERR_OK && end > span->last) {
         reader->is_beyond = true;
-        err = partial_replay_advance(&loader.replay, &loader.entry_outcome, end, on_entry, &loader);
+        err = partial_replay_advance(&loader.replay, finder->outcomes, end, on_entry, &loader);
     }
     if (err != ERR_OK && err != ERR_CANCELED) {
         return err;
@@ -229,6 +226,13 @@ enum err release_span_find(struct release_finder *finder, const struct release_o
             *out_span = span;
             return ERR_OK;
         }
+    }
+    if (finder->outcomes == NULL) {
+        finder->outcomes = arena_alloc(&finder->arena, sizeof *finder->outcomes);
+        if (finder->outcomes == NULL) {
+            return arena_refusal(&finder->arena, sizeof *finder->outcomes);
+        }
+        *finder->outcomes = (struct entry_outcome){0};
     }
     span = arena_alloc(&finder->arena, sizeof *span);
     if (span == NULL) {

@@ -16,6 +16,11 @@
 struct doc release_peek(
     struct tree *tree, const struct object *object, const char *first, const char *second);
 
+/* Whether that value is the same in both versions. A client may write its members in another order.
+ */
+bool release_is_unchanged(
+    const struct object *before, const struct object *after, const char *first, const char *second);
+
 /* A copy in the tree's arena; empty after a failure. */
 struct bytes release_copy_text(struct tree *tree, struct bytes text);
 

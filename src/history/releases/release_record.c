@@ -31,6 +31,22 @@ struct bytes release_copy_text(struct tree *tree, struct bytes text)
     return copied.type == DOC_STRING ? doc_bytes(&copied) : bytes_of(NULL, 0);
 }
 
+bool release_is_unchanged(
+    const struct object *before, const struct object *after, const char *first, const char *second)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc old, new;
+
+    if (bytes_are_equal(
+            object_peek_value(before, first, second), object_peek_value(after, first, second))) {
+        return true;
+    }
+    old = release_peek(&tree, before, first, second);
+    new = release_peek(&tree, after, first, second);
+    return tree.err == ERR_OK && doc_is_equal(&old, &new);
+}
+
 static struct object_key key_of(const struct object *object)
 {
     struct object_key key;
@@ -218,13 +234,6 @@ struct bytes release_argo_cd_version(const struct doc *sync, uint32_t i)
 
 /* -- Bookkeeping ------------------------------------------------------------------------------- */
 
-static bool is_unchanged(
-    const struct object *before, const struct object *after, const char *first, const char *second)
-{
-    return bytes_are_equal(
-        object_peek_value(before, first, second), object_peek_value(after, first, second));
-}
-
 static struct doc user_annotations(struct tree *tree, const struct object *object)
 {
     static const char *const requests[] = {"argocd.argoproj.io/refresh",
@@ -256,19 +265,19 @@ bool release_is_bookkeeping(const struct object *before, const struct object *af
     }
     if (before == NULL || after == NULL ||
         (tool == GITOPS_NONE && !text_is(key_of(object).group, "helm.toolkit.fluxcd.io")) ||
-        !is_unchanged(before, after, "spec", NULL)) {
+        !release_is_unchanged(before, after, "spec", NULL)) {
         return false;
     }
     for (size_t i = 0; i < sizeof metadata / sizeof metadata[0]; i++) {
-        if (!is_unchanged(before, after, "metadata", metadata[i])) {
+        if (!release_is_unchanged(before, after, "metadata", metadata[i])) {
             return false;
         }
     }
     old = user_annotations(&tree, before);
     new = user_annotations(&tree, after);
     /* `argocd app sync --local` puts what it deploys into the operation. */
-    sync = release_peek(
-        &tree, is_unchanged(before, after, "operation", NULL) ? NULL : after, "operation", "sync");
+    sync = release_peek(&tree,
+        release_is_unchanged(before, after, "operation", NULL) ? NULL : after, "operation", "sync");
     return tree.err == ERR_OK && doc_is_equal(&old, &new) && tree_at(&sync, "manifests") == NULL;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/utf8.h"
 #include "history/diff/diff.h"
 #include "schema/field/field.h"
 
@@ -64,7 +65,8 @@ static struct bytes shorten_digest(struct bytes image)
                             ? (size_t)(digest - image.base) + strlen("@sha256:") + DIGEST_SHOWN
                             : SIZE_MAX;
 
-    return bytes_of(image.base, size < image.size ? size : image.size);
+    image.size = size < image.size ? size : image.size;
+    return bytes_of(image.base, utf8_valid_size(image));
 }
 
 /* "web:1.2 → 1.3" if only the tag differs. A change of the registry or path is always shown. */

@@ -69,6 +69,11 @@ TEST(another_registry_is_never_cut_off)
         "web@sha256:0123456789ab → fedcba987654");
 }
 
+TEST(a_digest_is_cut_between_characters)
+{
+    assert_string_equal(image_change("a", "b@sha256:0123456789aé"), "a → b@sha256:0123456789a");
+}
+
 TEST(long_lists_are_counted)
 {
     for (int i = 0; i < 100; i++) {

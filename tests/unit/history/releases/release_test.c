@@ -51,6 +51,7 @@ TEST_WITH(only_operation_and_status_are_bookkeeping, release_rig_set_up, release
         is_bookkeeping(APPLICATION, "", "operation: {sync: {revision: a}}, status: {a: b}"));
     assert_true(is_bookkeeping(
         APPLICATION, "", "metadata: {annotations: {argocd.argoproj.io/refresh: hard}}"));
+    assert_true(is_bookkeeping(APPLICATION, "spec: {a: 1, b: 2}", "spec: {b: 2, a: 1}"));
     assert_false(is_bookkeeping(APPLICATION, "", "metadata: {annotations: {a: b}}"));
     assert_false(is_bookkeeping(APPLICATION, "", "metadata: {labels: {a: b}}"));
     assert_false(is_bookkeeping(APPLICATION, "", "operation: {sync: {revision: a}}, spec: {a: b}"));
