@@ -39,6 +39,7 @@ class TeamApplication(Application):
         self.clients, self.controllers, self.threads = {}, [], []
         self.initializers = []  # Functions that load data into the new pods.
         self.gitops = None  # The controller that writes all manifests.
+        self.releases = 0
         self.has_started = False
         self.lock = threading.RLock()
         self.stopped = threading.Event()
@@ -102,6 +103,28 @@ class TeamApplication(Application):
 
     def write(self, by, old, new):
         """Writes the difference between two sets of manifests, and returns the revisions."""
+        if by == "helm" and not self.gitops:
+            return self.write_release(old, new)
+        return self.write_manifests(by, old, new)
+
+    def write_release(self, old, new):
+        """The same, with the annotations and the record by which Helm marks a release."""
+        self.releases += 1
+        client, version = self.client("helm"), str(self.releases)
+        record = manifest("Secret", "sh.helm.release.v1.telemetry.v" + version, self.namespace)
+        record["metadata"]["labels"] = {
+            "owner": "helm", "name": "telemetry", "version": version, "status": "pending-upgrade"}
+        client.create(record)
+        for key, item in new.items():
+            if item != old.get(key):
+                item["metadata"].setdefault("annotations", {}).update({
+                    "meta.helm.sh/release-name": "telemetry",
+                    "meta.helm.sh/release-namespace": self.namespace})
+        written = self.write_manifests("helm", old, new)
+        client.patch(record, {"metadata": {"labels": {"status": "deployed"}}})
+        return written
+
+    def write_manifests(self, by, old, new):
         client, written = self.client(self.gitops or by), []
         for key, item in sorted(new.items(), key=lambda pair: pair[1]["apiVersion"] == "apps/v1"):
             if item == old.get(key):

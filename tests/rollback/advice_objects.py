@@ -3,6 +3,7 @@
 
 import contextlib
 import copy
+import json
 
 from tests.programs.harness import expect
 from tests.rollback.advice import HOLD, MANIFESTS, follows
@@ -49,7 +50,26 @@ def target_inside_a_helm_upgrade(user):
     upgrade(5)
 
 
-@follows("for the release run: helm rollback")
+@follows("to make Helm agree, run: ")
+def helm_keeps_one_deployed_revision(user):
+    def deployed():
+        user.run("helm history store -o json -n " + user.namespace.name)
+        return [one["revision"] for one in json.loads(user.output) if one["status"] == "deployed"]
+
+    user.run("%s1 -n %s" % (HELM_UPGRADE, user.namespace.name))
+    good = user.mark()
+    user.run("%s3 -n %s" % (HELM_UPGRADE, user.namespace.name))
+    user.roll_back(good, "--dry-run")
+    expect("Helm " not in user.output, "no warning if Helm's records go back too")
+    user.roll_back(good, "--keep-new")
+    command = user.printed("run: (helm rollback .*)")
+    expect(deployed() == [2], "one deployed revision")
+    user.run(command)
+    user.run("helm get values store -n " + user.namespace.name)
+    user.printed("(version: 1)")
+
+
+@follows("for the release run: ")
 def helm_upgrade_in_a_default_mirror(user):
     user.run("%s1 -n %s" % (HELM_UPGRADE, user.namespace.name))
     user.cluster = copy.copy(user.cluster)  # The other cases have no mirror.

@@ -105,6 +105,11 @@ class Verdict:
                 or key.kind == "Node" and (wanted is None or key not in self.before)
                 or any(one not in self.after for one in containers(key))):
             return True
+        if key.name.startswith("sh.helm.release.") and wanted and any(
+                other != key and other.namespace == key.namespace
+                and one["metadata"].get("labels", {}).get("status") == "deployed"
+                for other, one in self.after.items()):
+            return wanted["metadata"]["labels"]["status"] == "deployed"  # Helm must have only one.
         if self.is_partial and uid(self.until.get(key)) != uid(self.before.get(key)):
             return True  # Another object has the name now.
         if wanted is None:

@@ -9,7 +9,7 @@ from tests.rollback.advice import CASES
 from tests.rollback.advice_test import load_cases
 from tests.rollback.cluster import HERE
 
-SOURCES = re.compile(r"rollback|undelete|plan_print")
+SOURCES = re.compile(r"rollback|undelete|plan_print|release_undo_belief")
 TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'])'|((?:"(?:\\.|[^"\\])*"[\s\\]*)+)""", re.DOTALL)
 # A message gives advice if it has a command or a flag, addresses the user, or has an imperative.
 ADVICE = re.compile(r"""
@@ -20,8 +20,9 @@ ADVICE = re.compile(r"""
       |start|stop|suspend|try|undo|undelete|upgrade|use|wait)\ """, re.VERBOSE)
 USAGE_ERROR = re.compile(r"cannot be combined|requires --|is required|\bexpected\b")
 NOT_ADVICE = ["that you may not get", "--apply-to needs a mirror",
-              # Parts of the command that a dry run prints.
-              "%.*s --until %lld"]
+              "an object that you may not get",
+              # Parts of the commands that a dry run prints.
+              "%.*s --until %lld", "helm rollback %.*s %llu"]
 # Advice that no case follows, and why.
 NOT_FOLLOWED = {"not all changes are shown": "needs a client that runs out of memory"}
 

@@ -638,16 +638,6 @@ void exchange_rollback_take_slot(struct exchange *exchange, exchange_step_fn on_
     }
 }
 
-/* The plugins send their request with `kubectl create --raw`. Record what the user typed. */
-static void name_command(struct exchange *exchange)
-{
-    if (text_is(exchange->actor.command, "kubectl create")) {
-        exchange->actor.command =
-            bytes_of_string(exchange->past.back.rollback->options.only_gone ? "kubectl undelete"
-                                                                            : "kubectl rollback");
-    }
-}
-
 bool exchange_rollback_init(struct exchange *exchange)
 {
     exchange->past.back.rollback =
@@ -668,6 +658,8 @@ void exchange_roll_back(struct exchange *exchange)
         return;
     }
     exchange->is_dry_run = exchange->is_dry_run || view_is_mirror(exchange->shared->window.view);
-    name_command(exchange);
-    exchange_rollback_take_slot(exchange, exchange_rollback_start);
+    exchange_rollback_take_slot(
+        exchange, exchange->past.back.rollback->scan.history.release.name.size > 0
+                      ? exchange_rollback_start_release
+                      : exchange_rollback_start);
 }

@@ -93,6 +93,10 @@ bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct v
     if (rollback->on_planned != NULL) {
         return true;
     }
+    /* The check must not name the objects of a release. Before they are known, it waits. */
+    if (rollback->scan.history.release.name.size > 0) {
+        return exchange->past.back.then == NULL || exchange_rollback_authorize_release(exchange);
+    }
     for (const struct rollback_scope *scope = rollback->scopes; scope != NULL;
          scope = scope->also) {
         const struct schema_kind *kind =

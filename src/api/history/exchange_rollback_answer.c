@@ -375,6 +375,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
         tree_set(&tree, &result, "time", tree_copy_text(&tree, bytes_of_string(time)));
         tree_set(&tree, &result, "plan", doc_string(rollback->found_id));
         tree_set(&tree, &result, "refused", doc_int(plan->refused));
+        tree_set_some(&tree, &result, "release", rollback->scan.history.release.id);
     }
     tree_set_some(&tree, &result, "reason", exchange_audit_reason(exchange));
     show_parts(exchange, &tree, &result);

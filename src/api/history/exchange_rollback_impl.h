@@ -35,8 +35,8 @@ struct exchange_rollback_scan {
     struct rollback_volume_history volumes;
     struct rollback_history history;
     unsigned history_reads;
-    exchange_step_fn on_usage_read;
-    bool keeps_view; /* The next attempt plans from the same state as the last. */
+    exchange_step_fn on_read; /* Of the usage or the release. */
+    bool keeps_view;          /* The next attempt plans from the same state as the last. */
 };
 
 /* What to do with a plan that is too large for one log entry. */
@@ -173,6 +173,12 @@ bool exchange_rollback_check_plan_id(struct exchange *exchange);
 
 /* exchange_rollback_request.c: parse the body. */
 bool exchange_rollback_read_request(struct exchange *exchange);
+bool exchange_rollback_read_objects(struct exchange *exchange, const struct doc *given);
+
+/* exchange_rollback_release.c: these three replace their counterparts if there is a `release`. */
+bool exchange_rollback_read_release(struct exchange *exchange, const struct doc *request);
+bool exchange_rollback_authorize_release(struct exchange *exchange);
+void exchange_rollback_start_release(struct exchange *exchange);
 
 /* -- exchange_rollback_access.c ---------------------------------------------------------------- */
 
@@ -215,8 +221,9 @@ void exchange_rollback_fail_memory(struct exchange *exchange);
  * has pending lookups. Returns true if a search was started; the attempt restarts when it ends. */
 bool exchange_rollback_scan(struct exchange *exchange);
 
-/* Read what the breakage check wants from the log, then call `on_read`. */
+/* Read what the breakage check wants from the log, or the release. Then call `on_read`. */
 void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on_read);
+void exchange_rollback_find_release(struct exchange *exchange, exchange_step_fn on_read);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */
 

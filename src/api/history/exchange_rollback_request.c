@@ -74,7 +74,7 @@ static bool read_object(
     return true;
 }
 
-static bool read_objects(struct exchange *exchange, const struct doc *given)
+bool exchange_rollback_read_objects(struct exchange *exchange, const struct doc *given)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     uint32_t count = tree_count(given);
@@ -120,7 +120,7 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
     static const char *const others[] = {"to", "until", "objects", "keepNew", "onlyGone", "replace",
-        "ifTooLarge", "session", "sequence", "progress"};
+        "ifTooLarge", "session", "sequence", "progress", "release"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
     struct tree tree = {.arena = &exchange->arena};
@@ -138,7 +138,8 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
         return exchange_bad_request(
             exchange, "changes: a plan is expected, as written by reckon diff -o plan");
     }
-    return read_objects(exchange, &objects) && read_when(exchange, changes, "from", &rollback->to);
+    return exchange_rollback_read_objects(exchange, &objects) &&
+           read_when(exchange, changes, "from", &rollback->to);
 }
 
 static bool read_overflow(struct exchange *exchange, const struct doc *request)
@@ -181,6 +182,30 @@ static bool read_sequence(struct exchange *exchange, const struct doc *request)
            exchange_bad_request(exchange, "progress: the \"next\" of a response is expected");
 }
 
+/* The commands send their request with `kubectl create --raw`, and say in it what the user typed.
+ * Those before 0.9.0 do not. */
+static bool read_command(struct exchange *exchange, const struct doc *request)
+{
+    static const char *const commands[] = {"reckon rollback", "reckon revert", "reckon undelete",
+        "reckon incidents", "kubectl rollback", "kubectl revert", "kubectl undelete",
+        "kubectl incidents", NULL};
+    const struct bytes typed = tree_text(request, "command");
+
+    if (tree_at(request, "command") != NULL) {
+        if (!schema_list_has(commands, typed)) {
+            return exchange_bad_request(
+                exchange, "command: expected one such as \"%s\"", commands[0]);
+        }
+        exchange->actor.command = typed;
+        return true;
+    }
+    if (text_is(exchange->actor.command, "kubectl create")) {
+        exchange->actor.command = bytes_of_string(
+            tree_is_true(request, "onlyGone") ? "kubectl undelete" : "kubectl rollback");
+    }
+    return true;
+}
+
 bool exchange_rollback_read_request(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -192,7 +217,7 @@ bool exchange_rollback_read_request(struct exchange *exchange)
         request.type != DOC_OBJECT) {
         return exchange_bad_request(exchange, "the body: a JSON object is expected");
     }
-    if (!exchange_audit_read_reason(exchange, &request)) {
+    if (!exchange_audit_read_reason(exchange, &request) || !read_command(exchange, &request)) {
         return false;
     }
     exchange->is_dry_run = tree_is_true(&request, "dryRun");
@@ -205,13 +230,18 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     if (tree_at(&request, "changes") != NULL) {
         return read_changes(exchange, &request);
     }
+    if (tree_at(&request, "release") != NULL) {
+        return exchange_rollback_read_release(exchange, &request) &&
+               read_sequence(exchange, &request) &&
+               exchange_rollback_read_objects(exchange, tree_at(&request, "objects"));
+    }
     rollback->has_until = tree_at(&request, "until") != NULL;
     rollback->scan.history.session = tree_text(&request, "session");
     if (rollback->scan.history.session.size > 0 && !rollback->has_until) {
         return exchange_bad_request(exchange, "session: requires until");
     }
     return read_sequence(exchange, &request) &&
-           read_objects(exchange, tree_at(&request, "objects")) &&
+           exchange_rollback_read_objects(exchange, tree_at(&request, "objects")) &&
            (wants_last_version(exchange, &request) ||
                read_when(exchange, &request, "to", &rollback->to)) &&
            (!rollback->has_until || read_when(exchange, &request, "until", &rollback->until));

@@ -225,7 +225,7 @@ static void on_usage(struct core_catchup *catchup)
 
     if (exchange_stop_waiting(exchange) && exchange_check(exchange, err)) {
         exchange_activity_begin(&activity, exchange);
-        scan->on_usage_read(exchange);
+        scan->on_read(exchange);
     }
 }
 
@@ -234,9 +234,32 @@ void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
     rollback->scan.exchange = exchange;
-    rollback->scan.on_usage_read = on_read;
+    rollback->scan.on_read = on_read;
     rollback->scan.catchup = (struct core_catchup){.queue = past_access_queue(exchange),
         .usage = breakage_wanted_usage(rollback->breakage),
         .on_done = on_usage};
+    exchange_wait(exchange, request_page);
+}
+
+static void on_release(struct core_catchup *catchup)
+{
+    AUTO(exchange_activity_end) struct exchange_activity activity = {0};
+    struct exchange_rollback_scan *scan =
+        LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
+
+    if (exchange_stop_waiting(scan->exchange) && exchange_check(scan->exchange, catchup->result)) {
+        exchange_activity_begin(&activity, scan->exchange);
+        scan->on_read(scan->exchange);
+    }
+}
+
+void exchange_rollback_find_release(struct exchange *exchange, exchange_step_fn on_read)
+{
+    struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
+
+    scan->exchange = exchange;
+    scan->on_read = on_read;
+    scan->catchup = (struct core_catchup){
+        .queue = past_access_queue(exchange), .history = &scan->history, .on_done = on_release};
     exchange_wait(exchange, request_page);
 }

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/execution/rollback_health.h"
+#include "state/mirror.h"
 #include "state/object_peek.h"
 
 static void search_deinit(struct incident_search *search)
@@ -12,6 +13,7 @@ static void search_deinit(struct incident_search *search)
     incidents_release(&search->list);
     incidents_release(&search->others);
     incidents_tail_deinit(search);
+    release_finder_deinit(&search->finder);
     map_deinit(&search->workloads);
     rbac_destroy(&search->rbac);
     view_release(&search->roles);
@@ -77,6 +79,7 @@ enum err incidents_find(const struct history_query *history_query,
     AUTO(search_deinit)
     struct incident_search search = {.query = history_query,
         .request = request,
+        .finder.query = history_query,
         .scratch.size_max = INCIDENTS_SCRATCH_MAX,
         .scanned = doc_array(),
         .others.size_max = INCIDENTS_INTERVALS_MAX * sizeof(struct incident *),
@@ -106,6 +109,9 @@ enum err incidents_find(const struct history_query *history_query,
         incidents_describe_time(tree, request->from.revision, request->from.time_ms));
     tree_set(tree, &answer, "to",
         incidents_describe_time(tree, request->to.revision, request->to.time_ms));
+    if (history_query->types != NULL && view_is_mirror(history_query->types)) {
+        tree_set(tree, &answer, "mirror", doc_bool(true));
+    }
     incidents_report(&search, &answer);
     incidents_describe_access(&search, &answer);
     CHECK(search.depth == 0);

@@ -61,7 +61,4 @@ MUST_USE enum err incidents_find(const struct history_query *history_query,
 /* Whether `logs` has the form that a request needs. */
 bool incidents_check_logs(struct bytes logs);
 
-/* A word of a command line, quoted for a shell if necessary. */
-struct bytes incidents_quote(struct bytes word, struct arena *arena);
-
 #endif

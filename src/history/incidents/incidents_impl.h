@@ -12,6 +12,7 @@
 #include "history/incidents/evidence/service_path.h"
 #include "history/incidents/incidents.h"
 #include "history/incidents/symptoms/symptom.h"
+#include "history/releases/undo/release_undo.h"
 #include "schema/builtin.h"
 #include "state/object_peek.h"
 #include "writer/view_rbac.h"
@@ -64,11 +65,13 @@ struct incident_search {
     struct map workloads; /* Maps a workload's key to its newest interval. */
     struct incident_slice *slices;
     struct incident_release *releases;
+    struct release_finder finder;
     struct view *roles; /* Roles and bindings at the end of the period; loaded on first use. */
     struct rbac *rbac;
     uint32_t comparisons; /* Number of cluster-wide capacity comparisons so far. */
     uint32_t sweeps;      /* Number of searches for indirect causes so far. */
     uint32_t chains;      /* Number of chains of recorded causes that were followed so far. */
+    uint32_t checks[2];   /* Numbers of ended and ongoing incidents with a cause so far. */
     uint32_t depth;       /* Recursion depth of incidents_diagnose(). */
 };
 

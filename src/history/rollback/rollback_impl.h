@@ -92,6 +92,10 @@ struct bytes rollback_keeps_lost_by_replacement(struct rollback_planner *planner
 /* rollback_definitions.c: adjust a complete plan for the CRDs and operators that it changes. */
 MUST_USE enum err rollback_definitions_review(struct rollback_planner *planner);
 
+/* rollback_releases.c: drop a step that would leave Helm with two deployed revisions, and add a
+ * warning for each tool that disagrees with the result. */
+MUST_USE enum err rollback_releases_review(struct rollback_planner *planner);
+
 /* rollback.c: plan one object. Its documents are freed again if the plan does not mention it. */
 MUST_USE enum err rollback_plan_subject(
     struct rollback_planner *planner, struct rollback_subject *subject);

@@ -63,7 +63,8 @@ static struct bytes name_of(struct tree *tree, const struct doc *object)
 static struct doc make_annotations(struct tree *tree, const struct doc *incident)
 {
     const struct doc *cause = tree_at(incident, "cause"), *who = tree_at(cause, "who"),
-                     *affected = tree_at(incident, "affected");
+                     *affected = tree_at(incident, "affected"),
+                     *fix = tree_at(incident, "release.fix");
     const struct bytes field = tree_text(cause, "field");
     struct bytes names = bytes_of_string("");
     struct doc annotations = doc_object();
@@ -81,6 +82,12 @@ static struct doc make_annotations(struct tree *tree, const struct doc *incident
                 (long long)tree_int(who, "revision"), field.size > 0 ? ": " : "", TEXT_OF(field)));
     }
     tree_set_some(tree, &annotations, "confidence", tree_text(incident, "confidence"));
+    tree_set_some(tree, &annotations, "release", tree_text(tree_at(incident, "release"), "name"));
+    if (!tree_is_true(fix, "hasValues")) {
+        tree_set_some(tree, &annotations, "fix", tree_text(fix, "command"));
+        tree_set_some(tree, &annotations, "fix_then", tree_text(fix, "then"));
+    }
+    tree_set_some(tree, &annotations, "suspend", tree_text(tree_at(cause, "gitops"), "suspend"));
     tree_set_some(tree, &annotations, "undo", tree_text(tree_at(cause, "undo"), "command"));
     tree_set_some(tree, &annotations, "undo_then", tree_text(tree_at(cause, "undo"), "then"));
     tree_set_some(tree, &annotations, "warning", tree_text(cause, "warning"));

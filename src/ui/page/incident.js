@@ -137,7 +137,7 @@ export function incidentPanel(incident, members, lane, actions, signal) {
     changes("It led to", [...cause?.ledTo ?? []].reverse()),
     candidates.length > 0 && drawRanking(cause, candidates, actions.open),
     cause?.warning && h("p", { class: "caution" }, capitalize(cause.warning), "."),
-    cause?.warning && cause.gitops && copyable(cause.gitops.suspend),
+    cause?.warning && cause.gitops?.suspend && copyable(cause.gitops.suspend),
     cause?.undo && drawUndo(cause, signal),
     cause?.noUndo && drawNoUndo(cause),
     release && drawRelease(release, cause?.undo?.then),

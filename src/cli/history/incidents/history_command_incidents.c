@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/shell_quote.h"
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/output/word_wrap.h"
-#include "history/incidents/incidents.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
@@ -130,67 +130,127 @@ static void write_change(struct history_printer *writing, const struct doc *item
     add_line(writing, label, history_command_candidate(writing, item, change));
 }
 
-/* Append the user's connection flags to a suggested command, so that it targets the same
- * cluster. */
-static struct bytes command_of(struct history_printer *writing, struct bytes command)
+/* Append the user's connection flags to a suggested command, so that it targets the same cluster.
+ * Those of a mirror do not lead to its source. */
+static struct bytes with_flags(
+    struct history_printer *writing, bool is_mirror, struct bytes command)
 {
     const struct arguments *arguments = writing->arguments;
+    const bool is_own = text_begins(command, "reckon "), is_helm = text_begins(command, "helm ");
     const struct {
         const char *name, *value;
-    } flags[] = {{"--data", text_begins(command, "reckon ") ? arguments->data : NULL},
-        {"--kubeconfig", arguments->login}, {"--context", arguments->context}};
+    } flags[] = {{"--data", is_own ? arguments->data : NULL}, {"--kubeconfig", arguments->login},
+        {is_helm ? "--kube-context" : "--context", arguments->context}};
 
+    if (!is_own && (is_mirror || text_begins(command, "git ") || text_begins(command, "argocd "))) {
+        return command;
+    }
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         if (flags[i].value != NULL) {
             command =
                 text_format(writing->tree.arena, "%.*s %s %.*s", TEXT_OF(command), flags[i].name,
-                    TEXT_OF(incidents_quote(bytes_of_string(flags[i].value), writing->tree.arena)));
+                    TEXT_OF(shell_quote(bytes_of_string(flags[i].value), writing->tree.arena)));
         }
     }
     return command;
 }
 
-static void write_undo(struct history_printer *writing, const struct doc *item)
+/* The same for each command of a line in which " && " joins them. */
+static struct bytes command_of(struct history_printer *writing, bool is_mirror, struct bytes line)
+{
+    static const char joint[] = " && ";
+    struct bytes result = bytes_of_string("");
+    bool is_quoted = false;
+    size_t start = 0;
+
+    for (size_t i = 0; i <= line.size; i++) {
+        if (i == line.size ||
+            (!is_quoted && text_begins(bytes_of(line.base + i, line.size - i), joint))) {
+            const struct bytes one =
+                with_flags(writing, is_mirror, bytes_of(line.base + start, i - start));
+
+            result = text_format(writing->tree.arena, "%.*s%s%.*s", TEXT_OF(result),
+                start > 0 ? joint : "", TEXT_OF(one));
+            start = i + strlen(joint);
+        } else if (line.base[i] == '\'' && (is_quoted || i == 0 || line.base[i - 1] != '\\')) {
+            is_quoted = !is_quoted;
+        }
+    }
+    return result;
+}
+
+static void write_command(
+    struct history_printer *writing, bool is_mirror, const char *label, struct bytes command)
+{
+    if (command.size > 0) {
+        add_command(writing, label, command_of(writing, is_mirror, command));
+    }
+}
+
+static void write_note(struct history_printer *writing, const char *label, struct bytes text)
+{
+    if (text.size > 0) {
+        add_line(writing, label, text);
+    }
+}
+
+/* The command that undoes all objects of the release. A mirror runs no undo itself. */
+static void write_whole(struct history_printer *writing, const struct doc *item, bool is_mirror)
 {
     struct arena *arena = writing->tree.arena;
-    const struct doc *undo = tree_at(item, "cause.undo"), *release = tree_at(item, "release");
-    struct bytes obstacle = tree_text(tree_at(item, "cause"), "noUndo"), command;
+    struct bytes command = text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
+        TEXT_OF(tree_text(tree_at(item, "workload"), "namespace")), TEXT_OF(tree_text(item, "id")));
 
-    if (tree_at(item, "cause.warning") != NULL) {
-        add_line(writing, "warning:", tree_text(tree_at(item, "cause"), "warning"));
+    command = command_of(writing, is_mirror,
+        is_mirror ? tree_text(tree_at(item, "release.undo"), "command") : command);
+    if (!is_mirror && writing->arguments->failing_since != NULL) {
+        command = text_format(arena, "%.*s %.*s --failing-since %.*s", TEXT_OF(command),
+            TEXT_OF(shell_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
+            TEXT_OF(tree_text(tree_at(item, "start"), "time")));
     }
-    if (tree_at(item, "cause.gitops") != NULL) {
-        add_command(writing,
-            "suspend:", command_of(writing, tree_text(tree_at(item, "cause.gitops"), "suspend")));
+    add_command(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
+}
+
+/* The tool's own way comes first. */
+static void write_undo(struct history_printer *writing, const struct doc *item, bool is_mirror)
+{
+    const struct doc *cause = tree_at(item, "cause"), *undo = tree_at(cause, "undo");
+    const struct doc *release = tree_at(item, "release"), *fix = tree_at(release, "fix");
+    const unsigned count = tree_at(release, "count") != NULL
+                               ? (unsigned)tree_int(release, "count")
+                               : tree_count(tree_at(release, "objects"));
+
+    write_command(writing, is_mirror, "fix:", tree_text(fix, "command"));
+    write_command(writing, is_mirror, "then:", tree_text(fix, "then"));
+    write_note(
+        writing, "note:", fix != NULL ? tree_text(fix, "note") : tree_text(release, "noFix"));
+    if (fix != NULL && undo != NULL) {
+        add_line(writing, "", bytes_of_string("or, if that is too slow:"));
     }
-    if (undo != NULL) {
-        add_command(writing, "undo:", command_of(writing, tree_text(undo, "command")));
+    if (fix == NULL || undo != NULL) {
+        write_note(writing, "warning:", tree_text(cause, "warning"));
+        write_command(
+            writing, is_mirror, "suspend:", tree_text(tree_at(cause, "gitops"), "suspend"));
     }
-    if (tree_text(undo, "then").size > 0) {
-        add_command(writing, "then:", command_of(writing, tree_text(undo, "then")));
+    write_command(writing, is_mirror, "undo:", tree_text(undo, "command"));
+    write_command(writing, is_mirror, "then:", tree_text(undo, "then"));
+    write_note(
+        writing, "note:", undo != NULL ? tree_text(undo, "note") : tree_text(cause, "noUndo"));
+    if (tree_is_true(undo, "unchecked")) {
+        add_line(
+            writing, "note:", bytes_of_string("not checked for breakage: try --dry-run first"));
     }
-    if (obstacle.size > 0 || tree_text(undo, "note").size > 0) {
-        add_line(writing, "note:", obstacle.size > 0 ? obstacle : tree_text(undo, "note"));
+    if (is_mirror && tree_at(undo, "request") != NULL) {
+        add_line(writing, "note:",
+            bytes_of_string("this is a mirror: to change its source, add --apply-to KUBECONFIG"));
     }
-    if (release == NULL) {
-        return;
+    if (count > 1) {
+        add_line(writing, tree_at(release, "name") != NULL ? "note:" : "release:",
+            text_format(writing->tree.arena, "one of %u objects that %.*s changed together", count,
+                TEXT_OF(tree_text(release, tree_at(release, "name") != NULL ? "name" : "tool"))));
     }
-    add_line(writing, "release:",
-        text_format(arena, "one of %u objects that %.*s changed together",
-            tree_at(release, "count") != NULL ? (unsigned)tree_int(release, "count")
-                                              : tree_count(tree_at(release, "objects")),
-            TEXT_OF(tree_text(release, "tool"))));
     if (tree_at(release, "undo") != NULL) {
-        command =
-            command_of(writing, text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
-                                    TEXT_OF(tree_text(tree_at(item, "workload"), "namespace")),
-                                    TEXT_OF(tree_text(item, "id"))));
-        if (writing->arguments->failing_since != NULL) {
-            command = text_format(arena, "%.*s %.*s --failing-since %.*s", TEXT_OF(command),
-                TEXT_OF(incidents_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
-                TEXT_OF(tree_text(tree_at(item, "start"), "time")));
-        }
-        add_command(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
+        write_whole(writing, item, is_mirror);
     }
 }
 
@@ -237,7 +297,7 @@ static void write_messages(struct history_printer *writing, const struct doc *it
     }
 }
 
-static void write_cause(struct history_printer *writing, const struct doc *item)
+static void write_cause(struct history_printer *writing, const struct doc *item, bool is_mirror)
 {
     struct arena *arena = writing->tree.arena;
     const struct doc *cause = tree_at(item, "cause"), *effects = tree_at(cause, "ledTo");
@@ -254,6 +314,7 @@ static void write_cause(struct history_printer *writing, const struct doc *item)
             : text_format(arena, "%.*s (%.*s)", TEXT_OF(describe_change(writing, item, cause)),
                   TEXT_OF(confidence)));
     add_line(writing, "by:", describe_author(writing, cause));
+    write_note(writing, "release:", tree_text(tree_at(item, "release"), "name"));
     write_source(writing, item, cause);
     for (uint32_t i = tree_count(effects); i-- > 0;) {
         write_change(writing, item, "led to:", &effects->elements[i]);
@@ -263,7 +324,7 @@ static void write_cause(struct history_printer *writing, const struct doc *item)
         text_format(arena, "%.*s%s: %.*s", TEXT_OF(evidence),
             text_is(evidence, "recorded") ? " cause" : "",
             TEXT_OF(tree_text(item, "explanation"))));
-    write_undo(writing, item);
+    write_undo(writing, item, is_mirror);
 }
 
 static void write_alternatives(struct history_printer *writing, const struct doc *item)
@@ -331,7 +392,7 @@ static void write_incident(
         add_line(writing, "root:", name_of(writing, item, root));
     }
     write_messages(writing, item);
-    write_cause(writing, item);
+    write_cause(writing, item, tree_is_true(answer, "mirror"));
     write_alternatives(writing, item);
     write_affected(writing, item);
 }

@@ -428,6 +428,7 @@ static enum err undo_cause(struct undoing *undoing)
 
     undoing->undo =
         tree_at(undoing->incident, undoing->arguments->release ? "release.undo" : "cause.undo");
+    print_member(undoing, "The deployment tool's own way: ", "release.fix.command");
     if (undoing->undo == NULL) {
         return error_set(&undoing->error, ERR_INVALID, "cannot undo it: %.*s",
             TEXT_OF(obstacle.size > 0 ? obstacle

@@ -4,6 +4,7 @@
  */
 #include "cli/history/rollback/rollback_command.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "base/auto.h"
@@ -73,7 +74,8 @@ static enum err read_plan(struct rollback *rollback)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
-    const char *plan = rollback->arguments->revision == 0 ? rollback->arguments->plan : NULL;
+    const char *plan =
+        rollback_command_is_revert(rollback->arguments) ? NULL : rollback->arguments->plan;
     struct bytes copy;
     enum err err = plan == NULL ? ERR_NOT_FOUND : env_posix_create(&env);
 
@@ -102,6 +104,14 @@ static bool has_changes(const struct rollback *rollback)
     return rollback->changes.type != DOC_NULL;
 }
 
+/* The command that the user typed, for the log. kubectl runs a plugin as kubectl-NAME. */
+static struct doc typed_command(struct rollback *rollback)
+{
+    return tree_format(&rollback->tree, "%s %s",
+        arguments_plugin(program_invocation_short_name) != NULL ? "kubectl" : "reckon",
+        rollback->arguments->undo != NULL ? "incidents" : rollback->name);
+}
+
 static enum err make_request(struct rollback *rollback, bool only_gone, struct doc *out_request)
 {
     const struct arguments *arguments = rollback->arguments;
@@ -121,6 +131,7 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     struct doc request = doc_object(), objects = doc_array(), object;
     enum err err = ERR_OK;
 
+    tree_set(tree, &request, "command", typed_command(rollback));
     if (arguments->moment != NULL) {
         tree_set(tree, &request, "to", doc_text(arguments->moment));
     }
@@ -143,7 +154,7 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     }
     if (arguments->session != NULL) {
         err = rollback_command_read_session(rollback, arguments->session, &request, &objects);
-    } else if (arguments->revision != 0) {
+    } else if (rollback_command_is_revert(arguments)) {
         err = rollback_command_read_revision(rollback, &request, &objects);
     }
     for (int i = 0; err == ERR_OK && i < arguments->operands_count; i++) {
@@ -238,7 +249,9 @@ static void print_summary(struct rollback *rollback, const struct doc *answer)
     bool differs = tree_count(tree_at(answer, "consequences")) > 0;
     struct bytes target = bytes_of_string("from the plan");
 
-    if (rollback->arguments->revision != 0) {
+    if (rollback->arguments->tool_release != NULL) {
+        target = text_format(&rollback->arena, "to revert %s", rollback->arguments->tool_release);
+    } else if (rollback->arguments->revision != 0) {
         target = text_format(&rollback->arena, "to revert revision %llu",
             (unsigned long long)rollback->arguments->revision);
     } else if (!has_changes(rollback)) {
@@ -520,7 +533,7 @@ static enum err check(struct rollback *rollback, bool only_gone)
         return error_set(
             &rollback->error, ERR_INVALID, "--apply-to cannot be combined with --json");
     }
-    if (arguments->revision != 0) {
+    if (rollback_command_is_revert(arguments)) {
         return ERR_OK;
     }
     if (arguments->until != NULL && arguments->moment == NULL) {
@@ -563,7 +576,7 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     bool is_mirror;
     enum err err = make_request(rollback, only_gone, &request);
 
-    if (err == ERR_OK && arguments->revision != 0) {
+    if (err == ERR_OK && rollback_command_is_revert(arguments)) {
         err = preview_revert(rollback, &request);
     }
     /* An older server would delete the objects to replace at once. */
@@ -585,7 +598,7 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     if (arguments->reason != NULL && tree_text(&answer, "reason").size == 0) {
         word_wrap_format(stderr, "Warning: the server is too old to record the reason.");
     }
-    if (tree_at(&request, "until") != NULL) {
+    if (tree_at(&request, "until") != NULL || arguments->tool_release != NULL) {
         rollback_command_note_keeps(rollback, &answer);
     }
     is_mirror = tree_is_true(&answer, "mirror");
@@ -603,9 +616,9 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)
 {
     struct rollback rollback = {.arguments = arguments,
-        .name = only_gone                  ? "undelete"
-                : arguments->revision != 0 ? "revert"
-                                           : "rollback",
+        .name = only_gone                               ? "undelete"
+                : rollback_command_is_revert(arguments) ? "revert"
+                                                        : "rollback",
         .call = kubectl_call_of(arguments)};
     bool is_usage;
     enum err err;

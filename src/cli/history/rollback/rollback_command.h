@@ -20,4 +20,10 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
 struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
     bool has_plan_file, const struct doc *answer, struct arena *arena);
 
+/* Whether the arguments are those of `reckon revert`, which sets `revision` or `tool_release`. */
+static inline bool rollback_command_is_revert(const struct arguments *arguments)
+{
+    return arguments->revision != 0 || arguments->tool_release != NULL;
+}
+
 #endif

@@ -41,7 +41,8 @@ MUST_USE enum err rollback_command_check_namespace(
 MUST_USE enum err rollback_command_read_session(
     struct rollback *rollback, const char *session, struct doc *request, struct doc *objects);
 
-/* The same for the entry of `reckon revert`. If the user has named objects, none are added. */
+/* The same for the entry or release of `reckon revert`. If the user has named objects, none are
+ * added. */
 MUST_USE enum err rollback_command_read_revision(
     struct rollback *rollback, struct doc *request, struct doc *objects);
 

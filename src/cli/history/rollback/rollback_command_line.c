@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Formats the shell command that repeats a rollback. */
+#include "base/shell_quote.h"
 #include "base/text.h"
 #include "cli/history/rollback/rollback_command.h"
-#include "history/incidents/incidents.h"
 #include "schema/tree.h"
 
 static struct bytes with_word(
     struct bytes text, const char *prefix, const char *word, struct arena *arena)
 {
-    const struct bytes quoted = incidents_quote(bytes_of_string(word), arena);
+    const struct bytes quoted = shell_quote(bytes_of_string(word), arena);
 
     return text_format(arena, "%.*s%s%.*s", TEXT_OF(text), prefix, TEXT_OF(quoted));
 }
@@ -41,7 +41,9 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
     };
     struct bytes text = text_format(arena, "reckon %s", name);
 
-    if (arguments->revision != 0) {
+    if (arguments->tool_release != NULL) {
+        text = with_word(text, " ", arguments->tool_release, arena);
+    } else if (arguments->revision != 0) {
         text =
             text_format(arena, "%.*s %llu", TEXT_OF(text), (unsigned long long)arguments->revision);
     }
@@ -52,7 +54,7 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
         text = with_word(text, " --plan ", arguments->plan, arena);
     } else if (arguments->session != NULL) {
         text = with_word(text, " --session ", arguments->session, arena);
-    } else if (arguments->revision == 0) {
+    } else if (!rollback_command_is_revert(arguments)) {
         text = text_format(arena, "%.*s %s--to %lld", TEXT_OF(text),
             arguments->operands_count > 0 ? "" : "--all ", (long long)tree_int(answer, "to"));
     }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "history/releases/release.h"
 #include "schema/field/field.h"
 
 #define ERASED "the data that is needed to revert this revision was erased"
@@ -141,6 +142,21 @@ static enum err add_entry_objects(
     return ERR_OK;
 }
 
+/* The server finds the objects of a release. -n is the namespace of Helm's records. */
+static enum err read_release(struct rollback *rollback, struct doc *request)
+{
+    const struct arguments *arguments = rollback->arguments;
+    struct bytes namespace =
+        bytes_of_string(arguments->namespace != NULL ? arguments->namespace : "");
+    const enum err err = namespace.size > 0 ? ERR_OK
+                                            : kubectl_call_namespace(&rollback->call,
+                                                  &rollback->arena, &namespace, &rollback->error);
+
+    tree_set(&rollback->tree, request, "release", doc_text(arguments->tool_release));
+    tree_set_some(&rollback->tree, request, "namespace", namespace);
+    return err;
+}
+
 enum err rollback_command_read_revision(
     struct rollback *rollback, struct doc *request, struct doc *objects)
 {
@@ -148,6 +164,9 @@ enum err rollback_command_read_revision(
     struct doc history = doc_null();
     enum err err;
 
+    if (query.tool_release != NULL) {
+        return read_release(rollback, request);
+    }
     query.operands[0] = NULL;
     query.all_namespaces = true;
     err = history_command_query_history(&query, &rollback->arena, &history, &rollback->error);
@@ -219,7 +238,8 @@ enum err rollback_command_check_revert(struct rollback *rollback, const struct d
 
     rollback_command_note_keeps(rollback, plan);
     if (!rollback->is_partial) {
-        return is_empty ? check_undone(rollback) : ERR_OK;
+        return is_empty && rollback->arguments->tool_release == NULL ? check_undone(rollback)
+                                                                     : ERR_OK;
     }
     if (rollback->arguments->partial && !is_empty) {
         return ERR_OK;
@@ -234,7 +254,9 @@ enum exit_code run_revert(const struct arguments *arguments)
 {
     struct arguments revert = *arguments;
 
-    if (!history_command_select_revision(&revert, "revert")) {
+    if (release_is_reference(bytes_of_string(arguments->operands[0]))) {
+        revert.tool_release = arguments->operands[0];
+    } else if (!history_command_select_revision(&revert, "revert")) {
         return EXIT_CODE_USAGE;
     }
     revert.operands_count--;

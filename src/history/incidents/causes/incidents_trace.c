@@ -11,7 +11,6 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_deletion.h"
-#include "history/releases/gitops_tracking.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -28,6 +27,7 @@ enum {
 /* Which changes of an input can lead to the write. */
 enum trigger {
     TRIGGER_DELETION,
+    TRIGGER_SOURCE,     /* Of what a GitOps tool is to apply. */
     TRIGGER_SPEC,       /* Any but those of metadata. */
     TRIGGER_ANNOTATION, /* A label or annotation that is named after the writer. */
     TRIGGER_TIME,       /* Like TRIGGER_SPEC, but only just before the write. */
@@ -36,7 +36,7 @@ enum trigger {
 
 struct step {
     struct incident_search *search;
-    const struct incident_candidate *write;
+    struct incident_candidate *write;
     struct arena arena;
     struct object *object; /* The written object: its new version, or the deleted one. */
     bool is_creation;
@@ -83,8 +83,15 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 static enum err on_write(void *data, const struct past_change *change)
 {
     struct step *step = data;
+    struct release_membership membership = {0};
     struct diff diff = {0};
 
+    incidents_fail(
+        step->search, release_finder_of_change(&step->search->finder, change, &membership));
+    if (membership.role == RELEASE_MEMBER || membership.role == RELEASE_HOOK) {
+        step->write->release = step->write->deployed = membership.release;
+        step->write->deployed_key = step->write->key;
+    }
     step->object = object_ref(change->after != NULL ? change->after : change->before);
     step->is_creation = change->before == NULL;
     if (change->before != NULL && change->after != NULL) {
@@ -146,7 +153,7 @@ static bool find_trigger(
     struct diff diff;
 
     if (change->after == NULL || query_deletion_begins(change)) {
-        return (is_input || step->trigger == TRIGGER_DELETION) && !query_deletion_ends(change);
+        return (is_input || step->trigger <= TRIGGER_SOURCE) && !query_deletion_ends(change);
     }
     if (change->before == NULL) { /* An owner's creation explains only that of its objects. */
         return is_input &&
@@ -159,9 +166,13 @@ static bool find_trigger(
     for (uint32_t i = 0; i < diff.count && !*has_value; i++) {
         struct bytes path = diff.fields[i].path;
 
+        if (step->trigger == TRIGGER_SOURCE && !release_undo_is_input(path)) {
+            continue;
+        }
         *has_value = change_risk_mention(&diff.fields[i], &step->values, &step->search->scratch) ==
                      MENTION_VALUE;
-        if (*has_value || (text_begins(path, "metadata.") ? names_writer(step, path) : is_input)) {
+        if (*has_value || step->trigger == TRIGGER_SOURCE ||
+            (text_begins(path, "metadata.") ? names_writer(step, path) : is_input)) {
             *field = path;
         }
     }
@@ -176,11 +187,13 @@ static enum err on_input_change(void *data, const struct past_change *change)
     bool is_own = !step->is_builtin && step->trigger > TRIGGER_SPEC &&
                   bytes_are_equal(change->header->actor.user, step->writer.name);
 
-    if (change->origin != NULL && text_is(change->origin->request.subresource, "status")) {
+    if ((change->origin != NULL && text_is(change->origin->request.subresource, "status")) ||
+        release_is_bookkeeping(change->before, change->after)) {
         return ERR_OK;
     }
     arena_reset(&step->search->scratch);
     found.field = bytes_of(NULL, 0);
+    found.release = NULL;
     if (!is_own && !text_is(change->header->actor.method, MIRROR_BY_INITIAL) &&
         incidents_may_read(step->search, change->key, change->revision) &&
         find_trigger(step, change, &found.field, &has_value) &&
@@ -334,11 +347,45 @@ static bool on_key(void *data, struct bytes key)
     return step->inputs < INPUTS_MAX;
 }
 
+/* The Argo CD or Flux object behind the write; or empty. If no release has the write, only the
+ * object's labels tell, and they count for a program that may be the tool. */
+static struct bytes find_tracker(struct step *step, bool is_tool)
+{
+    const struct release *release = step->write->release;
+    struct bytes tracker, namespace;
+
+    if (release != NULL && (release->tool == GITOPS_ARGO_CD || release->tool == GITOPS_FLUX)) {
+        return incidents_copy_text(step->search, release->record);
+    }
+    if (step->is_builtin ||
+        (!is_tool && incidents_account(step->writer.name, &namespace).size == 0)) {
+        return bytes_of(NULL, 0);
+    }
+    tracker = release_undo_tracker(&step->search->tree, step->object, step->writer.name);
+    return tracker.size > 0 && (step->is_unknown || reaches(step, tracker)) ? tracker
+                                                                            : bytes_of(NULL, 0);
+}
+
+/* What an earlier release has deployed did not lead to this one. */
+static void examine_tracker(struct step *step, struct bytes tracker)
+{
+    const struct release_reader reader = incidents_reader(step->search);
+    const struct release *release = step->write->release;
+    const uint64_t deployed = release != NULL ? release_undo_previous(&reader, release) : 0;
+
+    step->after = deployed > step->after ? deployed : step->after;
+    if (release != NULL || reaches(step, tracker)) {
+        examine(step, tracker, TRIGGER_SOURCE, "the GitOps source of an object that it depends on");
+    }
+}
+
 /* Returns the tracker of the written object if the writer may be the tool behind it; or empty. */
 static struct bytes examine_inputs(struct step *step)
 {
-    struct bytes tracker = incidents_tracker(step->search, step->object, step->writer.name);
-    struct bytes namespace;
+    const bool is_tool =
+        step->write->release != NULL || gitops_tracking_is_deploy_tool(step->writer.name) ||
+        gitops_tracking_is_deploy_tool(tree_text(tree_at(&step->write->item, "who"), "with"));
+    struct bytes tracker, namespace;
 
     if (step->write->is_deletion) {
         examine_containers(step);
@@ -347,20 +394,19 @@ static struct bytes examine_inputs(struct step *step)
         return bytes_of(NULL, 0);
     }
     examine_owners(step);
-    if (tracker.size > 0 && !step->is_builtin && reaches(step, tracker)) {
-        examine(step, tracker, TRIGGER_SPEC, "the GitOps source of an object that it depends on");
+    tracker = find_tracker(step, is_tool);
+    if (tracker.size > 0) {
+        examine_tracker(step, tracker);
         return tracker;
     }
     /* The input of a user or a deployment tool is outside the cluster. */
     if (step->is_builtin
             ? text_is(step->write->field, "spec.replicas")
-            : !gitops_tracking_is_deploy_tool(
-                  tree_text(tree_at(&step->write->item, "who"), "with")) &&
-                  !gitops_tracking_is_deploy_tool(step->writer.name) &&
+            : !is_tool &&
                   (step->is_unknown || incidents_account(step->writer.name, &namespace).size > 0)) {
         (void)incidents_written(step->search, step->after, step->write->first - 1, on_key, step);
     }
-    return step->is_unknown ? tracker : bytes_of(NULL, 0);
+    return tracker;
 }
 
 /* If a change led to `cause`, move `cause` to `effects`, replace it, and return true. */
@@ -390,7 +436,7 @@ static bool step_back(
         search, cause->time_ms - (step.is_creation ? PROMPT_MS : REACTION_MS));
     step.after = step.is_creation || step.after > cause->proven ? step.after : cause->proven;
     tracker = examine_inputs(&step);
-    gitops = incidents_describe_tracker(search, tracker, cause->time_ms);
+    gitops = incidents_describe_tracker(search, tracker, cause);
     if (gitops.type != DOC_NULL) {
         tree_set(&search->tree, &cause->item, "gitops", gitops);
     }

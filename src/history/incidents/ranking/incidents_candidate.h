@@ -52,6 +52,10 @@ struct incident_candidate {
     /* Key of a workload whose pods keep the bad value even after `rollback --restart`. */
     struct bytes reader;
     struct bytes written; /* Key of the object that a controller changed as a result; or empty. */
+    const struct release *release; /* That of this change, once it is traced; or NULL. */
+    /* That release, or else that of the nearest change to which this one led, and its object. */
+    const struct release *deployed;
+    struct bytes deployed_key;
     struct doc rivals;    /* The keys of equally likely changes that no pod has worked with. */
     struct doc item;      /* As in the history query; null: the user may not see it. */
     const char *relation; /* Completes "it concerns ..." in the explanation. */
@@ -91,12 +95,11 @@ void incidents_keep(struct incident_search *search, struct incident_candidate *c
 /* incidents_trace.c: if a controller made the change, replace it by the one that led to it. */
 void incidents_trace(struct incident_search *search, struct incident_candidate *cause);
 
-/* The key of the Argo CD or Flux object that tracks `object`; or empty. */
-struct bytes incidents_tracker(
-    struct incident_search *search, const struct object *object, struct bytes writer);
+/* incidents_gitops.c: the history as the query's user may read it. */
+struct release_reader incidents_reader(struct incident_search *search);
 
-/* The member "gitops" of a change that `tracker` applied at `time_ms`; null if it is not known. */
+/* The member "gitops" of a change that `tracker` applied; null if it is not known. */
 struct doc incidents_describe_tracker(
-    struct incident_search *search, struct bytes tracker, uint64_t time_ms);
+    struct incident_search *search, struct bytes tracker, const struct incident_candidate *change);
 
 #endif

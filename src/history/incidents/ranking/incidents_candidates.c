@@ -269,12 +269,14 @@ static bool is_superseded(struct examination *examination, const struct past_cha
            object_created_revision(change->before) > dependency->after;
 }
 
-/* The initial import into a mirror of another cluster does not count as a change. */
+/* The initial import into a mirror of another cluster does not count as a change, nor does the
+ * bookkeeping of a deployment tool. */
 static bool is_relevant(struct incident_dependency *dependency, const struct past_change *change)
 {
     arena_reset(&dependency->analysis->search->scratch);
     return change->revision > dependency->after &&
            !text_is(change->header->actor.method, MIRROR_BY_INITIAL) &&
+           !release_is_bookkeeping(change->before, change->after) &&
            (dependency->concerns == NULL || dependency->concerns(dependency, change));
 }
 

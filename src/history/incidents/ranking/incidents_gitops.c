@@ -1,59 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The Argo CD or Flux object, and its commit, from which a change came. */
+/* The Argo CD or Flux object from which a change came. */
 #include "history/incidents/ranking/incidents_candidate.h"
 
 #include "base/auto.h"
-#include "base/text.h"
-#include "history/releases/gitops_tracking.h"
 
-enum { STATUS_MS = 10000 }; /* A tool reports a sync within this time. */
-
-struct bytes incidents_tracker(
-    struct incident_search *search, const struct object *object, struct bytes writer)
+static struct object *get_readable(void *data, struct bytes key, uint64_t revision)
 {
-    struct doc annotations = symptom_peek(object, "metadata", "annotations", &search->scratch);
-    struct doc labels = symptom_peek(object, "metadata", "labels", &search->scratch);
-    struct object_key key;
-    const struct gitops_source *source = gitops_tracking_find(&labels, &annotations, writer, &key);
-    struct object_key_bytes encoded;
+    struct incident_search *search = data;
 
-    if (source != NULL && source->namespace_label == NULL && key.namespace.size == 0) {
-        key.namespace = bytes_of_string("argocd");
-        (void)incidents_account(writer, &key.namespace);
-    }
-    return source != NULL && object_key_encode(&key, &encoded) == ERR_OK
-               ? incidents_copy_text(search, object_key_bytes_of(&encoded))
-               : bytes_of(NULL, 0);
+    return key.size > 0 && incidents_may_read(search, key, revision)
+               ? incidents_get(search, key, revision)
+               : NULL;
+}
+
+struct release_reader incidents_reader(struct incident_search *search)
+{
+    return (struct release_reader){.finder = &search->finder,
+        .tree = &search->tree,
+        .now = search->request->to.revision,
+        .get = get_readable,
+        .data = search};
 }
 
 struct doc incidents_describe_tracker(
-    struct incident_search *search, struct bytes tracker, uint64_t time_ms)
+    struct incident_search *search, struct bytes tracker, const struct incident_candidate *change)
 {
-    static const char *const commits[] = {"lastAppliedRevision", "lastAttemptedRevision",
-        "sync.revision", "operationState.syncResult.revision"}; /* The last one is preferred. */
+    const struct release_reader reader = incidents_reader(search);
+    AUTO(object_release) struct object *object = get_readable(search, tracker, change->revision);
+    const struct object_key key = incidents_parts(tracker);
     struct tree *tree = &search->tree;
-    uint64_t revision = incidents_revision_at(search, time_ms + STATUS_MS);
-    AUTO(object_release) struct object *object = incidents_get(search, tracker, revision);
-    struct doc status = symptom_peek(object, "status", NULL, &search->scratch);
-    struct object_key key = incidents_parts(tracker);
-    const struct gitops_source *source;
+    struct release_suspension suspension;
     struct doc result = doc_object();
 
-    if (object == NULL || !incidents_may_read(search, tracker, revision)) {
+    if (object == NULL) {
         return doc_null();
     }
-    source = gitops_tracking_source(&key);
-    tree_set(tree, &result, "tool", doc_text(source->tool));
+    suspension = release_undo_suspend(&reader, tracker);
+    tree_set(tree, &result, "tool", doc_text(gitops_tracking_source(&key)->tool));
     tree_set(tree, &result, "object", query_object(search->query, tree, tracker));
-    for (size_t i = 0; i < sizeof commits / sizeof commits[0]; i++) {
-        const struct doc *commit = tree_at(&status, commits[i]);
-
-        if (commit != NULL && commit->type == DOC_STRING) {
-            tree_set(tree, &result, "commit", tree_copy_text(tree, doc_bytes(commit)));
-        }
+    if (change->release != NULL && change->release->tool != GITOPS_HELM) {
+        tree_set_some(
+            tree, &result, "commit", incidents_copy_text(search, change->release->version));
     }
-    tree_set(tree, &result, "suspend",
-        tree_format(tree, "kubectl patch %s.%s/%.*s -n %.*s --type=merge -p '%s'", source->resource,
-            source->group, TEXT_OF(key.name), TEXT_OF(key.namespace), source->suspension));
+    tree_set_some(tree, &result, "suspend", suspension.command);
+    tree_set(tree, &result, "automated", doc_bool(suspension.is_needed));
     return result;
 }

@@ -3,13 +3,11 @@
 #include "history/incidents/result/incidents_result.h"
 
 #include "base/text.h"
-#include "history/releases/gitops_tracking.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
 enum {
-    RELEASE_MS = 120000, /* Maximum distance from a change to the start or end of its release. */
-    PAUSE_MS = 10000,    /* Maximum gap between the writes of a tool that sends no session ID. */
+    SESSION_MS = 120000, /* Maximum distance from a change to the start or end of its command. */
     RECENT_MS = 900000,
     RECENT_MAX = 5,
     CHANGES_MAX = 2048
@@ -20,47 +18,82 @@ enum {
 struct collection {
     struct incident_search *search;
     struct incident_release release;
-    bool is_tool;     /* The release's author is a deployment tool. */
-    uint64_t time_ms; /* Time of the last change that was added. */
     uint32_t changes;
 };
 
-/* Whether the change counts as part of a release. Helm's own release Secrets do not. */
+/* Whether the change counts as part of a release. A tool's bookkeeping does not. */
 static bool is_deployed(const struct incident_search *search, const struct past_change *change)
 {
     struct object_owner owner;
 
     return query_is_visible(search->query, change) &&
            !text_is(change->header->actor.method, MIRROR_BY_INITIAL) &&
-           !text_begins(incidents_parts(change->key).name, "sh.helm.release.") &&
+           !release_is_bookkeeping(change->before, change->after) &&
            !object_peek_controller(change->after != NULL ? change->after : change->before, &owner);
 }
 
-static enum err on_release_change(void *data, const struct past_change *change)
+static void add_change(struct incident_search *search, struct incident_release *release,
+    struct bytes key, uint64_t revision, bool is_deletion)
+{
+    release->first = revision < release->first ? revision : release->first;
+    release->last = revision > release->last ? revision : release->last;
+    tree_set_bytes(
+        &search->tree, &release->objects, incidents_copy_text(search, key), doc_bool(is_deletion));
+}
+
+static enum err on_command_change(void *data, const struct past_change *change)
 {
     struct collection *collection = data;
-    struct incident_search *search = collection->search;
-    struct incident_release *release = &collection->release;
-    const struct actor *actor = &change->header->actor;
-    uint64_t time_ms = change->header->time_ms;
 
-    if (++collection->changes > CHANGES_MAX ||
-        (collection->is_tool && (time_ms > collection->time_ms + PAUSE_MS ||
-                                    time_ms + PAUSE_MS < collection->time_ms))) {
+    if (++collection->changes > CHANGES_MAX) {
         return ERR_CANCELED;
     }
-    if (!is_deployed(search, change) ||
-        (collection->is_tool && !gitops_tracking_is_deploy_tool(actor->agent) &&
-            !gitops_tracking_is_deploy_tool(actor->user))) {
-        return ERR_OK;
+    if (is_deployed(collection->search, change)) {
+        add_change(collection->search, &collection->release, change->key, change->revision,
+            change->after == NULL ||
+                object_peek_has(change->after, "metadata", "deletionTimestamp"));
     }
-    collection->time_ms = time_ms;
-    release->first = change->revision < release->first ? change->revision : release->first;
-    release->last = change->revision > release->last ? change->revision : release->last;
-    tree_set_bytes(&search->tree, &release->objects, incidents_copy_text(search, change->key),
-        doc_bool(change->after == NULL ||
-                 object_peek_has(change->after, "metadata", "deletionTimestamp")));
-    return search->tree.err;
+    return collection->search->tree.err;
+}
+
+static void read_command(struct collection *collection, const struct incident_candidate *cause)
+{
+    struct incident_search *search = collection->search;
+    struct past_walk walk = {
+        .scope = {.namespace = collection->release.namespace, .excludes_noise = true},
+        .after = incidents_before_entry(search, cause->revision),
+        .to = cause->revision,
+        .who = {.actor = collection->release.user,
+            .session = tree_text(tree_at(&cause->item, "who"), "session"),
+            .is_asking = true},
+        .on_change = on_command_change,
+        .data = collection};
+    struct past_point entry;
+
+    if (walk.who.session.size > 0) {
+        walk.after = incidents_revision_at(search, cause->time_ms - SESSION_MS);
+        walk.to = incidents_revision_at(search, cause->time_ms + SESSION_MS);
+    } else if (incidents_point(search, (struct when){.revision = walk.to}, &entry) == ERR_OK) {
+        walk.to = entry.revision;
+    }
+    incidents_walk(search, walk);
+}
+
+static void read_members(struct collection *collection)
+{
+    struct incident_search *search = collection->search;
+    struct release_changes changes = {0};
+
+    incidents_fail(
+        search, release_finder_changes(&search->finder, collection->release.found, &changes));
+    for (uint32_t i = 0; i < changes.count && i < CHANGES_MAX; i++) {
+        const struct release_change *change = &changes.items[i];
+
+        if (change->role == RELEASE_MEMBER && change->revision <= search->request->to.revision) {
+            add_change(
+                search, &collection->release, change->key, change->revision, change->is_deletion);
+        }
+    }
 }
 
 static struct incident_release read_release(
@@ -69,33 +102,36 @@ static struct incident_release read_release(
     const struct doc *who = tree_at(&cause->item, "who");
     struct bytes with = tree_text(who, "with"), user = tree_text(who, "user");
     struct collection collection = {.search = search,
-        .release = {doc_object(), cause->revision, cause->revision, with.size > 0 ? with : user,
-            user, namespace},
-        .time_ms = cause->time_ms};
-    struct past_walk walk = {.scope = {.namespace = namespace, .excludes_noise = true},
-        .after = incidents_before_entry(search, cause->revision),
-        .to = cause->revision,
-        .who = {.actor = user, .session = tree_text(who, "session"), .is_asking = true},
-        .on_change = on_release_change,
-        .data = &collection};
-    struct past_walk earlier = walk;
-    struct past_point entry;
+        .release = {.objects = doc_object(),
+            .first = cause->revision,
+            .last = cause->revision,
+            .tool = with.size > 0 ? with : user,
+            .user = user,
+            .namespace = namespace,
+            .found = cause->release}};
 
-    collection.is_tool = walk.who.session.size == 0 && (gitops_tracking_is_deploy_tool(with) ||
-                                                           gitops_tracking_is_deploy_tool(user));
-    tree_set_bytes(
-        &search->tree, &collection.release.objects, cause->key, doc_bool(cause->is_deletion));
-    if (walk.who.session.size > 0 || collection.is_tool) {
-        earlier.after = incidents_revision_at(search, cause->time_ms - RELEASE_MS);
-        earlier.is_newest_first = true;
-        incidents_walk(search, earlier);
-        collection.time_ms = cause->time_ms;
-        walk.to = incidents_revision_at(search, cause->time_ms + RELEASE_MS);
-    } else if (incidents_point(search, (struct when){.revision = walk.to}, &entry) == ERR_OK) {
-        walk.to = entry.revision;
+    if (cause->release != NULL) {
+        read_members(&collection);
+    } else {
+        read_command(&collection, cause);
     }
-    incidents_walk(search, walk);
+    add_change(search, &collection.release, cause->key, cause->revision, cause->is_deletion);
     return collection.release;
+}
+
+static bool has_change(const struct incident_release *release,
+    const struct incident_candidate *cause, struct bytes namespace)
+{
+    if (doc_get(&release->objects, cause->key) == NULL) {
+        return false;
+    }
+    if (release->found != NULL || cause->release != NULL) {
+        return release->found != NULL && cause->release != NULL &&
+               release->found->first == cause->release->first;
+    }
+    return cause->revision >= release->first && cause->revision <= release->last &&
+           bytes_are_equal(release->namespace, namespace) &&
+           bytes_are_equal(release->user, tree_text(tree_at(&cause->item, "who"), "user"));
 }
 
 struct incident_release *incidents_find_release(
@@ -104,10 +140,7 @@ struct incident_release *incidents_find_release(
     struct incident_release *release;
 
     for (release = search->releases; release != NULL; release = release->next) {
-        if (cause->revision >= release->first && cause->revision <= release->last &&
-            bytes_are_equal(release->namespace, namespace) &&
-            bytes_are_equal(release->user, tree_text(tree_at(&cause->item, "who"), "user")) &&
-            doc_get(&release->objects, cause->key) != NULL) {
+        if (has_change(release, cause, namespace)) {
             return release;
         }
     }

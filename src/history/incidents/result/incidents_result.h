@@ -16,12 +16,14 @@ struct incident *incidents_diagnose(struct incident_search *search, struct incid
 /* incidents_finding.c: set the diagnosis from the candidates. */
 void incidents_conclude(struct incident_analysis *analysis, struct incident_diagnosis *diagnosis);
 
-/* The changes that one command or sync made in a namespace. Its incidents share it. */
+/* The changes of a tool's release, or those of one kubectl command or log entry in a namespace. Its
+ * incidents share it. */
 struct incident_release {
     struct doc objects; /* Maps each object's key to whether the release deleted it. */
     uint64_t first, last;
     struct bytes tool, user, namespace;
-    struct doc description; /* The member "release" of the result; null until it is needed. */
+    const struct release *found; /* NULL unless it is a tool's. */
+    struct doc description;      /* The member "release" of the result; null until it is needed. */
     struct incident_release *next;
 };
 
@@ -39,9 +41,28 @@ struct doc incidents_recent_changes(
 void incidents_offer_undo(struct incident_search *search, const struct incident *origin,
     const struct doc *failing, struct doc *item);
 
+/* The command that replaces the pods which do not recover once a tool has restored the state at
+ * revision `target`; empty if there are none. */
+struct bytes incidents_plan_restart(struct incident_search *search, const struct incident *origin,
+    const struct doc *failing, uint64_t target);
+
+/* incidents_fix.c: set "fix" or "noFix" in the description of the cause's `deployed` release. */
+void incidents_offer_fix(struct incident_search *search, const struct incident *origin,
+    const struct doc *failing, struct doc *release);
+
 /* incidents_harm.c: why an undo must not take this step; NULL if it may. Resets `scratch`. */
 const char *incidents_find_harm(struct incident_search *search,
     const struct incident_candidate *cause, const struct rollback_step *step);
+
+struct incident_breakage {
+    struct bytes why;    /* Empty if nothing breaks. */
+    struct bytes needed; /* The key of what the broken object needs; may be empty. */
+};
+
+/* incidents_breakage.c: the first thing that the plan would break in `request->state`. An error
+ * means that this is not known. */
+MUST_USE enum err incidents_find_breakage(
+    struct incident_search *search, const struct rollback *plan, struct incident_breakage *out);
 
 /* incidents_kubectl.c: an undo that restores a Node, or that stops a new workload without deleting
  * it. Null for other changes. */

@@ -3,15 +3,21 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/shell_quote.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "controllers/pod_facts.h"
 #include "history/incidents/result/incidents_result.h"
+#include "history/rollback/execution/rollback_manifests.h"
 #include "history/rollback/rollback.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
-enum { PODS_MAX = 20 };
+enum {
+    PODS_MAX = 20,
+    CHECKED_MAX = 8, /* Ongoing incidents of a query, and ended ones, that get breakage checks. */
+    NEEDED_MAX = 4   /* Missing objects that are added to one undo. */
+};
 
 struct undo {
     struct incident_search *search;
@@ -21,31 +27,17 @@ struct undo {
     uint32_t count;
     uint64_t to, until;
     struct rollback_options options;
+    bool is_checked; /* It is among the undos that get breakage checks. */
     /* The result of the last dry run. */
-    bool reverts_cause, is_harmful, is_reapplied;
+    bool reverts_cause, is_harmful, is_reapplied, is_unchecked;
+    struct incident_breakage breakage;
     struct bytes refusal, note;
+    uint64_t target; /* The revision to which a tool returns instead; or 0. */
 };
 
-struct bytes incidents_quote(struct bytes word, struct arena *arena)
+static bool is_mirror(const struct incident_search *search)
 {
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@";
-    struct bytes quoted = bytes_of_string("");
-    size_t size = 0;
-
-    while (size < word.size && strchr(plain, word.base[size]) != NULL) {
-        size++;
-    }
-    if (size == word.size) {
-        return word;
-    }
-    for (size_t i = 0; i < word.size; i++) {
-        struct bytes part =
-            word.base[i] == '\'' ? bytes_of_string("'\\''") : bytes_of(word.base + i, 1);
-
-        quoted = text_format(arena, "%.*s%.*s", TEXT_OF(quoted), TEXT_OF(part));
-    }
-    return text_format(arena, "'%.*s'", TEXT_OF(quoted));
+    return search->query->types != NULL && view_is_mirror(search->query->types);
 }
 
 /* -- The dry run ------------------------------------------------------------------------------- */
@@ -94,6 +86,12 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
             bytes_of_string("a rollback would be refused: reckon rollback --dry-run says why");
         return;
     }
+    if (is_mirror(undo->search) && rollback_manifests_obstacle(step) != NULL) {
+        undo->refusal = text_format(undo->search->tree.arena,
+            "a rollback from this mirror cannot restore a %s: %s", step->kind->kind,
+            rollback_manifests_obstacle(step));
+        return;
+    }
     if (is_cause && step->verb == ROLLBACK_RESTORE && !undo->cause->is_deletion &&
         undo->cause->field.size > 0) {
         diff_find(&plan->tree, step->kind, &step->old, &step->wanted, DIFF_LEAVES, &diff);
@@ -104,7 +102,20 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
     undo->is_reapplied |= is_cause && step->is_reapplied;
 }
 
-/* Returns whether the rollback is possible and reverts the cause. */
+/* Only the present state can be rolled back, so a query about the past is not checked. */
+static void check_breakage(struct undo *undo, const struct rollback *plan)
+{
+    struct incident_search *search = undo->search;
+
+    if (search->request->state == NULL) {
+        return;
+    }
+    undo->is_unchecked =
+        !undo->is_checked || incidents_find_breakage(search, plan, &undo->breakage) != ERR_OK;
+    undo->refusal = undo->breakage.why;
+}
+
+/* Returns whether the rollback is possible, reverts the cause and breaks nothing. */
 static bool dry_run(struct undo *undo)
 {
     struct incident_search *search = undo->search;
@@ -122,7 +133,6 @@ static bool dry_run(struct undo *undo)
         .arena = &arena,
         .open = search->query->open,
         .data = search->query->data};
-    const struct view *types = search->query->types;
     struct rollback plan;
 
     timestamp_write(
@@ -136,19 +146,24 @@ static bool dry_run(struct undo *undo)
                 key.name, i + 1 < undo->count ? &scopes[i + 1] : NULL, .omits_contents = true};
     }
     undo->reverts_cause = undo->is_harmful = undo->options.replaces = false;
+    undo->breakage = (struct incident_breakage){0};
     undo->refusal = bytes_of(NULL, 0);
     arena_reset(&search->scratch);
     if (then == NULL || after == NULL || source.now == NULL ||
         rollback_plan(&plan, &source, scopes,
-            &(struct rollback_options){.replaces = true,
-                .recreates = types == NULL || !view_is_mirror(types)}) != ERR_OK) {
+            &(struct rollback_options){.replaces = true, .recreates = !is_mirror(search)}) !=
+            ERR_OK) {
         undo->refusal = bytes_of_string("a rollback cannot be planned");
         return false;
     }
     for (uint32_t i = 0; i < plan.count; i++) {
         read_step(undo, &plan, &plan.steps[i]);
     }
-    return undo->reverts_cause && undo->refusal.size == 0;
+    if (undo->reverts_cause && undo->refusal.size == 0) {
+        check_breakage(undo, &plan);
+    }
+    undo->reverts_cause &= undo->refusal.size == 0;
+    return undo->reverts_cause;
 }
 
 /* -- Commands ---------------------------------------------------------------------------------- */
@@ -163,8 +178,8 @@ static struct doc describe(const struct undo *undo)
     for (uint32_t i = 0; i < undo->count; i++) {
         struct doc object = query_object(undo->search->query, tree, undo->keys[i]);
         struct bytes word =
-            incidents_quote(text_format(scratch, "%.*s/%.*s", TEXT_OF(tree_text(&object, "type")),
-                                TEXT_OF(tree_text(&object, "name"))),
+            shell_quote(text_format(scratch, "%.*s/%.*s", TEXT_OF(tree_text(&object, "type")),
+                            TEXT_OF(tree_text(&object, "name"))),
                 scratch);
 
         words = text_format(scratch, "%.*s %.*s", TEXT_OF(words), TEXT_OF(word));
@@ -189,10 +204,10 @@ static struct doc describe(const struct undo *undo)
             (unsigned long long)undo->until, undo->options.restarts ? " --restart" : "",
             undo->options.replaces ? " --replace" : ""));
     tree_set(tree, &result, "request", request);
-    tree_set_some(tree, &result, "note",
-        undo->note.size == 0 && undo->is_reapplied
-            ? bytes_of_string("a GitOps tool manages the object: suspend it first")
-            : undo->note);
+    tree_set_some(tree, &result, "note", undo->note);
+    if (undo->is_unchecked) {
+        tree_set(tree, &result, "unchecked", doc_bool(true));
+    }
     return result;
 }
 
@@ -215,6 +230,21 @@ static bool is_untested(const struct undo *undo, struct bytes key)
     return tree_has(&undo->cause->rivals, &wanted);
 }
 
+/* A command has one -n. */
+static bool is_elsewhere(const struct undo *undo, struct bytes key)
+{
+    const struct bytes namespace = incidents_parts(key).namespace;
+
+    for (uint32_t i = 0; namespace.size > 0 && i < undo->count; i++) {
+        const struct bytes other = incidents_parts(undo->keys[i]).namespace;
+
+        if (other.size > 0) {
+            return !bytes_are_equal(other, namespace);
+        }
+    }
+    return false;
+}
+
 /* Select the cause, plus the whole release if `is_whole`, or else its deleted and untested
  * objects. Other roles and bindings stay as they are. */
 static void choose_objects(struct undo *undo, const struct incident_release *release, bool is_whole)
@@ -232,7 +262,8 @@ static void choose_objects(struct undo *undo, const struct incident_release *rel
         const struct doc_member *member = &release->objects.members[i];
 
         if ((is_whole || member->value.boolean || is_untested(undo, doc_key(member))) &&
-            !incidents_is_rbac(doc_key(member)) && !bytes_are_equal(doc_key(member), cause->key)) {
+            !incidents_is_rbac(doc_key(member)) && !is_elsewhere(undo, doc_key(member)) &&
+            !bytes_are_equal(doc_key(member), cause->key)) {
             undo->keys[undo->count++] = doc_key(member);
             undo->options.restarts |= incidents_kind(doc_key(member)) == KIND_CONFIG_MAP ||
                                       incidents_kind(doc_key(member)) == KIND_SECRET;
@@ -260,16 +291,56 @@ static bool include_later_changes(struct undo *undo)
     return dry_run(undo);
 }
 
+/* Add what the last dry run found missing, if it was deleted among the reverted changes. */
+static bool add_needed(struct undo *undo)
+{
+    const struct bytes key = undo->breakage.needed;
+    AUTO(object_release) struct object *then = NULL;
+    AUTO(object_release) struct object *after = NULL;
+
+    if (key.size == 0 || undo->count == INCIDENTS_RELEASE_MAX || incidents_is_rbac(key) ||
+        is_elsewhere(undo, key) ||
+        bsearch(&key, undo->keys, undo->count, sizeof key, compare_keys) != NULL) {
+        return false;
+    }
+    then = incidents_get(undo->search, key, undo->to);
+    after = incidents_get(undo->search, key, undo->until);
+    if (then == NULL || after != NULL) {
+        return false;
+    }
+    undo->keys[undo->count++] = key;
+    qsort(undo->keys, undo->count, sizeof key, compare_keys);
+    return true;
+}
+
+static bool try_whole(struct undo *undo)
+{
+    for (int i = 0; !dry_run(undo); i++) {
+        if (i == NEEDED_MAX || !add_needed(undo)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static struct doc plan_rollback(
     struct undo *undo, const struct incident_release *release, bool is_ongoing)
 {
     choose_objects(undo, release, undo->cause->needs_release);
-    if (undo->count > 1 && dry_run(undo)) {
+    if (undo->count > 1 && try_whole(undo)) {
         return describe(undo);
     }
     choose_objects(undo, NULL, false);
-    return dry_run(undo) || (is_ongoing && include_later_changes(undo)) ? describe(undo)
-                                                                        : doc_null();
+    if (try_whole(undo) ||
+        (is_ongoing && undo->breakage.why.size == 0 && include_later_changes(undo))) {
+        return describe(undo);
+    }
+    if (undo->breakage.why.size == 0) {
+        return doc_null();
+    }
+    /* What the object needs may be among the other changes of its release. */
+    choose_objects(undo, release, true);
+    return undo->count > 1 && try_whole(undo) ? describe(undo) : doc_null();
 }
 
 /* -- Pods that do not recover by themselves ---------------------------------------------------- */
@@ -280,15 +351,33 @@ static bool is_new_address(const struct incident_candidate *cause)
     return text_begins(cause->field, "spec.clusterIP");
 }
 
+/* Whether the tool's way back changes the pod template of the workload. */
+static bool is_rolled_by_tool(const struct undo *undo, struct bytes workload)
+{
+    struct incident_search *search = undo->search;
+    AUTO(object_release) struct object *then = NULL;
+    AUTO(object_release) struct object *now = NULL;
+
+    if (undo->target == 0) {
+        return false;
+    }
+    then = incidents_get(search, workload, undo->target);
+    now = incidents_get(search, workload, undo->until);
+    return now != NULL &&
+           (then == NULL || !bytes_are_equal(object_peek_value(then, "spec", "template"),
+                                object_peek_value(now, "spec", "template")));
+}
+
 static bool needs_deletion(const struct undo *undo, const struct incident *origin,
     const struct object *pod, struct bytes workload)
 {
     const struct incident_candidate *cause = undo->cause;
     bool is_origin = bytes_are_equal(workload, origin->workload);
     bool is_restarted = undo->reverts_cause && cause->needs_restart && cause->written.size == 0 &&
-                        !undo->options.replaces;
+                        !undo->options.replaces && undo->target == 0;
     bool is_rolled = bytes_are_equal(workload, cause->key) ||
-                     bytes_are_equal(workload, cause->written) || (is_origin && is_restarted);
+                     bytes_are_equal(workload, cause->written) || (is_origin && is_restarted) ||
+                     is_rolled_by_tool(undo, workload);
     enum symptom symptom = symptom_read(pod, &undo->search->scratch).symptom;
     struct pod_facts info;
 
@@ -347,7 +436,8 @@ static struct doc plan_restart(
     /* A callee is still serving, so use a rolling restart instead of deleting its pods. */
     if ((!bytes_are_equal(reader, origin->workload) ||
             origin->report.symptom == SYMPTOM_REPORTED) &&
-        (kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET || kind == KIND_DAEMON_SET)) {
+        (kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET || kind == KIND_DAEMON_SET) &&
+        !is_rolled_by_tool(undo, reader)) {
         return tree_format(&search->tree, "kubectl rollout restart %s/%.*s -n %.*s",
             builtin_kind(kind)->singular, TEXT_OF(incidents_parts(reader).name),
             TEXT_OF(incidents_parts(reader).namespace));
@@ -375,6 +465,22 @@ static struct doc plan_restart(
                      TEXT_OF(names), TEXT_OF(namespace));
 }
 
+struct bytes incidents_plan_restart(struct incident_search *search, const struct incident *origin,
+    const struct doc *failing, uint64_t target)
+{
+    const struct incident_candidate *cause = &origin->diagnosis->cause;
+    const uint64_t end = cause->deployed->last;
+    const struct undo undo = {.search = search,
+        .cause = cause,
+        .reverts_cause = true,
+        .target = target,
+        .until =
+            end != 0 && end < search->request->to.revision ? end : search->request->to.revision};
+    const struct doc command = plan_restart(&undo, origin, failing);
+
+    return command.type == DOC_STRING ? doc_bytes(&command) : bytes_of(NULL, 0);
+}
+
 /* -- The suggested undo ------------------------------------------------------------------------ */
 
 static struct doc describe_release(struct undo undo, const struct incident_release *release)
@@ -390,8 +496,9 @@ static struct doc describe_release(struct undo undo, const struct incident_relea
     tree_set(tree, &result, "who", *tree_at(&undo.cause->item, "who"));
     tree_set(tree, &result, "count", doc_uint(release->objects.count));
     tree_set(tree, &result, "objects", objects);
+    undo.note = bytes_of(NULL, 0);
     choose_objects(&undo, release, true);
-    if (undo.count > 1 && dry_run(&undo)) {
+    if (undo.count > 1 && try_whole(&undo)) {
         tree_set(tree, &result, "undo", describe(&undo));
     }
     return result;
@@ -411,9 +518,20 @@ static const char *find_warning(const struct undo *undo)
     const struct incident_candidate *cause = undo->cause;
     const struct doc *who = tree_at(&cause->item, "who");
     enum builtin kind = incidents_kind(cause->key);
-    struct bytes namespace;
+    struct bytes namespace, with = tree_text(who, "with");
+    const bool is_account = incidents_account(tree_text(who, "user"), &namespace).size > 0 &&
+                            !text_begins(with, "kubectl") && tree_at(who, "back") == NULL;
+    const bool is_program = is_account || gitops_tracking_is_deploy_tool(with) ||
+                            gitops_tracking_is_deploy_tool(tree_text(who, "user"));
 
-    if (undo->is_reapplied || tree_at(&cause->item, "gitops") != NULL) {
+    /* Somebody changed what a tool is to deploy, and the tool follows the undo as well. */
+    if (cause->deployed != NULL && cause->release == NULL &&
+        tree_at(&cause->item, "gitops") == NULL) {
+        return NULL;
+    }
+    if (tree_at(&cause->item, "gitops") != NULL
+            ? tree_is_true(tree_at(&cause->item, "gitops"), "automated")
+            : undo->is_reapplied && is_program) {
         return "a GitOps tool will apply the change again: revert it in the repository, or suspend "
                "the tool first";
     }
@@ -425,8 +543,10 @@ static const char *find_warning(const struct undo *undo)
     if (kind == KIND_JOB && !cause->is_deletion) {
         return "an undo does not restore data that the Job has already changed";
     }
-    return incidents_account(tree_text(who, "user"), &namespace).size > 0 &&
-                   !text_begins(tree_text(who, "with"), "kubectl")
+    if (cause->release != NULL && cause->release->tool != GITOPS_NONE) {
+        return release_undo_warning(cause->release);
+    }
+    return is_account
                ? "a program made this change, and may make it again: correct it at its source"
                : NULL;
 }
@@ -446,13 +566,13 @@ static struct doc plan_undo(struct undo *undo, const struct incident *origin, st
     }
     release = incidents_find_release(search, cause,
         namespace.size > 0 ? namespace : incidents_parts(origin->workload).namespace);
-    if (release != NULL && release->objects.count > 1) {
+    offer = plan_rollback(undo, release, undo->failing->count > 0);
+    if (release != NULL && (release->objects.count > 1 || release->found != NULL)) {
         if (release->description.type == DOC_NULL) {
             release->description = describe_release(*undo, release);
         }
         tree_set(&search->tree, item, "release", release->description);
     }
-    offer = plan_rollback(undo, release, undo->failing->count > 0);
     /* Stopping the failing workload itself would repair nothing. */
     if (undo->is_harmful && undo->failing->count > 0 &&
         !bytes_are_equal(cause->key, origin->workload)) {
@@ -483,6 +603,34 @@ static struct doc explain_no_undo(const struct undo *undo, bool is_in_effect)
         TEXT_OF(cause->field));
 }
 
+/* Name the tool's release and, while its change does damage, say how the tool undoes it. */
+static void name_release(struct incident_search *search, const struct incident *origin,
+    const struct doc *failing, bool is_urgent, struct doc *item)
+{
+    const struct incident_candidate *cause = &origin->diagnosis->cause;
+    struct tree *tree = &search->tree;
+    struct doc release = tree_shallow(tree, tree_at(item, "release"));
+    const struct doc record = release_describe(tree, cause->deployed);
+
+    /* The cause led to the release, and is no part of it. */
+    if (cause->release == NULL || release.count == 0) {
+        struct doc objects = doc_array();
+
+        release = doc_object();
+        tree_append(tree, &objects, query_object(search->query, tree, cause->deployed_key));
+        tree_set(tree, &release, "tool", doc_string(tree_text(&record, "tool")));
+        tree_set(tree, &release, "who", *tree_at(&cause->item, "who"));
+        tree_set(tree, &release, "objects", objects);
+    }
+    tree_set(tree, &release, "name",
+        doc_string(release_format(cause->deployed, RELEASE_SHORT, tree->arena)));
+    tree_set(tree, &release, "record", record);
+    if (is_urgent) {
+        incidents_offer_fix(search, origin, failing, &release);
+    }
+    tree_set(tree, item, "release", release);
+}
+
 void incidents_offer_undo(struct incident_search *search, const struct incident *origin,
     const struct doc *failing, struct doc *item)
 {
@@ -493,6 +641,7 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     struct doc change = tree_shallow(tree, &cause->item), offer = doc_null(), then = doc_null();
     const char *warning;
 
+    undo.is_checked = search->checks[failing->count > 0]++ < CHECKED_MAX;
     if (incidents_kind(cause->key) != KIND_NODE) {
         offer = plan_undo(&undo, origin, item);
     } else if (is_in_effect || failing->count > 0) {
@@ -518,4 +667,7 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
         tree_set(tree, &change, "warning", doc_text(warning));
     }
     tree_set(tree, item, "cause", change);
+    if (cause->deployed != NULL) {
+        name_release(search, origin, failing, is_in_effect && failing->count > 0, item);
+    }
 }

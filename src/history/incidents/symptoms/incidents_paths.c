@@ -51,7 +51,7 @@ struct breakage *incidents_evaluate(struct incident_search *search, struct break
 {
     struct breakage *breakage;
 
-    request.is_traffic_only = true;
+    request.is_traffic_only = !request.is_dry_run;
     request.now_ms = search->request->to.time_ms;
     request.decrypter = (struct secret_decrypter){decrypt, search->query};
     request.may_read = may_read;

@@ -9,8 +9,8 @@
 #include "history/breakage/breakage.h"
 #include "history/incidents/incidents_analysis.h"
 
-/* Run the traffic checks with the user's permissions. The caller destroys the result, which is NULL
- * after an error. */
+/* Run the traffic checks, or all those of a dry run, with the user's permissions. The caller
+ * destroys the result, which is NULL after an error. */
 struct breakage *incidents_evaluate(
     struct incident_search *search, struct breakage_request request);
 

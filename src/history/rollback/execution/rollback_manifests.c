@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/diff/diff_patch.h"
-#include "history/releases/gitops_tracking.h"
+#include "history/releases/undo/release_undo.h"
 #include "history/rollback/plan/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -135,8 +135,7 @@ enum err rollback_manifests_write(
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
-/* Return why the step cannot be applied to the source cluster; NULL if it can. */
-static const char *find_obstacle(const struct rollback_step *step)
+const char *rollback_manifests_obstacle(const struct rollback_step *step)
 {
     if (step->verb == ROLLBACK_REFUSE) {
         return "the plan refuses it";
@@ -183,22 +182,21 @@ static struct doc patch_of(struct tree *tree, const struct rollback_step *step)
 static struct doc explain_obstacle(
     struct tree *tree, const struct rollback_step *step, const char *obstacle)
 {
-    const struct doc *labels = GET(&step->wanted, Object.metadata.labels);
+    const struct bytes command = step->verb == ROLLBACK_RESTORE
+                                     ? release_undo_helm_command(tree, step->then)
+                                     : bytes_of(NULL, 0);
 
-    if (step->verb != ROLLBACK_RESTORE || !text_is(tree_text(labels, "owner"), "helm") ||
-        !text_is(tree_text(labels, "status"), "deployed")) {
+    if (command.size == 0) {
         return doc_text(obstacle);
     }
     return tree_format(tree,
-        "%s; name the objects outside this Helm release, and for the release run: helm rollback "
-        "%.*s %.*s -n %.*s",
-        obstacle, TEXT_OF(tree_text(labels, "name")), TEXT_OF(tree_text(labels, "version")),
-        TEXT_OF(step->key.namespace));
+        "%s; name the objects outside this Helm release, and for the release run: %.*s", obstacle,
+        TEXT_OF(command));
 }
 
 struct doc rollback_manifests_request(struct tree *tree, const struct rollback_step *step)
 {
-    const char *obstacle = find_obstacle(step), *omission = find_omission(step);
+    const char *obstacle = rollback_manifests_obstacle(step), *omission = find_omission(step);
     struct doc request = doc_object(), expected;
 
     tree_set_some(tree, &request, "managedBy",

@@ -16,6 +16,9 @@
 MUST_USE enum err rollback_manifests_write(
     const struct rollback *plan, struct arena *arena, struct buffer *out);
 
+/* Why the step cannot be applied to the source; NULL if it can. */
+const char *rollback_manifests_obstacle(const struct rollback_step *step);
+
 /* What a client needs to apply the step to the source: the member `source` of a change
  * (docs/reference/history-api.md). Failures are recorded in the tree. */
 struct doc rollback_manifests_request(struct tree *tree, const struct rollback_step *step);

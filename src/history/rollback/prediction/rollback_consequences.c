@@ -218,6 +218,5 @@ enum err rollback_consequences_find(
         view_stat(then)->revision >= view_stat(outcome->before)->revision) {
         return err;
     }
-    err = rollback_consequences_of_rollouts(plan, then, outcome);
-    return err == ERR_OK ? rollback_consequences_of_helm(plan) : err;
+    return rollback_consequences_of_rollouts(plan, then, outcome);
 }

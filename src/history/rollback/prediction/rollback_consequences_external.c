@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Consequences for the programs that the simulation does not run: operators and Helm. */
+/* Consequences for operators, which the simulation does not run. */
 #include "history/rollback/prediction/rollback_consequences_impl.h"
 
 #include "base/auto.h"
@@ -11,8 +11,6 @@
 #include "state/view_owner.h"
 
 enum { SCRATCH_MAX = 64 << 20, OWNER_DEPTH_MAX = 6 };
-
-/* -- Operators --------------------------------------------------------------------------------- */
 
 struct search {
     struct rollback *plan;
@@ -139,40 +137,5 @@ enum err rollback_consequences_of_operators(
         }
     }
     object_map_deinit(&search.seen);
-    return err;
-}
-
-/* -- Helm -------------------------------------------------------------------------------------- */
-
-static struct bytes label_of(const struct doc *object, const char *key)
-{
-    const struct doc *value = doc_get(GET(object, Object.metadata.labels), bytes_of_string(key));
-
-    return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
-}
-
-/* Helm creates the record of a release's version before it changes anything else, with a status
- * such as pending-upgrade, which is also its lock. */
-enum err rollback_consequences_of_helm(struct rollback *plan)
-{
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
-        const struct rollback_step *step = &plan->steps[i];
-        struct bytes status = label_of(&step->wanted, "status");
-
-        if ((step->kind->builtin != KIND_SECRET && step->kind->builtin != KIND_CONFIG_MAP) ||
-            step->then == NULL || !text_is(label_of(&step->wanted, "owner"), "helm") ||
-            !text_begins(status, "pending-")) {
-            continue;
-        }
-        err = rollback_consequences_add(plan, step->then,
-            (struct rollback_consequence){.effect = ROLLBACK_WARNS,
-                .why = text_format(plan->tree.arena,
-                    "the Helm release %.*s returns to %.*s, and Helm will refuse to upgrade it; "
-                    "for the state before that operation, roll back with --to %llu",
-                    TEXT_OF(label_of(&step->wanted, "name")), TEXT_OF(status),
-                    (unsigned long long)object_created_revision(step->then) - 1)});
-    }
     return err;
 }

@@ -39,9 +39,6 @@ MUST_USE enum err rollback_consequences_of_claims(
 MUST_USE enum err rollback_consequences_of_operators(
     struct rollback *plan, const struct rollback_outcome *outcome);
 
-/* Add the Helm releases that the plan returns to the middle of an operation. */
-MUST_USE enum err rollback_consequences_of_helm(struct rollback *plan);
-
 /* Add the pods that keep a reverted template, because their workload does not replace them. */
 MUST_USE enum err rollback_consequences_of_rollouts(
     struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome);

@@ -17,6 +17,7 @@ static void put(struct object_map *map, const struct object *object)
 
 void rollback_history_deinit(struct rollback_history *history)
 {
+    rollback_release_deinit(&history->release);
     object_map_deinit(&history->authors.pending);
     object_map_deinit(&history->authors.answered);
     object_map_deinit(&history->versions.pending);
@@ -119,7 +120,7 @@ void rollback_history_assume_last(struct rollback_history *history, const struct
 const struct change *rollback_history_next_other(
     struct rollback_history *history, const struct object *object, uint32_t *cursor)
 {
-    if (history == NULL || history->session.size == 0) {
+    if (history == NULL || (history->session.size == 0 && !history->release.is_found)) {
         return NULL;
     }
     look_up(&history->interleaved, object);
@@ -271,7 +272,8 @@ static enum err on_session_change(void *data, const struct past_change *change)
     struct rollback_history *history = data;
 
     if (change->after == NULL || authorship_of_entry(change->header) == AUTHORSHIP_CLUSTER ||
-        (change->origin != NULL &&
+        rollback_release_has(&history->release, change->revision) ||
+        (change->origin != NULL && history->session.size > 0 &&
             bytes_are_equal(change->origin->request.session, history->session))) {
         return ERR_OK;
     }
@@ -329,8 +331,12 @@ enum err rollback_history_read(
 {
     struct change_list *others = &history->by_others;
     const uint32_t known = others->count;
-    enum err err = read_pending(history, log, after, to);
+    enum err err;
 
+    if (history->release.name.size > 0 && !history->release.is_read) {
+        return rollback_release_read(&history->release, log);
+    }
+    err = read_pending(history, log, after, to);
     if (err != ERR_GONE) {
         return err;
     }

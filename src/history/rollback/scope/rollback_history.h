@@ -13,6 +13,7 @@
 #define HISTORY_ROLLBACK_SCOPE_ROLLBACK_HISTORY_H
 
 #include "history/replay/authors/authorship.h"
+#include "history/rollback/scope/rollback_release.h"
 #include "state/change.h"
 #include "state/object_map.h"
 
@@ -27,6 +28,7 @@ struct rollback_history {
     /* The caller sets these to revert only one kubectl command, which ends at revision `until`. */
     struct bytes session;
     uint64_t until;
+    struct rollback_release release; /* The same for a release. The first read only finds it. */
     struct rollback_lookups authors, versions, interleaved, removals;
     struct change_list by_others; /* What other users changed during the session, in log order. */
     struct object_map by_users, by_accounts; /* Objects that they wrote, apart from the status. */
@@ -63,8 +65,8 @@ void rollback_history_assume_removed(struct rollback_history *history, const str
 /* From now on, answer as if `object` were the last version of a deleted object. */
 void rollback_history_assume_last(struct rollback_history *history, const struct object *object);
 
-/* The next change that another user made to `object` during the session; NULL if there is none.
- * `cursor` starts at 0. */
+/* The next change that another user made to `object` during the session or release; NULL if there
+ * is none. `cursor` starts at 0. */
 const struct change *rollback_history_next_other(
     struct rollback_history *history, const struct object *object, uint32_t *cursor);
 

@@ -342,6 +342,9 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
         rollback_order(rollback);
     }
     err = rollback_definitions_review(&planner);
+    if (err == ERR_OK) {
+        err = rollback_releases_review(&planner);
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -179,6 +179,13 @@ TEST_WITH(only_the_raw_request_of_a_plugin_is_renamed, setup, teardown)
     }
 }
 
+TEST_WITH(the_typed_command_is_recorded, setup, teardown)
+{
+    rollback_rig_ask("\"command\":\"helm upgrade\"", 400);
+    rollback_rig_ask("\"command\":\"reckon revert\"", 200);
+    assert_string_equal(fault.command, "reckon revert");
+}
+
 TEST_WITH(a_preview_reads_how_a_lost_permission_was_used, setup, teardown)
 {
     rollback_rig_create(

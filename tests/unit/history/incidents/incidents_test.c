@@ -255,11 +255,3 @@ TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
             tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), cases[i][1]);
     }
 }
-
-TEST_WITH(words_are_quoted_for_a_shell, setup, teardown)
-{
-    assert_true(
-        text_is(incidents_quote(bytes_of_string("role/a:b"), yaml_doc_arena()), "role/a:b"));
-    assert_true(text_is(
-        incidents_quote(bytes_of_string("role/a;b'c"), yaml_doc_arena()), "'role/a;b'\\''c'"));
-}

@@ -3,6 +3,7 @@
 
 #include "history/incidents/evidence/word_set.h"
 #include "history/replay/index/log_index.h"
+#include "state/mirror.h"
 #include "unit/history/incidents/incidents_rig.h"
 
 static uint64_t break_db(void)
@@ -339,31 +340,32 @@ TEST_WITH(the_upgrade_of_a_controller_explains_what_it_writes, setup, teardown)
     expect_text(expect("data", change), "cause.undo.command", "deployment/tuner -n ops");
 }
 
-/* A tool syncs a bad setting with this `metadata`, and reports `status` in the object `source`. */
+#define GOOD "1111111111111111111111111111111111111111"
+#define BAD "4f9c2e1222222222222222222222222222222222"
+
+/* A tool syncs a bad setting with this `metadata`. `versions` are those of the object `source`
+ * before, during and after that. */
 static const struct doc *expect_sync(
-    struct object_key source, const char *metadata, const char *status)
+    struct object_key source, const char *metadata, const char *const versions[3])
 {
     const char *user = past.user;
     const struct doc *item;
     uint64_t change;
 
-    (void)put(KIND_ROLE, "gitops", "sync",
-        "rules: [{apiGroups: ['*'], verbs: [patch], resources: ['*']}]");
-    (void)put(KIND_ROLE_BINDING, "gitops", "sync",
-        "{roleRef: {kind: Role, name: sync}, subjects: [{kind: ServiceAccount, name: sync, "
-        "namespace: gitops}]}");
-    (void)put_key(source, "spec: {path: shop}");
+    (void)put_key(source, versions[0]);
     run(&web, CALLS_DB);
     past.user = "system:serviceaccount:gitops:sync";
+    (void)put_key(source, versions[1]);
     change = put(KIND_CONFIG_MAP, "shop", "settings",
         FORMAT("{metadata: {%s}, data: {MODE: fsat}}", metadata));
-    (void)put_key(source, FORMAT("{spec: {path: shop}, status: {%s}}", status));
+    (void)put_key(source, versions[2]);
     past.user = user;
     replace_pod(&web, false);
     item = expect("shop", change);
-    expect_text(item, "cause.gitops.commit", "4f9c2e1");
+    expect_text(item, "cause.gitops.commit", BAD);
     expect_text(item, "cause.warning", "will apply the change again");
-    expect_text(item, "cause.undo.note", "suspend it first");
+    expect_text(item, "release.fix.command", " 111111111111..4f9c2e122222");
+    expect_text(item, "release.fix.then", "kubectl delete pod web-p3");
     assert_null(
         strstr(json_of(ask((struct query_question){.verb = QUERY_INCIDENTS}, true)), "4f9c2e1"));
     return item;
@@ -371,23 +373,33 @@ static const struct doc *expect_sync(
 
 TEST_WITH(a_sync_by_argo_cd_names_the_application_and_the_commit, setup, teardown)
 {
+#define APPLICATION                                                                                \
+    "spec: {syncPolicy: {automated: {}}}\nstatus:\n history: [{revision: '" GOOD "'}]\n"
+    static const char *const versions[] = {APPLICATION,
+        APPLICATION " operationState: {phase: Running}\noperation: {sync: {revision: " BAD "}}",
+        APPLICATION " operationState: {phase: Succeeded, syncResult: {revision: " BAD "}}"};
     const struct doc *item =
         expect_sync(object_key_of("argoproj.io", "applications", "gitops", "store"),
-            "annotations: {argocd.argoproj.io/tracking-id: 'store:/ConfigMap:shop/settings'}, "
-            "managedFields: [{manager: argocd-controller, operation: Update}]",
-            "sync: {revision: 4f9c2e1}");
+            "annotations: {argocd.argoproj.io/tracking-id: 'store:/ConfigMap:shop/settings'}",
+            versions);
 
+    expect_text(item, "release.name", "argocd/gitops/store@4f9c2e1");
     expect_text(item, "cause.gitops.suspend", "applications.argoproj.io/store -n gitops");
 }
 
 TEST_WITH(a_sync_by_flux_names_the_kustomization_and_the_commit, setup, teardown)
 {
+#define KUSTOMIZATION(ready, applied, attempted)                                                   \
+    "{spec: {sourceRef: {kind: GitRepository}}, status: {conditions: [{type: Ready, status: "      \
+    "'" ready "'}], lastAppliedRevision: 'main@sha1:" applied                                      \
+    "', lastAttemptedRevision: 'main@sha1:" attempted "'}}"
+    static const char *const versions[] = {KUSTOMIZATION("True", GOOD, GOOD),
+        KUSTOMIZATION("Unknown", GOOD, BAD), KUSTOMIZATION("True", BAD, BAD)};
     const struct doc *item = expect_sync(
         object_key_of("kustomize.toolkit.fluxcd.io", "kustomizations", "gitops", "store"),
         "labels: {kustomize.toolkit.fluxcd.io/name: store, "
-        "kustomize.toolkit.fluxcd.io/namespace: gitops}, "
-        "managedFields: [{manager: kustomize-controller, operation: Update}]",
-        "lastAppliedRevision: 'main@sha1:4f9c2e1'");
+        "kustomize.toolkit.fluxcd.io/namespace: gitops}",
+        versions);
 
     expect_text(item, "cause.gitops.suspend", "kustomize.toolkit.fluxcd.io/store -n gitops");
 }
@@ -435,23 +447,53 @@ TEST_WITH(a_scale_to_zero_is_an_incident_only_with_a_caller, setup, teardown)
 
 /* -- Undo -------------------------------------------------------------------------------------- */
 
-TEST_WITH(a_release_is_one_change, setup, teardown)
+#define OF_HELM                                                                                    \
+    "metadata: {annotations: {meta.helm.sh/release-name: db, meta.helm.sh/release-namespace: "     \
+    "data}}\n"
+
+static void put_helm_record(int number, const char *status)
 {
-    const char *user = past.user;
-    const struct doc *item;
+    (void)put(KIND_SECRET, "data", FORMAT("sh.helm.release.v1.db.v%d", number),
+        FORMAT("metadata: {labels: {owner: helm, name: db, version: '%d', status: %s}}", number,
+            status));
+}
+
+static uint64_t upgrade_db(enum builtin kind, const char *name, const char *yaml)
+{
     uint64_t change;
 
-    past.user = "helm";
-    (void)put(KIND_SECRET, "data", "sh.helm.release.v1.db.v2", "{}");
-    change = put_settings(&db, "MODE: fsat");
-    (void)deploy(&db, "args: [serve], env: [{name: BUILD, value: '2'}]");
-    past.user = user;
+    put_helm_record(1, "deployed");
+    put_helm_record(2, "pending-upgrade");
+    change = put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: fsat}");
+    wait_s(60);
+    (void)put(kind, "data", name, FORMAT(OF_HELM "%s", yaml));
+    put_helm_record(1, "superseded");
+    put_helm_record(2, "deployed");
     replace_pod(&db, false);
-    item = expect("data", change);
+    return change;
+}
+
+TEST_WITH(a_release_is_one_change, setup, teardown)
+{
+    const uint64_t change = upgrade_db(KIND_CONFIG_MAP, "extra", "");
+    const struct doc *item = expect("data", change);
+
+    expect_text(
+        item, "release.fix.command", "helm rollback db 1 -n data && kubectl delete pod db-p2");
+    expect_text(item, "cause.warning", "Helm's record");
     expect_text(item, "cause.undo.command", "rollback configmap/settings -n");
     expect_text(item, "release.undo.command",
-        FORMAT("rollback configmap/settings deployment/db -n data --to %d --until %d --restart",
+        FORMAT("rollback configmap/extra configmap/settings -n data --to %d --until %d --restart",
             (int)change - 1, (int)change + 1));
+}
+
+TEST_WITH(no_fix_deletes_a_claim, setup, teardown)
+{
+    const struct doc *item =
+        expect("data", upgrade_db(KIND_PERSISTENT_VOLUME_CLAIM, "files", "status: {phase: Bound}"));
+
+    assert_null(tree_at(item, "release.fix"));
+    expect_text(item, "release.noFix", "would delete persistentvolumeclaim/files");
 }
 
 TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)
@@ -602,17 +644,42 @@ TEST_WITH(a_lower_limit_of_its_autoscaler_is_a_cause, setup, teardown)
 
 TEST_WITH(the_undo_covers_both_suspects_of_a_release, setup, teardown)
 {
-    const char *user = past.user;
     uint64_t change;
 
     (void)put(KIND_SECRET, "data", "login", "data: {KEY: bGl2ZQ==}");
     run(&db, db.container);
-    past.user = "helm";
-    (void)put_settings(&db, "MODE: test");
-    change = put(KIND_SECRET, "data", "login", "data: {KEY: dGVzdA==}");
-    past.user = user;
+    put_helm_record(1, "pending-install");
+    (void)put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: test}");
+    change = put(KIND_SECRET, "data", "login", OF_HELM "data: {KEY: dGVzdA==}");
+    put_helm_record(1, "deployed");
     replace_pod(&db, false);
     expect_text(expect("data", change), "cause.undo.command", "configmap/settings secret/login");
+    expect_text(expect("data", change), "release.noFix", "no earlier revision");
+}
+
+TEST_WITH(a_mirror_offers_no_undo_of_a_secret_whose_values_it_lacks, setup, teardown)
+{
+    struct history_query query = {.log = &past.log};
+    struct query_question question = {.verb = QUERY_INCIDENTS};
+    AUTO(view_release) struct view *state = NULL;
+    struct error error = {0};
+    struct past_point point;
+    struct doc answer;
+
+    (void)put_key(object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME), "{}");
+    (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YWFh}");
+    run(&db, db.container);
+    (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YmJi}");
+    replace_pod(&db, false);
+    wait_s(150);
+    assert_int_equal(past_view(&past.log, &(struct when){.time_ms = UINT64_MAX},
+                         &(struct past_scope){0}, &state, &point),
+        ERR_OK);
+    query.types = state;
+    assert_int_equal(
+        query_question_run(&question, &query, past.time_ms, yaml_doc_arena(), &answer, &error),
+        ERR_OK);
+    expect_text(&answer, "items.0.cause.noUndo", "cannot restore a Secret");
 }
 
 TEST_WITH(an_edit_like_one_that_the_pod_survived_is_not_blamed, setup, teardown)

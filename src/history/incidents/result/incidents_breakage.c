@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The breakage check of an undo. Like a dry run, it runs the controllers on a copy of the planned
+ * state. Unlike one, it is part of the query: it needs no permission to write, calls no webhook and
+ * leaves no audit record.
+ */
+#include "history/incidents/result/incidents_result.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/incidents/symptoms/incidents_paths.h"
+#include "history/rollback/prediction/rollback_consequences.h"
+#include "state/object_doc.h"
+
+enum { TURNS_MAX = 2000 }; /* Of the simulated controllers. What they have done by then counts. */
+
+/* A replaced object comes back as it was. */
+static enum err make_operation(
+    const struct rollback_step *step, struct arena *arena, struct operation *out_operation)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = step->key,
+        .uid = object_uid(step->now != NULL ? step->now : step->then)};
+
+    if (step->verb == ROLLBACK_DELETE) {
+        operation.kind = OPERATION_DELETE;
+    } else if (step->verb == ROLLBACK_REPLACE) {
+        operation.payload = object_body(step->then != NULL ? step->then : step->now);
+    } else {
+        const enum err err = object_doc_pack(&step->wanted, arena, &body);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        operation.payload = bytes_of(arena_copy(arena, buffer_bytes(&body)), body.size);
+        if (operation.payload.base == NULL) {
+            return ERR_NO_MEMORY;
+        }
+    }
+    *out_operation = operation;
+    return ERR_OK;
+}
+
+static enum err simulate(const struct incident_search *search, const struct rollback *plan,
+    struct rollback_simulation **out_simulation)
+{
+    struct arena *arena = plan->tree.arena;
+    struct operation *operations = arena_alloc_array(arena, plan->count, sizeof *operations);
+    AUTO(view_release) struct view *now = view_ref((void *)(uintptr_t)search->request->state);
+    enum err err = operations == NULL ? ERR_NO_MEMORY : ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        err = make_operation(&plan->steps[i], arena, &operations[i]);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = rollback_simulation_create(
+        now, operations, plan->count, search->request->to.time_ms, out_simulation);
+    if (err != ERR_OK) {
+        return err;
+    }
+    rollback_simulation_set_decrypter(*out_simulation, search->query->decrypter);
+    for (int i = 0; i < TURNS_MAX && rollback_simulation_step(*out_simulation); i++) {
+    }
+    return ERR_OK;
+}
+
+enum err incidents_find_breakage(
+    struct incident_search *search, const struct rollback *plan, struct incident_breakage *out)
+{
+    AUTO(rollback_simulation_destroy) struct rollback_simulation *simulation = NULL;
+    AUTO(breakage_destroy) struct breakage *breakage = NULL;
+    struct rollback pods = {.tree.arena = plan->tree.arena};
+    const struct breakage_finding *finding;
+    const struct rollback_outcome *outcome;
+    struct doc subject;
+    enum err err = simulate(search, plan, &simulation);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    outcome = rollback_simulation_outcome(simulation);
+    err = rollback_consequences_of_new_pods(&pods, outcome);
+    if (err != ERR_OK) {
+        return err;
+    }
+    breakage = incidents_evaluate(search, (struct breakage_request){.before = outcome->before,
+                                              .after = outcome->settled,
+                                              .changed = &outcome->changed,
+                                              .simulated = &pods,
+                                              .is_dry_run = true});
+    finding = breakage_findings(breakage);
+    while (finding != NULL && (finding->is_uncertain || finding->accepted.size > 0)) {
+        finding = finding->next;
+    }
+    *out = (struct incident_breakage){0};
+    if (finding != NULL) {
+        subject = query_object(search->query, &search->tree, finding->subject);
+        out->needed = incidents_copy_text(search, finding->target);
+        out->why = text_format(search->tree.arena, "a rollback would break %.*s/%.*s: %.*s",
+            TEXT_OF(tree_text(&subject, "type")), TEXT_OF(tree_text(&subject, "name")),
+            TEXT_OF(finding->why));
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Offers a deployment tool's own way to undo the release that contains a cause. */
+#include "history/incidents/result/incidents_result.h"
+
+#include "base/auto.h"
+#include "base/shell_quote.h"
+#include "base/text.h"
+#include "history/rollback/execution/rollback_health.h"
+
+enum { INTERVALS_MAX = 256, CREATED_MAX = 64 };
+
+struct fixing {
+    struct incident_search *search;
+    const struct incident *origin;
+    const struct incident_candidate *cause;
+    struct release_reader reader;
+    struct release_undo undo;
+    uint32_t examined;
+};
+
+static struct object *get(void *data, struct bytes key, uint64_t revision)
+{
+    const struct fixing *fixing = data;
+
+    return fixing->reader.get(fixing->reader.data, key, revision);
+}
+
+/* Whether the failing workload had finished its rollout, and showed no symptom. */
+static bool was_healthy(void *data, uint64_t revision)
+{
+    const struct fixing *fixing = data;
+    struct incident_search *search = fixing->search;
+    const struct bytes workload = fixing->origin->workload;
+    const struct incident *interval = incidents_of(search, workload);
+    AUTO(object_release) struct object *object = incidents_get(search, workload, revision);
+    const enum builtin kind = incidents_kind(workload);
+    struct bytes why;
+
+    for (int i = 0; interval != NULL && i < INTERVALS_MAX; interval = interval->older, i++) {
+        if (interval->start.revision <= revision &&
+            (interval->end.revision == 0 || interval->end.revision > revision)) {
+            return false;
+        }
+    }
+    arena_reset(&search->scratch);
+    return object != NULL &&
+           (kind == KIND_NONE || !rollback_health_applies(builtin_kind(kind)) ||
+               rollback_health_of(object, &search->scratch, &why) <= ROLLBACK_UNKNOWN);
+}
+
+static struct bytes name_of(struct incident_search *search, struct bytes key)
+{
+    const struct doc object = query_object(search->query, &search->tree, key);
+
+    return text_format(search->tree.arena, "%.*s/%.*s", TEXT_OF(tree_text(&object, "type")),
+        TEXT_OF(tree_text(&object, "name")));
+}
+
+/* The object, if it is newer than the target. */
+static struct object *get_new(struct fixing *fixing, struct bytes key)
+{
+    AUTO(object_release) struct object *then = get(fixing, key, fixing->undo.target);
+
+    return then == NULL ? get(fixing, key, fixing->reader.now) : NULL;
+}
+
+static bool is_pruned(struct fixing *fixing, const struct object *object)
+{
+    struct incident_search *search = fixing->search;
+    const struct doc metadata = symptom_peek(object, "metadata", NULL, &search->scratch);
+    struct doc live = doc_object();
+
+    tree_set(&search->tree, &live, "metadata", metadata);
+    return gitops_tracking_why_kept(&fixing->undo.settings, &live) == NULL;
+}
+
+static bool is_in_use(struct fixing *fixing, const struct object *object)
+{
+    const struct rollback_step step = {.verb = ROLLBACK_DELETE, .now = object};
+
+    return incidents_find_harm(fixing->search, fixing->cause, &step) != NULL;
+}
+
+/* The tool's way deletes what the reverted releases created. A workload of the faulty release goes
+ * with it, but data, and the work of later releases, must stay. */
+static void examine_new(struct fixing *fixing, struct bytes key, bool is_later)
+{
+    const enum builtin kind = incidents_kind(key);
+    const bool is_workload =
+        kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET || kind == KIND_DAEMON_SET;
+    struct release_undo *undo = &fixing->undo;
+    struct arena *arena = fixing->search->tree.arena;
+    AUTO(object_release) struct object *object = NULL;
+
+    if (!is_workload && kind != KIND_PERSISTENT_VOLUME_CLAIM && kind != KIND_PERSISTENT_VOLUME &&
+        kind != KIND_NAMESPACE && kind != KIND_CUSTOM_RESOURCE_DEFINITION && kind != KIND_NONE) {
+        return;
+    }
+    if (++fixing->examined > CREATED_MAX) {
+        undo->command.size = 0;
+        undo->note = bytes_of_string("reverting the release would delete many objects");
+        return;
+    }
+    object = get_new(fixing, key);
+    if (object == NULL || !is_pruned(fixing, object) || !is_in_use(fixing, object)) {
+        return;
+    }
+    if (is_workload && !is_later) {
+        undo->note = text_format(arena, "%.*s%sthis deletes %.*s", TEXT_OF(undo->note),
+            undo->note.size > 0 ? "; " : "", TEXT_OF(name_of(fixing->search, key)));
+        return;
+    }
+    undo->command.size = 0;
+    undo->note = text_format(arena, "reverting the release would delete %.*s, which is in use",
+        TEXT_OF(name_of(fixing->search, key)));
+}
+
+static void examine_deletions(struct fixing *fixing)
+{
+    struct incident_search *search = fixing->search;
+    struct release_undo *undo = &fixing->undo;
+
+    for (uint32_t i = 0; undo->settings.prunes && i < undo->count; i++) {
+        struct release_changes changes = {0};
+
+        incidents_fail(
+            search, release_finder_changes(&search->finder, undo->releases[i], &changes));
+        for (uint32_t j = 0; j < changes.count && undo->command.size > 0; j++) {
+            if (changes.items[j].role == RELEASE_MEMBER && changes.items[j].is_creation) {
+                examine_new(fixing, changes.items[j].key, i < undo->later);
+            }
+        }
+    }
+}
+
+static void add_step(struct fixing *fixing, struct bytes command)
+{
+    struct release_undo *undo = &fixing->undo;
+    struct bytes *line = undo->is_synchronous ? &undo->command : &undo->then;
+
+    if (command.size > 0) {
+        *line = text_format(fixing->search->tree.arena, "%.*s%s%.*s", TEXT_OF(*line),
+            line->size > 0 ? " && " : "", TEXT_OF(command));
+    }
+}
+
+/* A tool that does not prune leaves a new object that does the damage. */
+static void delete_new_cause(struct fixing *fixing, struct bytes key)
+{
+    AUTO(object_release) struct object *object = get_new(fixing, key);
+    const struct bytes namespace = incidents_parts(key).namespace;
+    struct arena *arena = fixing->search->tree.arena;
+
+    if (object != NULL && !is_pruned(fixing, object) && !is_in_use(fixing, object)) {
+        add_step(fixing, text_format(arena, "kubectl delete %.*s%s%.*s",
+                             TEXT_OF(shell_quote(name_of(fixing->search, key), arena)),
+                             namespace.size > 0 ? " -n " : "", TEXT_OF(namespace)));
+    }
+}
+
+void incidents_offer_fix(struct incident_search *search, const struct incident *origin,
+    const struct doc *failing, struct doc *release)
+{
+    const struct incident_candidate *cause = &origin->diagnosis->cause;
+    struct fixing fixing = {
+        .search = search, .origin = origin, .cause = cause, .reader = incidents_reader(search)};
+    struct release_undo_request request = {.reader = fixing.reader,
+        .release = cause->deployed,
+        .cause = cause->deployed_key,
+        .proven = cause->proven,
+        .was_healthy = was_healthy};
+    const struct release_undo *undo = &fixing.undo;
+    struct tree *tree = &search->tree;
+    struct doc fix = doc_object();
+
+    request.reader.get = get;
+    request.reader.data = &fixing;
+    fixing.undo = release_undo_find(&request);
+    if (undo->command.size > 0) {
+        examine_deletions(&fixing);
+    }
+    if (undo->command.size == 0) {
+        tree_set_some(tree, release, "noFix", undo->note);
+        return;
+    }
+    delete_new_cause(&fixing, cause->deployed_key);
+    add_step(&fixing, incidents_plan_restart(search, origin, failing, undo->target));
+    tree_set(tree, &fix, "command", doc_string(undo->command));
+    tree_set_some(tree, &fix, "then", undo->then);
+    tree_set_some(tree, &fix, "note", undo->note);
+    if (undo->has_values) {
+        tree_set(tree, &fix, "hasValues", doc_bool(true));
+    }
+    tree_set(tree, release, "fix", fix);
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the last release that worked, which need not be the one before. */
+#include "history/releases/undo/release_undo_impl.h"
+
+enum { EARLIER_MAX = RELEASE_UNDO_RELEASES_MAX / 2 };
+
+static bool has_changed(const struct release_undo_request *request, const struct release *release)
+{
+    struct tree *tree = request->reader.tree;
+    struct release_changes changes = {0};
+
+    if (tree->err == ERR_OK) {
+        tree->err = release_finder_changes(request->reader.finder, release, &changes);
+    }
+    for (uint32_t i = 0; i < changes.count; i++) {
+        if (bytes_are_equal(changes.items[i].key, request->cause)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A correction of drift only repeats a release. That one is to blame if it changed the object. */
+static bool add_original(const struct release_undo_request *request, struct release_undo *undo)
+{
+    const struct release *release = request->release;
+
+    while (release != NULL && release->is_repeat && undo->count < EARLIER_MAX) {
+        release = release_undo_at(&request->reader, release, release->first - 1);
+        undo->releases[undo->count++] = release;
+    }
+    return release == request->release ||
+           (release != NULL && !release->is_repeat && has_changed(request, release));
+}
+
+/* Add the releases before, back to one that began in health. If none did, the failure says nothing
+ * about them. */
+static void add_unhealthy(const struct release_undo_request *request, struct release_undo *undo)
+{
+    const struct release *release = undo->releases[undo->count - 1];
+    uint32_t count = undo->count;
+
+    while (release->is_repeat || !request->was_healthy(request->reader.data, release->first - 1)) {
+        release = release_undo_at(&request->reader, release, release->first - 1);
+        if (release == NULL || release->first <= request->proven ||
+            release->action == RELEASE_UNINSTALL || count == EARLIER_MAX) {
+            return;
+        }
+        undo->releases[count++] = release;
+    }
+    undo->count = count;
+}
+
+struct release_undo release_undo_find(const struct release_undo_request *request)
+{
+    const struct release *release = request->release, *oldest;
+    struct release_undo undo = {.settings.tool = release->tool, .releases = {release}, .count = 1};
+
+    if (release->tool == GITOPS_NONE) {
+        return undo;
+    }
+    if (release->tool != GITOPS_HELM && !add_original(request, &undo)) {
+        return (struct release_undo){
+            .note = bytes_of_string(
+                "the tool only restored what the repository has had for longer: correct it there")};
+    }
+    add_unhealthy(request, &undo);
+    oldest = undo.releases[undo.count - 1];
+    undo.target = oldest->first - 1;
+    if (release->tool == GITOPS_HELM) {
+        release_undo_helm(request, oldest, &undo);
+    } else if (release->tool == GITOPS_ARGO_CD) {
+        release_undo_argo_cd(request, oldest, &undo);
+    } else {
+        release_undo_flux(request, oldest, &undo);
+    }
+    return undo;
+}
+
+uint64_t release_undo_previous(const struct release_reader *reader, const struct release *release)
+{
+    const struct release *previous =
+        release->tool != GITOPS_NONE ? release_undo_at(reader, release, release->first - 1) : NULL;
+
+    return previous != NULL ? previous->first : 0;
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How Helm, Argo CD and Flux undo a release themselves, and how they react if somebody else does
+ * (docs/history/incidents.md#releases).
+ *
+ * Owner    results belong to the tree's arena, and failures are recorded in the tree.
+ * Thread   as release_finder.h.
+ * Promise  users' text in a command is quoted for a shell.
+ */
+#ifndef HISTORY_RELEASES_UNDO_RELEASE_UNDO_H
+#define HISTORY_RELEASES_UNDO_RELEASE_UNDO_H
+
+#include "history/releases/release_finder.h"
+
+#define RELEASE_UNDO_RELEASES_MAX 32
+
+/* Access to the history, as far as the user may read it. */
+struct release_reader {
+    struct release_finder *finder;
+    struct tree *tree;
+    uint64_t now; /* The last revision that counts. */
+    /* The object at `revision`, with a reference. NULL if there is none, or it is hidden. */
+    struct object *(*get)(void *data, struct bytes key, uint64_t revision);
+    void *data;
+};
+
+struct release_undo_request {
+    struct release_reader reader;
+    const struct release *release;
+    struct bytes cause; /* The encoded key of the object in it that does the damage. */
+    uint64_t proven;    /* A release that began up to this revision is known to have worked. */
+    bool (*was_healthy)(void *data, uint64_t revision); /* Gets the reader's data. */
+};
+
+struct release_undo {
+    struct bytes command; /* Empty if the tool has no way; `note` then says why. */
+    struct bytes then;    /* A command for afterwards; may be empty. */
+    struct bytes note;
+    bool is_synchronous; /* The objects are restored when `command` returns. */
+    bool has_values;     /* `command` contains values of fields. */
+    /* Whether the tool then deletes new objects, for gitops_tracking_why_kept(). */
+    struct gitops_release settings;
+    uint64_t target; /* The revision of the state that it returns to. */
+    /* What it reverts, newest first. The first `later` of them followed the request's release. */
+    const struct release *releases[RELEASE_UNDO_RELEASES_MAX];
+    uint32_t count, later;
+};
+
+/* Find the tool's command that returns to the last release that worked. */
+struct release_undo release_undo_find(const struct release_undo_request *request);
+
+/* The revision at which the release before this one began; 0 if none is known. */
+uint64_t release_undo_previous(const struct release_reader *reader, const struct release *release);
+
+/* -- release_undo_suspend.c -------------------------------------------------------------------- */
+
+/* The encoded key of the Argo CD or Flux object that applies `object`; empty if there is none.
+ * `writer` is the user who wrote it, or empty. */
+struct bytes release_undo_tracker(
+    struct tree *tree, const struct object *object, struct bytes writer);
+
+/* Whether the field of such a tracker decides what it applies, as opposed to when. */
+bool release_undo_is_input(struct bytes path);
+
+struct release_suspension {
+    bool is_needed; /* The tracker applies its objects without being asked. */
+    /* Stops that, after stopping whatever would revert this. Empty if the user cannot read that. */
+    struct bytes command;
+};
+
+struct release_suspension release_undo_suspend(
+    const struct release_reader *reader, struct bytes tracker);
+
+/* -- release_undo_belief.c --------------------------------------------------------------------- */
+
+/* The states of a rollback. `after` ends the changes that it reverts; NULL: it reverts all. */
+struct release_views {
+    const struct view *then, *after, *planned;
+};
+
+struct release_belief {
+    const struct object *record; /* Whoever may read it may read `text`. NULL: the tool agrees. */
+    struct bytes text;
+};
+
+/* Identifies the release that manages the object; empty if none does. */
+struct bytes release_undo_owner(struct tree *tree, const struct object *object);
+
+/* What the tool that manages `object` believes once a rollback has changed it. */
+struct release_belief release_undo_belief(
+    struct tree *tree, const struct release_views *views, const struct object *object);
+
+/* The same before our own undo of a change in a tool's release. */
+const char *release_undo_warning(const struct release *release);
+
+/* If `record` is Helm's and has the status "deployed", another of the same release in `view` that
+ * has it too; else NULL. */
+const struct object *release_undo_rival(const struct view *view, const struct object *record);
+
+/* A warning if `record` is Helm's and shows an operation that has not ended; else empty. */
+struct bytes release_undo_pending(struct tree *tree, const struct object *record);
+
+/* The command that makes Helm return to `record`; empty unless it is Helm's and deployed. */
+struct bytes release_undo_helm_command(struct tree *tree, const struct object *record);
+
+#endif

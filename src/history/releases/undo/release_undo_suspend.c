@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What keeps Argo CD and Flux from reverting an undo. */
+#include "history/releases/undo/release_undo_impl.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text_match.h"
+
+enum { MANAGERS_MAX = 4, PATCH_SIZE_MAX = 1 << 20 };
+
+struct bytes release_undo_tracker(
+    struct tree *tree, const struct object *object, struct bytes writer)
+{
+    static const char account[] = "system:serviceaccount:";
+    const struct doc annotations = release_undo_peek(tree, object, "metadata", "annotations");
+    const struct doc labels = release_undo_peek(tree, object, "metadata", "labels");
+    struct object_key key;
+    const struct gitops_source *source = gitops_tracking_find(&labels, &annotations, writer, &key);
+
+    if (source == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    if (source->namespace_label == NULL && key.namespace.size == 0) {
+        const struct object_key own = release_undo_decode(object_key_encoded(object));
+
+        key.namespace =
+            text_is(own.resource, "applications") || text_is(own.resource, "applicationsets")
+                ? own.namespace
+                : bytes_of_string("argocd");
+        if (text_begins(writer, account)) {
+            writer = bytes_of(writer.base + strlen(account), writer.size - strlen(account));
+            (void)text_next(&writer, ':', &key.namespace);
+        }
+    }
+    return release_undo_encode(tree, &key);
+}
+
+bool release_undo_is_input(struct bytes path)
+{
+    static const char *const others[] = {"spec.syncPolicy", "spec.revisionHistoryLimit",
+        "spec.info", "spec.suspend", "spec.interval", "spec.retryInterval", "spec.timeout"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (text_begins(path, others[i])) {
+            return false;
+        }
+    }
+    return text_begins(path, "spec.");
+}
+
+bool release_undo_is_automated(const struct doc *spec)
+{
+    const struct doc *automated = tree_at(spec, "syncPolicy.automated");
+
+    return automated != NULL &&
+           (tree_at(automated, "enabled") == NULL || tree_is_true(automated, "enabled"));
+}
+
+struct bytes release_undo_manager(struct tree *tree, const struct object *object)
+{
+    struct object_owner owner;
+    struct object_key key;
+
+    if (object == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    if (object_peek_controller(object, &owner) && text_is(owner.kind, "ApplicationSet")) {
+        key = release_undo_decode(object_key_encoded(object));
+        key.resource = bytes_of_string("applicationsets");
+        key.name = owner.name;
+        return release_undo_encode(tree, &key);
+    }
+    return release_undo_tracker(tree, object, bytes_of(NULL, 0));
+}
+
+struct bytes release_undo_patch(
+    struct tree *tree, struct bytes key, const char *type, const struct doc *patch)
+{
+    AUTO(buffer_deinit) struct buffer json = {.size_max = PATCH_SIZE_MAX};
+    const struct object_key parts = release_undo_decode(key);
+    const struct bytes name = text_format(tree->arena, "%.*s.%.*s/%.*s", TEXT_OF(parts.resource),
+        TEXT_OF(parts.group), TEXT_OF(parts.name));
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_encode(patch, DOC_JSON_COMPACT, &json);
+    }
+    /* Flux removes the fields that kubectl's own managers have set. */
+    return text_format(tree->arena, "kubectl patch %.*s -n %.*s --type=%s%s -p %.*s",
+        TEXT_OF(shell_quote(name, tree->arena)), TEXT_OF(shell_quote(parts.namespace, tree->arena)),
+        type, text_ends_with(parts.group, ".fluxcd.io") ? " --field-manager=flux" : "",
+        TEXT_OF(shell_quote(buffer_bytes(&json), tree->arena)));
+}
+
+/* An ApplicationSet cannot be suspended, but it can leave one Application's sync policy alone. */
+static struct bytes exempt(
+    struct tree *tree, struct bytes set, const struct doc *spec, struct bytes application)
+{
+    static const char *const pointers[] = {"/spec/syncPolicy", NULL};
+    struct doc rule = doc_object(), rules = doc_array(), step = doc_object(), patch = doc_array();
+    const struct doc *existing = tree_at(spec, "ignoreApplicationDifferences");
+
+    tree_set(tree, &rule, "name", doc_string(release_undo_decode(application).name));
+    tree_set(tree, &rule, "jsonPointers", tree_strings(tree, pointers));
+    if (tree_has(existing, &rule)) {
+        return bytes_of(NULL, 0);
+    }
+    tree_append(tree, &rules, rule);
+    tree_set(tree, &step, "op", doc_text("add"));
+    tree_set(tree, &step, "path",
+        tree_format(tree, "/spec/ignoreApplicationDifferences%s", existing != NULL ? "/-" : ""));
+    tree_set(tree, &step, "value", existing != NULL ? rule : rules);
+    tree_append(tree, &patch, step);
+    return release_undo_patch(tree, set, "json", &patch);
+}
+
+/* Empty if the object does not apply `managed` by itself. */
+static struct bytes stop(struct tree *tree, const struct object *object, struct bytes managed)
+{
+    const struct bytes key = object_key_encoded(object);
+    const struct object_key parts = release_undo_decode(key);
+    const struct doc spec = release_undo_peek(tree, object, "spec", NULL);
+    struct doc patch = doc_null();
+
+    if (text_is(parts.resource, "applicationsets")) {
+        return exempt(tree, key, &spec, managed);
+    }
+    if (text_is(parts.resource, "applications") ? !release_undo_is_automated(&spec)
+                                                : tree_is_true(&spec, "suspend")) {
+        return bytes_of(NULL, 0);
+    }
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_decode(
+            bytes_of_string(gitops_tracking_source(&parts)->suspension), tree->arena, &patch, NULL);
+    }
+    return release_undo_patch(tree, key, "merge", &patch);
+}
+
+struct release_suspension release_undo_suspend(
+    const struct release_reader *reader, struct bytes tracker)
+{
+    struct tree *tree = reader->tree;
+    struct release_suspension suspension = {0};
+    struct bytes key = tracker, managed = {0};
+
+    for (int i = 0; i <= MANAGERS_MAX && key.size > 0 && !bytes_are_equal(key, managed); i++) {
+        AUTO(object_release) struct object *object = reader->get(reader->data, key, reader->now);
+        const bool is_set = text_is(release_undo_decode(key).resource, "applicationsets");
+        const struct bytes command =
+            object != NULL ? stop(tree, object, managed) : bytes_of(NULL, 0);
+
+        if (command.size == 0) {
+            suspension.command.size = is_set && object == NULL ? 0 : suspension.command.size;
+            break;
+        }
+        suspension.command = i == 0 ? command
+                                    : text_format(tree->arena, "%.*s && %.*s", TEXT_OF(command),
+                                          TEXT_OF(suspension.command));
+        suspension.is_needed = true;
+        managed = key;
+        key = release_undo_manager(tree, object);
+    }
+    return suspension;
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/scope/rollback_release.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/releases/release_finder.h"
+
+enum { ARENA_MAX = 64 << 20 };
+
+void rollback_release_deinit(struct rollback_release *release)
+{
+    view_release(&release->types);
+    arena_deinit(&release->arena);
+}
+
+bool rollback_release_is_valid(const struct rollback_release *release)
+{
+    struct release_reference reference;
+
+    return release_parse(release->name, release->namespace, &reference) &&
+           (reference.version.size > 0 || reference.revision != 0);
+}
+
+static struct bytes copy(struct tree *tree, struct bytes text)
+{
+    const struct doc doc = tree_copy_text(tree, text);
+
+    return doc.type == DOC_STRING ? doc_bytes(&doc) : bytes_of(NULL, 0);
+}
+
+static enum err add_member(
+    struct rollback_release *release, struct tree *tree, const struct release_change *change)
+{
+    struct doc object = doc_object();
+    struct object_key key;
+
+    if (object_key_decode(copy(tree, change->key), &key) != ERR_OK) {
+        return tree->err != ERR_OK ? tree->err : ERR_CORRUPT;
+    }
+    tree_set_some(tree, &object, "group", key.group);
+    tree_set_some(tree, &object, "resource", key.resource);
+    tree_set_some(tree, &object, "namespace", key.namespace);
+    tree_set_some(tree, &object, "name", key.name);
+    if (key.group.size == 0 && text_is(key.resource, "namespaces")) {
+        tree_set(tree, &object, "withoutContents", doc_bool(true));
+    }
+    if (!tree_has(&release->objects, &object)) {
+        tree_append(tree, &release->objects, object);
+    }
+    tree_append(tree, &release->revisions, doc_uint(change->revision));
+    release->until = change->revision;
+    return release->objects.count > ROLLBACK_RELEASE_OBJECTS_MAX ? ERR_TOO_MANY : tree->err;
+}
+
+enum err rollback_release_read(struct rollback_release *release, const struct past_log *log)
+{
+    const struct history_query query = {.log = log, .types = release->types, .has_state = true};
+    AUTO(release_finder_deinit) struct release_finder finder = {.query = &query};
+    struct tree tree = {.arena = &release->arena};
+    struct release_reference reference;
+    struct release_changes changes = {0};
+    const struct release *found = NULL;
+    struct error error = {0};
+    enum err err = release_parse(release->name, release->namespace, &reference)
+                       ? release_finder_resolve(&finder, &reference, &found, &error)
+                       : ERR_NOT_FOUND;
+
+    release->is_read = true;
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    }
+    release->arena.size_max = ARENA_MAX;
+    release->is_found = true;
+    release->is_truncated = found->is_truncated;
+    release->id = release_format(found, RELEASE_EXACT, tree.arena);
+    release->record = copy(&tree, found->record);
+    release->objects = release->revisions = doc_array();
+    release->to = found->first - 1;
+    err = release_finder_changes(&finder, found, &changes);
+    for (uint32_t i = 0; err == ERR_OK && i < changes.count; i++) {
+        if (changes.items[i].role == RELEASE_MEMBER) {
+            err = add_member(release, &tree, &changes.items[i]);
+        }
+    }
+    return err != ERR_OK ? err : tree.err;
+}
+
+static int compare(const void *wanted, const void *element)
+{
+    const uint64_t a = *(const uint64_t *)wanted,
+                   b = (uint64_t)((const struct doc *)element)->integer;
+
+    return (a > b) - (a < b);
+}
+
+bool rollback_release_has(const struct rollback_release *release, uint64_t revision)
+{
+    return release->revisions.count > 0 &&
+           bsearch(&revision, release->revisions.elements, release->revisions.count,
+               sizeof release->revisions.elements[0], compare) != NULL;
+}

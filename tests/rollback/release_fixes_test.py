@@ -1,0 +1,384 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Breaks a workload with real Helm and Argo CD, and runs what `reckon incidents` prints.
+
+    release_fixes_test.py RECKON [--mirror] [CASE ...]
+    release_fixes_test.py RECKON [--mirror] --long        # also Argo CD
+
+With --mirror, a default mirror of the cluster answers. The nodes are simulated, and a pod fails
+because its selector matches none. Each case yields once it has broken its workload, so that all
+wait for their incidents together.
+"""
+
+import contextlib
+import json
+import os
+import re
+import sys
+
+from tests.programs import harness
+from tests.programs.harness import expect
+from tests.releases import argo_cd
+from tests.rollback import cluster as clusters
+from tests.rollback.advice import User
+from tests.rollback.advice_gitops import GIT
+from tests.support import daemon, https
+from tests.support.polling import wait_for
+
+TEMPLATE = """
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: "web-{{ .Values.build }}"}
+data: {build: "{{ .Values.build }}"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      {{ if .Values.disk }}nodeSelector: {disk: "{{ .Values.disk }}"}{{ end }}
+      containers:
+      - name: main
+        image: test.example/web:1
+        envFrom: [{configMapRef: {name: "web-{{ .Values.build }}"}}]
+{{ if .Values.worker }}---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: worker}
+spec:
+  selector: {matchLabels: {app: worker}}
+  template:
+    metadata: {labels: {app: worker}}
+    spec: {containers: [{name: main, image: "test.example/worker:1"}]}
+{{ end }}
+"""
+COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
+SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
+
+
+class Simulation(clusters.Cluster):
+    def start_reckon(self):
+        data = str(self.folder / "data")
+        process, kubeconfig = daemon.simulate(self.reckon, data, 2)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.kill)
+        config = https.Kubeconfig(kubeconfig)
+        self.kubeconfig, self.data, self.ca = kubeconfig, data, data + "/server1/pki/ca.crt"
+        self.connect = lambda: https.Client(config.address, config.context())
+
+
+class Team(User):
+    """Has a chart in a folder that is named after its namespace."""
+
+    def __init__(self, cluster, namespace):
+        super().__init__(cluster, namespace)
+        self.name, self.web = namespace, self.key("Deployment", "web")
+        self.chart = cluster.folder / "repo" / namespace
+        (self.chart / "templates").mkdir(parents=True)
+        (self.chart / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+        (self.chart / "templates/all.yaml").write_text(TEMPLATE)
+        self.application = clusters.Key("Application", "argocd", namespace)
+
+    def pod_spec(self):
+        return self.cluster.find(self.web)["spec"]["template"]["spec"]
+
+    def await_build(self, build, is_healthy=True):
+        def has_arrived(one):
+            status = one and one["status"]
+            return (one and '"web-%d"' % build in json.dumps(one["spec"])
+                    and status.get("observedGeneration") == one["metadata"]["generation"]
+                    and status.get("updatedReplicas") == 1
+                    and status.get("readyReplicas", 0) == is_healthy
+                    and ("nodeSelector" not in one["spec"]["template"]["spec"]) == is_healthy)
+
+        self.wait(self.web, has_arrived)
+        self.expect_exists(self.key("ConfigMap", "web-%d" % build))
+        self.mark(self.web)
+
+    def upgrade(self, build, disk="", flags=""):
+        self.run("helm upgrade --install shop %s -n %s --set build=%d,disk=%s %s"
+                 % (self.chart, self.name, build, disk, flags))
+        self.await_build(build, not disk)
+
+    def commit(self, build, disk=""):
+        (self.chart / "values.yaml").write_text(json.dumps({"build": build, "disk": disk}))
+        self.run("%s add . && %s commit -qm build" % (GIT, GIT))
+
+    def await_sync(self):
+        """Wait until Argo CD has compared the cluster with HEAD. Returns its verdict."""
+        self.run(GIT + "rev-parse HEAD")
+        self.cluster.patch(self.application,
+                           metadata={"annotations": {"argocd.argoproj.io/refresh": "normal"}})
+        self.wait(self.application, lambda one: "operation" not in one
+                  and "argocd.argoproj.io/refresh" not in one["metadata"].get("annotations", {})
+                  and one["status"]["sync"].get("revision") == self.output.strip())
+        return self.cluster.find(self.application)["status"]["sync"]["status"]
+
+    def spec(self, policy):
+        return argo_cd.application_spec(self.cluster.folder / "repo", self.name, self.name,
+                                        syncPolicy=policy)
+
+    def sync(self, build, disk=""):
+        self.commit(build, disk)
+        self.await_sync()
+        self.await_build(build, not disk)
+
+    def diagnose(self, release):
+        """The printed commands, each with its label."""
+        def has_cause():
+            self.reckon("incidents", self.web)
+            self.output = "".join(part for part in self.output.split("\n\n") if "ongoing)" in part)
+            return "cause:" in self.output
+
+        self.transcript = ""
+        wait_for("the incident is listed", has_cause, retry_on=())
+        print(self.output, flush=True)
+        named = re.search(r"release: +(\S+/\S+)", self.output)
+        expect(re.fullmatch(release, named[1] if named else ""), "the release is %r" % release)
+        return COMMAND.findall(self.output)
+
+    def follow(self, label, command):
+        if command.startswith("git "):
+            command = command.replace("git ", GIT, 1)
+        self.run(command + (" --apply-to $KUBECONFIG" if label == "undo" and self.cluster.mirror
+                            else ""))
+
+    def follow_first(self, release, label):
+        first = self.diagnose(release)[0]
+        expect(first[0] == label, "the first command has the label %s" % label)
+        self.follow(*first)
+
+    def argo_release(self):
+        last = self.cluster.find(self.application)["status"]["history"][-1]
+        return "argocd/%s@%s" % (self.name, last["revision"][:7])
+
+
+# -- Helm ------------------------------------------------------------------------------------------
+
+def two_bad_upgrades(team):
+    for build, disk in (1, ""), (2, ""), (3, "ssd"), (4, "nvme"):
+        team.upgrade(build, disk)
+    yield
+    team.follow_first("helm/shop@[34]", "fix")
+    team.await_build(2)
+
+
+def failed_and_then_edited(team):
+    team.upgrade(1)
+    team.run("helm upgrade shop %s -n %s --set build=2,disk=ssd --wait --timeout 1s"
+             % (team.chart, team.name), fails=True)
+    team.run("kubectl scale %s --replicas 2" % (team.web,))
+    yield
+    team.follow_first("helm/shop@2", "fix")
+    team.await_build(1)
+
+
+def pruned_revision(team):
+    """Our undo must bring back the ConfigMap of the old template."""
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    team.upgrade(2, "ssd", "--history-max 2")
+    yield
+    team.follow_first("helm/shop@2", "undo")
+    team.await_build(1)
+
+
+def later_release_with_a_worker(team):
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    team.upgrade(2, "ssd", "--set worker=true")
+    team.wait(team.key("Deployment", "worker"), lambda one: one["status"].get("readyReplicas"))
+    team.mark(team.key("Deployment", "worker"))
+    yield
+    team.follow_first("helm/shop@2", "undo")
+    team.await_build(1)
+    team.expect_exists(team.key("Deployment", "worker"))
+
+
+def undo_that_would_break(team):
+    """The ConfigMap that the old template needs went with another change."""
+    team.upgrade(1)
+    team.create("ConfigMap", "web-2", data={"build": "2"})
+    spec = team.pod_spec()
+    spec["containers"][0]["envFrom"][0]["configMapRef"]["name"] = "web-2"
+    team.cluster.patch(team.web, spec={"template": {"spec": {
+        **spec, "nodeSelector": {"disk": "ssd"}}}})
+    team.delete(team.key("ConfigMap", "web-1"))
+    yield
+    expect(not team.diagnose("") and "would break" in team.output, "a reason, and no command")
+
+
+def edit_by_hand(team):
+    team.upgrade(1)
+    team.upgrade(2)
+    team.cluster.patch(team.web, spec={"template": {"spec": {"nodeSelector": {"disk": "ssd"}}}})
+    yield
+    team.follow_first("", "undo")
+    expect("Helm" not in team.output, "no warning, because Helm agrees")
+    team.await_build(2)
+
+
+def revert_by_name(team):
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    team.cluster.patch(team.web, metadata={"labels": {"later": "edit"}})
+    team.mark(team.web)
+    yield
+    team.reckon("revert helm/shop@9 -n", team.name, fails=True)
+    team.reckon("revert helm/shop@2 --dry-run -n", team.name,
+                "--apply-to $KUBECONFIG" if team.cluster.mirror else "")
+    team.run(team.printed("To apply this plan: (.*)"))
+    team.await_build(1)
+    expect(team.cluster.find(team.web)["metadata"]["labels"]["later"] == "edit", "the edit stays")
+    team.run(team.printed("run: (helm rollback .*)"))
+    team.await_build(1)
+    if not team.cluster.mirror:
+        team.reckon("history", team.web)
+        team.printed("(reckon revert)")
+
+
+def revert_is_refused(team):
+    """The answers to a tenant name nothing that its permissions hide."""
+    def allow(resource):
+        team.run("kubectl create role {0} --verb get --resource {0} -n {1} && kubectl create "
+                 "rolebinding {0} --role {0} --serviceaccount {1}:default -n {1}"
+                 .format(resource, team.name))
+
+    def expect_answer(text):
+        team.run("reckon revert helm/shop@2 -n %s --kubeconfig %s" % (team.name, kubeconfig),
+                 fails=True)
+        expect(text in team.output and "web" not in team.output, "the answer " + text)
+
+    yield
+    if team.cluster.mirror:
+        return
+    team.upgrade(1)
+    team.upgrade(2)
+    for request in ({"release": "helm/shop"}, {"release": "helm/shop@2", "to": 70},
+                    {"release": "helm/shop@2", "onlyGone": True}):
+        team.post({**request, "namespace": team.name}, code=400)
+    team.run("kubectl create clusterrolebinding {0} --clusterrole reckon:rollback "
+             "--serviceaccount {0}:default".format(team.name))
+    kubeconfig = team.kubeconfig(team.account)
+    expect_answer("has no release")
+    allow("secrets")
+    expect_answer("you may not get")
+
+
+# -- Argo CD ---------------------------------------------------------------------------------------
+
+def start_argo_cd(cluster):
+    user = User(cluster, "argocd")
+    user.run("git init -q repo")
+    programs = argo_cd.ArgoCd(cluster, "argocd")
+    programs.start()
+    programs.start_server()
+    programs.start_application_sets()
+
+
+def expect_lasting(team, build):
+    for _ in range(2):
+        team.await_sync()
+        team.await_build(build)
+
+
+def argo_merged_commit(team):
+    """The commit before it changes nothing in the Application, and must stay."""
+    team.commit(1)
+    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
+    team.await_build(1)
+    team.run("echo stays > repo/README && %s add . && %s commit -qm readme" % (GIT, GIT))
+    team.await_sync()
+    team.run(GIT + "checkout -qb topic")
+    team.commit(2, "ssd")
+    team.run("%s checkout -q - && %s merge -q --no-ff --no-edit topic" % (GIT, GIT))
+    team.await_sync()
+    team.await_build(2, False)
+    yield
+    team.follow_first(team.argo_release(), "fix")
+    expect_lasting(team, 1)
+    team.run("grep stays repo/README")
+
+
+def argo_parameter(team):
+    team.commit(1)
+    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
+    team.await_build(1)
+    team.run("argocd app set %s -p disk=ssd" % team.name)
+    team.await_build(1, False)
+    yield
+    team.follow_first(team.argo_release(), "fix")
+    expect_lasting(team, 1)
+
+
+def argo_manual_sync(team):
+    team.commit(1)
+    team.cluster.create(team.application, spec=team.spec({}))
+    for build, disk in (1, ""), (2, "ssd"):
+        if disk:
+            team.commit(build, disk)
+        team.await_sync()
+        team.run("argocd app sync --prune " + team.name)
+        team.await_build(build, not disk)
+    yield
+    team.follow_first(team.argo_release(), "fix")
+    expect_lasting(team, 1)
+
+
+def argo_application_set(team):
+    """Our own undo, with what keeps Argo CD from reverting it."""
+    team.commit(1)
+    team.cluster.create(team.application._replace(kind="ApplicationSet"), spec={
+        "generators": [{"list": {"elements": [{"name": team.name}]}}],
+        "template": {"metadata": {"name": "{{name}}"}, "spec": team.spec(SELF_HEAL)}})
+    team.await_build(1)
+    team.sync(2, "ssd")
+    yield
+    release = team.argo_release()
+    commands = dict(team.diagnose(release))
+    team.follow("suspend", commands["suspend"])
+    team.reckon("revert", release, "--dry-run",
+                "--apply-to $KUBECONFIG" if team.cluster.mirror else "")
+    team.printed("(Argo CD still wants)")
+    team.follow("undo", commands["undo"])
+    expect_lasting(team, 1)
+    expect(team.await_sync() == "OutOfSync", "Argo CD has seen the undo")
+
+
+HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
+        undo_that_would_break, edit_by_hand, revert_by_name, revert_is_refused]
+ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set]
+
+
+def main(reckon, *words):
+    cases = ([case for case in HELM + ARGO_CD if case.__name__ in words]
+             or HELM + (ARGO_CD if "--long" in words else []))
+    has_argo_cd = any(case in ARGO_CD for case in cases)
+    harness.enter("helm", *(["argocd"] if has_argo_cd else []))
+    failures = []
+    with contextlib.ExitStack() as stack:
+        cluster = Simulation(stack, os.path.abspath(reckon), is_kubernetes=False)
+        cluster.environment.update(argo_cd.FRUGAL_GO)
+        if has_argo_cd:
+            start_argo_cd(cluster)
+        if "--mirror" in words:
+            cluster.start_mirror(flags=())
+        teams = [Team(cluster, case.__name__.replace("_", "-")) for case in cases]
+        runs = {team: case(team) for team, case in zip(teams, cases)}
+        for _ in range(2):
+            for team, run in runs.items():
+                print(team.name, flush=True)
+                try:
+                    next(run, None)
+                except SystemExit as failure:
+                    failures.append("%s: %s\n%s" % (team.name, failure, team.transcript[-2500:]))
+    return "\n".join("FAILED: " + failure for failure in failures) or 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
