@@ -86,6 +86,41 @@ static void deny_scope(struct exchange *exchange, const struct rbac_action *acti
     exchange_forbid(exchange, action);
 }
 
+/* A release that the user may not read does not exist. */
+static bool fail_unknown(struct exchange *exchange)
+{
+    return exchange_reject(exchange, 404, "NotFound",
+        "nothing was changed: the retained history has no release %.*s",
+        TEXT_OF(exchange->past.back.rollback->scan.history.release.name));
+}
+
+bool exchange_rollback_authorize_release(struct exchange *exchange)
+{
+    const struct rollback_release *release = &exchange->past.back.rollback->scan.history.release;
+    const struct schema_kind *kind = NULL;
+    struct object_key key;
+
+    if (object_key_decode(release->record, &key) == ERR_OK) {
+        kind = registry_kind_of(release->types, &key);
+    }
+    if (!release->is_found ||
+        (release->record.size > 0 &&
+            (kind == NULL || !exchange_rollback_may_get(exchange, kind, &key)))) {
+        return fail_unknown(exchange);
+    }
+    for (const struct rollback_scope *scope = exchange->past.back.rollback->scopes;
+         scope != NULL && scope->kind != NULL; scope = scope->also) {
+        key = rollback_scope_key(scope);
+        if (!exchange_rollback_may_get(exchange, scope->kind, &key)) {
+            return release->record.size == 0
+                       ? fail_unknown(exchange)
+                       : exchange_reject(exchange, 403, "Forbidden",
+                             "nothing was changed: the release has an object that you may not get");
+        }
+    }
+    return true;
+}
+
 bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;

@@ -175,9 +175,8 @@ bool exchange_rollback_check_plan_id(struct exchange *exchange);
 bool exchange_rollback_read_request(struct exchange *exchange);
 bool exchange_rollback_read_objects(struct exchange *exchange, const struct doc *given);
 
-/* exchange_rollback_release.c: these three replace their counterparts if there is a `release`. */
+/* exchange_rollback_release.c: these replace their counterparts if there is a `release`. */
 bool exchange_rollback_read_release(struct exchange *exchange, const struct doc *request);
-bool exchange_rollback_authorize_release(struct exchange *exchange);
 void exchange_rollback_start_release(struct exchange *exchange);
 
 /* -- exchange_rollback_access.c ---------------------------------------------------------------- */
@@ -185,6 +184,9 @@ void exchange_rollback_start_release(struct exchange *exchange);
 /* Check that the user may read the requested scope in `past`, or today if that is NULL. The result
  * does not depend on which objects exist. */
 bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past);
+
+/* The same for a release that has been looked up, and its record. A denial names no object. */
+bool exchange_rollback_authorize_release(struct exchange *exchange);
 
 /* Remove the optional steps that the user may not make. */
 void exchange_rollback_drop_optional(struct exchange *exchange);

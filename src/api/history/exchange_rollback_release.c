@@ -3,8 +3,6 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/errors/exchange_errors.h"
-#include "base/text.h"
-#include "state/registry/type_registry.h"
 
 static struct rollback_release *release_of(struct exchange *exchange)
 {
@@ -29,41 +27,6 @@ bool exchange_rollback_read_release(struct exchange *exchange, const struct doc 
     return rollback_release_is_valid(release) ||
            exchange_bad_request(
                exchange, "release: expected one such as helm/shop@3 or argocd/shop@COMMIT");
-}
-
-/* A release that the user may not read does not exist. */
-static bool fail_unknown(struct exchange *exchange)
-{
-    return exchange_reject(exchange, 404, "NotFound",
-        "nothing was changed: the retained history has no release %.*s",
-        TEXT_OF(release_of(exchange)->name));
-}
-
-bool exchange_rollback_authorize_release(struct exchange *exchange)
-{
-    const struct rollback_release *release = release_of(exchange);
-    const struct schema_kind *kind = NULL;
-    struct object_key key;
-
-    if (object_key_decode(release->record, &key) == ERR_OK) {
-        kind = registry_kind_of(release->types, &key);
-    }
-    if (!release->is_found ||
-        (release->record.size > 0 &&
-            (kind == NULL || !exchange_rollback_may_get(exchange, kind, &key)))) {
-        return fail_unknown(exchange);
-    }
-    for (const struct rollback_scope *scope = exchange->past.back.rollback->scopes;
-         scope != NULL && scope->kind != NULL; scope = scope->also) {
-        key = rollback_scope_key(scope);
-        if (!exchange_rollback_may_get(exchange, scope->kind, &key)) {
-            return release->record.size == 0
-                       ? fail_unknown(exchange)
-                       : exchange_reject(exchange, 403, "Forbidden",
-                             "nothing was changed: the release has an object that you may not get");
-        }
-    }
-    return true;
 }
 
 static void on_release_read(struct exchange *exchange)
