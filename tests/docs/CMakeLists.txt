@@ -36,16 +36,21 @@ foreach(name setup join production checklist)
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
-function(drill_test name)
+function(drill_test name script)
     add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
-        ${CMAKE_CURRENT_SOURCE_DIR}/drill_test.py $<TARGET_FILE:reckon> ${ARGN})
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon> ${ARGN})
     set_tests_properties(docs/${name} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
 endfunction()
 
-drill_test(drill earliest new-address)
+drill_test(drill drill_test.py earliest new-address)
+drill_test(rotation rotation_test.py ca save ca ca-forced restore-point transfer)
 if(RECKON_LONG)
     foreach(seed RANGE 2 5)
-        drill_test(drill-${seed} --seed ${seed} same-address new-address snapshot same-address)
+        drill_test(drill-${seed} drill_test.py --seed ${seed}
+            same-address new-address snapshot same-address)
+    endforeach()
+    foreach(seed RANGE 2 4)
+        drill_test(rotation-${seed} rotation_test.py --seed ${seed})
     endforeach()
 endif()
