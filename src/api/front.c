@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "security/rotation/retired_peer.h"
 #include "writer/failure.h"
 
 enum { TICK_MS = 1000, FRONT_SMALL_MAX = 64 << 10 };
@@ -60,6 +61,16 @@ static void review(struct front *front)
     for (struct list *link = front->connections.next; link != &front->connections; link = next) {
         next = link->next;
         front_connection_review(front_connection_of(link));
+    }
+}
+
+static void follow_tls(struct front *front)
+{
+    const uint64_t renewals = front->tls != NULL ? retired_peer_renewals(front->tls) : 0;
+
+    if (renewals != front->tls_renewals) {
+        front->tls_renewals = renewals;
+        review(front);
     }
 }
 
@@ -138,6 +149,7 @@ static void on_tick(void *data)
         try_to_stop(front);
         return;
     }
+    follow_tls(front);
     exchange_shared_tick(&front->shared);
     exchange_deadline_tick(&front->shared);
     list_init(&seen);

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "security/rotation/retired_peer.h"
 
 /*
  *   HEAD ──▶ BODY ──▶ WORKING ──▶ REPLYING ──▶ IDLE ──▶ HEAD
@@ -666,7 +667,9 @@ static bool is_revoked(const struct front_connection *connection)
     struct pki_identity identity;
 
     return revocation_has_identity(
-        connection->front->shared.window.view, identity_of(connection, &identity));
+               connection->front->shared.window.view, identity_of(connection, &identity)) ||
+           (connection->line.tls != NULL &&
+               retired_peer_is(connection->line.tls, connection->front->tls));
 }
 
 static void identify(struct front_connection *connection)

@@ -19,6 +19,7 @@ struct front {
     struct env *env;
     struct core *core;
     struct tls_context *tls;
+    uint64_t tls_renewals; /* When the connections were last reviewed for retired CAs. */
     struct env_listener *listener;
     struct env_timer *timer; /* Once a second. */
     char address[ENV_ADDRESS_MAX];

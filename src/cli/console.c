@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/timestamp.h"
 #include "base/trace.h"
 #include "cli/access/admin_login.h"
 #include "cli/output/shown_print.h"
@@ -146,6 +147,27 @@ static enum err make_client(struct console *console, struct error *error)
     return client_create(console->env, &options, &console->client);
 }
 
+/* The handshake would only say that some certificate has expired. */
+static enum err check_expiry(const struct console *console, struct error *error)
+{
+    struct bytes rest = buffer_bytes(&console->authority), block;
+    char end[TIMESTAMP_SIZE + 1];
+    struct pki_identity ca;
+    uint64_t end_ms = 0;
+
+    while (pki_next(&rest, &block) && pki_identity_read(block, &ca, NULL) == ERR_OK) {
+        end_ms = ca.not_after_ms > end_ms ? ca.not_after_ms : end_ms;
+    }
+    if (end_ms == 0 || env_wall_ms(console->env) < end_ms) {
+        return ERR_OK;
+    }
+    timestamp_write(end_ms, end);
+    return error_set(error, ERR_INVALID,
+        "the CA expired at %s: check the clock, or get a new CA with reckon snapshot save "
+        "--offline and reckon snapshot restore",
+        end);
+}
+
 static enum err make_tls(struct console *console, struct error *error)
 {
     struct tls_options options = {.authority = buffer_bytes(&console->authority),
@@ -198,6 +220,9 @@ enum err console_open(
         return error_set(error, err, "cannot start: %s", err_text(err));
     }
     err = read_credentials(console, error);
+    if (err == ERR_OK && arguments->data != NULL) {
+        err = check_expiry(console, error);
+    }
     if (err == ERR_OK) {
         err = make_tls(console, error);
     }

@@ -362,6 +362,7 @@ enum err tls_context_renew(
         other->ssl_ctx = context->ssl_ctx;
         context->ssl_ctx = ssl_ctx;
         context->rules = other->rules;
+        context->renewals++;
         gate_open(context->gate);
     }
     return err;

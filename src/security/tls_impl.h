@@ -33,7 +33,10 @@ struct tls_context {
     struct gate *gate; /* Locked while `ssl_ctx` and `rules` are replaced. */
     SSL_CTX *ssl_ctx;
     struct tls_rules *rules; /* Owned by `ssl_ctx`. */
+    uint64_t renewals;
 };
+
+const SSL *tls_session_ssl(const struct tls_session *session);
 
 /* OpenSSL calls this in place of X509_verify_cert(), with the rules as `data`. A result of 0 ends
  * the handshake with an alert. */

@@ -441,6 +441,11 @@ void tls_session_close(struct tls_session *session)
     ERR_clear_error();
 }
 
+const SSL *tls_session_ssl(const struct tls_session *session)
+{
+    return session->ssl;
+}
+
 bool tls_session_is_ready(const struct tls_session *session)
 {
     return session->is_ready;

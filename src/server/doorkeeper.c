@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/identity/revocation.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_address.h"
@@ -491,7 +492,8 @@ static enum err judge_server(const struct asking *asking, struct error *error)
     struct replica_status status;
     struct join_server server;
     const struct object *object;
-    uint64_t last_id = 0;
+    AUTO(view_release)
+    struct view *view = state_view(state_machine_state(asking->doorkeeper->options.machine));
 
     join_record_name_server(asking->server_id, name);
     replica_status(asking->doorkeeper->options.replica, &status);
@@ -508,9 +510,7 @@ static enum err judge_server(const struct asking *asking, struct error *error)
         }
     }
     object = find(asking->doorkeeper, JOIN_RECORD_SERVERS, name);
-    walk_servers(asking->doorkeeper, take_last, &last_id);
-    /* Only a restore skips IDs. The first server has no record while it is a member. */
-    if (object == NULL && asking->server_id > 1 && asking->server_id < last_id) {
+    if (revocation_skips_server(view, asking->server_id)) {
         return error_set(error, ERR_GONE,
             "server %s was removed from the cluster by a restore to a point before it joined",
             name);

@@ -80,6 +80,17 @@ def an_unreachable_server_has_not_joined(server, new):
     assert new.run("reckon member list").count("voter") == 2
 
 
+def a_server_from_before_a_restore_is_refused(former, new):
+    former.run("reckon snapshot save /root/snapshot --with-ca; systemctl stop reckon-server")
+    former.copy("/root/snapshot", new)
+    former.copy("/var/lib/reckon/server/pki/ca.key", new, "/root/key")
+    new.run("reckon init --disable-agent --journal-size 16 --restore /root/snapshot "
+            "--backup-key /root/key")
+    expect_refusal(former, "reckon join --role server --disable-agent " +
+                   new.run("reckon member add").strip(), 1, "server 1, which .* has removed")
+    expect_refusal(former, "systemctl is-active --quiet reckon-server", 3, "")
+
+
 def a_node_without_the_api_has_not_joined(server, new):
     join = "reckon join " + token(server)
     firewall(new, "output", 6443)
@@ -100,6 +111,7 @@ def main():
                          pool.submit(an_unreachable_server_has_not_joined, other, second),
                          pool.submit(a_node_without_the_api_has_not_joined, other, cut_off)]:
                 case.result()
+        a_server_from_before_a_restore_is_refused(first, network.add())
 
 
 if __name__ == "__main__":

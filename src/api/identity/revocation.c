@@ -10,6 +10,7 @@
 #include "base/timestamp.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 #define GROUP "reckon.dev"
 #define RESOURCE "revocations"
@@ -47,6 +48,32 @@ bool revocation_covers(const struct object *server)
            tree_is_true(&body, "removed");
 }
 
+bool revocation_skips_server(const struct view *view, uint64_t id)
+{
+    const struct object *server;
+    struct object_key key;
+    struct view_list list;
+    bool has_later = false;
+    uint64_t other;
+
+    /* The first server has no record while it is a member. */
+    if (id <= 1 || view_list_resource(&list, view, bytes_of_string(GROUP),
+                       bytes_of_string("servers"), VIEW_ALL_NAMESPACES) != ERR_OK) {
+        return false;
+    }
+    while ((server = view_list_next(&list)) != NULL) {
+        if (object_key_decode(object_key_encoded(server), &key) != ERR_OK ||
+            !text_read_uint(key.name, &other)) {
+            continue;
+        }
+        if (other == id) {
+            return false;
+        }
+        has_later |= other > id;
+    }
+    return has_later;
+}
+
 static bool is_removed(const struct view *view, const struct pki_identity *identity)
 {
     char name[24];
@@ -59,7 +86,8 @@ static bool is_removed(const struct view *view, const struct pki_identity *ident
     snprintf(name, sizeof name, "%" PRIu64, identity->server_id);
     key = object_key_of(GROUP, "servers", "", name);
     server = view_get(view, &key);
-    return server != NULL && revocation_covers(server);
+    return server != NULL ? revocation_covers(server)
+                          : revocation_skips_server(view, identity->server_id);
 }
 
 bool revocation_has_identity(const struct view *view, const struct pki_identity *identity)

@@ -25,6 +25,10 @@ bool revocation_has_identity(const struct view *view, const struct pki_identity 
  * server's certificates. */
 bool revocation_covers(const struct object *server);
 
+/* Whether a restore has skipped this server ID, whose server therefore joined after the restored
+ * point. */
+bool revocation_skips_server(const struct view *view, uint64_t id);
+
 /* Whether `changes` create, update or delete a Revocation. */
 bool revocation_is_among(const struct change_list *changes);
 

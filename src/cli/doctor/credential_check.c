@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "api/identity/revocation.h"
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
@@ -102,6 +103,15 @@ const char *credential_check_kubeconfig(
     return expires_soon(&client, now_ms) ? "expires soon" : NULL;
 }
 
+static bool is_revoked(const struct check *check, const struct pki_identity *client)
+{
+    const struct object_key key = revocation_key(bytes_of_string(client->serial));
+    struct console_object revocation;
+
+    return console_query_find(check->console, &key, &revocation, &(struct error){0}) == ERR_OK &&
+           revocation.is_found;
+}
+
 static void check_kubeconfig(struct check *check)
 {
     struct env *env = check->console->env;
@@ -117,8 +127,10 @@ static void check_kubeconfig(struct check *check)
         strcmp(client.cluster_id, cluster) != 0) {
         return; /* This machine has none for this cluster. */
     }
-    problem = credential_check_kubeconfig(
-        config.certificate.data, config.authority.data, check->bundle, env_wall_ms(env));
+    problem = is_revoked(check, &client)
+                  ? "is revoked"
+                  : credential_check_kubeconfig(config.certificate.data, config.authority.data,
+                        check->bundle, env_wall_ms(env));
     if (problem != NULL) {
         timestamp_write(client.not_after_ms, end);
         warn(check, "reckon kubeconfig | install -m 600 /dev/stdin " KUBECONFIG,

@@ -8,6 +8,8 @@
 #include "server/backup/backup_object.h"
 
 /* The upper limit is about the bump that etcd's manual recommends for Kubernetes. */
+enum { MINUTE_MS = 60000 };
+
 enum { MARGIN_MIN = 1 << 22, MARGIN_MAX = 1 << 30, ENTRIES_PER_RUN = 1024, RECENT_ENTRIES = 64 };
 
 static const struct archive_ops *const ops = &archive_lmdb_ops;
@@ -131,7 +133,9 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
         err = copy_timeline(view, &timeline);
     }
     if (err == ERR_OK && keeps_ca) {
-        identity.server_id = lockout_unused_id(view, &members, 1);
+        /* Earlier restores of the file are unknown, so each minute of its age counts as one. */
+        identity.server_id = lockout_unused_id(
+            view, &members, 1 + find_age_ms(env, archive, mark.index) / MINUTE_MS);
         err = archive_lmdb_replace_identity(archive, &identity);
     }
     if (err != ERR_OK) {

@@ -6,11 +6,12 @@
 
 #include "base/auto.h"
 #include "cli/access/admin_api.h"
-#include "cli/console.h"
+#include "cli/console_query.h"
 #include "cli/node/node_login.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "server/data_dir.h"
+#include "server/join_record.h"
 
 enum {
     POLL_MS = 100,
@@ -56,6 +57,78 @@ static enum err read_server_id(
         *out_id = identity.server_id;
     }
     return err;
+}
+
+static enum err on_record_read(void *data, const struct state_record *record, struct error *error)
+{
+    struct join_server server;
+
+    (void)error;
+    *(bool *)data =
+        join_record_decode_server(record->body, &server) == ERR_OK && !server.is_removed;
+    return ERR_OK;
+}
+
+/* The first server has no record, and a new one is not a member at once. */
+static enum err ask_if_known(
+    struct console *console, uint64_t id, bool *out_is_known, struct error *error)
+{
+    struct state_query query = {.kind = STATE_QUERY_GET};
+    char name[JOIN_RECORD_NAME_MAX];
+    struct status_record status;
+    enum err err = console_query_status(console, &status, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_is_known = false;
+    for (uint32_t i = 0; i < status.replica.members_count; i++) {
+        *out_is_known |= status.replica.members[i].id == id;
+    }
+    join_record_name_server(id, name);
+    query.key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name);
+    return *out_is_known ? ERR_OK
+                         : console_query_read(console, &query, on_record_read, out_is_known, error);
+}
+
+enum err join_wait_check_known(const char *dir, const char *token, struct error *error)
+{
+    AUTO(token_deinit) struct token decoded = {0};
+    char servers[TOKEN_ADDRESSES_MAX * (TOKEN_ADDRESS_MAX + 1) + 1] = "";
+    const struct arguments arguments = {.data = dir, .server = servers};
+    AUTO(console_close) struct console console = {0};
+    bool is_known = false;
+    uint64_t id = 0;
+    enum err err = token_decode(bytes_of_string(token), &decoded, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (size_t i = 0, size = 0; i < decoded.addresses_count; i++) {
+        size +=
+            (size_t)snprintf(servers + size, sizeof servers - size, "%s,", decoded.addresses[i]);
+    }
+    err = console_open(&console, &arguments, error);
+    if (err == ERR_OK) {
+        err = read_server_id(console.env, dir, &id, error);
+    }
+    if (err == ERR_OK) {
+        err = ask_if_known(&console, id, &is_known, error);
+    }
+    if (err != ERR_OK) {
+        error_prefix(error,
+            "the token's cluster does not confirm the server in %.100s; if the cluster needs it "
+            "for "
+            "its quorum, run systemctl start reckon-server",
+            dir);
+        return err;
+    }
+    return is_known ? ERR_OK
+                    : error_set(error, ERR_GONE,
+                          "%.200s belongs to server %" PRIu64 ", which the token's cluster has "
+                          "removed: stop reckon-server, move the directory away, and repeat this "
+                          "command",
+                          dir, id);
 }
 
 static enum err wait_for_vote(struct console *console, uint64_t id, struct error *error)

@@ -486,12 +486,15 @@ static enum err read_token(struct setup *setup, struct error *error)
 
 /* If a service has already joined a cluster, check that the token is for that cluster. The service
  * would otherwise start and silently ignore the token. */
-static enum err check_cluster(const struct setup *setup, struct error *error)
+static enum err check_cluster(const struct setup *setup, bool is_server, struct error *error)
 {
     enum err err = setup->server.is_member
                        ? joining_check(setup->env, setup->token, setup->server.settings.data, error)
                        : ERR_OK;
 
+    if (err == ERR_OK && is_server && setup->server.is_member) {
+        err = join_wait_check_known(setup->server.settings.data, setup->token, error);
+    }
     return err == ERR_OK && setup->agent.is_member
                ? node_rejoin_check_cluster(&setup->agent, setup->token, error)
                : err;
@@ -508,7 +511,7 @@ static enum err join_cluster(struct setup *setup, bool is_server, struct error *
     if (err != ERR_OK) {
         return err;
     }
-    err = check_cluster(setup, error);
+    err = check_cluster(setup, is_server, error);
     return err == ERR_OK ? start(setup, is_server, error) : err;
 }
 

@@ -119,9 +119,14 @@ static enum err order_entries(struct redaction *redaction)
 enum err redaction_plan(struct redaction *redaction, struct error *error)
 {
     const struct bytes value = redaction->options.value;
-    enum err err = value.size > 0 ? value_set_add(&redaction->values, value)
-                                  : redaction_select(redaction, error);
+    enum err err;
 
+    /* An earlier call may have selected fewer values. */
+    buffer_clear(&redaction->sources);
+    free(redaction->cache);
+    redaction->cache = NULL;
+    err = value.size > 0 ? value_set_add(&redaction->values, value)
+                         : redaction_select(redaction, error);
     if (err == ERR_NOT_FOUND && redaction->values.values.count > 0) {
         *error = (struct error){0}; /* Only the backup has such versions. */
     } else if (err != ERR_OK) {

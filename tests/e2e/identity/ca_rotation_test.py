@@ -148,7 +148,14 @@ def cross_signed(cluster):
     listed = json.loads(cluster.run(1, "ca", "status", "--json").stdout)["dependents"]
     expect([one["name"] for one in listed] == ["away", "old", "secret"], listed)
     expect_refusal(cluster, "away", "default/old", "default/secret")
-    expect("can verify the API until" in cluster.rotate("--force"), "step 3 says what holds")
+    retired = https.unverified_context()
+    retired.load_cert_chain(cluster.save("retired.pem", admin + admin_key))
+    with retired.wrap_socket(socket.create_connection((cluster.ip(1), 6443), TIMEOUT_S)) as watch:
+        watch.sendall(b"GET /api/v1/secrets?watch=1 HTTP/1.1\r\nHost: a\r\n\r\n")
+        expect(watch.recv(12) == b"HTTP/1.1 200", "the old certificate works until step 3")
+        expect("can verify the API until" in cluster.rotate("--force"), "step 3 says what holds")
+        while watch.recv(65536):  # Times out unless the server closes it.
+            pass
     expect_copies(cluster, 1)
     cluster.start(2, "--join", cluster.run(1, "member", "add").stdout.strip())
     for number in 1, 2:

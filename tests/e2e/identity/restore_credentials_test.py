@@ -132,6 +132,10 @@ def server_ids(cluster):
     restore_backup(cluster, "--to", target)
     join(3)
     expect([cluster.status(number)["id"] for number in (1, 3)] == [1001, 1002], "new IDs")
+    former = https.unverified_context()
+    former.load_cert_chain(cluster.data(2) + "/pki/server.crt", cluster.data(2) + "/pki/server.key")
+    with https.Client(cluster.ip(1) + ":6443", former) as client:
+        expect(client.request("GET", "/api/v1/secrets")[0] == 401, "the API refuses server 2")
     for code in 1, 2:  # systemd restarts it after the first, but not after the second.
         cluster.try_start(2)
         expect(cluster.processes[2].wait(TIMEOUT_S) == code, "the former server is removed")

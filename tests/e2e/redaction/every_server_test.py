@@ -132,12 +132,31 @@ def two_at_once(group):
         expect(not any(has_value(group, number, value) for value in values), "no file has a value")
 
 
+def many_at_once(group):
+    """Each command erases the entry in which the others look for their values."""
+    group.begin(1)
+    pki = group.data(1) + "/pki/"
+    with group.connect() as client:
+        revision = client.ask("POST", MAPS, {"metadata": {"name": "app"}, "data": {
+            key: VALUE + key * 8 for key in "abcde"}})["metadata"]["resourceVersion"]
+        client.ask("DELETE", MAPS + "/app")
+    commands = [subprocess.Popen(
+        [group.reckon, "redact", "configmap/app", "--field", key, "--yes", "--timeout", "60",
+         "--server", group.address(1), "--cert", pki + "admin.crt", "--key", pki + "admin.key",
+         "--ca", pki + "ca.crt", "--encryption-keys", pki + "ca.key"]) for key in "abcde"]
+    expect([command.wait() for command in commands] == [0] * 5, "all succeed")
+    wait_for("the past is readable",
+             lambda: group.ask(1, "GET", f"/at/{revision}{MAPS}/app")[0] == 200)
+    past = group.ask(1, "GET", f"/at/{revision}{MAPS}/app")[1]
+    expect(past.count("RedactedByReckon") == 5 and not has_value(group, 1), past)
+
+
 def is_writing_output(pid):
     with open(f"/proc/{pid}/wchan", encoding="ascii") as file:
         return "pipe_write" in file.read()
 
 
-CASES = [trimmed_server, unwritable_queue, fetching_server, two_at_once]
+CASES = [trimmed_server, unwritable_queue, fetching_server, two_at_once, many_at_once]
 
 
 def main():

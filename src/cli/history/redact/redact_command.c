@@ -276,6 +276,43 @@ static enum err read_live(void *data, struct bytes key, struct object **out_obje
                          : err;
 }
 
+static enum err on_later_entry(void *data, const struct archive_entry *entry, struct error *error)
+{
+    const uint32_t kind =
+        entry->entry.type == ENTRY_COMMAND ? entry_header_kind(entry->entry.header) : 0;
+
+    (void)error;
+    *(bool *)data |= kind == COMMAND_PURGE || kind == COMMAND_REDACTION;
+    return ERR_OK;
+}
+
+/* An erasure during a search takes bodies away, and their replacements lie beyond its end. The
+ * search may then find nothing, so that the leader has no entry to refuse. */
+static enum err search(struct redacting *redacting,
+    enum err (*make_plan)(struct redaction *redaction, struct error *error))
+{
+    for (unsigned i = 0; i < CONFLICTS_MAX; i++) {
+        const enum err result = make_plan(&redacting->redaction, &redacting->error);
+        struct error failure = {0};
+        bool is_overtaken = false;
+        enum err err = console_entries_read(&redacting->console, redacting->log.log.last_index + 1,
+            0, false, on_later_entry, &is_overtaken, &failure);
+
+        if (err != ERR_OK && result == ERR_OK) {
+            return error_set(&redacting->error, err, "%s", failure.text);
+        }
+        if (err != ERR_OK || !is_overtaken) {
+            return result;
+        }
+        redacting->error = (struct error){0};
+        err = read_latest(redacting);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return error_set(&redacting->error, ERR_CONFLICT, "other redactions disturbed every search");
+}
+
 /* Plan for the same values on the log as it is now. */
 static enum err plan_again(struct redacting *redacting)
 {
@@ -283,7 +320,7 @@ static enum err plan_again(struct redacting *redacting)
 
     redacting->error = (struct error){0};
     err = read_latest(redacting);
-    return err == ERR_OK ? redaction_plan_again(&redacting->redaction, &redacting->error) : err;
+    return err == ERR_OK ? search(redacting, redaction_plan_again) : err;
 }
 
 /* After ERR_BUSY, let the server finish the earlier redaction, and plan again. */
@@ -336,7 +373,7 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
     options.has_replacements = level >= LEVEL_0_5;
     redaction_init(&redacting->redaction, &options);
     redact_backup_open(&redacting->backup, &redacting->redaction, &redacting->console);
-    return await_earlier(redacting, redaction_plan(&redacting->redaction, &redacting->error));
+    return await_earlier(redacting, search(redacting, redaction_plan));
 }
 
 /* -- Erasing ----------------------------------------------------------------------------------- */

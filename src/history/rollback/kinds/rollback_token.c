@@ -47,6 +47,9 @@ bool rollback_token_review(struct rollback_planner *planner, const struct rollba
     if (!text_is(GET_TEXT(secret, Secret.type), SECRET_OF_ACCOUNT)) {
         return true;
     }
+    if (subject->now != NULL) { /* A rotation may have retired the CA that it had. */
+        doc_path_set(tree, secret, "data ca.crt", doc_path_get(&subject->is, "data ca.crt"));
+    }
     if (is_issued_for(annotations, account) && !is_from_fork) {
         if (!doc_is_equal(tree_at(secret, "data.token"), tree_at(&subject->is, "data.token"))) {
             step->why = bytes_of_string("its old token becomes valid again");

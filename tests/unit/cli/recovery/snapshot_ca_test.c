@@ -81,7 +81,8 @@ TEST_WITH(the_source_of_the_snapshot_is_locked_out, setup, teardown)
     assert_int_equal(restore(2, "--backup-key", key), 0);
     memcpy(rig.servers[2].address, rig.servers[1].address, sizeof rig.servers[2].address);
     assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
-    assert_int_equal(reckon_rig_figure(&rig, 2, "id"), 1001);
+    assert_true(reckon_rig_figure(&rig, 2, "id") > 1000);
+    assert_int_equal(reckon_rig_figure(&rig, 2, "id") % 1000, 1);
     reckon_rig_wait(&rig, "server-1", "object", "list", "reckon.dev/revocations", DATA(1), NULL);
 }
 
