@@ -36,21 +36,24 @@ foreach(name setup join production checklist)
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
-function(drill_test name script)
+function(drill_test name script reckon)
     add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
-        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon> ${ARGN})
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${reckon} ${ARGN})
     set_tests_properties(docs/${name} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
 endfunction()
 
-drill_test(drill drill_test.py earliest new-address)
-drill_test(rotation rotation_test.py ca save ca ca-forced restore-point transfer)
+drill_test(drill drill_test.py $<TARGET_FILE:reckon> earliest new-address)
+if(RECKON_CHECK)
+    drill_test(rotation rotation_test.py ${PROJECT_SOURCE_DIR}/build/release/reckon
+        ca save ca ca-forced restore-point transfer)
+endif()
 if(RECKON_LONG)
     foreach(seed RANGE 2 5)
-        drill_test(drill-${seed} drill_test.py --seed ${seed}
+        drill_test(drill-${seed} drill_test.py $<TARGET_FILE:reckon> --seed ${seed}
             same-address new-address snapshot same-address)
     endforeach()
     foreach(seed RANGE 2 4)
-        drill_test(rotation-${seed} rotation_test.py --seed ${seed})
+        drill_test(rotation-${seed} rotation_test.py $<TARGET_FILE:reckon> --seed ${seed})
     endforeach()
 endif()

@@ -52,11 +52,13 @@ class Drill:
         self.servers = [network.add() for _ in range(3)]
         self.server = self.servers[0]  # Where the next command runs.
         self.points, self.server_ids, self.value = [], set(), ""
+        self.cas = []  # In the order of their creation.
         self.backed_up = []  # The points that the continuous backup has.
         self.is_pod_replaced = False  # The step has restored another pod than the running one.
         output = self.server.run("reckon init --disable-agent" + FLAGS)
         self.join_servers(output)
         self.adopt_new_ca()
+        self.cas += self.authorities.trusted
         self.kubeconfig = rotation_clients.Kubeconfig(network.add())
         self.kubeconfig.take(self.server, INSTALLED, self.authorities)
         node = network.add()
@@ -305,6 +307,7 @@ class Drill:
         self.node.expect_working(self.authorities)
 
     def check_pod(self):
+        self.cas += [ca for ca in self.authorities.trusted if ca not in self.cas]
         if self.is_pod_replaced:
             self.pod.await_start()
         wait_for("the pod's volume has the cluster's CAs",
@@ -312,7 +315,9 @@ class Drill:
         if not self.authorities.verifies_with(self.pod.bundle):
             assert not self.is_pod_replaced, "a new pod has started with the former CAs"
             self.pod.expect_locked_out()
-            wait_for("doctor lists the pod", lambda: self.doctor_names(self.pod.name))
+            # The manual says that doctor cannot tell who has only a CA of a discarded rotation.
+            if self.cas.index(self.pod.bundle[0]) < self.cas.index(self.authorities.newest):
+                wait_for("doctor lists the pod", lambda: self.doctor_names(self.pod.name))
             self.restart_pod()
         self.pod.expect_working(self.value)
 
