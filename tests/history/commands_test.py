@@ -201,6 +201,40 @@ def an_empty_revert_fails_if_the_change_stays(shell):
     shell.api.ask("DELETE", "/api/v1/nodes/cordoned")
 
 
+def a_new_hash_is_a_rename(shell):
+    def apply(suffix, word, flags=""):
+        text = "".join("route %s\n" % (word if line == 50 else line) for line in range(99))
+        maps = [manifest(stem + suffix, {"file": stem + text}) for stem in ("gen-", "gen-env-")]
+        secret = manifest("gen-" + suffix, {"key": base64.b64encode(
+            b"hunter" + word.encode()).decode()}, "Secret")
+        unused = manifest("unused-" + suffix, {"role": "admin-" + word})
+        job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "gen"}, "spec": {
+            "schedule": "@yearly", "jobTemplate": {"spec": {"template": {"spec": {
+                "restartPolicy": "Never",
+                "volumes": [{"name": "a", "secret": {"secretName": "gen-" + suffix}}],
+                "containers": [{"name": "a", "image": "a", "envFrom": [
+                    {"configMapRef": {"name": one["metadata"]["name"]}} for one in maps]}]}}}}}}
+        return shell.run("apply -f - -n default " + flags, stdin=json.dumps(
+            {"apiVersion": "v1", "kind": "List", "items": [*maps, secret, unused, job]})).stdout
+
+    def latest():
+        return revision_of(shell.api.get(MAPS + "/gen-" + new))
+
+    old, new, prune = "2b4c5d6f7g", "8h9k2m4t5b", "--prune --applyset gen"
+    apply(old, "slow", prune)
+    start = revision_of(shell.api.get(MAPS))
+    outputs = [apply(new, "fast", "--dry-run " + flags)
+               for flags in (prune + " -o markdown", "-o markdown", prune)]
+    assert "admin-fast" in outputs[0] and "renamed to" not in outputs[1]
+    apply(new, "fast", prune)
+    outputs += [shell.run(line).stdout for line in (f"show {latest()}", f"diff {start}..")]
+    for output in outputs:
+        assert len(re.findall(r"\+ *route fast\n", output)) == 2 and "route 10" not in output
+        assert "renamed from gen-env-" + old in output and "renamed from unused" not in output
+        assert re.search("secret/gen-%s.* renamed from gen-%s" % (new, old), output)
+        assert "hunter" not in output and "aHVudGVy" not in output
+
+
 def omitted_contents_are_named(shell):
     done = shell.run("apply -f - --dry-run", stdin=json.dumps(manifest("planned", {"a": "1"})))
     assert "contents of new objects are not shown" in done.stderr
@@ -440,7 +474,8 @@ def main():
                          reasons_are_recorded_and_redacted, times_are_local,
                          a_terminal_gets_a_pager_and_colour, proofs_take_revisions_and_edited_files,
                          purge_shows_and_erases_the_revision, incidents_start_with_a_list,
-                         a_purge_invents_no_changes, a_stopped_server_answers_too):
+                         a_purge_invents_no_changes, a_new_hash_is_a_rename,
+                         a_stopped_server_answers_too):
                 case(Shell(cluster, world.Api(cluster)))
         finally:
             cluster.abort()

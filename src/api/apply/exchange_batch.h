@@ -17,10 +17,13 @@
 
 #define BATCH_DOCUMENTS_MAX 10000u
 #define BATCH_TEXT_MAX (16u << 20)
+#define BATCH_PLACEHOLDER "e30=" /* For an encrypted value: "{}", which every Secret accepts. */
 
+struct doc;
 struct exchange;
 struct exchange_shared;
 struct exchange_sink;
+struct tree;
 
 /* Dispatcher functions with which each document is run as a child request. */
 struct exchange_batch_ops {
@@ -32,5 +35,9 @@ struct exchange_batch_ops {
 };
 
 void exchange_apply_batch(struct exchange *exchange, const struct exchange_batch_ops *ops);
+
+/* Add "contents", "renamed" and "renamedTo" to `changes`, which describe the steps of a dry run. */
+void exchange_batch_show_contents(
+    struct exchange *exchange, struct tree *tree, struct doc *changes);
 
 #endif

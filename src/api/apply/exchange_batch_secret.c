@@ -11,8 +11,6 @@
 #include "schema/field/field.h"
 #include "state/mirror.h"
 
-#define PLACEHOLDER "e30=" /* "{}", which every type of Secret accepts. */
-
 struct comparison {
     struct tree *tree;
     const struct doc *live;
@@ -38,7 +36,7 @@ static struct doc choose_value(struct comparison *comparison, struct bytes name,
 
     if (comparison->accepts_sops && is_encrypted(plain)) {
         comparison->has_encrypted = true;
-        return old != NULL ? *old : doc_text(PLACEHOLDER);
+        return old != NULL ? *old : doc_text(BATCH_PLACEHOLDER);
     }
     if (tree->err == ERR_OK) {
         tree->err = base64_encode(plain, &encoded);

@@ -2,6 +2,7 @@
 /* The responses to a rollback request. They name only objects that the user may get. */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/apply/exchange_batch.h"
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
 #include "api/mirror/exchange_mirror.h"
@@ -367,6 +368,9 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     }
     for (uint32_t i = 0; !is_predicted && i < plan->count; i++) {
         tree_append(&tree, &changes, exchange_rollback_show_step(exchange, &tree, &plan->steps[i]));
+    }
+    if (rollback->batch != NULL && exchange->is_dry_run) {
+        exchange_batch_show_contents(exchange, &tree, &changes);
     }
     if (rollback->batch != NULL) {
         result = tree_shallow(&tree, &rollback->more);

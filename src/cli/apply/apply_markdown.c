@@ -14,6 +14,7 @@ enum {
     TEXT_MAX = 1000,        /* Bytes of one message, or of one line of the diff. */
     BACKTICKS_MAX = 16,     /* Renderers limit the length of a code span's delimiter. */
     OBJECT_LINES_MAX = 200, /* So that one object does not displace the others. */
+    SHARE_MAX = 1500,       /* Bytes that are kept free for each later object. */
     /* No item begins after this. The rest is for that item, headings and counts. */
     CONTENT_MAX = APPLY_MARKDOWN_SIZE_MAX - 6 * TEXT_MAX
 };
@@ -116,11 +117,11 @@ static void put_list(struct comment *comment, const char *title, const struct do
 
 /* A comment has more readers than a Secret. Annotations can hold copies or checksums of its values,
  * and sizes help to guess them. */
-static struct doc hide_values(struct tree *tree, const struct doc *change)
+static struct doc hide_values(struct tree *tree, const struct doc *visible)
 {
-    struct doc result = tree_shallow(tree, change), fields = doc_array();
+    struct doc fields = doc_array();
 
-    FOR_EACH (field, tree_at(change, "fields")) {
+    FOR_EACH (field, visible) {
         struct doc hidden = doc_object();
 
         tree_set_some(tree, &hidden, "path", tree_text(field, "path"));
@@ -132,27 +133,57 @@ static struct doc hide_values(struct tree *tree, const struct doc *change)
         }
         tree_append(tree, &fields, hidden);
     }
-    tree_set(tree, &result, "fields", fields);
-    return result;
+    return fields;
 }
 
-/* Each line starts with a sign or four spaces, so none can close the code block. */
-static void put_change(struct comment *comment, const struct doc *change)
+/* An item for change_print_item() with only the fields to show. */
+static struct doc item_of(struct tree *tree, const struct doc *change)
 {
-    AUTO(buffer_deinit) struct buffer printed = {.size_max = MEMORY_MAX};
-    const struct bytes action = tree_text(change, "action");
+    const struct doc *contents = tree_at(change, "contents");
+    const struct doc *fields = contents != NULL ? contents : change_print_fields(change);
+    struct doc item = doc_object();
+
+    if (fields != NULL) {
+        tree_set(tree, &item, "fields",
+            text_is(tree_text(change, "kind"), "secret") ? hide_values(tree, fields) : *fields);
+    }
+    return item;
+}
+
+static void put_heading(struct comment *comment, const struct doc *change)
+{
     struct arena *arena = comment->tree.arena;
-    const struct doc shown = text_is(tree_text(change, "kind"), "secret")
-                                 ? hide_values(&comment->tree, change)
-                                 : *change;
-    struct bytes rest, line;
+    const struct bytes action = tree_text(change, "action");
+    const struct bytes rename = change_print_rename(change, arena);
 
     put(comment, "%s ",
         text_is(action, "create")   ? "+ create"
         : text_is(action, "delete") ? "- delete"
                                     : "! change");
-    put_start(comment, shown_text_make(arena, plan_print_name(change, arena), false), TEXT_MAX);
+    put_start(comment,
+        shown_text_make(arena,
+            text_format(arena, "%.*s%s%.*s", TEXT_OF(plan_print_name(change, arena)),
+                rename.size > 0 ? ", " : "", TEXT_OF(rename)),
+            false),
+        TEXT_MAX);
     put(comment, "\n");
+}
+
+/* Each line starts with a sign or four spaces, so none can close the code block. No line begins
+ * after the comment has reached `size_max`. Returns false if only the heading is shown. */
+static bool put_change(struct comment *comment, const struct doc *change, size_t size_max)
+{
+    AUTO(buffer_deinit) struct buffer printed = {.size_max = MEMORY_MAX};
+    const struct doc shown = item_of(&comment->tree, change);
+    struct bytes rest, line;
+
+    put_heading(comment, change);
+    if (tree_at(&shown, "fields") == NULL) {
+        return !text_is(tree_text(change, "action"), "create");
+    }
+    if (comment->out->size >= size_max) {
+        return tree_count(tree_at(&shown, "fields")) == 0;
+    }
     if (comment->tree.err == ERR_OK) {
         /* With one column, the old and the new value get a line each. */
         comment->tree.err =
@@ -165,7 +196,7 @@ static void put_change(struct comment *comment, const struct doc *change)
             text_begins(line, "    +") || text_begins(line, "    -") || text_begins(line, "     ");
         const size_t skipped = has_sign ? strlen("    +") : text_begins(line, "  ") ? 2 : 0;
 
-        if (count == OBJECT_LINES_MAX || is_full(comment)) {
+        if (count == OBJECT_LINES_MAX || comment->out->size >= size_max) {
             put(comment, "# The rest of this change is not shown.\n");
             break;
         }
@@ -173,13 +204,19 @@ static void put_change(struct comment *comment, const struct doc *change)
         put_start(comment, bytes_of(line.base + skipped, line.size - skipped), TEXT_MAX);
         put(comment, "\n");
     }
+    return true;
 }
 
 static void put_diff(struct comment *comment, const struct doc *changes)
 {
+    const size_t room = is_full(comment) ? 0 : CONTENT_MAX - comment->out->size;
+    uint32_t bare = 0;
+    size_t share;
+
     if (tree_count(changes) == 0) {
         return;
     }
+    share = room / changes->count < SHARE_MAX ? room / changes->count : SHARE_MAX;
     put(comment, "\n### Changes (%u)\n\n```diff\n", changes->count);
     FOR_EACH (change, changes) {
         if (is_full(comment)) {
@@ -187,7 +224,12 @@ static void put_diff(struct comment *comment, const struct doc *changes)
                 changes->count - (uint32_t)INDEX_OF(change));
             break;
         }
-        put_change(comment, change);
+        bare += !put_change(
+            comment, change, CONTENT_MAX - share * (changes->count - 1 - INDEX_OF(change)));
+    }
+    if (bare > 0) {
+        put(comment, "# The contents of %u listed object%s are not shown, to fit the size limit\n",
+            bare, bare == 1 ? "" : "s");
     }
     put(comment, "```\n");
 }

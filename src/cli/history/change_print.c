@@ -63,12 +63,30 @@ static struct bytes name_of(struct printer *printer, const struct doc *item)
                : name;
 }
 
+const struct doc *change_print_fields(const struct doc *item)
+{
+    if (tree_at(item, "renamedTo") != NULL) {
+        return NULL;
+    }
+    return tree_at(item, tree_at(item, "renamed") != NULL ? "renamed.fields" : "fields");
+}
+
+struct bytes change_print_rename(const struct doc *item, struct arena *arena)
+{
+    const struct bytes from = tree_text(tree_at(item, "renamed"), "from");
+    const struct bytes name = from.size > 0 ? from : tree_text(item, "renamedTo");
+
+    return name.size == 0 ? name
+                          : text_format(arena, "renamed %s %.*s", from.size > 0 ? "from" : "to",
+                                TEXT_OF(name));
+}
+
 /* The fields of `item`, with hunks where they are needed. */
 static struct doc fields_of(struct printer *printer, const struct doc *item)
 {
     struct doc fields = doc_array();
 
-    FOR_EACH (field, tree_at(item, "fields")) {
+    FOR_EACH (field, change_print_fields(item)) {
         tree_append(&printer->tree, &fields, tree_shallow(&printer->tree, field));
     }
     field_hunks_add(&printer->tree, &fields);
@@ -216,11 +234,12 @@ enum err change_print_item(
     AUTO(arena_deinit) struct arena arena = {.size_max = OUTPUT_MAX};
     struct printer printer = {.options = print, .tree.arena = &arena, .out = out};
     const struct doc fields = fields_of(&printer, item), *creator = tree_at(item, "who");
+    const struct bytes rename = change_print_rename(item, &arena);
     struct bytes author = {0};
 
     put_text(&printer, BOLD, name_of(&printer, item));
     put(&printer, " ");
-    put_text(&printer, NULL, tree_text(item, "change"));
+    put_text(&printer, NULL, rename.size > 0 ? rename : tree_text(item, "change"));
     put(&printer, "\n");
     if (tree_is_true(item, "erased")) {
         put(&printer, "  # A version was erased from the log, so fields may be missing.\n");
@@ -310,7 +329,9 @@ enum err change_print_stat(
         put_text(&printer, NULL,
             text_format(&arena, "%*s | %5u ", (int)(name.size > width ? width : width - name.size),
                 "", totals.added + totals.removed));
-        if (text_is(change, "changed")) {
+        if (tree_at(item, "renamedTo") != NULL) {
+            put(&printer, "renamed");
+        } else if (text_is(change, "changed") || tree_at(item, "renamed") != NULL) {
             put_bar(&printer, totals);
         } else {
             put_text(&printer, text_is(change, "created") ? GREEN : RED, change);

@@ -23,6 +23,12 @@ struct change_print {
     unsigned columns; /* 0: 80. */
 };
 
+/* The fields to show, or NULL. Of a rename, the new object has the differences. */
+const struct doc *change_print_fields(const struct doc *item);
+
+/* "renamed from NAME" or "renamed to NAME"; empty for other changes. */
+struct bytes change_print_rename(const struct doc *item, struct arena *arena);
+
 /* Append a heading and every field. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err change_print_item(
     const struct change_print *print, const struct doc *item, struct buffer *out);

@@ -8,6 +8,7 @@
 #include "history/query/field_authors.h"
 #include "history/query/query_deletion.h"
 #include "history/query/query_releases.h"
+#include "history/query/query_renames.h"
 #include "history/replay/authors/authorship.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
@@ -337,6 +338,8 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
     }
     if (comparison->diff->is_plan) {
         tree_set(comparison->tree, &answer, "from", doc_uint(comparison->diff->after));
+    } else if (err == ERR_OK && walk.after != 0) {
+        query_renames_mark(comparison->history_query, comparison->tree, walk.after, &items);
     }
     tree_set(comparison->tree, &answer, "items", items);
     *out_result = answer;

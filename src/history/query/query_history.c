@@ -8,6 +8,7 @@
 #include "history/query/change_search.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/erased_versions.h"
+#include "history/query/query_renames.h"
 #include "history/replay/authors/authorship.h"
 #include "state/object_peek.h"
 
@@ -197,6 +198,9 @@ enum err query_history_run(const struct history_query *history_query,
         return err;
     }
     (void)query_history_close_releases(&listing, 0);
+    if (history_query->flags & QUERY_WHOLE) {
+        query_renames_mark(history_query, &tree, 0, &listing.items);
+    }
     tree_set(&tree, &answer, "items", listing.items);
     if (listing.has_more) {
         tree_set(&tree, &answer, "more", doc_bool(true));

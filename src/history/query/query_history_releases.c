@@ -6,13 +6,16 @@
 #include "history/query/query_history_impl.h"
 
 #include "base/auto.h"
+#include "history/query/query_renames.h"
 #include "history/releases/release_summary.h"
+#include "schema/field/field.h"
 
 struct release_row {
     const struct release *release;
     struct release_summary summary;
-    uint32_t position; /* In the items. */
-    bool is_skipped;   /* An earlier page has it. */
+    struct doc deferred; /* Changes that may be parts of renames, and are not in the summary yet. */
+    uint32_t position;   /* In the items. */
+    bool is_skipped;     /* An earlier page has it. */
     struct release_row *next;
 };
 
@@ -55,8 +58,10 @@ static enum err is_on_earlier_page(
 static enum err add_row(struct history_listing *listing, const struct past_change *change,
     const struct release *release, struct release_row **out_row)
 {
-    struct release_row row = {
-        .release = release, .position = listing->items.count, .next = listing->rows};
+    struct release_row row = {.release = release,
+        .deferred = doc_array(),
+        .position = listing->items.count,
+        .next = listing->rows};
     struct tree *tree = listing->tree;
     struct doc item = doc_object();
     const enum err err = is_on_earlier_page(listing, release, &row.is_skipped);
@@ -107,9 +112,26 @@ enum err query_history_add_to_release(struct history_listing *listing,
     if (err != ERR_OK || row == NULL || item.type == DOC_NULL) {
         return err;
     }
+    if (membership.role != RELEASE_HOOK && query_renames_may_involve(&work, &item)) {
+        err = doc_copy(&item, listing->tree->arena, &item);
+        tree_append(listing->tree, &row->deferred, item);
+        return err != ERR_OK ? err : listing->tree->err;
+    }
     release_summary_add(
         &row->summary, listing->tree, &work, &item, membership.role == RELEASE_HOOK);
     return work.err != ERR_OK ? work.err : listing->tree->err;
+}
+
+static void add_deferred(struct history_listing *listing, struct release_row *row)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = listing->scratch.size_max};
+    struct tree work = {.arena = &scratch}, *tree = listing->tree;
+
+    query_renames_mark(listing->history_query, tree, 0, &row->deferred);
+    FOR_EACH (item, &row->deferred) {
+        release_summary_add(&row->summary, tree, &work, item, false);
+    }
+    tree->err = tree->err != ERR_OK ? tree->err : work.err;
 }
 
 bool query_history_close_releases(struct history_listing *listing, uint64_t revision)
@@ -127,6 +149,7 @@ bool query_history_close_releases(struct history_listing *listing, uint64_t revi
         }
         *link = row->next;
         if (!row->is_skipped && tree->err == ERR_OK) {
+            add_deferred(listing, row);
             description = query_releases_describe(listing->history_query, tree, row->release);
             tree_set(tree, &description, "summary", release_summary_finish(&row->summary, tree));
             tree_set(tree, &listing->items.elements[row->position], "release", description);

@@ -147,9 +147,13 @@ static bool is_new(struct release_summary *summary, struct tree *tree, struct by
 void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,
     const struct doc *item, bool is_hook)
 {
-    const struct doc *object = tree_at(item, "object"), *fields = tree_at(item, "fields");
+    const struct doc *object = tree_at(item, "object"), *renamed = tree_at(item, "renamed");
+    const struct doc *fields = tree_at(renamed != NULL ? renamed : item, "fields");
     const struct bytes change = tree_text(item, "change"), none = {0};
 
+    if (tree_at(item, "renamedTo") != NULL) {
+        return;
+    }
     if (is_new(summary, tree,
             text_format(work->arena, "%.*s/%.*s/%.*s", TEXT_OF(tree_text(object, "type")),
                 TEXT_OF(tree_text(object, "namespace")), TEXT_OF(tree_text(object, "name"))))) {
@@ -158,7 +162,10 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
     if (is_hook) {
         return;
     }
-    if (text_is(change, "created") || text_is(change, "deleted")) {
+    if (renamed != NULL && tree_count(fields) == 0) {
+        add(summary, tree, RELEASE_SUMMARY_METADATA, object, bytes_of_string("renamed"));
+    }
+    if ((renamed == NULL && text_is(change, "created")) || text_is(change, "deleted")) {
         add(summary, tree,
             text_is(change, "created") ? RELEASE_SUMMARY_CREATED : RELEASE_SUMMARY_DELETED, object,
             none);
@@ -168,7 +175,9 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
         struct diff_field field;
 
         if (diff_read_field(&fields->elements[i - 1], &field)) {
-            const enum release_summary_part part = part_of(field.path);
+            const enum release_summary_part part =
+                tree_is_true(&fields->elements[i - 1], "followsRename") ? RELEASE_SUMMARY_CHECKSUMS
+                                                                        : part_of(field.path);
 
             add(summary, tree, part, object,
                 has_room(summary, part) ? describe_field(work, part, field) : none);

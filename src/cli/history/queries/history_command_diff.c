@@ -84,6 +84,17 @@ static void write_shared_field(struct rows *rows, const struct doc *field)
     rows->writing->is_shortened = true;
 }
 
+static void write_rename(struct rows *rows, const struct doc *item, struct bytes text)
+{
+    const struct doc *fields = change_print_fields(item);
+
+    if (tree_count(fields) > 0) {
+        text = text_format(rows->writing->tree.arena, "%.*s; %.*s", TEXT_OF(text),
+            TEXT_OF(history_command_fields(rows->writing, fields, DIFF_LIST, FIELDS_MAX)));
+    }
+    add_row(rows, text, tree_at(item, "who"));
+}
+
 /* Write a row for each revision that contributed to an object's diff. */
 static void write_item(struct history_printer *writing, const struct doc *item)
 {
@@ -93,7 +104,12 @@ static void write_item(struct history_printer *writing, const struct doc *item)
         .name = text_format(tree->arena, "%s %.*s", sign_of(item),
             TEXT_OF(history_command_name(writing, tree_at(item, "object"))))};
     struct doc own = doc_array(), shared = doc_array(), groups = doc_object();
+    const struct bytes rename = change_print_rename(item, tree->arena);
 
+    if (rename.size > 0) {
+        write_rename(&rows, item, rename);
+        return;
+    }
     FOR_EACH (field, tree_at(item, "fields")) {
         writing->is_shortened |= tree_is_true(field, "moreAuthors");
         if (tree_at(field, "hunks.0.authors") != NULL) {

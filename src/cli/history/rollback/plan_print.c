@@ -45,11 +45,12 @@ static struct diff_summary summarize(const struct plan_print *print, const struc
     struct tree tree = {.arena = print->arena};
     struct diff diff;
 
-    diff_read(&tree, tree_at(change, "fields"), &diff);
+    diff_read(&tree, change_print_fields(change), &diff);
     diff_put_metadata_last(&tree, &diff);
     if (diff.count == 0) {
         summary.text = tree_text(change, "words");
-    } else if (!print->has_all_fields || diff.count == 1 || diff.count > FIELDS_MAX) {
+    } else if (!print->has_all_fields || diff.count == 1 || tree_at(change, "renamed") != NULL ||
+               diff.count > FIELDS_MAX) {
         summary = diff_summarize(&tree, &diff, DIFF_LIST, FIELDS_MAX);
     } else {
         for (uint32_t i = 0; i < diff.count; i++) {
@@ -69,7 +70,7 @@ static struct diff_summary summarize(const struct plan_print *print, const struc
 static struct bytes describe_change(const struct plan_print *print, const struct doc *change)
 {
     struct bytes summary = summarize(print, change).text;
-    struct bytes why = tree_text(change, "why");
+    struct bytes why = tree_text(change, "why"), rename = change_print_rename(change, print->arena);
     struct bytes text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(summary),
         summary.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
 
@@ -77,6 +78,10 @@ static struct bytes describe_change(const struct plan_print *print, const struct
         text = print->is_forward ? why
                                  : text_format(print->arena, "created since%s%.*s",
                                        why.size > 0 ? "; " : "", TEXT_OF(why));
+    }
+    if (rename.size > 0) {
+        text = text_format(
+            print->arena, "%.*s%s%.*s", TEXT_OF(rename), text.size > 0 ? "; " : "", TEXT_OF(text));
     }
     if (text.size == 0 && text_is(tree_text(change, "action"), "change")) {
         text = bytes_of_string("only the field managers");
@@ -232,7 +237,7 @@ static void note_new_objects(const struct doc *answer)
     FOR_EACH (change, tree_at(answer, "changes")) {
         const struct bytes action = tree_text(change, "action");
 
-        creates |= text_is(action, "create");
+        creates |= text_is(action, "create") && tree_at(change, "renamed") == NULL;
         recreates |= text_is(action, "undelete") && tree_at(change, "fields") == NULL;
     }
     if (creates) {

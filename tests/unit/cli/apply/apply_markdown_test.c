@@ -47,6 +47,24 @@ TEST(text_cannot_leave_its_code_span_or_block)
     assert_string_equal(strstr(text, "\n```\n"), "\n```\n");
 }
 
+TEST(large_new_objects_leave_room_for_the_last_one)
+{
+    struct tree tree = {.arena = yaml_doc_arena()};
+    const struct doc *large = yaml_doc("{action: create, name: a, contents: [&f {path: p, after: "
+                                       "'%0900d'}, *f, *f, *f, *f, *f, *f, *f, *f, *f]}",
+        0);
+    struct doc answer = doc_object(), changes = doc_array();
+
+    for (int i = 0; i < 30; i++) {
+        tree_append(&tree, &changes, *large);
+    }
+    tree_append(&tree, &changes, *yaml_doc("{action: create, name: old-server}"));
+    tree_append(&tree, &changes,
+        *yaml_doc("{action: create, name: b, contents: [{path: role, after: cluster-admin}]}"));
+    tree_set(&tree, &answer, "changes", changes);
+    yaml_doc_assert_text(comment_of(&answer), "cluster-admin\n# The contents of ");
+}
+
 TEST(a_large_result_fits_and_counts_what_is_left_out)
 {
     static const char *const lists[] = {

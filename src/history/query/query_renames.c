@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query_renames.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/diff/field_hunks.h"
+#include "history/diff/renames.h"
+#include "history/query/erased_versions.h"
+#include "history/query/query_deletion.h"
+#include "schema/field/field.h"
+
+enum { SCRATCH_MAX = 256 << 20 };
+
+struct version {
+    const struct history_query *query;
+    struct object *object; /* A reference; NULL: unknown, erased or hidden. */
+};
+
+static void version_deinit(struct version *version)
+{
+    if (version->object != NULL) {
+        object_unref(version->object);
+    }
+}
+
+static enum err on_version(void *data, const struct past_change *change)
+{
+    struct version *version = data;
+
+    if (query_is_visible(version->query, change) && !change->is_redacted &&
+        !erased_versions_include(change->before, change->after)) {
+        version->object =
+            object_ref(change->after == NULL || query_deletion_begins(change) ? change->before
+                                                                              : change->after);
+    }
+    return ERR_CANCELED;
+}
+
+/* Read the last version, up to `revision`, of the object `name` beside `object`. */
+static enum err read_version(
+    struct version *version, const struct doc *object, struct bytes name, uint64_t revision)
+{
+    const struct object_key key = {.resource = tree_text(object, "resource"),
+        .namespace = tree_text(object, "namespace"),
+        .name = name};
+    struct past_walk walk = {
+        .to = revision, .is_newest_first = true, .on_change = on_version, .data = version};
+    struct object_key_bytes encoded;
+    enum err err;
+
+    if (object_key_encode(&key, &encoded) != ERR_OK) {
+        return ERR_OK;
+    }
+    walk.scope.key = object_key_bytes_of(&encoded);
+    err = past_changes(version->query->log, &walk);
+    return err == ERR_CANCELED || err == ERR_GONE ? ERR_OK : err;
+}
+
+static int64_t revision_of(const struct doc *part)
+{
+    return tree_int(tree_at(part, "who"), "revision");
+}
+
+/* In a diff, a new object may have been edited since. Its comparison would hide that. */
+static bool is_as_created(const struct doc *item)
+{
+    FOR_EACH (field, tree_at(item, "fields")) {
+        if (tree_at(field, "hunks.0.authors") != NULL ||
+            (revision_of(field) != 0 && revision_of(field) != revision_of(item))) {
+            return false;
+        }
+    }
+    return revision_of(item) != 0;
+}
+
+static enum err describe(const struct history_query *query, struct tree *tree, uint64_t start,
+    struct rename *rename, struct doc *item)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    AUTO(version_deinit) struct version old = {query};
+    AUTO(version_deinit) struct version new = {query};
+    const uint64_t created = (uint64_t)revision_of(item);
+    const struct doc *object = tree_at(item, "object");
+    struct tree work = {.arena = &scratch};
+    struct doc result = doc_object(), renamed;
+    struct diff diff;
+    enum err err = read_version(&old, object, rename->from, start != 0 ? start : created);
+
+    if (err == ERR_OK && old.object != NULL) {
+        err = read_version(&new, object, rename->to, created);
+    }
+    if (err != ERR_OK || new.object == NULL) {
+        return err;
+    }
+    err = query_compare(query, &work, old.object, new.object, 0, &diff);
+    if (err != ERR_OK) {
+        return err;
+    }
+    diff_put_metadata_last(&work, &diff);
+    renames_describe(&work, rename, &diff, &result);
+    if (rename->is_shown && (query->flags & QUERY_HUNKS)) {
+        field_hunks_add(&work, tree_member(tree_member(&result, "renamed"), "fields"));
+    }
+    if (work.err != ERR_OK || !rename->is_shown) {
+        return work.err;
+    }
+    err = doc_copy(tree_at(&result, "renamed"), tree->arena, &renamed);
+    if (err == ERR_OK) {
+        tree_set(tree, item, "renamed", renamed);
+    }
+    return err != ERR_OK ? err : tree->err;
+}
+
+static struct bytes scope_of(struct tree *work, uint64_t start, const struct doc *item)
+{
+    const struct bytes namespace = tree_text(tree_at(item, "object"), "namespace");
+    const struct doc *who = tree_at(item, "who");
+    struct bytes group = tree_text(tree_at(who, "release"), "id");
+
+    if (start != 0) {
+        return namespace;
+    }
+    if (group.size == 0 && tree_text(who, "session").size > 0) {
+        group = text_format(work->arena, "%.*s %.*s", TEXT_OF(tree_text(who, "session")),
+            TEXT_OF(tree_text(who, "user")));
+    }
+    return text_format(work->arena, "%.*s %lld %.*s", TEXT_OF(namespace),
+        group.size > 0 ? 0 : (long long)tree_int(who, "entry"), TEXT_OF(group));
+}
+
+static bool is_change(const struct doc *item, const char *change)
+{
+    return text_is(tree_text(item, "change"), change);
+}
+
+bool query_renames_may_involve(struct tree *work, const struct doc *item)
+{
+    struct renames renames = {0};
+
+    if (!is_change(item, "changed")) {
+        return renames_is_generated(tree_at(item, "object"));
+    }
+    renames_add(&renames, work, bytes_of_string(""), tree_at(item, "fields"));
+    return renames.count > 0;
+}
+
+void query_renames_mark(
+    const struct history_query *query, struct tree *tree, uint64_t start, struct doc *items)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    struct tree work = {.arena = &scratch};
+    struct renames renames = {0};
+
+    FOR_EACH (item, items) {
+        if (is_change(item, "changed")) {
+            renames_add(&renames, &work, scope_of(&work, start, item), tree_at(item, "fields"));
+        }
+    }
+    tree->err = tree->err != ERR_OK ? tree->err : work.err;
+    for (uint32_t i = 0; renames.count > 0 && tree->err == ERR_OK && i < items->count; i++) {
+        struct doc *item = &items->elements[i];
+        struct rename *rename =
+            is_change(item, "created") && is_as_created(item)
+                ? renames_find(&renames, scope_of(&work, start, item), tree_at(item, "object"))
+                : NULL;
+
+        if (rename != NULL) {
+            tree->err = describe(query, tree, start, rename, item);
+        }
+    }
+    for (uint32_t i = 0; renames.count > 0 && i < items->count; i++) {
+        struct doc *item = &items->elements[i];
+        const struct bytes scope = scope_of(&work, start, item);
+
+        if (is_change(item, "deleted")) {
+            renames_mark_deletion(&renames, tree, scope, tree_at(item, "object"), item);
+        } else if (is_change(item, "changed")) {
+            renames_mark_fields(&renames, tree, scope, tree_member(item, "fields"));
+        }
+    }
+}
