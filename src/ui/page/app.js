@@ -6,11 +6,12 @@ import { show as changes } from "./changes.js";
 import { show as cluster } from "./past_cluster.js";
 import { show as health } from "./health.js";
 import { show as object } from "./object.js";
+import { show as release } from "./release.js";
 import { showSession, showSignIn } from "./session.js";
 import { timeZone } from "./format.js";
 import { read } from "./router.js";
 
-const views = { health, changes, cluster, object };
+const views = { health, changes, cluster, object, release };
 const place = document.getElementById("view");
 let shown;
 

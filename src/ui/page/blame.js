@@ -7,8 +7,8 @@ import { linesOf } from "./field_diff.js";
 import { drawOmissions, omissionsOf } from "./omissions.js";
 import { List, columns } from "./virtual_list.js";
 import { fill } from "./placeholders.js";
-import { actorCell, time, value } from "./format.js";
-import { address } from "./router.js";
+import { actorCell, releaseLink, time, value } from "./format.js";
+import { address, read } from "./router.js";
 
 // A row for the field, or for each of its lines. Only the first line of a run shows the reason.
 function rowsOf(field) {
@@ -23,7 +23,7 @@ function draw({ path, line, text, who, isRepeat }) {
     h("span", { class: "path", title: path }, path),
     h("span", { class: "value", title: text }, line && h("span", { class: "number" }, line), text),
     actorCell(who),
-    h("span", { class: "reason", title: who.reason }, !isRepeat && who.reason),
+    h("span", { class: "reason", title: who.reason }, !isRepeat && [releaseLink(who.release, read().namespace), who.release && who.reason && " ", who.reason]),
     h("span", { class: "time" }, who.time ? time(who.time) : ""),
     h("span", { class: "revision" }, who.before ? `before ${who.before}` : who.revision),
   ];

@@ -5,7 +5,7 @@ import { ask, record } from "./api.js";
 import { h, put, s } from "./dom.js";
 import { drawOmissions } from "./omissions.js";
 import { fill } from "./placeholders.js";
-import { actor, nameOf, sentence, time } from "./format.js";
+import { actor, nameOf, releaseLink, sentence, time } from "./format.js";
 import { address } from "./router.js";
 
 const HEIGHT = 76;
@@ -73,6 +73,7 @@ export function why(place, { type, name, namespace, revision }, signal) {
     const question = { type, name, namespace, to: revision, hunks: "true", all: all.checked ? "true" : undefined };
     return fill(picture, ask(record("why", question), { signal }), ({ steps, more }) => [
       more && drawOmissions([`Only the newest ${steps.length} steps are shown. Open the first one, and follow its causes from there.`]),
+      steps.filter(({ who }) => who.release).slice(-1).map(({ who }) => h("p", {}, "Release ", releaseLink(who.release, namespace))),
       draw(steps),
     ], read);
   }

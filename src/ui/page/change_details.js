@@ -6,10 +6,10 @@ import { openBack } from "./rollback_dialog.js";
 import { summarizeGroup } from "./change_groups.js";
 import { h } from "./dom.js";
 import { fieldTable } from "./field_diff.js";
-import { actor, actorCell, authorSource, briefSentence, count, factTable, fullTime, nameOf, objectCell, time } from "./format.js";
+import { actor, actorCell, authorSource, briefSentence, count, factTable, fullTime, nameOf, objectCell, releaseLink, time } from "./format.js";
 import { inPages } from "./omissions.js";
 import { fill } from "./placeholders.js";
-import { address } from "./router.js";
+import { address, read as readRoute } from "./router.js";
 
 const CHANGES_PAGE = 200;
 const UNFOLDED_MAX = 5; // With more changes, a command starts as a summary.
@@ -26,8 +26,9 @@ export function changeList(changes, open) {
       h("span", { class: "what" }, briefSentence(item)))));
 }
 
-function facts(who) {
+function facts(who, namespace) {
   return factTable([
+    ["Release", releaseLink(who.release, namespace)],
     ["When", fullTime(who.time)], ["User", actor(who)], ["Impersonated by", who.impersonator], ["Known from", authorSource(who)],
     ["Session name", who.sessionName], ["Possibly", who.candidates?.join(" or ")],
     ["From", who.address], ["Client", who.reactor ? undefined : who.with],
@@ -97,13 +98,16 @@ function drawSize({ change, fields }) {
 }
 
 // A line of a command's summary. Its diff is drawn when it is first opened.
-function drawMember(item, open) {
+function drawMember(change, open) {
+  const item = change.renamed ? { ...change, fields: change.renamed.fields } : change;
   const element = h("details", { class: "member-diff", open },
-    h("summary", {}, objectCell(item.object), item.who.redacted && " (redacted)", h("span", { class: "byline" }, drawSize(item))));
+    h("summary", {}, objectCell(item.object), item.renamed && ` renamed from ${item.renamed.from}`, item.who.redacted && " (redacted)", h("span", { class: "byline" }, drawSize(item))));
 
   element.addEventListener("toggle", () => element.append(h("div", {}, drawDiff(item))), { once: true });
   return element;
 }
+
+export const drawMembers = (changes, open) => h("div", {}, inPages(changes, CHANGES_PAGE, "change", (item) => drawMember(item, open)));
 
 // `changes` are those of one command, newest first.
 export function groupDetails(changes, close) {
@@ -112,10 +116,10 @@ export function groupDetails(changes, close) {
 
   return [
     panelHeader(count(changes.length, "change"), close),
-    facts({ ...who, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }),
+    facts({ ...who, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }, readRoute().namespace),
     sessionLink(who),
     h("h3", {}, summarizeGroup(changes)),
-    h("div", {}, inPages(changes, CHANGES_PAGE, "change", (item) => drawMember(item, changes.length <= UNFOLDED_MAX))),
+    drawMembers(changes, changes.length <= UNFOLDED_MAX),
   ];
 }
 
@@ -130,7 +134,7 @@ export function details(item, close) {
       h("a", { href: view("versions") }, "Versions"), h("a", { href: view("why") }, "Why"),
       h("a", { href: address("cluster", { at: who.revision }) }, "Cluster at this revision"),
       h("button", { type: "button", onclick: () => undo(item) }, isDeletion(item) ? "Undelete…" : "Roll back…")),
-    facts(who),
+    facts(who, readRoute().namespace),
     sessionLink(who),
     h("h3", {}, "Diff"),
     drawDiff(item),

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Groups the changes of one command, such as an apply or a rollback, into one row of a list.
+// Groups the changes of one command, such as a release or a rollback, into one row of a list.
 
 import { count } from "./format.js";
 
 // kubectl sends a request for each object, all with one session ID. The client chooses that ID, so
 // the key includes the user: nobody can hide a change in the row of somebody else.
-export const commandOf = ({ who: { user, impersonator, session, entry, reason } }) => JSON.stringify([user, impersonator, reason, session ?? entry]);
+export const commandOf = ({ who: { user, impersonator, session, entry, reason, release } }) =>
+  JSON.stringify([user, impersonator, reason, release?.id ?? session ?? entry]);
 
 // Returns a row {key, changes} for each command, in the place of its newest change. If the command
 // made several changes and isOpen(key), a row with `isMember` follows for each.

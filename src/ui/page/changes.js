@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of changes with their authors, newest first.
 
+import { ask, record } from "./api.js";
 import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
 import { h, put } from "./dom.js";
 import { List, columns } from "./virtual_list.js";
@@ -10,7 +11,7 @@ import { commandOf, groupRows, namespacesOf, summarizeGroup } from "./change_gro
 import { automaticBox, drawOmissions } from "./omissions.js";
 import { empty, failed } from "./placeholders.js";
 import { actor, actorCell, briefSentence, count, intent, nameOf, objectCell, sentence, time } from "./format.js";
-import { change } from "./router.js";
+import { change, read } from "./router.js";
 import { TIME_EXAMPLES, describeWhen, pinWhen } from "./time_input.js";
 
 const TYPING_MS = 200;
@@ -39,15 +40,38 @@ const FILTERS = [
   { name: "user", label: "User", of: (item) => actor(item.who) },
 ];
 
+const summaries = new Map(); // The descriptions of releases that have ended, or are being read.
+
+// A page of changes may have only a part of a release, so the server summarizes it.
+function drawReleaseSummary({ id }) {
+  const place = h("span", {});
+
+  if (!summaries.has(id)) {
+    summaries.set(id, ask(record("history", { release: id, namespace: read().namespace, limit: 1 })));
+  }
+  summaries.get(id).then(({ release: { result, summary } }) => {
+    put(place, result !== "succeeded" && h("b", { class: "removed" }, `${result}: `), summary.text);
+    if (result === "pending") {
+      summaries.delete(id);
+    }
+  }, (error) => {
+    summaries.delete(id);
+    put(place, error.message);
+  });
+  return place;
+}
+
 // The columns "Object" and "Change" of a command that made several changes.
 function drawGroup(changes, isOpen) {
+  const { release } = changes[0].who;
+  const isTool = release && !release.id.startsWith("apply:");
   const names = changes.slice(0, NAMES_SHOWN).map(({ object }) => nameOf(object)).join(", ");
 
   return [
     h("span", { class: "object" }, h("span", { role: "img", "aria-label": isOpen ? "Expanded" : "Collapsed" }, isOpen ? "▾ " : "▸ "),
-      h("b", {}, count(changes.length, "change")), h("span", { class: "quiet" }, " ", namespacesOf(changes))),
-    h("span", { class: "what" }, intent(changes[0].who), summarizeGroup(changes),
-      h("span", { class: "quiet" }, `: ${names}`, changes.length > NAMES_SHOWN && ` and ${changes.length - NAMES_SHOWN} more`)),
+      h("b", {}, isTool ? release.title : count(changes.length, "change")), h("span", { class: "quiet" }, " ", namespacesOf(changes))),
+    h("span", { class: "what" }, intent(changes[0].who), isTool ? drawReleaseSummary(release) : [summarizeGroup(changes),
+      h("span", { class: "quiet" }, `: ${names}`, changes.length > NAMES_SHOWN && ` and ${changes.length - NAMES_SHOWN} more`)]),
   ];
 }
 
@@ -78,7 +102,7 @@ function describeRange({ from, to }) {
 function textOf(item) {
   const { who, object, fields = [] } = item;
 
-  return [nameOf(object), object.namespace, who.user, who.reactor, who.with, who.reason, who.session,
+  return [nameOf(object), object.namespace, who.user, who.reactor, who.with, who.reason, who.session, who.release?.title,
     item.change, who.revision, ...fields.map(({ path, before, after }) => JSON.stringify([path, before, after]))].join(" ").toLowerCase();
 }
 

@@ -34,17 +34,43 @@ function rowsOf({ beforeLine, beforeCount, afterLine, afterCount, section = "", 
     const side = SIDES[line[0]];
 
     if (side) {
-      rows.push({ side, text: line.slice(1), who: starts.get(`${side} ${next[side]}`) });
+      rows.push({ side, text: line.slice(1), number: next[side === "before" ? side : "after"], who: starts.get(`${side} ${next[side]}`) });
       next.before += Number(side !== "after");
       next.after += Number(side !== "before");
     } else {
       rows.push({ side: "hunk", text: line }); // "\ No newline at end of file"
     }
   }
+  return markEdits(rows);
+}
+
+// Where one line replaces another, `edit` is the range of each that has the words that differ.
+function markEdits(rows) {
+  rows.forEach((old, at) => {
+    const now = rows[at + 1];
+
+    if (old.side !== "before" || now?.side !== "after" || rows[at - 1].side === "before" || rows[at + 2]?.side === "after") {
+      return;
+    }
+    const [a, b] = [old, now].map(({ text }) => text.match(/\w+|\W/gu) ?? []);
+    const shared = Math.min(a.length, b.length);
+    let [head, tail] = [0, 0];
+
+    while (head < shared && a[head] === b[head]) {
+      head++;
+    }
+    while (head + tail < shared && a.at(-1 - tail) === b.at(-1 - tail)) {
+      tail++;
+    }
+    [old.edit, now.edit] = [a, b].map((words) => [head, words.length - tail].map((end) => words.slice(0, end).join("").length));
+  });
   return rows;
 }
 
-const drawRow = ({ side, text, who }) => h("dd", { class: side }, text, who && byline(who));
+const drawText = (text, [from, to]) => h("span", {}, text.slice(0, from), h("mark", {}, text.slice(from, to)), text.slice(to));
+
+const drawRow = ({ side, text, number, edit, who }) =>
+  h("dd", { class: side, "data-line": number }, edit ? drawText(text, edit) : text, who && byline(who));
 
 // Huge plans and servers before 0.8.0 have no hunks, so a value may be a whole file.
 function drawValues(field) {

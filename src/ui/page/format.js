@@ -2,6 +2,7 @@
 // Formats times, authors, values and changes for display.
 
 import { h, put } from "./dom.js";
+import { address } from "./router.js";
 
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 // Strings that need quotes: YAML would parse them differently, or they end in white space.
@@ -60,6 +61,7 @@ const AUTHOR_SOURCES = { audit: "Audit event", fieldManager: "Field manager", no
 export const authorSource = (who) => AUTHOR_SOURCES[who.authorSource];
 
 // The author for a narrow column. Service accounts lose their common prefix: name, then namespace.
+// So does a name that repeats its namespace, as all of Argo CD's do.
 export function actorCell(who) {
   const [, namespace, name] = ACCOUNT.exec(actor(who)) ?? [];
   const rule = who.webhook ?? who.policy;
@@ -68,9 +70,13 @@ export function actorCell(who) {
     return h("span", { class: "who", title: `in a write by ${actor(who)}` }, rule,
       h("span", { class: "quiet" }, who.webhook ? " webhook" : " policy"));
   }
-  return h("span", { class: "who", title: actor(who) }, name ?? actor(who),
+  return h("span", { class: "who", title: actor(who) },
+    namespace && name.startsWith(`${namespace}-`) ? name.slice(namespace.length + 1) : name ?? actor(who),
     namespace && h("span", { class: "quiet" }, ` ${namespace}`));
 }
+
+// A link to the page of a release, which may be undefined. Roles count in the given namespace.
+export const releaseLink = (release, namespace) => release && h("a", { href: address("release", { id: release.id, namespace }) }, release.title);
 
 // Formats a name such as "deployment/web".
 export const nameOf = (object) => `${object.type}/${object.name}`;

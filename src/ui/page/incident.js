@@ -6,7 +6,7 @@ import { drawPlan, openBack } from "./rollback_dialog.js";
 import { changeList, drawDiff, panelHeader } from "./change_details.js";
 import { h, put } from "./dom.js";
 import { fill } from "./placeholders.js";
-import { actor, age, authorSource, briefSentence, capitalize, copyable, count, duration, factTable, nameOf, objectCell, time } from "./format.js";
+import { actor, age, authorSource, briefSentence, capitalize, copyable, count, duration, factTable, nameOf, objectCell, releaseLink, time } from "./format.js";
 import { address } from "./router.js";
 
 const SYMPTOMS = {
@@ -86,6 +86,16 @@ function drawRelease({ tool, who, objects, count: total = objects.length, undo }
   ];
 }
 
+// The tool's own way back, which keeps its records true.
+function drawFix({ name, record, fix, noFix }, namespace) {
+  return [
+    h("h3", {}, "Release ", record?.id ? releaseLink({ id: record.id, title: name }, namespace) : name),
+    fix && [copyable(fix.command), fix.then && [h("p", {}, "Afterwards, run:"), copyable(fix.then)],
+      fix.note && h("p", { class: "quiet" }, capitalize(fix.note))],
+    noFix && h("p", {}, capitalize(noFix), "."),
+  ];
+}
+
 function drawMembers(members, open) {
   return h("div", { class: "items members" }, members.map((incident) => h("button", { type: "button", onclick: () => open({ incident }) },
     objectCell(incident.workload), h("span", { class: `condition ${incident.end ? "good" : "bad"}` }, symptomOf(incident)))));
@@ -133,6 +143,7 @@ export function incidentPanel(incident, members, lane, actions, signal) {
       : members[0].id !== incident.id && h("p", {}, "The outage began in ",
         h("button", { type: "button", class: "link", onclick: () => actions.open({ incident: members[0] }) }, objectCell(members[0].workload)), "."),
     h("p", {}, capitalize(explanation), "."),
+    release?.name && drawFix(release, workload.namespace),
     cause && drawCause(cause),
     changes("It led to", [...cause?.ledTo ?? []].reverse()),
     candidates.length > 0 && drawRanking(cause, candidates, actions.open),

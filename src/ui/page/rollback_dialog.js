@@ -125,7 +125,7 @@ class Back {
       h("header", {}, h("div", { id: "back-title" }, h("h2", {}, title), h("p", {}, "Cluster ", clusterName())),
         h("button", { type: "button", class: "close", "aria-label": "Close", onclick: () => this.dialog.close() }, "×")),
       !request.onlyGone && [
-        !request.until && h("label", { class: "moment" }, "As it was ", this.moment),
+        !request.until && !request.release && h("label", { class: "moment" }, "As it was ", this.moment),
         h("details", {}, h("summary", {}, "Options"), OPTIONS.map(({ label }, at) => h("label", {}, this.boxes[at], label))),
       ],
       this.plan,
@@ -156,7 +156,7 @@ class Back {
     if (this.findMoment) {
       return; // It failed, and the error is shown.
     }
-    if (!this.request.onlyGone && !this.moment.value.trim()) {
+    if (!this.request.onlyGone && !this.request.release && !this.moment.value.trim()) {
       put(this.plan, h("p", { class: "quiet" }, "Enter a relative time (-15m), a revision or a timestamp."));
       this.moment.focus();
       return;
@@ -209,7 +209,7 @@ class Back {
   async commitEntries(plan) {
     const result = { ...plan, entries: 0, surprises: [] };
 
-    this.moment.value = plan.to; // "Try again" must resume with the same target.
+    this.moment.value = this.request.release ? "" : plan.to; // "Try again" must resume with the same target.
     try {
       for (let answer = plan; answer.next;) {
         answer = await this.commitEntry(answer.next);
@@ -228,13 +228,14 @@ class Back {
   async carryOut() {
     const { plan, to, dataLoss } = this.shown;
     const reason = this.reason.value.trim() || undefined;
-    const sent = this.send({ plan, reason, ...(dataLoss > 0 && { deleteData: true }), ...(!this.request.onlyGone && { to: String(to) }) });
+    const sent = this.send({ plan, reason, ...(dataLoss > 0 && { deleteData: true }), ...(!this.request.onlyGone && !this.request.release && { to: String(to) }) });
 
     this.go.disabled = true;
     await fill(this.plan, sent.then((answer) => answer.next ? this.commitEntries(answer) : answer),
       ({ revision, changes, consequences = [], entries, omitted, reason: recorded, surprises = [] }) => {
-        const kept = [...consequences.filter(({ effect }) => this.request.until && effect === "keep"), ...surprises];
-        const success = this.request.until && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
+        const isRevert = this.request.until || this.request.release;
+        const kept = [...consequences.filter(({ effect }) => isRevert && effect === "keep"), ...surprises];
+        const success = isRevert && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
         const outcome = surprises.some(({ effect }) => effect === "differs") ? "Not as planned" : success;
 
         this.isDone = this.go.hidden = this.reason.hidden = true;

@@ -201,6 +201,22 @@ def a_command_starts_with_a_summary(here, view):
     expect_equal(texts(view, ".side summary .byline"), ["+3 −0", "+1 −1"])
 
 
+def a_release_is_one_page(here, view):
+    for word in "slow", "fast":
+        here.run(here.reckon, "apply", "-f", "-", text=list_of(
+            [config_map(name, {"file": "a\nmode %s\nb\n" % word}) for name in ("left", "right")]))
+    visit(view, "changes", namespace="default")
+    view.click(".row", "configmap/right")
+    view.click(".side a", "apply:")
+    expect_equal(texts(view, ".release .after[data-line='2'] mark")[0], "fast")
+    expect_equal(len(texts(view, ".release summary")), 2)
+    view.click(".release button", "Revert")
+    view.click("dialog .main:enabled")
+    view.wait_for("Done, in one entry")
+    view.click("dialog a", "Show in the list")
+    expect(here.kubectl("get", "configmap/left", "-o", "json"), "mode slow")
+
+
 def a_shared_session_id_does_not_merge_users(view):
     changes = [{"who": {"user": user, "session": "same"}} for user in ("ann", "bob", "ann")]
     expect_equal(view.run("""
@@ -297,6 +313,7 @@ def check(here):
         a_long_diff_counts_the_rest(here, view)
         one_apply_is_one_row(here, view)
         a_command_starts_with_a_summary(here, view)
+        a_release_is_one_page(here, view)
         a_shared_session_id_does_not_merge_users(view)
         secrets_stay_hidden(here, view)
         a_partial_revert_says_so(here, view)
