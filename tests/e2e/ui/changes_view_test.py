@@ -205,7 +205,7 @@ def a_release_is_one_page(here, view):
     for word in "slow", "fast":
         here.run(here.reckon, "apply", "-f", "-", text=list_of(
             [config_map(name, {"file": "a\nmode %s\nb\n" % word}) for name in ("left", "right")]))
-    visit(view, "changes", namespace="default")
+    visit(view, "changes", type="configmap")
     view.click(".row", "configmap/right")
     view.click(".side a", "apply:")
     expect_equal(texts(view, ".release .after[data-line='2'] mark")[0], "fast")
