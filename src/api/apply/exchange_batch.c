@@ -296,7 +296,9 @@ void exchange_apply_batch(struct exchange *exchange, const struct exchange_batch
     exchange->past.back.rollback->batch = batch;
     exchange->past.back.on_released = on_released;
     exchange->route.verb = ROUTE_PATCH;
-    if (text_is(exchange->actor.command, "kubectl create")) { /* Sent by `kubectl create --raw`. */
+    /* The command sends this with `kubectl create --raw` or, with --data, by itself. */
+    if (text_is(exchange->actor.command, "kubectl create") ||
+        (exchange->actor.command.size == 0 && text_begins(exchange->actor.agent, "reckon/"))) {
         exchange->actor.command = bytes_of_string("reckon apply");
     }
     exchange_rollback_take_slot(exchange, on_slot);

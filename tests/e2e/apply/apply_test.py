@@ -246,6 +246,7 @@ def objects_of_client_side_apply_are_migrated(cluster):
 def limits_are_named(cluster):
     large = [config_map("large-%d" % number, text="compressible " * 40000) for number in range(9)]
     has(cluster.apply(large, "--data", cluster.data(1)), "9 created")
+    has(cluster.cli("history", "configmap/large-0"), "reckon apply")
     has(cluster.apply(large), "9 unchanged")
     noise = [config_map("noise-%d" % number, text=os.urandom(400000).hex()) for number in range(9)]
     has(cluster.apply(noise, code=1), "3 MiB after compression")
