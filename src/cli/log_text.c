@@ -332,11 +332,11 @@ static void add_header(struct text *text, const struct entry_header *header)
         add(text, " from %.*s", TEXT_OF(header->actor.source));
     }
     if (header->causes.reactor.size > 0) {
-        add(text, " (%.*s)", (int)header->causes.reactor.size,
-            (const char *)header->causes.reactor.base);
+        add(text, " (%.*s)", TEXT_OF(header->causes.reactor));
     }
     for (uint32_t i = 0; i < header->causes.count; i++) {
-        add(text, "%s %" PRIu64, i == 0 ? " caused by" : ",", header->causes.indices[i]);
+        const char *relation = header->kind == COMMAND_REDACTION ? " planned at" : " caused by";
+        add(text, "%s %" PRIu64, i == 0 ? relation : ",", header->causes.indices[i]);
     }
 }
 

@@ -346,7 +346,8 @@ static void probe_node_if_ready(
 
     if (ca_dependents_is_kubelet(node)) {
         add_dependent(rotation, "node", &(struct object_key){.name = name},
-            "runs a kubelet: give it the new CA file, and a new client certificate after step 2");
+            "runs a kubelet: give it the new CA file, and new client and serving certificates "
+            "after step 2");
         return;
     }
     if (!condition_is_true(node, "Ready")) {

@@ -14,7 +14,7 @@
 #include "server/recovery/incarnation.h"
 #include "state/view_resource.h"
 
-enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80, ID_BLOCK = 1000 };
+enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80 };
 
 struct lockout {
     struct env *env;
@@ -255,5 +255,7 @@ uint64_t lockout_unused_id(
     while ((object = view_list_next(&list)) != NULL) {
         last = read_id(object, &id) && id > last ? id : last;
     }
-    return (last / ID_BLOCK < restores ? restores : last / ID_BLOCK + 1) * ID_BLOCK + 1;
+    return (last / LOCKOUT_ID_BLOCK < restores ? restores : last / LOCKOUT_ID_BLOCK + 1) *
+               LOCKOUT_ID_BLOCK +
+           1;
 }

@@ -12,6 +12,8 @@
 #include "log/members.h"
 #include "state/view.h"
 
+#define LOCKOUT_ID_BLOCK 1000
+
 struct lockout_options {
     struct env *env;
     const struct view *view; /* The state at the end of the log. */

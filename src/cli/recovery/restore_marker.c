@@ -134,8 +134,8 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
     }
     if (err == ERR_OK && keeps_ca) {
         /* Earlier restores of the file are unknown, so each minute of its age counts as one. */
-        identity.server_id = lockout_unused_id(
-            view, &members, 1 + find_age_ms(env, archive, mark.index) / MINUTE_MS);
+        identity.server_id = lockout_unused_id(view, &members, 1) +
+                             find_age_ms(env, archive, mark.index) / MINUTE_MS * LOCKOUT_ID_BLOCK;
         err = archive_lmdb_replace_identity(archive, &identity);
     }
     if (err != ERR_OK) {

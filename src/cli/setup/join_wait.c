@@ -91,6 +91,18 @@ static enum err ask_if_known(
                          : console_query_read(console, &query, on_record_read, out_is_known, error);
 }
 
+static bool is_voting(const char *dir, uint64_t id)
+{
+    const struct arguments arguments = {.data = dir};
+    AUTO(console_close) struct console console = {0};
+    struct status_record status;
+    struct error ignored = {0};
+
+    return admin_api_is_running(dir) && console_open(&console, &arguments, &ignored) == ERR_OK &&
+           console_query_status(&console, &status, &ignored) == ERR_OK &&
+           standing_of(&status.replica, id) == STANDING_VOTING;
+}
+
 enum err join_wait_check_known(const char *dir, const char *token, struct error *error)
 {
     AUTO(token_deinit) struct token decoded = {0};
@@ -114,6 +126,12 @@ enum err join_wait_check_known(const char *dir, const char *token, struct error 
     }
     if (err == ERR_OK) {
         err = ask_if_known(&console, id, &is_known, error);
+    }
+    if (err == ERR_UNAVAILABLE && is_voting(dir, id)) {
+        printf(
+            "the token's servers do not answer, and it is not used: this server already votes\n");
+        *error = (struct error){0};
+        return ERR_OK;
     }
     if (err != ERR_OK) {
         error_prefix(error,

@@ -71,7 +71,7 @@ struct backup_snapshots {
     bool is_oldest;       /* That is being copied. */
     uint64_t cleanup_ms;  /* When retention runs next. */
     uint64_t cleaned_ms;  /* When it last ended. */
-    bool is_abandoning;   /* It also deletes the uploaded parts of `name`. */
+    bool is_making_room;  /* It runs because uploads are refused. */
     uint64_t expected;    /* The entry that must be restorable before retention deletes anything. */
     uint64_t cutoff_ms;   /* Retention keeps every point since then. */
     bool is_intact;       /* The entry `expected` can be restored. */

@@ -299,7 +299,40 @@ static enum err load_history(
     return backup_history_init(history, catalog, timeline);
 }
 
-/* Nothing is deleted unless the newest entry can be restored. */
+static bool has_snapshot_at(const struct backup_catalog *catalog, const struct backup_name *part)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct backup_name *name = &catalog->names[i];
+
+        if (name->kind == BACKUP_SNAPSHOT && name->timeline == part->timeline &&
+            name->index == part->index) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Delete the parts of uploads that this or an earlier leader has given up. Retention would wait for
+ * a later snapshot. A redaction's unfinished copy has the index of an existing snapshot. */
+static enum err remove_unfinished(
+    struct backup_snapshots *snapshots, const struct backup_catalog *catalog, uint64_t timeline)
+{
+    char text[BACKUP_NAME_SIZE];
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; err == ERR_OK && i < catalog->count; i++) {
+        const struct backup_name *name = &catalog->names[i];
+
+        if (name->kind == BACKUP_PART && name->timeline == timeline &&
+            !has_snapshot_at(catalog, name)) {
+            backup_name_write(name, text);
+            err = on_name_expired(snapshots, text);
+        }
+    }
+    return err;
+}
+
+/* Nothing that a restore can use is deleted unless the newest entry can be restored. */
 static void clean_up(struct env_job *job)
 {
     AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
@@ -312,6 +345,9 @@ static void clean_up(struct env_job *job)
     struct backup_range range;
     enum err err = load_history(shipper, &catalog, &history);
 
+    if (err == ERR_OK && snapshots->is_making_room) {
+        err = remove_unfinished(snapshots, &catalog, timeline);
+    }
     snapshots->is_intact =
         err == ERR_OK && backup_history_find(&history, NULL, &range) &&
         range.end.index >= snapshots->expected &&
@@ -367,41 +403,6 @@ static bool is_room_wanted(const struct backup_shipper *shipper)
                (period_ms < CLEANUP_RETRY_MS ? period_ms : CLEANUP_RETRY_MS);
 }
 
-/* The snapshot object itself may have been stored although its upload failed. */
-static enum err remove_uploaded(struct backup_snapshots *snapshots)
-{
-    struct backup_task *task = &snapshots->task;
-    const uint64_t count = snapshots->position;
-    char text[BACKUP_NAME_SIZE];
-    enum err err;
-
-    backup_name_write(&snapshots->name, text);
-    err = task->store->ops->remove(task->store, text, &task->error);
-    for (uint64_t i = 0; err == ERR_OK && i < count; i++) {
-        const struct backup_name part = backup_name_part(&snapshots->name, i);
-
-        snapshots->offset = 0;
-        snapshots->position = 0;
-        backup_name_write(&part, text);
-        err = task->store->ops->remove(task->store, text, &task->error);
-    }
-    return err;
-}
-
-static void make_room(struct env_job *job)
-{
-    struct backup_snapshots *snapshots = &shipper_of(job)->snapshots;
-
-    /* A leader whose timeline was closed must not delete anything. */
-    if (snapshots->is_abandoning) {
-        snapshots->is_abandoning =
-            backup_fence_check(snapshots->task.store, snapshots->name.timeline,
-                &snapshots->task.error) == ERR_OK &&
-            remove_uploaded(snapshots) == ERR_OK;
-    }
-    clean_up(job);
-}
-
 /* The failure of the upload stays until one succeeds. */
 static void on_room_made(struct env_job *job)
 {
@@ -411,9 +412,7 @@ static void on_room_made(struct env_job *job)
     if (snapshots->task.result != ERR_OK && !backup_shipper_is_closed(shipper)) {
         trace(TRACE_WARNING, "backup", "cannot apply retention: %s", snapshots->task.error.text);
     }
-    if (snapshots->is_abandoning) {
-        buffer_deinit(&snapshots->objects);
-    }
+    snapshots->is_making_room = false;
     snapshots->task.is_busy = false;
     snapshots->task.error = (struct error){0};
     snapshots->cleaned_ms = env_now_ms(shipper->options.env);
@@ -425,19 +424,19 @@ static void start_making_room(struct backup_shipper *shipper, uint64_t applied)
 {
     struct backup_snapshots *snapshots = &shipper->snapshots;
 
-    snapshots->is_abandoning = snapshots->objects.size > 0 && !snapshots->is_oldest &&
-                               is_refused(&snapshots->task) &&
-                               env_now_ms(shipper->options.env) - snapshots->progress_ms >=
-                                   backup_shipper_period_ms(shipper);
-    if (snapshots->is_abandoning) {
+    if (snapshots->objects.size > 0 && !snapshots->is_oldest && is_refused(&snapshots->task) &&
+        env_now_ms(shipper->options.env) - snapshots->progress_ms >=
+            backup_shipper_period_ms(shipper)) {
+        buffer_deinit(&snapshots->objects);
         shipper->snapshot_wanted = applied;
     }
+    snapshots->is_making_room = true;
     /* After a gap in the log, only the newest snapshot itself can be restored. */
     snapshots->expected = shipper->snapshot_needed > shipper->snapshot_index
                               ? shipper->snapshot_index
                               : shipper->shipped;
     set_cutoff(shipper);
-    backup_task_submit(&snapshots->task, make_room, on_room_made);
+    backup_task_submit(&snapshots->task, clean_up, on_room_made);
 }
 
 /* -- Scheduling -------------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 """
 
 import contextlib
+import glob
 import os
 import subprocess
 import sys
@@ -74,9 +75,22 @@ def a_smaller_state_fits(group, backup):
     expect_recovery(group, backup)
 
 
+def parts_of_a_former_leader_are_deleted(group, backup):
+    start(group, backup, "1h")
+    wait_until_shipped(group, 1)
+    group.kill(1)
+    # Parts are named after their snapshot. No snapshot has this one's index.
+    part = min(glob.glob(backup + "/part_*")).split("_")
+    part[-5] = "%0*d" % (len(part[-5]), 1)
+    subprocess.run(["sh", "-c", 'cat /dev/zero > "$0"', "_".join(part)], check=False)
+    group.start(1, "--backup-to", backup, "--backup-snapshot-interval", "1s")
+    wait_for("the part is deleted", lambda: not os.path.exists("_".join(part)))
+    expect_recovery(group, backup)
+
+
 def main():
     enter()
-    for case in retention_makes_room, a_smaller_state_fits:
+    for case in retention_makes_room, a_smaller_state_fits, parts_of_a_former_leader_are_deleted:
         with tempfile.TemporaryDirectory() as folder, \
                 small_disk(folder + "/backup", "2600k") as backup, \
                 Group(sys.argv[1], folder) as group:
