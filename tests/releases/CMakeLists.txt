@@ -15,5 +15,7 @@ releases_test(history history_test.py)
 if(RECKON_LONG)
     releases_test(history-long history_test.py --count 50)
     releases_test(history-kubernetes history_test.py --count 50 --kubernetes)
-    set_tests_properties(releases/history-long releases/history-kubernetes PROPERTIES TIMEOUT 3600)
+    releases_test(outages outages/run.py --allow 2)
+    set_tests_properties(releases/history-long releases/history-kubernetes releases/outages
+        PROPERTIES TIMEOUT 3600)
 endif()

@@ -242,13 +242,17 @@ class Lab(contextlib.ExitStack):
             self.local.client = self.server.connect()
         return self.local.client
 
-    def begin(self, reckon):
+    def prepare(self):
+        """Create the network and the files that the machines need."""
         for words in ("link set lo up", "link add lan address 02:00:00:00:00:fe type bridge",
                       "address add %s/24 dev lan" % machines.ROUTER, "link set lan up"):
             hosts.ip(words)
         shutil.copytree(machines.TOP / "packaging", self.folder / "units")
         (self.folder / "bin").mkdir()
         (self.folder / "images.tar").write_bytes(image_archive())
+
+    def begin(self, reckon):
+        self.prepare()
         self.server = self.enter_context(
             Server(shutil.copy(reckon, self.folder / "bin/reckon"), str(self.folder)))
         self.server.begin(1)
