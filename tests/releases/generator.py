@@ -43,7 +43,7 @@ class Project:
     def __init__(self, deployer, prefix):
         self.deployer, self.cluster, self.prefix = deployer, deployer.cluster, prefix
         self.versions = dict.fromkeys(PARTS[:5], 0)
-        self.count, self.releases = 0, []
+        self.count, self.releases, self.is_releasing = 0, [], False
 
     def key(self, kind, part):
         return Key(kind, self.deployer.namespace, "%s-%s" % (self.prefix, part))
@@ -59,7 +59,8 @@ class Project:
     def render_part(self, part, version):
         name = "%s-%s" % (self.prefix, part)
         if part == "login":
-            return resource("v1", "Secret", name, data={"password": "%04d" % version})
+            # Not only digits: PyYAML leaves 0008 unquoted, and Argo CD reads that as a number.
+            return resource("v1", "Secret", name, data={"password": "pass%04d" % version})
         if part == "reader":
             return resource("rbac.authorization.k8s.io/v1", "ClusterRole", name, rules=[
                 {"apiGroups": [""], "resources": ["things%d" % version], "verbs": ["get"]}])
@@ -106,6 +107,9 @@ class HelmProject(Project):
 
     def is_idle(self):
         return True
+
+    def message(self):
+        return self.deployer.history()[-1]["description"]
 
     def read(self, what):
         text = self.cluster.check(self.deployer.command("get " + what))
@@ -156,6 +160,9 @@ class ArgoCdProject(Project):
     def is_idle(self):
         return "operation" not in self.deployer.read()
 
+    def message(self):
+        return self.deployer.read()["status"]["operationState"].get("message", "")
+
     def account(self, step, changed):
         state = self.deployer.read()["status"]["operationState"]
         synced = {self.member(one["kind"], one["namespace"], one["name"])
@@ -167,6 +174,8 @@ class ArgoCdProject(Project):
         """`argocd app history` lacks the failed syncs, so those are the test's own record."""
         listed = re.findall(r"\(([0-9a-f]{7})\)$", self.cluster.check(
             self.deployer.command("history")), re.MULTILINE)
+        if self.is_releasing:
+            del listed[sum(one.has_succeeded for one in self.releases):]
         expect(listed == [one.version[:7] for one in self.releases if one.has_succeeded],
                "Argo CD lists the successful syncs, not %s" % listed)
         return [(one.version, one.has_succeeded) for one in self.releases]
@@ -275,11 +284,14 @@ class Generator:
         if not target:
             project.edit(self.dice)
         before = self.settled_objects()
+        project.is_releasing = True
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             command = pool.submit(self.cluster.run, project.begin(step, target))
             wait_for("the release ends", has_ended, retry_on=())
         release = project.account(step, differing(before, self.settled_objects()) - edited)
-        expect(release.has_succeeded == (not step.failure),
-               "the result of %s: %s" % (step, command.result()[1]))
         project.releases.append(release)
+        project.is_releasing = False
+        if release.has_succeeded == bool(step.failure):
+            raise SystemExit("%s had another result than planned: %s%s" % (
+                step, command.result()[1], project.message()))
         print("%.7s: %s" % (release.version, step), flush=True)

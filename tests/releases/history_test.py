@@ -45,8 +45,11 @@ def differences(projects, client):
     for one in reversed(query(client, group="releases")):
         if release := one.get("release"):
             releases[release["tool"], release["namespace"], release["name"]].append(release)
-    for identity, (history, expected) in projects.items():
-        found = releases.pop(identity, [])
+    for project in projects:
+        identity, expected = project.deployer.identity(), project.releases
+        found, history = releases.pop(identity, []), project.history() if expected else []
+        if project.is_releasing:  # The test has no record of a step that was interrupted.
+            del found[len(expected):], history[len(expected):]
         listed = [(one.get("version"), one["result"]) for one in found]
         if listed != [(version, RESULTS[has_succeeded]) for version, has_succeeded in history]:
             yield "%s has the releases %s, not %s" % (identity, listed, history)
@@ -58,15 +61,14 @@ def differences(projects, client):
 
 
 def check(generator, cluster, asks_server):
-    projects = {one.deployer.identity(): (one.history(), one.releases)
-                for one in generator.projects.values() if one.releases}
+    projects = generator.projects.values()
     found = ["server: " + one for one in differences(projects, cluster.client)
              ] if asks_server else []
     generator.await_mirror()
     found += ["mirror: " + one for one in differences(projects, cluster.mirror)]
     print(*found, "%d releases with %d members: %d differences" % (
-        generator.count(), sum(len(one.members) for _, releases in projects.values()
-                               for one in releases), len(found)), sep="\n")
+        generator.count(), sum(len(one.members) for project in projects
+                               for one in project.releases), len(found)), sep="\n", flush=True)
     return not found
 
 
@@ -80,11 +82,14 @@ def main():
     with clusters.start(options.reckon, options.kubernetes) as cluster:
         cluster.start_mirror(flags=())
         generator = Generator(cluster, random.Random(seeds.choose()))
-        for step in () if options.count else STEPS:
-            generator.take(step)
-        while generator.count() < (options.count or 0):
-            generator.take(generator.draw())
-        return int(not check(generator, cluster, asks_server=not options.kubernetes))
+        try:
+            for step in () if options.count else STEPS:
+                generator.take(step)
+            while generator.count() < (options.count or 0):
+                generator.take(generator.draw())
+        finally:  # If a step fails, those before it are still compared.
+            is_equal = check(generator, cluster, asks_server=not options.kubernetes)
+        return int(not is_equal)
 
 
 if __name__ == "__main__":
