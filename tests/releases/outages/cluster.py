@@ -52,6 +52,13 @@ class ControlPlane(harness.Kubernetes):
     api_host = machines.ROUTER
 
 
+class Agent(lab.Agent):
+    def prepare(self):
+        """The upstream resolver never answers, so a search domain would delay qualified names."""
+        super().prepare()
+        self.machine.write("/etc/resolv.conf", "nameserver %s\n" % machines.ROUTER)
+
+
 class Kubelet(lab.Kubelet):
     def command(self):
         return super().command() + " --cluster-dns " + self.machine.address
@@ -96,7 +103,7 @@ class Cluster(clusters.Cluster):
         self.lab.begin(self.reckon)
         self.data = self.lab.server.data(1)
         self.ca = self.data + "/pki/ca.crt"
-        self.add_node(lab.Agent)
+        self.add_node(Agent)
 
     def start_kubernetes(self):
         self.start_lab()
