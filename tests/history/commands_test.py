@@ -306,6 +306,7 @@ def a_tenant_sees_only_its_part_of_a_release(shell):
 
     record = "sh.helm.release.v1.shop.v1"
     marks = {"meta.helm.sh/release-name": "shop", "meta.helm.sh/release-namespace": "default"}
+    shell.api.client.headers["User-Agent"] = "script/1"
     write_record("POST", "", "pending-install")
     shell.create("near", {}, annotations=marks)
     far = revision_of(shell.api.ask("POST", "/api/v1/namespaces/kube-public/configmaps",
@@ -316,6 +317,12 @@ def a_tenant_sees_only_its_part_of_a_release(shell):
     assert far in shell.listed("-A --last 2")
     rows = shell.on_terminal("history -A --last 1", PAGER="cat", NO_COLOR="1")
     assert "helm/default/shop@1" in rows and "2 created" in rows and record not in rows
+    assert "helm/shop@1" in shell.run("history cm/near -o json").stdout
+    assert "helm install" not in rows and "script" in rows and "script" in text
+    for line in "blame cm/near", "why cm/near", "history cm/near":
+        piped, screen = shell.run(line).stdout, shell.on_terminal(line, PAGER="cat", NO_COLOR="1")
+        assert "script" in piped and "shop@1" not in piped, piped
+        assert "script" in screen and "helm/shop@1" in screen, screen
     tenant = Shell(shell.cluster, None)
     tenant.login = ["--kubeconfig", str(shell.folder / "tenant")]
     text = tenant.run("show helm/shop@1 -o json").stdout
@@ -330,6 +337,32 @@ def a_tenant_sees_only_its_part_of_a_release(shell):
     tenant.login = ["--kubeconfig", str(config)]
     assert tenant.run("show helm/shop@1", 1).stderr == tenant.run("show helm/shop@2", 1).stderr
     assert "shop@1" not in tenant.run("history cm/near -o json").stdout
+
+
+def a_claimed_initiator_comes_with_its_writer(shell):
+    """Only the record is written here. Real Argo CD runs in tests/releases."""
+    definition = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+    applications = "/apis/argoproj.io/v1alpha1/namespaces/default/applications"
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    shell.api.ask("POST", definition, {"metadata": {"name": "applications.argoproj.io"}, "spec": {
+        "group": "argoproj.io", "scope": "Namespaced",
+        "names": {"kind": "Application", "plural": "applications"},
+        "versions": [{"name": "v1alpha1", "served": True, "storage": True,
+                      "schema": {"openAPIV3Schema": schema}}]}})
+    wait_for("Applications are served", lambda: shell.api.get(applications),
+             retry_on=(world.Refused,))
+    shell.api.ask("POST", applications, {"apiVersion": "argoproj.io/v1alpha1",
+                                         "kind": "Application", "metadata": {"name": "store"}})
+    for claim, start in ({"automated": True}, "automatically"), ({"username": "alice"}, "by alice"):
+        for user, fields in (
+                ("bob", {"operation": {"initiatedBy": claim, "sync": {"revision": "a" * 40}}}),
+                ("argo", {"operation": None, "status": {"operationState": {
+                    "phase": "Succeeded", "message": start}}})):
+            shell.api.ask("PATCH", applications + "/store", fields, user=user,
+                          form=world.PATCHES["merge"])
+        for text in (shell.run("show argocd/default/store").stdout,
+                     shell.on_terminal("history --last 1", PAGER="cat", NO_COLOR="1")):
+            assert start + ", according to bob" in " ".join(text.split())
 
 
 def reasons_are_recorded_and_redacted(shell):
@@ -471,6 +504,7 @@ def main():
                          an_empty_revert_fails_if_the_change_stays, omitted_contents_are_named,
                          a_replacement_undoes_no_later_change, a_tenant_is_told_what_is_missing,
                          a_tenant_sees_only_its_part_of_a_release,
+                         a_claimed_initiator_comes_with_its_writer,
                          reasons_are_recorded_and_redacted, times_are_local,
                          a_terminal_gets_a_pager_and_colour, proofs_take_revisions_and_edited_files,
                          purge_shows_and_erases_the_revision, incidents_start_with_a_list,

@@ -179,6 +179,10 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
                                       : is_format(arguments, "plan")     ? "plan"
                                                                          : "");
     question->secrets = bytes_of_string(arguments->show_secrets ? "true" : "");
+    if (arguments->output != NULL || arguments->patch ||
+        (question->verb == QUERY_HISTORY && terminal_style_of(stdout).columns > 0)) {
+        question->releases = bytes_of_string("true");
+    }
     if (is_audit(question->verb)) {
         set_audit_fields(question, arguments);
     }

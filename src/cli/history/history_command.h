@@ -116,8 +116,11 @@ struct bytes history_command_since(const char *period, struct arena *arena);
 /* Format an object name such as "configmap/settings". With -A, the namespace is added. */
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object);
 
-/* The release that a tool made a change for, or else its client. */
-struct bytes history_command_client(const struct doc *who);
+/* The client of a change that belongs to a release, unless it is that release's tool or unknown. */
+struct bytes history_command_other_client(const struct doc *who, struct bytes title);
+
+/* The client of a change. With `names_releases`, its release stands in for the release's tool. */
+struct bytes history_command_client(struct history_printer *writing, const struct doc *who);
 
 /* Add two table cells: the author, and the command used or the cause. */
 void history_command_add_author(struct history_printer *writing, const struct doc *who);

@@ -102,6 +102,9 @@ static struct release_membership find_group(
     const struct release_membership found =
         history->groups_releases ? query_releases_find(listing->history_query, change) : none;
 
+    if (history->lists_records && found.role == RELEASE_RECORD) {
+        return none;
+    }
     if (history->only_group != NULL) {
         return found.release != NULL && found.release->first == history->only_group->first ? found
                                                                                            : none;
@@ -137,7 +140,8 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
         return query_history_add_to_release(listing, change, membership);
     }
     if (listing->has_more || listing->history->only_group != NULL ||
-        (listing->history->groups_releases && is_refresh(change))) {
+        (listing->history->groups_releases && !listing->history->lists_records &&
+            is_refresh(change))) {
         return ERR_OK;
     }
     err = query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item);

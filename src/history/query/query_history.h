@@ -31,6 +31,7 @@ struct query_history {
     size_t page_size;     /* The result ends once the arena has this many bytes; 0: no limit. */
     /* One item for each release, with "release" and "who". This needs `history_query.releases`. */
     bool groups_releases;
+    bool lists_records;               /* With that, the tools' bookkeeping stays ordinary items. */
     uint64_t range_to;                /* With that, `to` of the first page. */
     const struct release *only_group; /* With that, list nothing else; NULL: everything. */
 };

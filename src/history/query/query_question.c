@@ -35,7 +35,8 @@ const struct query_question_field query_question_fields[] = {PARAMETER(type), PA
     {"labelSelector", offsetof(struct query_question, selector)}, PARAMETER(whole),
     PARAMETER(hunks), {"failingSince", offsetof(struct query_question, failing)},
     {"continue", offsetof(struct query_question, page)}, PARAMETER(release), PARAMETER(group),
-    {"exceptReleases", offsetof(struct query_question, released_by)}, {NULL, 0}};
+    PARAMETER(releases), {"exceptReleases", offsetof(struct query_question, released_by)},
+    {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -542,6 +543,17 @@ static enum err run_verb(const struct query_question *question, const struct his
     return ERR_INVALID;
 }
 
+/* Each release name costs a replay, so a query that can cover many objects has to ask for them. */
+static bool needs_releases(const struct query_question *question)
+{
+    if (question->verb == QUERY_HISTORY || question->verb == QUERY_DIFF) {
+        return text_is(question->releases, "true") || question->release.size > 0 ||
+               question->group.size > 0;
+    }
+    return question->verb == QUERY_BLAME || question->verb == QUERY_WHY ||
+           question->verb == QUERY_CHANGES;
+}
+
 static enum err run_query(const struct query_question *question,
     const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
     struct doc *out_result, struct error *error)
@@ -559,8 +571,7 @@ static enum err run_query(const struct query_question *question,
     late_authors_init(&late_authors, history_query->log);
     query.late_authors = late_authors_exist(query.types) ? &late_authors : NULL;
     query.flags |= flags_of(question);
-    query.releases =
-        question->verb <= QUERY_WHY || question->verb == QUERY_CHANGES ? &releases : NULL;
+    query.releases = needs_releases(question) ? &releases : NULL;
     if (err == ERR_OK) {
         releases.namespace = subject.namespace;
         err = question->release.size > 0

@@ -61,6 +61,7 @@ struct query_question {
     struct bytes range;        /* For history, "true": the result names the revisions it covers. */
     struct bytes release;      /* For history and diff: only the changes of this release. */
     struct bytes group;        /* For history, "releases": one item for each release. */
+    struct bytes releases;     /* For history and diff, "true": name the release of each change. */
     struct bytes released_by;  /* For changes: the value of --not-released-by. */
     const struct doc *objects; /* For a backtest or audit matches: the request's items. */
 };

@@ -16,6 +16,9 @@ static enum err read_filters(const struct query_question *question, struct query
     history->session = question->session;
     history->text = question->grep;
     history->groups_releases = question->group.size > 0;
+    /* A query for one type has records only if that is their type. */
+    history->lists_records =
+        history->scope.key.size > 0 || (question->type.size > 0 && question->name.size == 0);
     if (history->groups_releases && !text_is(question->group, "releases")) {
         return error_set(error, ERR_INVALID, "group: expected \"releases\"");
     }

@@ -143,6 +143,7 @@ struct doc release_describe(struct tree *tree, const struct release *release)
     set_text(tree, &result, "link", release->link);
     set_text(tree, &result, "user", release->user);
     set_text(tree, &result, "initiator", release->initiator);
+    set_text(tree, &result, "requester", release->requester);
     set_flag(tree, &result, "automated", release->is_automated);
     set_flag(tree, &result, "repeat", release->is_repeat);
     set_flag(tree, &result, "truncated", release->is_truncated);

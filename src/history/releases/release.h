@@ -47,6 +47,7 @@ struct release {
 
     struct bytes user;      /* Who wrote the objects. Empty if a mirror does not know. */
     struct bytes initiator; /* Who asked for it. For Argo CD, this is what the record claims. */
+    struct bytes requester; /* The authenticated writer of Argo CD's `operation`. */
     bool is_automated;      /* The tool began it by itself. */
 
     /* The revisions of the writes that began and ended it. No two releases have the same `first`.

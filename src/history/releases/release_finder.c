@@ -284,6 +284,50 @@ static bool may_have_marks(const struct object *object)
            mentions(labels, "/instance") || mentions(labels, ".fluxcd.io/");
 }
 
+static const char *const helm_events[] = {"pre-install", "post-install", "pre-upgrade",
+    "post-upgrade", "pre-rollback", "post-rollback", "pre-delete", "post-delete", "test",
+    "test-success", NULL};
+static const char *const argo_cd_events[] = {
+    "PreSync", "Sync", "PostSync", "SyncFail", "PreDelete", "PostDelete", NULL};
+
+static bool has_event(struct bytes events, const char *const *known)
+{
+    struct bytes event;
+
+    while (text_next(&events, ',', &event)) {
+        for (size_t i = 0; known[i] != NULL; i++) {
+            if (text_is_alike(text_trim(event), known[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Argo CD also runs Helm's hooks. */
+static bool is_hook(enum gitops_tool tool, const struct doc *annotations)
+{
+    return has_event(tree_text(annotations, "helm.sh/hook"), helm_events) ||
+           (tool == GITOPS_ARGO_CD &&
+               has_event(tree_text(annotations, "argocd.argoproj.io/hook"), argo_cd_events));
+}
+
+/* An update cannot make an object a hook, which would keep the update out of a revert. */
+static enum release_role role_of(
+    struct search *search, enum gitops_tool tool, const struct doc *annotations)
+{
+    struct doc earlier;
+
+    if (!is_hook(tool, annotations)) {
+        return RELEASE_MEMBER;
+    }
+    if (search->change->before == NULL) {
+        return RELEASE_HOOK;
+    }
+    earlier = release_peek(&search->work, search->change->before, "metadata", "annotations");
+    return is_hook(tool, &earlier) ? RELEASE_HOOK : RELEASE_MEMBER;
+}
+
 /* Helm gives a hook no annotation with the release's name. */
 static void add_helm_claims(
     struct search *search, const struct doc *labels, const struct doc *annotations)
@@ -292,24 +336,25 @@ static void add_helm_claims(
         tree_text(annotations, "meta.helm.sh/release-namespace"),
         tree_text(annotations, "meta.helm.sh/release-name")};
     const struct bytes storage = tree_text(labels, "helm.toolkit.fluxcd.io/namespace");
-    const bool is_hook = tree_text(annotations, "helm.sh/hook").size > 0;
+    const enum release_role role = role_of(search, GITOPS_HELM, annotations);
     struct object_key key;
 
-    if (is_hook && owner.name.size == 0 && object_key_decode(search->change->key, &key) == ERR_OK) {
+    if (is_hook(GITOPS_HELM, annotations) && owner.name.size == 0 &&
+        object_key_decode(search->change->key, &key) == ERR_OK) {
         owner.namespace = key.namespace;
         owner.name = tree_text(labels, "app.kubernetes.io/instance");
         if (owner.name.size > 0) {
-            add_claim(search, owner, RELEASE_HOOK);
+            add_claim(search, owner, role);
         }
         owner.name = bytes_of(NULL, 0);
     } else if (owner.name.size == 0) {
         return;
     }
-    add_claim(search, owner, is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+    add_claim(search, owner, role);
     /* Flux keeps Helm's records beside the HelmRelease. */
     if (storage.size > 0 && !bytes_are_equal(storage, owner.namespace)) {
         owner.namespace = storage;
-        add_claim(search, owner, is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+        add_claim(search, owner, role);
     }
 }
 
@@ -318,8 +363,6 @@ static void add_claims(struct search *search, const struct object *object)
     const struct doc labels = release_peek(&search->work, object, "metadata", "labels");
     const struct doc annotations = release_peek(&search->work, object, "metadata", "annotations");
     const struct release_author *author = &search->author;
-    const bool is_hook = tree_text(&annotations, "helm.sh/hook").size > 0 ||
-                         tree_text(&annotations, "argocd.argoproj.io/hook").size > 0;
     const bool may_be_argo_cd = text_contains(author->program, "argocd") ||
                                 text_contains(author->identity, "argocd") ||
                                 (!author->is_verified && author->program.size == 0);
@@ -332,7 +375,7 @@ static void add_claims(struct search *search, const struct object *object)
     }
     if (gitops_tracking_owner(GITOPS_ARGO_CD, &labels, &annotations, may_be_argo_cd, &key)) {
         add_claim(search, (struct release_owner){GITOPS_ARGO_CD, key.namespace, key.name},
-            is_hook ? RELEASE_HOOK : RELEASE_MEMBER);
+            role_of(search, GITOPS_ARGO_CD, &annotations));
     }
 }
 

@@ -397,10 +397,12 @@ static void begin_sync(
     }
     if (change != NULL && reader->owner.tool == GITOPS_FLUX) {
         set_writer(reader, found, change);
-    } else if (change != NULL && found->release.initiator.size == 0 &&
-               !found->release.is_automated) {
-        found->release.initiator =
+    } else if (change != NULL) {
+        found->release.requester =
             keep(reader, release_author_of(reader->query, &reader->work, change).user);
+    }
+    if (found->release.initiator.size == 0 && !found->release.is_automated) {
+        found->release.initiator = found->release.requester;
     }
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/releases/release_summary.h"
 
+#include <ctype.h>
+
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/utf8.h"
@@ -8,6 +10,7 @@
 #include "schema/field/field.h"
 
 enum { LINE_SIZE = 90 /* From which the line names no further change. */, DIGEST_SHOWN = 12 };
+enum { DIGEST_SIZE_MIN = 8 };
 
 static const struct {
     const char *key, *one, *many;
@@ -33,8 +36,26 @@ static bool has_key(struct bytes path, const char *map, const char *const *keys)
     return false;
 }
 
-static enum release_summary_part part_of(struct bytes path)
+/* Hexadecimal digits, possibly after "sha256:". A field that was added or removed lacks a value. */
+static bool is_digest_or_absent(const struct doc *value)
 {
+    struct bytes text;
+
+    if (value == NULL || value->type != DOC_STRING) {
+        return value == NULL || value->type == DOC_NULL;
+    }
+    text = doc_bytes(value);
+    for (size_t i = text_begins(text, "sha256:") ? strlen("sha256:") : 0; i < text.size; i++) {
+        if (!isxdigit(text.base[i])) {
+            return false;
+        }
+    }
+    return text.size >= DIGEST_SIZE_MIN;
+}
+
+static enum release_summary_part part_of(const struct diff_field *field)
+{
+    const struct bytes path = field->path;
     static const char *const versions[] = {"app.kubernetes.io/version", "helm.sh/chart", NULL};
     static const char *const checksums[] = {"checksum", "hash", NULL};
 
@@ -43,7 +64,8 @@ static enum release_summary_part part_of(struct bytes path)
         text_ends_with(path, "metadata.labels.version")) {
         return RELEASE_SUMMARY_VERSION_LABELS;
     }
-    if (has_key(path, "metadata.annotations", checksums)) {
+    if (has_key(path, "metadata.annotations", checksums) && is_digest_or_absent(field->before) &&
+        is_digest_or_absent(field->after)) {
         return RELEASE_SUMMARY_CHECKSUMS;
     }
     if (text_begins(path, "metadata.")) {
@@ -129,17 +151,17 @@ static void add(struct release_summary *summary, struct tree *tree, enum release
 }
 
 /* Beyond the size of a set, an object counts once for each change. */
-static bool is_new(struct release_summary *summary, struct tree *tree, struct bytes key)
+static bool add_to_set(struct doc *set, struct tree *tree, struct bytes key)
 {
     struct doc copy;
 
-    summary->seen = summary->seen.type == DOC_OBJECT ? summary->seen : doc_object();
-    if (doc_get(&summary->seen, key) != NULL) {
+    *set = set->type == DOC_OBJECT ? *set : doc_object();
+    if (doc_get(set, key) != NULL) {
         return false;
     }
-    copy = summary->seen.count < DOC_MEMBERS_MAX ? tree_copy_text(tree, key) : doc_null();
+    copy = set->count < DOC_MEMBERS_MAX ? tree_copy_text(tree, key) : doc_null();
     if (copy.type == DOC_STRING) {
-        tree_set_bytes(tree, &summary->seen, doc_bytes(&copy), doc_null());
+        tree_set_bytes(tree, set, doc_bytes(&copy), doc_null());
     }
     return true;
 }
@@ -154,12 +176,15 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
     if (tree_at(item, "renamedTo") != NULL) {
         return;
     }
-    if (is_new(summary, tree,
+    if (add_to_set(&summary->seen, tree,
             text_format(work->arena, "%.*s/%.*s/%.*s", TEXT_OF(tree_text(object, "type")),
                 TEXT_OF(tree_text(object, "namespace")), TEXT_OF(tree_text(object, "name"))))) {
         summary->counts[is_hook ? RELEASE_SUMMARY_HOOKS : RELEASE_SUMMARY_OBJECTS]++;
     }
     if (is_hook) {
+        (void)add_to_set(&summary->hook_types, tree, tree_text(object, "type"));
+    }
+    if (is_hook && !text_is(change, "changed")) {
         return;
     }
     if (renamed != NULL && tree_count(fields) == 0) {
@@ -177,10 +202,13 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
         if (diff_read_field(&fields->elements[i - 1], &field)) {
             const enum release_summary_part part =
                 tree_is_true(&fields->elements[i - 1], "followsRename") ? RELEASE_SUMMARY_CHECKSUMS
-                                                                        : part_of(field.path);
+                                                                        : part_of(&field);
 
-            add(summary, tree, part, object,
-                has_room(summary, part) ? describe_field(work, part, field) : none);
+            /* Argo CD adds and removes finalizers of its hooks. */
+            if (!is_hook || part <= RELEASE_SUMMARY_SETTINGS) {
+                add(summary, tree, part, object,
+                    has_room(summary, part) ? describe_field(work, part, field) : none);
+            }
         }
     }
 }
@@ -226,8 +254,19 @@ static struct bytes name_fields(
                            text_format(tree->arena, "%u more field%s", more, more == 1 ? "" : "s"));
 }
 
+static struct bytes name_hook_types(const struct release_summary *summary, struct tree *tree)
+{
+    struct bytes types = bytes_of_string("");
+
+    for (uint32_t i = summary->hook_types.count; i > 0; i--) {
+        types = join(tree, types, doc_key(&summary->hook_types.members[i - 1]));
+    }
+    return types;
+}
+
 struct doc release_summary_finish(const struct release_summary *summary, struct tree *tree)
 {
+    const struct bytes types = name_hook_types(summary, tree);
     struct doc result = doc_object(), counts = doc_object();
     struct bytes line;
 
@@ -249,6 +288,9 @@ struct doc release_summary_finish(const struct release_summary *summary, struct 
                 text_format(
                     tree->arena, "%u %s", count, count == 1 ? parts[part].one : parts[part].many));
         }
+    }
+    if (summary->counts[RELEASE_SUMMARY_HOOKS] > 0) {
+        line = text_format(tree->arena, "%.*s (%.*s)", TEXT_OF(line), TEXT_OF(types));
     }
     tree_set(tree, &result, "counts", counts);
     tree_set(

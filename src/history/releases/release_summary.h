@@ -31,7 +31,8 @@ enum release_summary_part {
 struct release_summary {
     uint32_t counts[RELEASE_SUMMARY_PARTS];
     struct doc lists[RELEASE_SUMMARY_VERSION_LABELS];
-    struct doc seen; /* The objects, as a set. */
+    struct doc hook_types; /* As a set. */
+    struct doc seen;       /* The objects, as a set. */
 };
 
 /* Add a change as query_describe() gives it, newest first. `work` holds only temporary data. */

@@ -112,9 +112,10 @@ export async function request(path, { signal, accept = "application/json", body 
 
 export const ask = async (path, options) => (await request(path, options)).json();
 
-// Builds a path such as "/record/history?type=cm", omitting empty parameters.
+// Builds a path such as "/record/history?type=cm", omitting empty parameters. Lists of changes show releases.
 export function record(verb, parameters) {
-  const said = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== "");
+  const releases = verb === "history" || verb === "diff" ? "true" : undefined;
+  const said = Object.entries({ ...parameters, releases }).filter(([, value]) => value !== undefined && value !== "");
 
   return `/record/${verb}?${new URLSearchParams(said)}`;
 }

@@ -25,12 +25,14 @@ function drawSummary(summary) {
   ]);
 }
 
-function drawFacts({ tool, action, result, version, link, repository, previous, user, initiator, automated, start }, who) {
+function drawFacts({ tool, action, result, version, link, repository, previous, user, initiator, requester, automated, start }, who) {
   return factTable([
     ["Result", `${tool === "apply" ? "reckon" : tool} ${action}, ${result}`],
     [tool === "helm" ? "Number" : "Commit", link?.startsWith("https://") ? h("a", { href: link, rel: "noreferrer" }, version) : version],
     ["Previous", previous], ["Repository", repository], ["Started by", initiator ?? (automated && "Automatically")],
-    ["Written by", user === initiator ? undefined : user], ["When", start?.time && fullTime(start.time)], ["Reason", who?.reason],
+    ["Requested by", requester === (initiator ?? user) ? undefined : requester],
+    ["Written by", user === initiator ? undefined : user], ["Client", who?.with],
+    ["When", start?.time && fullTime(start.time)], ["Reason", who?.reason],
   ]);
 }
 

@@ -69,7 +69,7 @@ static void write_blame(struct history_printer *writing, const struct doc *answe
     const struct doc *deleted = doc_get(answer, bytes_of_string("deleted"));
     struct text_table *table = &writing->table;
 
-    writing->names_releases = true;
+    writing->names_releases = terminal_style_of(stdout).columns > 0;
     text_table_add_line(
         table, (const char *const[]){"REVISION", "TIME", "USER", "CLIENT", "FIELD", NULL});
     FOR_EACH (item, items) {

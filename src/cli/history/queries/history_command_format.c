@@ -8,6 +8,7 @@
 #include "base/text_match.h"
 #include "cli/history/history_command.h"
 #include "cli/log_text.h"
+#include "history/releases/gitops_tracking.h"
 #include "history/replay/authors/impersonation.h"
 
 #define ACCOUNT_PREFIX "system:serviceaccount:"
@@ -59,11 +60,29 @@ struct bytes history_command_name(struct history_printer *writing, const struct 
         has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
 }
 
-struct bytes history_command_client(const struct doc *who)
+struct bytes history_command_other_client(const struct doc *who, struct bytes title)
+{
+    const struct bytes client = tree_text(who, "with"), source = tree_text(who, "authorSource");
+    struct gitops_release named;
+
+    return (source.size == 0 || text_is(source, "audit")) &&
+                   gitops_tracking_parse(title, bytes_of(NULL, 0), &named) &&
+                   !gitops_tracking_is_manager(named.tool, client)
+               ? client
+               : bytes_of(NULL, 0);
+}
+
+struct bytes history_command_client(struct history_printer *writing, const struct doc *who)
 {
     const struct bytes title = tree_text(tree_at(who, "release"), "title");
+    const struct bytes other = history_command_other_client(who, title);
 
-    return title.size > 0 && !text_begins(title, "apply:") ? title : tree_text(who, "with");
+    if (!writing->names_releases || title.size == 0 || text_begins(title, "apply:")) {
+        return tree_text(who, "with");
+    }
+    return other.size > 0
+               ? text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(other), TEXT_OF(title))
+               : title;
 }
 
 static bool is_narrow(const struct history_printer *writing)
@@ -89,8 +108,7 @@ static struct bytes shorten_author(struct arena *arena, struct bytes name)
 /* A terminal also omits a client that has the name of its service account. */
 static struct bytes find_client(struct history_printer *writing, const struct doc *who)
 {
-    const struct bytes client =
-        writing->names_releases ? history_command_client(who) : tree_text(who, "with");
+    const struct bytes client = history_command_client(writing, who);
     const struct bytes user = tree_text(who, "user");
     const struct bytes suffix = text_format(writing->tree.arena, ":%.*s", TEXT_OF(client));
 

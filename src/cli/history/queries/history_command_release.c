@@ -18,16 +18,35 @@ static struct bytes action_of(struct arena *arena, const struct doc *release)
         TEXT_OF(tree_text(release, "action")));
 }
 
+/* Whoever writes an Application's operation can name anybody in it, so that writer is shown too.
+ * Empty if the release was started by `user`, or by the tool itself. */
+static struct bytes describe_start(
+    struct arena *arena, const struct doc *release, struct bytes user)
+{
+    const struct bytes initiator = tree_text(release, "initiator");
+    const struct bytes requester = tree_text(release, "requester");
+
+    if (requester.size == 0 || bytes_are_equal(requester, initiator.size > 0 ? initiator : user)) {
+        return initiator.size > 0 && !bytes_are_equal(initiator, user)
+                   ? text_format(arena, "by %.*s", TEXT_OF(initiator))
+                   : bytes_of(NULL, 0);
+    }
+    return text_format(arena, "%s%.*s, according to %.*s",
+        initiator.size > 0 ? "by " : "automatically", TEXT_OF(initiator), TEXT_OF(requester));
+}
+
 void history_command_add_release(struct history_printer *writing, const struct doc *item)
 {
     const struct doc *release = tree_at(item, "release"), *who = tree_at(item, "who");
     const struct bytes result = tree_text(release, "result"), reason = tree_text(who, "reason");
-    const struct bytes initiator = tree_text(release, "initiator");
+    const struct bytes other = history_command_other_client(who, tree_text(release, "title"));
     struct bytes text = tree_text(tree_at(release, "summary"), "text");
     struct doc author = tree_shallow(&writing->tree, who);
     struct arena *arena = writing->tree.arena;
+    const struct bytes start = describe_start(arena, release, tree_text(who, "user"));
 
-    tree_set(&writing->tree, &author, "with", doc_string(action_of(arena, release)));
+    tree_set(&writing->tree, &author, "with",
+        doc_string(other.size > 0 ? other : action_of(arena, release)));
     (void)doc_object_remove(&author, bytes_of_string("release"));
     history_command_add_author(writing, &author);
     text_table_add(&writing->table, tree_text(release, "title"));
@@ -36,8 +55,8 @@ void history_command_add_release(struct history_printer *writing, const struct d
             TEXT_OF(text_is(result, "succeeded") ? bytes_of_string("repeated") : result),
             TEXT_OF(text));
     }
-    if (initiator.size > 0 && !bytes_are_equal(initiator, tree_text(who, "user"))) {
-        text = text_format(arena, "%.*s; started by %.*s", TEXT_OF(text), TEXT_OF(initiator));
+    if (start.size > 0) {
+        text = text_format(arena, "%.*s; started %.*s", TEXT_OF(text), TEXT_OF(start));
     }
     text_table_add(&writing->table,
         reason.size > 0 ? text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(text), TEXT_OF(reason))
@@ -56,8 +75,8 @@ static void print_line(const char *label, struct bytes text)
 static void print_header(struct arena *arena, const struct doc *release, const struct doc *who)
 {
     const struct doc *start = tree_at(release, "start"), *end = tree_at(release, "end");
-    const struct bytes initiator = tree_text(release, "initiator"),
-                       user = tree_text(release, "user");
+    const struct bytes user = tree_text(release, "user");
+    const struct bytes started = describe_start(arena, release, user);
     const bool has_commit = text_is(tree_text(release, "action"), "sync");
 
     print_line("release ", tree_text(release, "id"));
@@ -66,12 +85,10 @@ static void print_header(struct arena *arena, const struct doc *release, const s
                           TEXT_OF(tree_text(release, "result")),
                           tree_is_true(release, "repeat") ? ", of what was already deployed" : ""));
     print_line("Author:   ", user.size > 0 ? user : bytes_of_string("unknown"));
-    if (tree_is_true(release, "automated") || !bytes_are_equal(initiator, user)) {
-        print_line("Started:  ",
-            initiator.size > 0
-                ? text_format(arena, "by %.*s", TEXT_OF(initiator))
-                : bytes_of_string(tree_is_true(release, "automated") ? "automatically" : ""));
-    }
+    print_line("Client:   ", history_command_other_client(who, tree_text(release, "title")));
+    print_line("Started:  ", started.size == 0 && tree_is_true(release, "automated")
+                                 ? bytes_of_string("automatically")
+                                 : started);
     print_line("Date:     ", tree_text(start, "time"));
     print_line("Ended:    ", tree_text(end, "time"));
     print_line("Commit:   ", has_commit ? tree_text(release, "version") : bytes_of(NULL, 0));

@@ -80,7 +80,7 @@ static struct bytes describe_change(struct history_printer *writing, const struc
 static struct bytes describe_step(struct history_printer *writing, const struct doc *step)
 {
     const struct doc *who = doc_get(step, bytes_of_string("who"));
-    struct bytes what = describe_change(writing, step), with = history_command_client(who);
+    struct bytes what = describe_change(writing, step), with = history_command_client(writing, who);
     struct bytes reason = tree_text(who, "reason"), manager = tree_text(step, "manager");
     struct arena *arena = writing->tree.arena;
     const char *end = describe_end(step);
@@ -106,6 +106,7 @@ static void write_why(struct history_printer *writing, const struct doc *answer)
     const char *number = terminal_style_of(stdout).columns > 0 ? "revision" : "entry";
     struct text_table *table = &writing->table;
 
+    writing->names_releases = terminal_style_of(stdout).columns > 0;
     FOR_EACH (step, steps) {
         const struct doc *who = doc_get(step, bytes_of_string("who"));
         struct bytes controller = tree_text(who, "reactor"), address = tree_text(who, "address");

@@ -116,6 +116,24 @@ RIG_TEST(a_release_shows_its_members_and_no_values)
         ask(QUERY_BLAME, "release=helm/shop&type=cm&name=a"), err_text(ERR_INVALID));
 }
 
+RIG_TEST(history_names_releases_only_on_request)
+{
+    deploy();
+    assert_string_equal(ask(QUERY_HISTORY, "type=cm&name=a"), "a a");
+    assert_string_equal(text_at("items.0.who.release.title"), "");
+    (void)ask(QUERY_HISTORY, "type=cm&name=a&releases=true");
+    assert_string_equal(text_at("items.0.who.release.title"), "helm/shop@2");
+}
+
+RIG_TEST(a_query_for_the_type_of_the_records_lists_them)
+{
+    deploy();
+    assert_string_equal(ask(QUERY_HISTORY, "group=releases&type=secrets&limit=2"),
+        "sh.helm.release.v1.shop.v2 sh.helm.release.v1.shop.v1");
+    assert_string_equal(
+        ask(QUERY_HISTORY, "group=releases&type=cm"), "helm/shop@2 d c helm/shop@1");
+}
+
 RIG_TEST(blame_and_why_name_the_release)
 {
     deploy();

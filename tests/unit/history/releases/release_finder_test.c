@@ -161,6 +161,23 @@ RIG_TEST(an_upgrade_has_its_members_hooks_and_records)
     assert_null(resolve("helm/other/shop@2"));
 }
 
+static uint64_t put_hook(const char *name, const char *events)
+{
+    return release_rig_put(FORMAT("configmaps/prod/%s", name),
+        FORMAT("metadata: {annotations: {helm.sh/hook: '%s'}}", events));
+}
+
+RIG_TEST(an_annotation_does_not_make_a_hook)
+{
+    (void)install();
+    (void)release_rig_helm("shop", 2, "pending-upgrade");
+    assert_release(put_hook("unknown", "x"), "none");
+    assert_release(put_hook("a", "pre-upgrade"), "helm/shop@2");
+    assert_release(put_hook("new", "test, Pre-Upgrade"), "helm/shop@2 hook");
+    assert_release(put_hook("new", "pre-upgrade"), "helm/shop@2 hook");
+    assert_release(release_rig_delete("configmaps/prod/new"), "helm/shop@2 hook");
+}
+
 RIG_TEST(other_authors_are_not_part_of_it)
 {
     uint64_t first;
@@ -338,6 +355,7 @@ RIG_TEST(a_sync_lasts_as_long_as_its_operation)
     assert_fields(
         FORMAT("argocd/shop@" A ":%d", (int)healed), "repeat: true, previous: null, members: ~a");
     assert_fields("argocd/argocd/shop", "result: failed, previous: " A ", members: ~a");
+    assert_fields("argocd/shop@aaaa", "requester: 'system:serviceaccount:argocd:server'");
     assert_null(resolve("argocd/shop@aaa"));
     hidden = "applications";
     assert_release(first, "none");

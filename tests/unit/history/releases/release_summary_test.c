@@ -44,7 +44,8 @@ TEST(images_and_settings_come_first)
     add("web", "changed",
         "{path: 'metadata.labels[helm.sh/chart]', before: a, after: b}, "
         "{path: 'spec.template.metadata.labels[app.kubernetes.io/version]', before: a, after: b}, "
-        "{path: 'spec.template.metadata.annotations[checksum/config]', before: a, after: b}, "
+        "{path: 'spec.template.metadata.annotations[checksum/config]', before: 0123abcd, after: "
+        "abcd0123}, "
         "{path: metadata.labels.team, after: b}, {path: spec.replicas, before: 1, after: 2}",
         false);
     add("web", "changed", image, false);
@@ -52,10 +53,30 @@ TEST(images_and_settings_come_first)
     add("old", "deleted", "", false);
     assert_string_equal(finish(),
         "web:1 → 2, web: spec.replicas 1 → 2, web: metadata.labels.team b "
-        "added, 1 deleted, 2 version labels, 1 checksum, 1 hook");
+        "added, 1 deleted, 2 version labels, 1 checksum, 1 hook (deployment)");
     assert_int_equal(tree_int(tree_at(&result, "counts"), "objects"), 3);
     assert_true(text_is(tree_text(tree_at(&result, "images.0.object"), "name"), "worker"));
     assert_string_equal(finish(), "no changes listed");
+}
+
+TEST(only_a_digest_is_a_checksum)
+{
+    add("web", "changed",
+        "{path: 'metadata.annotations[hash-by]', before: 0123abcd, after: $request_uri}", false);
+    yaml_doc_assert_text(finish(), "$request_uri");
+    add("web", "changed", "{path: 'metadata.annotations[hash-size]', before: '3', after: 0123abcd}",
+        false);
+    yaml_doc_assert_text(finish(), "hash-size");
+    add("web", "changed", "{path: 'metadata.annotations[hash]', after: 'sha256:0123abcd'}", false);
+    assert_string_equal(finish(), "1 checksum");
+}
+
+TEST(an_update_of_a_hook_is_listed)
+{
+    add("web", "changed",
+        "{path: metadata.finalizers, before: [a]}, {path: spec.replicas, before: 1, after: 2}",
+        true);
+    assert_string_equal(finish(), "web: spec.replicas 1 → 2, 1 hook (deployment)");
 }
 
 TEST(another_registry_is_never_cut_off)
