@@ -40,7 +40,9 @@ TEST_WITH(arguments_become_the_request, setup, teardown)
                          "--keep-new", "--restart", "--replace", "--plan", "p", "--dry-run", NULL),
         0);
     assert_string_equal(kubectl_paper_request(&paper),
-        "{\"to\":\"-15m\",\"plan\":\"p\",\"dryRun\":true,\"keepNew\":true,\"replace\":true,"
+        "{\"command\":\"reckon "
+        "rollback\",\"to\":\"-15m\",\"plan\":\"p\",\"dryRun\":true,\"keepNew\":true,\"replace\":"
+        "true,"
         "\"restart\":true,\"objects\":[{\"resource\":\"configmaps\",\"namespace\":\"shop\","
         "\"name\":\"settings\"}],\"ifTooLarge\":\"preview\",\"sequence\":true}");
     assert_non_null(strstr(rig.out,
@@ -101,7 +103,8 @@ TEST_WITH(everything_is_named_with_its_namespace, setup, teardown)
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
-        "{\"to\":\"4703\",\"ifTooLarge\":\"preview\",\"sequence\":true}");
+        "{\"command\":\"reckon "
+        "rollback\",\"to\":\"4703\",\"ifTooLarge\":\"preview\",\"sequence\":true}");
     assert_non_null(strstr(rig.out, "restore   configmap/settings -n shop  data.colour"));
     assert_non_null(strstr(rig.out, "Done, in one entry: revision 4714.\n"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", "--json", NULL), 0);
@@ -142,7 +145,8 @@ TEST_WITH(a_plan_file_needs_no_other_arguments, setup, teardown)
     assert_int_equal(fclose(file), 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--plan", path, "--dry-run", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
-        "{\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true}");
+        "{\"command\":\"reckon "
+        "rollback\",\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true}");
     assert_string_equal(rig.out, "Nothing to do: no changes from the plan.\n");
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(
@@ -200,7 +204,8 @@ TEST_WITH(a_terminal_is_asked_before_a_deletion, setup, teardown)
     assert_int_equal(fake_terminal_run("y\n", screen, roll_back_shop, NULL), 0);
     assert_non_null(strstr(screen, "[y/N] Done, in one entry"));
     assert_string_equal(kubectl_paper_request(&paper),
-        "{\"to\":15,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
+        "{\"command\":\"reckon "
+        "rollback\",\"to\":15,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
         "\"ifTooLarge\":\"preview\",\"sequence\":true,\"plan\":\"70-ab\"}");
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, screen), 0);
     assert_null(strstr(screen, "Continue?"));

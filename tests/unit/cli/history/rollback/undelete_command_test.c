@@ -15,7 +15,9 @@ TEST(a_deleted_object_is_restored_to_its_last_version)
     kubectl_paper_answer(&paper, "{\"to\":7,\"time\":\"2026-12-21T02:06:02Z\",\"changes\":[]}", 0);
     assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/shop", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
-        "{\"onlyGone\":true,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}],"
+        "{\"command\":\"reckon "
+        "undelete\",\"onlyGone\":true,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}]"
+        ","
         "\"ifTooLarge\":\"preview\",\"sequence\":true}");
     assert_string_equal(
         rig.out, "Nothing to do: no changes to restore revision 7 (2026-12-21T02:06:02Z).\n");
