@@ -69,6 +69,20 @@ def helm_keeps_one_deployed_revision(user):
     user.printed("(version: 1)")
 
 
+@follows("correct the values or the chart first")
+def helm_has_a_later_revision(user):
+    def upgrade(version):
+        user.run("%s%d -n %s" % (HELM_UPGRADE, version, user.namespace.name))
+
+    for version in 1, 3, 3:
+        upgrade(version)
+    user.reckon("revert helm/store@2 --yes -n", user.namespace.name)
+    expect("helm rollback" not in user.output, "no command that undoes the later revision")
+    upgrade(1)
+    config = user.cluster.find(user.key("ConfigMap", "store-1"))
+    expect(config["data"] == {"version": "1"}, "the first version")
+
+
 @follows("for the release run: ")
 def helm_upgrade_in_a_default_mirror(user):
     user.run("%s1 -n %s" % (HELM_UPGRADE, user.namespace.name))

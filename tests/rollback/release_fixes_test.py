@@ -56,6 +56,14 @@ spec:
     metadata: {labels: {app: worker}}
     spec: {containers: [{name: main, image: "test.example/worker:1"}]}
 {{ end }}
+{{ if .Values.claim }}---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data
+  annotations: {helm.sh/resource-policy: "{{ .Values.claim }}"}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+{{ end }}
 """
 COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
 SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
@@ -242,6 +250,51 @@ def revert_by_name(team):
         team.printed("(reckon revert)")
 
 
+def helm_would_do_more(team):
+    """`helm rollback` would also undo a later revision, or the rest of this one."""
+    def expect_no_command(*words):
+        team.reckon(*words, "--dry-run -n", team.name)
+        team.printed("(correct the values)")
+        expect("helm rollback" not in team.output, "no command")
+
+    yield
+    if team.cluster.mirror:
+        return
+    team.upgrade(1)
+    good = team.mark()
+    team.upgrade(2, flags="--set claim=keep")
+    expect_no_command("rollback deployment/web configmap/web-1 configmap/web-2 --to", good)
+    expect_no_command("revert helm/shop@2 --partial")
+    team.printed(r"keep +persistentvolumeclaim/data .*(resource-policy=keep)")
+    team.upgrade(3, flags="--set claim=keep")
+    team.upgrade(3, flags="--set claim=keep,unused=1")
+    expect_no_command("revert helm/shop@3")
+
+
+def adopted_claim(team):
+    team.upgrade(1)
+    claim = team.create("PersistentVolumeClaim", "data", spec={
+        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
+    team.upgrade(2, "ssd", "--set claim=none --take-ownership")
+    team.mark(claim)
+    yield
+    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
+    team.printed("(would delete persistentvolumeclaim/data)")
+    if not team.cluster.mirror:
+        team.reckon("revert helm/shop@2 --partial --dry-run -n", team.name)
+        team.printed("(correct the values)")
+
+
+def records_in_config_maps(team):
+    for build, disk in (1, ""), (2, "ssd"):
+        team.run("HELM_DRIVER=configmap helm upgrade --install shop %s -n %s --set build=%d,disk=%s"
+                 % (team.chart, team.name, build, disk))
+        team.await_build(build, not disk)
+    yield
+    team.follow_first("helm/shop@2", "fix")
+    team.await_build(1)
+
+
 def revert_is_refused(team):
     """The answers to a tenant name nothing that its permissions hide."""
     def allow(resource):
@@ -351,7 +404,8 @@ def argo_application_set(team):
 
 
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
-        undo_that_would_break, edit_by_hand, revert_by_name, revert_is_refused]
+        undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
+        records_in_config_maps, revert_is_refused]
 ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set]
 
 

@@ -149,7 +149,8 @@ void rollback_facts_keep_maintained(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *latest, struct doc *target,
     struct rollback_step *step);
 
-/* Why a new object that only an operator has written stays; empty for any other. */
+/* Why a new object stays that only an operator has written, or that its tool would keep. Empty for
+ * any other. */
 struct bytes rollback_facts_keep_new(
     struct rollback_planner *planner, const struct rollback_subject *subject);
 

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "history/rollback/execution/rollback_health.h"
 
-enum { INTERVALS_MAX = 256, CREATED_MAX = 64 };
+enum { INTERVALS_MAX = 256, CREATED_MAX = 64, UPDATED_MAX = 1024 };
 
 struct fixing {
     struct incident_search *search;
@@ -15,7 +15,8 @@ struct fixing {
     const struct incident_candidate *cause;
     struct release_reader reader;
     struct release_undo undo;
-    uint32_t examined;
+    struct doc created; /* The keys of the objects that the reverted releases created. */
+    uint32_t examined, updated;
 };
 
 static struct object *get(void *data, struct bytes key, uint64_t revision)
@@ -115,19 +116,62 @@ static void examine_new(struct fixing *fixing, struct bytes key, bool is_later)
         TEXT_OF(name_of(fixing->search, key)));
 }
 
+/* It also deletes an older object that the reverted releases took over. */
+static void examine_updated(struct fixing *fixing, struct bytes key)
+{
+    struct incident_search *search = fixing->search;
+    struct release_undo *undo = &fixing->undo;
+    const struct doc name = doc_string(key);
+    AUTO(object_release) struct object *then = NULL;
+    AUTO(object_release) struct object *now = NULL;
+
+    if (++fixing->updated > UPDATED_MAX) {
+        undo->command.size = 0;
+        undo->note =
+            bytes_of_string("the release has too many objects to check what would be deleted");
+        return;
+    }
+    then = get(fixing, key, undo->target);
+    now = get(fixing, key, fixing->reader.now);
+    if (now == NULL ||
+        (then != NULL && !release_undo_is_adopted(&search->tree, undo->settings.tool, then, now)) ||
+        !is_pruned(fixing, now)) {
+        return;
+    }
+    if (then == NULL) { /* A release adopted it, unless a release created it. */
+        if (!tree_has(&fixing->created, &name)) {
+            examine_new(fixing, key, true);
+        }
+        return;
+    }
+    undo->command.size = 0;
+    undo->note = text_format(search->tree.arena,
+        "reverting the release would delete %.*s, which existed before the release took it over",
+        TEXT_OF(name_of(search, key)));
+}
+
 static void examine_deletions(struct fixing *fixing)
 {
     struct incident_search *search = fixing->search;
     struct release_undo *undo = &fixing->undo;
 
-    for (uint32_t i = 0; undo->settings.prunes && i < undo->count; i++) {
+    fixing->created = doc_array();
+    for (uint32_t i = undo->count; undo->settings.prunes && i-- > 0;) {
         struct release_changes changes = {0};
 
         incidents_fail(
             search, release_finder_changes(&search->finder, undo->releases[i], &changes));
         for (uint32_t j = 0; j < changes.count && undo->command.size > 0; j++) {
-            if (changes.items[j].role == RELEASE_MEMBER && changes.items[j].is_creation) {
-                examine_new(fixing, changes.items[j].key, i < undo->later);
+            const struct release_change *change = &changes.items[j];
+
+            if (change->role != RELEASE_MEMBER || change->is_deletion) {
+                continue;
+            }
+            if (change->is_creation) {
+                tree_append(&search->tree, &fixing->created, doc_string(change->key));
+                examine_new(fixing, change->key, i < undo->later);
+            } else {
+                examine_updated(fixing, change->key);
             }
         }
     }

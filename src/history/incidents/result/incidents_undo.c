@@ -611,6 +611,9 @@ static void name_release(struct incident_search *search, const struct incident *
     struct tree *tree = &search->tree;
     struct doc release = tree_shallow(tree, tree_at(item, "release"));
     const struct doc record = release_describe(tree, cause->deployed);
+    const bool is_elsewhere =
+        cause->deployed->tool == GITOPS_HELM &&
+        !bytes_are_equal(cause->deployed->namespace, incidents_parts(origin->workload).namespace);
 
     /* The cause led to the release, and is no part of it. */
     if (cause->release == NULL || release.count == 0) {
@@ -623,7 +626,8 @@ static void name_release(struct incident_search *search, const struct incident *
         tree_set(tree, &release, "objects", objects);
     }
     tree_set(tree, &release, "name",
-        doc_string(release_format(cause->deployed, RELEASE_SHORT, tree->arena)));
+        doc_string(release_format(
+            cause->deployed, is_elsewhere ? RELEASE_QUALIFIED : RELEASE_SHORT, tree->arena)));
     tree_set(tree, &release, "record", record);
     if (is_urgent) {
         incidents_offer_fix(search, origin, failing, &release);

@@ -76,6 +76,8 @@ struct release_suspension release_undo_suspend(
 /* The states of a rollback. `after` ends the changes that it reverts; NULL: it reverts all. */
 struct release_views {
     const struct view *then, *after, *planned;
+    /* The plan returns all objects of the release to `then`, and the tool would delete no other. */
+    bool is_whole;
 };
 
 struct release_belief {
@@ -85,6 +87,10 @@ struct release_belief {
 
 /* Identifies the release that manages the object; empty if none does. */
 struct bytes release_undo_owner(struct tree *tree, const struct object *object);
+
+/* Whether a release of `tool` has taken over the object between these two versions. */
+bool release_undo_is_adopted(
+    struct tree *tree, enum gitops_tool tool, const struct object *then, const struct object *now);
 
 /* What the tool that manages `object` believes once a rollback has changed it. */
 struct release_belief release_undo_belief(

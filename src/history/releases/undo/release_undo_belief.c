@@ -77,7 +77,8 @@ struct bytes release_undo_helm_command(struct tree *tree, const struct object *r
     if (!is_deployed(record)) {
         return bytes_of(NULL, 0);
     }
-    return text_format(tree->arena, "helm rollback %.*s %llu -n %.*s",
+    return text_format(tree->arena, "%s rollback %.*s %llu -n %.*s",
+        release_undo_helm_program(object_key_encoded(record)),
         TEXT_OF(shell_quote(release_helm_record_of(record).name, tree->arena)),
         (unsigned long long)number_of(record),
         TEXT_OF(release_undo_decode(object_key_encoded(record)).namespace));
@@ -108,6 +109,30 @@ struct bytes release_undo_owner(struct tree *tree, const struct object *object)
                               : release_undo_tracker(tree, object, bytes_of(NULL, 0));
 }
 
+static struct bytes instance_of(const struct object *object)
+{
+    struct bytes name;
+
+    return object_peek_label(object, bytes_of_string("app.kubernetes.io/instance"), &name)
+               ? name
+               : bytes_of(NULL, 0);
+}
+
+bool release_undo_is_adopted(
+    struct tree *tree, enum gitops_tool tool, const struct object *then, const struct object *now)
+{
+    const struct bytes none = {0};
+    struct bytes tracker;
+
+    if (tool == GITOPS_HELM) {
+        return !bytes_are_equal(release_undo_owner(tree, then), release_undo_owner(tree, now));
+    }
+    tracker = release_undo_tracker(tree, now, none);
+    /* Argo CD can also track by a label. */
+    return tracker.size > 0 ? !bytes_are_equal(release_undo_tracker(tree, then, none), tracker)
+                            : !bytes_are_equal(instance_of(then), instance_of(now));
+}
+
 /* Whether Helm did nothing between two states, and so has no part in the changes. */
 static bool is_idle(struct helm_records then, struct helm_records after)
 {
@@ -123,11 +148,12 @@ static struct release_belief belief_of_helm(
     const struct bytes none = {0}, name = release->name;
     const struct helm_records then = read_records(views->then, release->namespace, name, none);
     const struct helm_records now = read_records(views->planned, release->namespace, name, none);
+    const struct helm_records after =
+        views->after != NULL ? read_records(views->after, release->namespace, name, none) : now;
     struct bytes text;
 
     if (number_of(then.deployed) == number_of(now.deployed) ||
-        (views->after != NULL &&
-            is_idle(then, read_records(views->after, release->namespace, name, none)))) {
+        (views->after != NULL && is_idle(then, after))) {
         return (struct release_belief){0};
     }
     if (now.deployed == NULL) {
@@ -138,10 +164,15 @@ static struct release_belief belief_of_helm(
         "Helm still has revision %llu of %.*s as deployed, so its next upgrade can repeat the "
         "change",
         (unsigned long long)number_of(now.deployed), TEXT_OF(name));
-    if (then.deployed != NULL &&
+    /* `helm rollback` restores all objects, undoes later revisions and deletes what they added. */
+    if (views->is_whole && number_of(after.latest) == number_of(now.latest) &&
+        then.deployed != NULL &&
         object_map_get(view_map(views->planned), object_key_encoded(then.deployed)) != NULL) {
         text = text_format(tree->arena, "%.*s; to make Helm agree, run: %.*s", TEXT_OF(text),
             TEXT_OF(release_undo_helm_command(tree, then.deployed)));
+    } else {
+        text =
+            text_format(tree->arena, "%.*s; correct the values or the chart first", TEXT_OF(text));
     }
     return (struct release_belief){now.deployed, text};
 }

@@ -40,7 +40,9 @@ static void revert_commits(struct tree *tree, const struct release *release, str
     undo->command = text_format(tree->arena, "git revert --no-edit -m 1 --first-parent %.*s..%.*s",
         RELEASE_UNDO_COMMIT_SIZE, (const char *)good.base, RELEASE_UNDO_COMMIT_SIZE,
         (const char *)bad.base);
-    undo->note = text_format(tree->arena, "run this in a clone of %.*s, and push",
+    undo->note = text_format(tree->arena,
+        "run this in a clone of %.*s, and push; check first that the range has no commits of "
+        "other applications",
         TEXT_OF(release->repository.size > 0 ? release->repository
                                              : bytes_of_string("the repository")));
 }
@@ -158,10 +160,15 @@ static void restore_sources(const struct release_undo_request *request, const st
             TEXT_OF(manager.resource), TEXT_OF(manager.name));
         return;
     }
+    if (!release_undo_add_later(request, undo)) {
+        return;
+    }
     tree_set(tree, &patch, "spec", merge_patch(tree, bad, good, 0));
     undo->command = release_undo_patch(tree, request->release->record, "merge", &patch);
     undo->has_values = true;
-    undo->note = bytes_of_string("the source of the Application has changed, and this restores it");
+    undo->note = text_format(tree->arena,
+        "the source of the Application has changed, and this restores it%s",
+        undo->later > 0 ? "; this can also revert the later syncs" : "");
 }
 
 static void undo_automated(const struct release_undo_request *request, const struct doc *good,

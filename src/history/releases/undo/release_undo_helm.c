@@ -158,7 +158,8 @@ void release_undo_helm(const struct release_undo_request *request, const struct 
     }
     forces = has_conflict(request, undo->target);
     undo->is_synchronous = true;
-    undo->command = text_format(tree->arena, "helm rollback %.*s %.*s -n %.*s%s",
+    undo->command = text_format(tree->arena, "%s rollback %.*s %.*s -n %.*s%s",
+        release_undo_helm_program(release->record),
         TEXT_OF(shell_quote(release->name, tree->arena)),
         TEXT_OF(shell_quote(oldest->previous, tree->arena)), TEXT_OF(release->namespace),
         forces ? " --force-conflicts" : "");

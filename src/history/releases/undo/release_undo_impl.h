@@ -47,6 +47,14 @@ static inline struct object_key release_undo_decode(struct bytes encoded)
     return object_key_decode(encoded, &key) == ERR_OK ? key : (struct object_key){0};
 }
 
+/* The start of a helm command that finds the record with this encoded key. */
+static inline const char *release_undo_helm_program(struct bytes record)
+{
+    return text_is(release_undo_decode(record).resource, "configmaps")
+               ? "HELM_DRIVER=configmap helm"
+               : "helm";
+}
+
 /* The release of the same name that began last, up to `revision`; NULL if there is none. */
 static inline const struct release *release_undo_at(
     const struct release_reader *reader, const struct release *release, uint64_t revision)

@@ -190,8 +190,9 @@ static struct doc explain_obstacle(
         return doc_text(obstacle);
     }
     return tree_format(tree,
-        "%s; name the objects outside this Helm release, and for the release run: %.*s", obstacle,
-        TEXT_OF(command));
+        "%s; name the objects outside this Helm release; unless later revisions added claims, "
+        "which Helm would delete, for the release run: %.*s",
+        obstacle, TEXT_OF(command));
 }
 
 struct doc rollback_manifests_request(struct tree *tree, const struct rollback_step *step)

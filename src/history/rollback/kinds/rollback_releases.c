@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/map.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "history/releases/undo/release_undo.h"
 #include "schema/field/field.h"
@@ -62,18 +63,136 @@ static enum err review_record(
         bytes_of_string("Helm would have two deployed revisions"));
 }
 
-static enum err add_beliefs(struct rollback_planner *planner, const struct object_map *planned)
+/* -- Releases that a plan reverts only in part ------------------------------------------------- */
+
+static void init_map(struct map *map, const struct view *view)
 {
-    AUTO(view_release) struct view *view = view_of(planner, planned);
-    const struct release_views views = {planner->source->then, planner->source->after, view};
-    const struct rollback *plan = planner->rollback;
-    AUTO(map_deinit) struct map owners = {0};
     uint8_t seed[SIPHASH_KEY_SIZE];
-    enum err err = ERR_OK;
 
     /* The digest covers random UIDs, so users cannot predict it. */
     memcpy(seed, &view_stat(view)->digest, sizeof seed);
-    map_init(&owners, seed, MAP_COUNT_MAX);
+    map_init(map, seed, MAP_COUNT_MAX);
+}
+
+/* object_peek_value() may also return what follows the value. */
+static struct bytes value_of(const struct object *object, const char *first, const char *second)
+{
+    const struct bytes packed = object_peek_value(object, first, second);
+    struct pack_reader reader;
+
+    if (packed.size == 0) {
+        return packed;
+    }
+    pack_reader_init(&reader, packed);
+    return pack_read_value(&reader);
+}
+
+static bool has_same(
+    const struct object *a, const struct object *b, const char *first, const char *second)
+{
+    return bytes_are_equal(value_of(a, first, second), value_of(b, first, second));
+}
+
+/* Whether two versions differ in more than the status. Either may be NULL. */
+static bool is_changed(const struct object *then, const struct object *now)
+{
+    if (then == NULL || now == NULL) {
+        return true;
+    }
+    return object_revision(then) != object_revision(now) &&
+           !(value_of(now, "spec", NULL).size > 0 && has_same(then, now, "spec", NULL) &&
+               has_same(then, now, "metadata", "labels") &&
+               has_same(then, now, "metadata", "annotations"));
+}
+
+/* Collect the keys of the objects that have a step and no `keep` line. */
+static enum err find_reverted(struct rollback_planner *planner, struct map *reverted)
+{
+    const struct rollback *plan = planner->rollback;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+        const struct object *object = step->now != NULL ? step->now : step->then;
+
+        if (object != NULL && step->verb != ROLLBACK_RESTART) {
+            err = map_set(reverted, object_key_encoded(object), planner);
+        }
+    }
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        struct object_key_bytes key;
+
+        if (plan->consequences[i].effect == ROLLBACK_KEEPS &&
+            object_key_encode(&plan->consequences[i].key, &key) == ERR_OK) {
+            (void)map_remove(reverted, object_key_bytes_of(&key));
+        }
+    }
+    return err;
+}
+
+/* Add the object's release to `partial` if Helm would do more to the object than the plan does. */
+static enum err examine(struct rollback_planner *planner, const struct map *reverted,
+    const struct object *then, const struct object *now, struct map *partial)
+{
+    const struct object *object = now != NULL ? now : then;
+    const struct arena_mark mark = arena_mark(planner->tree->arena);
+    struct object_owner controller;
+    struct bytes owner;
+
+    if (!is_changed(then, now) || object_peek_controller(object, &controller) ||
+        object_peek_label(object, bytes_of_string("endpoints.kubernetes.io/managed-by"), &owner)) {
+        return ERR_OK;
+    }
+    owner = release_undo_owner(planner->tree, object);
+    if (owner.size > 0 && map_get(partial, owner) == NULL &&
+        (map_get(reverted, object_key_encoded(object)) == NULL ||
+            (then != NULL && release_undo_is_adopted(planner->tree, GITOPS_HELM, then, object)))) {
+        return map_set(partial, owner, planner);
+    }
+    arena_release(planner->tree->arena, mark);
+    return planner->tree->err;
+}
+
+static enum err find_partial(struct rollback_planner *planner, struct map *partial)
+{
+    const struct object_map *then = view_map(planner->source->then);
+    const struct object_map *now = view_map(planner->source->now);
+    AUTO(map_deinit) struct map reverted = {0};
+    struct object_map_cursor cursor;
+    const struct object *object;
+    enum err err;
+
+    init_map(&reverted, planner->source->now);
+    err = find_reverted(planner, &reverted);
+    object_map_seek(&cursor, now, bytes_of_string(""));
+    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+        err = examine(
+            planner, &reverted, object_map_get(then, object_key_encoded(object)), object, partial);
+    }
+    object_map_seek(&cursor, then, bytes_of_string(""));
+    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+        if (object_map_get(now, object_key_encoded(object)) == NULL) {
+            err = examine(planner, &reverted, object, NULL, partial);
+        }
+    }
+    return err;
+}
+
+/* -- Warnings ---------------------------------------------------------------------------------- */
+
+static enum err add_beliefs(struct rollback_planner *planner, const struct object_map *planned)
+{
+    AUTO(view_release) struct view *view = view_of(planner, planned);
+    struct release_views views = {
+        .then = planner->source->then, .after = planner->source->after, .planned = view};
+    const struct rollback *plan = planner->rollback;
+    AUTO(map_deinit) struct map owners = {0};
+    AUTO(map_deinit) struct map partial = {0};
+    bool is_examined = false;
+    enum err err = ERR_OK;
+
+    init_map(&owners, view);
+    init_map(&partial, view);
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];
         const struct object *object = step->now != NULL ? step->now : step->then;
@@ -84,6 +203,13 @@ static enum err add_beliefs(struct rollback_planner *planner, const struct objec
             continue;
         }
         err = map_set(&owners, owner, planner);
+        /* This reads the whole state, so it waits for a warning that could have Helm's command. */
+        if (err == ERR_OK && !is_examined &&
+            release_is_helm_record(release_undo_belief(planner->tree, &views, object).record)) {
+            is_examined = true;
+            err = find_partial(planner, &partial);
+        }
+        views.is_whole = is_examined && map_get(&partial, owner) == NULL;
         belief = release_undo_belief(planner->tree, &views, object);
         if (err == ERR_OK && belief.record != NULL) {
             err = add_line(planner, ROLLBACK_WARNS, belief.record, belief.text);

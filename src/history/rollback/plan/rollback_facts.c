@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "history/releases/gitops_tracking.h"
+#include "history/releases/release.h"
 #include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
@@ -131,12 +132,31 @@ void rollback_facts_keep_maintained(struct rollback_planner *planner,
     }
 }
 
+/* Why the tool whose release is being reverted never deletes the object; NULL if it may. */
+static const char *find_tool_keep(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct rollback_history *history = planner->source->history;
+    struct release_reference reference;
+
+    if (history == NULL || !history->release.is_found ||
+        !release_parse(history->release.id, history->release.namespace, &reference)) {
+        return NULL;
+    }
+    return gitops_tracking_why_kept(
+        &(struct gitops_release){.tool = reference.tool, .prunes = true}, &subject->is);
+}
+
 struct bytes rollback_facts_keep_new(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
+    const char *why_kept = find_tool_keep(planner, subject);
     const struct bytes manager = rollback_managers_operator(&subject->is);
     struct rollback_authors authors;
 
+    if (why_kept != NULL) {
+        return bytes_of_string(why_kept);
+    }
     if (manager.size == 0 || !may_keep(planner, subject) || rollback_rank(subject->kind) == 0 ||
         rollback_is_admission_rule(subject->kind) || subject->kind->builtin == KIND_API_SERVICE) {
         return bytes_of(NULL, 0);

@@ -462,6 +462,8 @@ static uint64_t upgrade_db(enum builtin kind, const char *name, const char *yaml
 {
     uint64_t change;
 
+    (void)put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: fast}");
+    wait_s(600);
     put_helm_record(1, "deployed");
     put_helm_record(2, "pending-upgrade");
     change = put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: fsat}");
@@ -481,6 +483,7 @@ TEST_WITH(a_release_is_one_change, setup, teardown)
     expect_text(
         item, "release.fix.command", "helm rollback db 1 -n data && kubectl delete pod db-p2");
     expect_text(item, "cause.warning", "Helm's record");
+    expect_text(item, "release.name", "helm/db@2");
     expect_text(item, "cause.undo.command", "rollback configmap/settings -n");
     expect_text(item, "release.undo.command",
         FORMAT("rollback configmap/extra configmap/settings -n data --to %d --until %d --restart",
@@ -494,6 +497,28 @@ TEST_WITH(no_fix_deletes_a_claim, setup, teardown)
 
     assert_null(tree_at(item, "release.fix"));
     expect_text(item, "release.noFix", "would delete persistentvolumeclaim/files");
+}
+
+TEST_WITH(no_fix_deletes_an_adopted_claim, setup, teardown)
+{
+    const struct doc *item;
+
+    (void)put(KIND_PERSISTENT_VOLUME_CLAIM, "data", "files", "status: {phase: Bound}");
+    item =
+        expect("data", upgrade_db(KIND_PERSISTENT_VOLUME_CLAIM, "files", "status: {phase: Bound}"));
+    assert_null(tree_at(item, "release.fix"));
+    expect_text(item, "release.noFix", "persistentvolumeclaim/files, which existed before");
+}
+
+TEST_WITH(a_release_in_another_namespace_is_named_with_it, setup, teardown)
+{
+    uint64_t change;
+
+    put_helm_record(1, "pending-install");
+    change = put(KIND_CONFIG_MAP, "shop", "settings", OF_HELM "data: {MODE: fsat}");
+    put_helm_record(1, "deployed");
+    replace_pod(&web, false);
+    expect_text(expect("shop", change), "release.name", "helm/data/db@1");
 }
 
 TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)

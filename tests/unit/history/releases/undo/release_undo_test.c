@@ -166,6 +166,7 @@ RIG_TEST(a_sync_that_still_runs_is_ended)
     yaml_doc_assert_text(
         find_for_sync("spec: {" AUTOMATED "}", "revision: " A, "revision: " B, NULL),
         " aaaaaaaaaaaa..bbbbbbbbbbbb | argocd app terminate-op shop |");
+    yaml_doc_assert_text(find("argocd/shop", 0), "no commits of other applications");
     yaml_doc_assert_text(find_for_sync("spec: {syncPolicy: {automated: {enabled: false}}}",
                              "revision: " A, "revision: " B, NULL),
         "--operation && argocd app rollback shop 7 |");
@@ -176,6 +177,37 @@ RIG_TEST(a_correction_of_drift_reverts_no_commit)
     yaml_doc_assert_text(
         find_for_sync("spec: {" AUTOMATED "}", "revision: " A, "revision: " A, "Succeeded"),
         " |  | the tool only restored");
+}
+
+static bool is_adopted(enum gitops_tool tool, const char *before, const char *after)
+{
+    const struct bytes key = encode("configmaps/prod/a");
+    AUTO(object_release)
+    struct object *then = get(NULL, key, release_rig_put("configmaps/prod/a", before));
+    AUTO(object_release)
+    struct object *now = get(NULL, key, release_rig_put("configmaps/prod/a", after));
+
+    return release_undo_is_adopted(yaml_doc_tree(), tool, then, now);
+}
+
+RIG_TEST(an_object_that_lacked_the_marks_is_adopted)
+{
+    static const struct {
+        enum gitops_tool tool;
+        const char *marks;
+    } cases[] = {{GITOPS_HELM, "annotations: {meta.helm.sh/release-name: shop, "
+                               "meta.helm.sh/release-namespace: prod}"},
+        {GITOPS_ARGO_CD, "annotations: {argocd.argoproj.io/tracking-id: 'shop:/ConfigMap:prod/a'}"},
+        {GITOPS_ARGO_CD, "labels: {app.kubernetes.io/instance: shop}"},
+        {GITOPS_FLUX, "labels: {kustomize.toolkit.fluxcd.io/name: shop, "
+                      "kustomize.toolkit.fluxcd.io/namespace: flux-system}"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const char *marked = FORMAT("metadata: {%s}", cases[i].marks);
+
+        assert_true(is_adopted(cases[i].tool, "data: {v: a}", marked));
+        assert_false(is_adopted(cases[i].tool, FORMAT("%s, data: {v: b}", marked), marked));
+    }
 }
 
 /* -- Suspension -------------------------------------------------------------------------------- */
