@@ -37,7 +37,7 @@ TEST(entries_are_read_until_the_callback_stops)
     assert_int_equal(last, 2);
     assert_int_equal(console_entries_level(&console, &level, &error), ERR_OK);
     assert_int_equal(level, LEVEL_NEWEST);
-    assert_int_equal(console_entries_purge(&console, &purge, &outcome, &error), ERR_INVALID);
+    assert_int_equal(console_entries_purge(&console, &purge, 0, &outcome, &error), ERR_INVALID);
     console_close(&console);
     console = (struct console){0};
     reckon_rig_deinit(&rig);
