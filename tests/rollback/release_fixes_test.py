@@ -285,6 +285,21 @@ def adopted_claim(team):
         team.printed("(correct the values)")
 
 
+def worker_of_a_failed_revision(team):
+    """Revision 2 fails, because its claim stays pending. Helm would return to revision 1."""
+    team.upgrade(1)
+    team.run("! helm upgrade shop %s -n %s --set build=1,worker=1,claim=none --wait --timeout 1s"
+             % (team.chart, team.name))
+    team.wait(team.key("Deployment", "worker"), lambda one: one["status"].get("readyReplicas"))
+    team.upgrade(3, "ssd", "--set worker=1,claim=none")
+    yield
+    expect("fix" not in dict(team.diagnose("helm/shop@3")), "no fix")
+    team.printed("(would delete (deployment/worker|persistentvolumeclaim/data))")
+    if not team.cluster.mirror:
+        team.reckon("revert helm/shop@3 --dry-run -n", team.name)
+        team.printed("(correct the values)")
+
+
 def records_in_config_maps(team):
     for build, disk in (1, ""), (2, "ssd"):
         team.run("HELM_DRIVER=configmap helm upgrade --install shop %s -n %s --set build=%d,disk=%s"
@@ -405,7 +420,7 @@ def argo_application_set(team):
 
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
         undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
-        records_in_config_maps, revert_is_refused]
+        worker_of_a_failed_revision, records_in_config_maps, revert_is_refused]
 ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set]
 
 

@@ -83,8 +83,8 @@ static bool is_in_use(struct fixing *fixing, const struct object *object)
 }
 
 /* The tool's way deletes what the reverted releases created. A workload of the faulty release goes
- * with it, but data, and the work of later releases, must stay. */
-static void examine_new(struct fixing *fixing, struct bytes key, bool is_later)
+ * with it, but data, and the work of other releases, must stay. */
+static void examine_new(struct fixing *fixing, struct bytes key, bool is_of_other)
 {
     const enum builtin kind = incidents_kind(key);
     const bool is_workload =
@@ -106,7 +106,7 @@ static void examine_new(struct fixing *fixing, struct bytes key, bool is_later)
     if (object == NULL || !is_pruned(fixing, object) || !is_in_use(fixing, object)) {
         return;
     }
-    if (is_workload && !is_later) {
+    if (is_workload && !is_of_other) {
         undo->note = text_format(arena, "%.*s%sthis deletes %.*s", TEXT_OF(undo->note),
             undo->note.size > 0 ? "; " : "", TEXT_OF(name_of(fixing->search, key)));
         return;
@@ -169,7 +169,8 @@ static void examine_deletions(struct fixing *fixing)
             }
             if (change->is_creation) {
                 tree_append(&search->tree, &fixing->created, doc_string(change->key));
-                examine_new(fixing, change->key, i < undo->later);
+                examine_new(
+                    fixing, change->key, i < undo->later || i >= undo->count - undo->failed);
             } else {
                 examine_updated(fixing, change->key);
             }

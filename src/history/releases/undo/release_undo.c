@@ -51,6 +51,21 @@ static void add_unhealthy(const struct release_undo_request *request, struct rel
     undo->count = count;
 }
 
+/* The tool returns to a release that succeeded, and so also reverts what failed ones have left. */
+static void add_failed(const struct release_undo_request *request, struct release_undo *undo)
+{
+    while (undo->count < EARLIER_MAX) {
+        const struct release *last = undo->releases[undo->count - 1];
+        const struct release *release = release_undo_at(&request->reader, last, last->first - 1);
+
+        if (release == NULL || release->result == RELEASE_SUCCEEDED) {
+            return;
+        }
+        undo->releases[undo->count++] = release;
+        undo->failed++;
+    }
+}
+
 struct release_undo release_undo_find(const struct release_undo_request *request)
 {
     const struct release *release = request->release, *oldest;
@@ -66,7 +81,8 @@ struct release_undo release_undo_find(const struct release_undo_request *request
     }
     add_unhealthy(request, &undo);
     oldest = undo.releases[undo.count - 1];
-    undo.target = oldest->first - 1;
+    add_failed(request, &undo);
+    undo.target = undo.releases[undo.count - 1]->first - 1;
     if (release->tool == GITOPS_HELM) {
         release_undo_helm(request, oldest, &undo);
     } else if (release->tool == GITOPS_ARGO_CD) {

@@ -41,9 +41,10 @@ struct release_undo {
     /* Whether the tool then deletes new objects, for gitops_tracking_why_kept(). */
     struct gitops_release settings;
     uint64_t target; /* The revision of the state that it returns to. */
-    /* What it reverts, newest first. The first `later` of them followed the request's release. */
+    /* What it reverts, newest first. The first `later` of them followed the request's release.
+     * The last `failed` did not succeed, but are not to blame. */
     const struct release *releases[RELEASE_UNDO_RELEASES_MAX];
-    uint32_t count, later;
+    uint32_t count, later, failed;
 };
 
 /* Find the tool's command that returns to the last release that worked. */

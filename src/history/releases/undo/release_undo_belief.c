@@ -164,9 +164,10 @@ static struct release_belief belief_of_helm(
         "Helm still has revision %llu of %.*s as deployed, so its next upgrade can repeat the "
         "change",
         (unsigned long long)number_of(now.deployed), TEXT_OF(name));
-    /* `helm rollback` restores all objects, undoes later revisions and deletes what they added. */
+    /* `helm rollback` restores all objects, undoes later and failed revisions, and deletes what
+     * they added. */
     if (views->is_whole && number_of(after.latest) == number_of(now.latest) &&
-        then.deployed != NULL &&
+        then.deployed != NULL && then.deployed == then.latest &&
         object_map_get(view_map(views->planned), object_key_encoded(then.deployed)) != NULL) {
         text = text_format(tree->arena, "%.*s; to make Helm agree, run: %.*s", TEXT_OF(text),
             TEXT_OF(release_undo_helm_command(tree, then.deployed)));

@@ -112,12 +112,18 @@ static bool has_controller(const struct release_undo_request *request)
 
 static void add_notes(struct tree *tree, const struct release *release, struct release_undo *undo)
 {
-    const struct release *newest = undo->releases[0], *oldest = undo->releases[undo->count - 1];
+    const struct release *newest = undo->releases[0],
+                         *oldest = undo->releases[undo->count - undo->failed - 1];
 
     if (oldest != release) {
         release_undo_note(tree, undo,
             text_format(tree->arena, "the workload has not been healthy since revision %.*s",
                 TEXT_OF(oldest->version)));
+    }
+    if (undo->failed > 0) {
+        release_undo_note(tree, undo,
+            text_format(tree->arena, "this also reverts the failed revisions from %.*s on",
+                TEXT_OF(undo->releases[undo->count - 1]->version)));
     }
     if (undo->later > 0) {
         release_undo_note(tree, undo,
@@ -129,6 +135,15 @@ static void add_notes(struct tree *tree, const struct release *release, struct r
             text_format(tree->arena, "revision %.*s is pending: if helm still runs, stop it first",
                 TEXT_OF(newest->version)));
     }
+}
+
+/* Whether a revision lies between `previous` and the oldest release that can be examined. */
+static bool has_gap(const struct release_undo *undo, struct bytes previous)
+{
+    uint64_t good, oldest;
+
+    return text_read_uint(previous, &good) &&
+           text_read_uint(undo->releases[undo->count - 1]->version, &oldest) && oldest > good + 1;
 }
 
 void release_undo_helm(const struct release_undo_request *request, const struct release *oldest,
@@ -151,6 +166,12 @@ void release_undo_helm(const struct release_undo_request *request, const struct 
     if (!has_record(request, oldest->previous)) {
         undo->note = text_format(tree->arena,
             "Helm no longer has revision %.*s, the last that worked", TEXT_OF(oldest->previous));
+        return;
+    }
+    if (has_gap(undo, oldest->previous)) {
+        undo->note = text_format(tree->arena,
+            "the history does not show what a rollback to revision %.*s would delete",
+            TEXT_OF(oldest->previous));
         return;
     }
     if (!release_undo_add_later(request, undo)) {
