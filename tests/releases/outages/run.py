@@ -31,11 +31,12 @@ from tests.outages.harm import Snapshot, find_harm
 from tests.outages.scoring import PATIENCE_S, POLL_S, RECOVERY_S
 from tests.releases import deployers
 from tests.releases.outages import cluster as clusters
-from tests.releases.outages.scenarios import SCENARIOS
+from tests.releases.outages import held_out, regression
 from tests.releases.outages.team import Repository, Team
 from tests.rollback.cluster import Key
 
 MEASURES = ("named", "healed", "survived")
+SETS = {"regression": regression.SCENARIOS, "held-out": held_out.SCENARIOS}
 
 
 def read_answer(output):
@@ -186,6 +187,7 @@ def parse_options():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("reckon", metavar="RECKON")
     parser.add_argument("names", metavar="SCENARIO", nargs="*", help="default: all")
+    parser.add_argument("--set", choices=SETS, default="regression")
     parser.add_argument("--list", action="store_true", help="list scenarios and their sources")
     parser.add_argument("--inject-only", action="store_true")
     parser.add_argument("--allow", type=int, default=0, metavar="COUNT")
@@ -194,14 +196,14 @@ def parse_options():
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
                         help="write all transcripts and the data directories there")
     options = parser.parse_intermixed_args()
-    if unknown := set(options.names) - {one.name for one in SCENARIOS}:
+    if unknown := set(options.names) - {one.name for one in SETS[options.set]}:
         parser.error("unknown scenario: " + ", ".join(sorted(unknown)))
     return options
 
 
 def main():
     options, runs = parse_options(), []
-    chosen = [one for one in SCENARIOS if one.name in options.names or not options.names]
+    chosen = [one for one in SETS[options.set] if one.name in options.names or not options.names]
     if options.list:
         for one in chosen:
             print("%s%s\n  %s\n  After: %s" % (
