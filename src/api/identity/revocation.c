@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "schema/field/field.h"
+#include "state/incarnation_key.h"
 #include "state/object_doc.h"
 #include "state/view_resource.h"
 
@@ -51,14 +52,15 @@ bool revocation_covers(const struct object *server)
 bool revocation_skips_server(const struct view *view, uint64_t id)
 {
     const struct object *server;
-    struct object_key key;
+    struct object_key key = incarnation_key();
     struct view_list list;
     bool has_later = false;
     uint64_t other;
 
     /* The first server has no record while it is a member. */
-    if (id <= 1 || view_list_resource(&list, view, bytes_of_string(GROUP),
-                       bytes_of_string("servers"), VIEW_ALL_NAMESPACES) != ERR_OK) {
+    if (id <= 1 || view_get(view, &key) == NULL ||
+        view_list_resource(&list, view, bytes_of_string(GROUP), bytes_of_string("servers"),
+            VIEW_ALL_NAMESPACES) != ERR_OK) {
         return false;
     }
     while ((server = view_list_next(&list)) != NULL) {

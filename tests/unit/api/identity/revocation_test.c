@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "state/command.h"
+#include "state/incarnation_key.h"
 #include "support/api_rig.h"
 #include "support/credentials.h"
 #include "unit/unit.h"
@@ -297,6 +298,18 @@ TEST(a_removed_server_stays_out)
     view = state_view(rig.state);
     assert_false(revocation_has_identity(view, &second));
     assert_true(revocation_has_identity(view, &third));
+    view_release(&view);
+
+    /* After a restore, an ID without a record was skipped, unless it is the first or a new one. */
+    operation.key = incarnation_key();
+    body.size = 16;
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    api_rig_apply(&rig, buffer_bytes(&body));
+    view = state_view(rig.state);
+    assert_true(revocation_has_identity(view, &second));
+    assert_false(revocation_skips_server(view, 1));
+    assert_false(revocation_skips_server(view, 3));
+    assert_false(revocation_skips_server(view, 4));
     view_release(&view);
     api_rig_deinit(&rig);
 }
