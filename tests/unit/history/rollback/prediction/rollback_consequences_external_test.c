@@ -106,6 +106,8 @@ TEST_WITH(newer_claims_return_with_their_owner, rollback_rig_setup, rollback_rig
     assert_string_equal(rollback_rig_listed("changes"), "");
 }
 
+#define RECORD "sh.helm.release.v1.web.v2"
+
 TEST_WITH(a_target_inside_a_helm_upgrade_offers_the_revision_before, rollback_rig_setup,
     rollback_rig_teardown)
 {
@@ -113,11 +115,12 @@ TEST_WITH(a_target_inside_a_helm_upgrade_offers_the_revision_before, rollback_ri
 
     rollback_rig_create("configmaps/settings", "");
     before = rollback_rig_field("configmaps/settings", "metadata.resourceVersion");
-    rollback_rig_create("secrets/v2",
-        "metadata: {name: v2, labels: {owner: helm, name: web, status: pending-upgrade}}");
+    rollback_rig_create("secrets/" RECORD,
+        "metadata: {name: " RECORD ", labels: {owner: helm, name: web, version: '2', "
+        "status: pending-upgrade}}");
     rollback_rig_mark();
-    rollback_rig_patch("secrets/v2", "{\"metadata\":{\"labels\":{\"status\":\"deployed\"}}}");
+    rollback_rig_patch("secrets/" RECORD, "{\"metadata\":{\"labels\":{\"status\":\"deployed\"}}}");
     rollback_rig_ask(PREVIEW, 200);
-    assert_string_equal(rollback_rig_listed("consequences"), "warning secret/v2");
+    assert_string_equal(rollback_rig_listed("consequences"), "warning secret/" RECORD);
     assert_true(rollback_rig_says(TEXT("--to %s\"", before)));
 }
