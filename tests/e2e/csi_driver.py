@@ -6,7 +6,17 @@
 
 Volumes are directories in FOLDER, which all nodes on the machine can reach. The driver listens
 under /var/lib/kubelet and registers as a real one does. It logs each request as a line of JSON in
-FOLDER/NODE.log. A volume with the handle "hung" is never mounted.
+FOLDER/NODE.log.
+
+The file FOLDER/HANDLE.json, which write_script() replaces, maps methods to their outcome for that
+volume. An inline volume names its file in the attribute "script". The outcomes are:
+
+    a gRPC code   fail with it, for example "INTERNAL"
+    "hang"        wait until the script changes
+    "lost"        do the work, but answer DEADLINE_EXCEEDED, as a proxy does that lost the answer
+    "silent"      do the work, and never answer
+
+With the key "size_max", the outcome of NodeExpandVolume applies only to larger sizes.
 """
 
 import json
@@ -94,24 +104,61 @@ def field(place, value):
 
 # -- Driver ----------------------------------------------------------------------------------------
 
+def write_script(folder, handle, script):
+    path = "%s/%s.json" % (folder, handle)
+    with open(path + ".new", "w", encoding="utf-8") as file:
+        json.dump(script, file)
+    os.replace(path + ".new", path)
+
+
 class Driver:
     def __init__(self, name, node, folder):
         self.name, self.node, self.folder = name, node, folder
         self.socket = "%s/plugins/%s/csi.sock" % (ROOT, name)
+        self.inline_scripts = {}
 
     def note(self, method, request):
         with open("%s/%s.log" % (self.folder, self.node), "a", encoding="utf-8") as file:
             file.write(json.dumps({"method": method, **request}) + "\n")
 
+    def script_name(self, request):
+        handle = request.get("volume")
+        if "script" in request.get("attributes", {}):
+            self.inline_scripts[handle] = request["attributes"]["script"]
+        return self.inline_scripts.get(handle, handle)
+
+    def outcome(self, method, request):
+        try:
+            with open("%s/%s.json" % (self.folder, self.script_name(request)),
+                      encoding="utf-8") as file:
+                script = json.load(file)
+        except FileNotFoundError:
+            return None
+        if "range" in request and request["range"]["required"] <= script.get("size_max", 0):
+            return None
+        return script.get(method)
+
     def answer(self, method, data, context):
         request = read(data, REQUESTS.get(method, {}))
-        self.note(method, request)
-        if request.get("volume") == "hung" and method != "NodeUnpublishVolume":
-            threading.Event().wait()
+        outcome, ended = self.outcome(method, request), threading.Event()
+        self.note(method, {**request, "script": self.script_name(request), "outcome": outcome})
+        if not context.add_callback(ended.set):
+            ended.set()
+        while outcome == "hang":
+            if ended.wait(1):
+                return b""
+            outcome = self.outcome(method, request)
+        if outcome in grpc.StatusCode.__members__:
+            context.abort(grpc.StatusCode[outcome], "the script says so")
         try:
-            return getattr(self, method)(request) or b""
+            response = getattr(self, method)(request) or b""
         except (OSError, subprocess.CalledProcessError) as error:
             context.abort(grpc.StatusCode.INTERNAL, "%s: %s" % (request.get("volume"), error))
+        if outcome == "lost":
+            context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the answer is lost")
+        if outcome == "silent":
+            ended.wait()
+        return response
 
     def GetInfo(self, _request):
         return (field(1, "CSIPlugin") + field(2, self.name) + field(3, self.socket) +
@@ -181,7 +228,7 @@ class Services(grpc.GenericRpcHandler):
 def serve(driver, path):
     if os.path.exists(path):
         os.unlink(path)
-    server = grpc.server(futures.ThreadPoolExecutor(16))
+    server = grpc.server(futures.ThreadPoolExecutor(512))
     server.add_generic_rpc_handlers((Services(driver),))
     server.add_insecure_port("unix:" + path)
     server.start()

@@ -10,7 +10,7 @@ import os
 import subprocess
 import threading
 
-from tests.e2e import machine
+from tests.e2e import csi_driver, machine
 from tests.profile import production
 from tests.support import https
 
@@ -155,6 +155,8 @@ def asked(here, node, method, handle):
 def mounts(here):
     """One node reads what the other writes, and a hung volume does not block other volumes."""
     here.k("create", "secret", "generic", "key", "--from-literal=word=open", expect="created")
+    csi_driver.write_script(os.path.join(here.folder, "volumes"), "hung",
+                            {"NodeStageVolume": "hang"})
     volume(here, "hung")
     volume(here, "data", volumeAttributes={"colour": "red"},
            nodeStageSecretRef={"name": "key", "namespace": "default"})

@@ -5,7 +5,6 @@
 Usage: persistent_volumes_test.py RECKON
 """
 
-import contextlib
 import os
 import re
 import stat
@@ -109,15 +108,8 @@ class Volume:
             ROOT + "events?fieldSelector=reason%3DFailedMount,involvedObject.name%3D"
             + self.name)["items"]]
 
-    def process(self):
-        for process in self.node.machine.path("/proc").glob("[0-9]*"):
-            with contextlib.suppress(OSError):
-                if ("CASE=%s\0" % self.name).encode() in (process / "environ").read_bytes():
-                    return process
-        return None
-
     def describe(self):
-        process = lab.wait_for(self.name + " runs", self.process)
+        process = lab.wait_for(self.name + " runs", lambda: self.node.process("CASE=" + self.name))
         status = os.stat(process / "root/v")
         return {"file": (stat.filemode(status.st_mode), status.st_uid, status.st_gid),
                 "mount": re.findall(r" /v (\S+) .*- (\S+) \S+ (\S+)",

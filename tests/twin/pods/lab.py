@@ -87,7 +87,7 @@ def image_archive():
     layer.folder("tmp", 0o1777)
     layer.add("twin/busybox", pathlib.Path(sample_images.busybox()).read_bytes(), 0o755)
     layer.add("twin/run", (HERE / "reporter.sh").read_bytes(), 0o755)
-    for name in "cat fallocate find grep id mv nc rm sh sleep stat tr".split():
+    for name in "cat fallocate find grep id mv nc rm sh sleep stat tar tr".split():
         layer.add("twin/" + name, kind=tarfile.SYMTYPE, target="busybox")
     for name in "command", "http", *PROBES, *HOOKS:
         layer.add("twin/" + name, kind=tarfile.SYMTYPE, target="run")
@@ -175,12 +175,21 @@ class Node:
             marks -= {"NetworkUnavailable", "node.kubernetes.io/network-unavailable"}
         return marks == {"Ready"}
 
+    def process(self, variable):
+        """The directory in the node's /proc of a process with "NAME=VALUE" in its environment."""
+        for process in self.machine.path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if variable.encode() in (process / "environ").read_bytes().split(b"\0"):
+                    return process
+        return None
+
     def log(self):
         return (self.machine.own / "var/log" / (self.kind + ".log")).read_text(errors="replace")
 
 
 class Kubelet(Node):
     kind = "kubelet"
+    config = KUBELET_CONFIG
 
     def containerd_config(self):
         return CONTAINERD_CONFIG
@@ -188,7 +197,7 @@ class Kubelet(Node):
     def prepare(self):
         self.machine.write("/etc/containerd/config.toml", self.containerd_config())
         self.machine.write("/etc/cni/template", machines.CNI_TEMPLATE)
-        self.machine.write("/etc/kubelet.json", KUBELET_CONFIG)
+        self.machine.write("/etc/kubelet.json", self.config)
         # containerd cannot stop a sandbox whose CNI result a power cut has emptied.
         self.machine.run("mount --mkdir -t tmpfs cni /var/lib/cni")
         self.machine.spawn("containerd")
@@ -205,19 +214,20 @@ class Kubelet(Node):
 
 class Agent(Node):
     kind = "agent"
+    program = "reckon"
 
     def prepare(self):
         self.machine.write("/run/token", self.lab.server.run(1, "token", "create").stdout)
 
     def command(self):
         flag = "--eviction-pressure-transition-period"  # Earlier releases lack it.
-        return "reckon agent --data %s --token-file /run/token --cgroup-parent %s %s" % (
-            AGENT_DATA, self.machine.cgroup,
-            flag + " 10s" if flag in self.machine.run("reckon agent --help") else "")
+        return "%s agent --data %s --token-file /run/token --cgroup-parent %s %s" % (
+            self.program, AGENT_DATA, self.machine.cgroup,
+            flag + " 10s" if flag in self.machine.run(self.program + " agent --help") else "")
 
     def import_images(self):
-        self.machine.run("reckon image import %s/images.tar --data %s"
-                         % (self.lab.folder, AGENT_DATA))
+        self.machine.run("%s image import %s/images.tar --data %s"
+                         % (self.program, self.lab.folder, AGENT_DATA))
 
 
 class Server(server_group.Group):
