@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Times operations at a usual size and at ten times that, and fails if one takes more than
-13 times as long.
+"""Times operations on N objects, and single changes beside N objects, at a usual size and at ten
+times that. Fails if one grows too fast.
 
 README.md describes the method.
 """
@@ -11,6 +11,7 @@ import json
 import sys
 from typing import TextIO
 
+from bench.growth.changes import comparison, control_plane, large_cases
 from bench.growth.growth_cases import CASES
 from bench.growth.growth_cluster import Run, Timing
 from tests import ROOT
@@ -51,21 +52,56 @@ def measure(case: str, options: argparse.Namespace, out: TextIO) -> list[str]:
     return missed
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+def measure_large(name: str, reckon: str, out: TextIO) -> list[str]:
+    """Print the figure of a case of one size. Returns its name if that is above the limit."""
+    case = large_cases.CASES[name]
+    with control_plane.start(reckon) as plane, plane.under_profile():
+        value = case.run(plane)
+    print("%s, %s: %.1f %s" % (name, case.metric, value, case.unit), flush=True)
+    print(json.dumps({"bench": "growth", "case": name, "metric": case.metric,
+                      "value": round(value, 1), "unit": case.unit, "peer": None, "ratio": None}),
+          file=out)
+    return ["%s takes more than %g %s" % (name, case.limit, case.unit)] * (value > case.limit)
+
+
+def parse_options() -> argparse.Namespace:
+    names = [*CASES, "changes", *comparison.NAMES, *large_cases.CASES]
+    parser = argparse.ArgumentParser(description=__doc__, epilog="names: " + " ".join(names))
     parser.add_argument("--quick", action="store_true",
-                        help="a fifth of the sizes, no slow cases, and no limit on the ratio")
+                        help="only the faster operations, at a fifth of the sizes, and no limits")
     parser.add_argument("--reckon", default=str(ROOT / "build/release/reckon"))
-    parser.add_argument("--only", choices=CASES, action="append")
+    parser.add_argument("--only", choices=names, action="extend", nargs="+", metavar="NAME",
+                        help='cases, populations or shapes; "changes" selects all shapes')
+    parser.add_argument("--no-peer", action="store_true", help="measure shapes on reckon alone")
+    parser.add_argument("--perf", metavar="DIR",
+                        help="record each shape at 10 N with perf, into this directory")
     parser.add_argument("--out", default="/dev/null")
     options = parser.parse_args()
-    cases = options.only or [one for one in CASES if one not in SLOW or not options.quick]
-    harness.enter(*(["kubernetes"] if "takeover" in cases else []))
-    print(ROW % ("operation", "N", "wall, ms", "at 10 N", "ratio", "CPU, ms", "at 10 N", "ratio"))
+    options.only = options.only or (
+        [one for one in CASES if one not in SLOW] if options.quick else names)
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    cases = [one for one in CASES if one in options.only]
+    populations = comparison.select(options.only)
+    needs_peer = "takeover" in cases or populations and not options.no_peer
+    harness.enter(*(["kubernetes"] if needs_peer else []))
+    missed = []
     with open(options.out, "w", encoding="utf-8") as out:
-        missed = [one for case in cases for one in measure(case, options, out)]
+        if cases:
+            print(ROW % ("operation", "N", "wall, ms", "at 10 N", "ratio", "CPU, ms", "at 10 N",
+                         "ratio"))
+        for case in cases:
+            missed += ["%s grows more than %d times" % (one, RATIO_MAX)
+                       for one in measure(case, options, out)]
+        if populations:
+            missed += comparison.compare(populations, options, out)
+        for name in large_cases.CASES:
+            missed += measure_large(name, options.reckon, out) if name in options.only else []
     if missed and not options.quick:
-        sys.exit("more than %d times as long: %s" % (RATIO_MAX, ", ".join(missed)))
+        sys.exit("missed:\n  " + "\n  ".join(missed))
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ Figures = collections.namedtuple("Figures", "rate p99 cpu memory event_size", de
 
 
 @contextlib.contextmanager
-def kubernetes_server(_binary: str) -> Iterator[Server]:
+def kubernetes_server(_binary: str, *controller_flags: str) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
             harness.Kubernetes(folder) as group:
         group.start_etcd("--quota-backend-bytes=8589934592")
@@ -42,7 +42,8 @@ def kubernetes_server(_binary: str) -> Iterator[Server]:
         common = ["--kubeconfig=%s/kubeconfig" % folder, "--leader-elect=false", "--secure-port=0",
                   "--kube-api-qps=10000", "--kube-api-burst=10000"]
         group.spawn("kube-controller-manager", *common, "--node-monitor-grace-period=2h",
-                    "--node-startup-grace-period=2h")
+                    "--node-startup-grace-period=2h",
+                    "--service-account-private-key-file=%s" % group.key, *controller_flags)
         group.spawn("kube-scheduler", *common)
         group.wait_for_path("/api/v1/namespaces/default/serviceaccounts/default")
         yield Server(group, group.ports["api"], "kube-apiserver", "etcd")
