@@ -472,7 +472,7 @@ static void forget_tasks(struct station *station)
     station->recording = NULL;
 }
 
-static void forget_memory(struct station *station)
+void crew_forget_memory(struct station *station)
 {
     if (station->memory != NULL) {
         station->reactor->forget(station->memory);
@@ -492,7 +492,7 @@ void crew_end(struct crew *crew)
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[i];
         forget_tasks(station);
-        forget_memory(station);
+        crew_forget_memory(station);
         recorder_forget(station->recorder);
     }
     CHECK(list_is_empty(&crew->landing));

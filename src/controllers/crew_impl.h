@@ -245,6 +245,7 @@ void crew_timers_resume(struct task *task);
 void crew_timers_restart_overdue(struct crew *crew);
 
 void crew_timers_clear(struct crew *crew);
+void crew_forget_memory(struct station *station); /* It may rely on having seen every change. */
 
 /* Periodically remove the timers of objects that were deleted long ago. */
 void crew_timers_expire(struct crew *crew, const struct view *view);
@@ -275,8 +276,7 @@ bool crew_settle_run(struct task *task);
 void crew_thaw(struct task *task);
 
 /* Give the reconcile the CAs, and the memo of a finished evaluation, or else a meter that keeps the
- * turn short.
- */
+ * turn short. */
 void crew_evaluation_prepare(struct crew_job *job);
 
 /* Hand the frozen run of `proposal` to ops->evaluate(). ERR_BUSY if too many are under way. */

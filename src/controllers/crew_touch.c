@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/crash/activity.h"
 #include "base/text.h"
+#include "controllers/cache/key_cache.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -120,6 +121,11 @@ void reactor_touch_first(struct reactor_touch *touch, struct bytes key)
     }
 }
 
+void *reactor_touch_memory(struct reactor_touch *touch)
+{
+    return touch->station->memory;
+}
+
 /* -- Changes ----------------------------------------------------------------------------------- */
 
 /* An input that is skipped after crashes may have restarted a timer. For a heartbeat, the key tells
@@ -159,6 +165,7 @@ static void show_change(struct crew *crew, const struct view *view, const struct
         activity.name = station->reactor->name;
         if (has_skips && activity_is_skipped(&activity)) {
             skip_input(&touch, kind, change_key(change));
+            crew_forget_memory(station);
         } else {
             station->reactor->on_change(change, kind, view, &touch);
         }
@@ -208,6 +215,9 @@ void crew_miss(struct crew *crew)
 {
     crew_timers_clear(crew);
     crew->has_missed = crew->is_leading;
+    for (uint32_t i = 0; i < crew->stations_count; i++) {
+        crew_forget_memory(&crew->stations[i]);
+    }
 }
 
 static void show_heartbeat(

@@ -28,7 +28,8 @@ enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_qu
         .selector = query->selector,
         .finalizer = query->finalizer,
         .is_adoptable = is_adoptable,
-        .data = query};
+        .data = query,
+        .adopts_only = query->adopts_only};
     struct claims claims;
     enum err err = claims_find(&claims, &claims_query, tree, reaction);
 

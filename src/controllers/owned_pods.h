@@ -32,6 +32,7 @@ struct owned_pods_query {
     const char *finalizer; /* Added to adopted pods; may be NULL. */
     /* Whether a pod of that name may be adopted; NULL: any. */
     bool (*is_adoptable)(const struct doc *owner, struct bytes name);
+    bool adopts_only; /* As in struct claims_query. */
 };
 
 /* Find the pods, as claims_find() does. */

@@ -11,6 +11,7 @@
 #include "state/occupancy.h"
 #include "state/rbac/rbac_usage.h"
 #include "state/selector_index.h"
+#include "state/value_index.h"
 #include "state/view_deletion.h"
 
 enum {
@@ -375,6 +376,7 @@ static void change_pod(
         return;
     }
     occupancy_change(&index->map, namespace, old, new);
+    value_index_change(&index->map, before, after);
     find_places_of_pod(old, namespace, &from);
     find_places_of_pod(new, namespace, &to);
     move(index, before, &from, after, &to);
@@ -391,6 +393,7 @@ void index_change(struct index *index, const struct object *before, struct objec
         return;
     }
     selector_index_change(&index->map, before, after);
+    value_index_change(&index->map, before, after);
     rbac_usage_change(&index->map, before, after);
     find_places(before != NULL && object_is_indexed(before) ? before : NULL, &from);
     find_places(after, &to);

@@ -20,7 +20,8 @@ static unsigned roles_of(const struct object *object)
         {PREFIX("apps\0replicasets"), ROLE_SELECTS | ROLE_ADOPTABLE},
         {PREFIX("apps\0statefulsets"), ROLE_SELECTS},
         {PREFIX("autoscaling\0horizontalpodautoscalers"), ROLE_SCALES},
-        {PREFIX("batch\0jobs"), ROLE_SELECTS}};
+        {PREFIX("batch\0jobs"), ROLE_SELECTS},
+        {PREFIX("policy\0poddisruptionbudgets"), ROLE_SELECTS}};
 #undef PREFIX
     struct bytes key = object_key_encoded(object);
 

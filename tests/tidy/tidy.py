@@ -47,7 +47,7 @@ MAY_INCLUDE = {
     "controllers": ["base", "schema", "writer", "state/view", "state/command", "state/change",
                     "state/object", "state/level", "state/origin", "state/fork", "state/occupancy",
                     "state/selector_index", "state/footprint", "state/registry",
-                    "state/incarnation_key", "state/network"],
+                    "state/incarnation_key", "state/network", "state/value_index"],
     "agent": ["base", "schema", "security", "api/client", "api/http"],
     "history": ["base", "schema", "crd", "security/seal", "state", "writer", "log/archive",
                 "log/entry", "log/run", "log/purge", "log/image_sink", "log/merkle",

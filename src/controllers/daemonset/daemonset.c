@@ -7,25 +7,20 @@
  * reconcile run form one command, which requires the DaemonSet to be unchanged, so no node gets two
  * pods.
  */
-#include <stdlib.h>
-
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
+#include "controllers/daemonset/daemonset_nodes.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
-#include "controllers/scheduler/node_match.h"
-#include "controllers/scheduler/taint.h"
 #include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/apps/template_generation.h"
 #include "state/level.h"
-#include "state/object_doc.h"
-#include "state/object_peek.h"
 
 #define FAILURES "reckon.dev/failures-before" /* Counts consecutive pod failures on a node. */
 
@@ -35,25 +30,6 @@ enum {
     DELETE_MAX = 400,
     BACK_OFF_MAX_S = 900,
     BACK_OFF_RESET_S = 1800 /* A pod that ran this long resets the failure count. */
-};
-
-struct daemon_pod {
-    struct owned_pod *pod;
-    struct bytes node; /* The node that the pod is bound to or targets. */
-    bool is_new;       /* Created from the current template. */
-    bool is_available;
-};
-
-/* A node and its range in the `pods` array. */
-struct daemon_node {
-    struct bytes name;
-    uint32_t first, count;
-    bool should_run; /* The node should run a pod. */
-    bool may_stay;   /* An existing pod may keep running. */
-    /* The active pod of an old and of the current template, or NULL. */
-    struct daemon_pod *old, *fresh;
-    bool is_occupied; /* A pod is terminating or in failure back-off. */
-    bool is_creating;
 };
 
 /* The state of one reconcile of a DaemonSet. */
@@ -66,11 +42,7 @@ struct round {
     const struct doc *spec;
     struct bytes name, namespace;
     struct template_history history;
-    struct owned_pods owned;
-    struct daemon_pod *pods;   /* Sorted by node. */
-    struct daemon_node *nodes; /* Sorted by name. */
-    uint32_t nodes_count;
-    struct node_match match;
+    struct daemonset_nodes nodes;
     struct doc tolerations;
     struct name_suffix suffix;
     uint32_t created, created_max, deleted;
@@ -85,92 +57,24 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct schema_kind *own = builtin_kind(KIND_DAEMON_SET);
 
     if (kind->builtin == KIND_DAEMON_SET) {
-        reactor_touch(touch, change_key(change));
+        if (lookup_is_unchanged(change, "spec", NULL) &&
+            lookup_is_unchanged(change, "metadata", "deletionTimestamp") &&
+            bytes_are_equal(lookup_uid(change->before), lookup_uid(change->after))) {
+            reactor_touch(touch, change_key(change));
+        } else {
+            key_cache_drop(touch, change_key(change));
+        }
     } else if (kind->builtin == KIND_CONTROLLER_REVISION) {
         template_history_enqueue(change, own, touch);
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, own, view, touch);
-    } else if (kind->builtin == KIND_NODE && (!lookup_is_unchanged(change, "metadata", "labels") ||
-                                                 !lookup_is_unchanged(change, "spec", "taints"))) {
-        lookup_enqueue_list(touch, view, KIND_DAEMON_SET, bytes_of(NULL, 0));
+        daemonset_nodes_mark_pod(change, view, touch);
+    } else if (kind->builtin == KIND_NODE) {
+        daemonset_nodes_mark_node(change, view, touch);
     }
 }
 
-/* -- Pods and their nodes ---------------------------------------------------------------------- */
-
-/* Return the node that an unscheduled pod targets with its node affinity. */
-static struct bytes target_node(const struct doc *pod)
-{
-    const struct doc *terms =
-        GET(pod, Pod.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution
-                     .nodeSelectorTerms);
-    struct bytes node = bytes_of(NULL, 0);
-
-    for (uint32_t i = 0; i < tree_count(terms) && node.size == 0; i++) {
-        FOR_EACH (field, GET(&terms->elements[i], NodeSelectorTerm.matchFields)) {
-            const struct doc *values = GET(field, NodeSelectorRequirement.values);
-
-            if (TEXT_IS(field, NodeSelectorRequirement.key, "metadata.name") &&
-                tree_count(values) == 1) {
-                node = doc_bytes(&values->elements[0]);
-            }
-        }
-    }
-    return node;
-}
-
-static int compare_pods(const void *left, const void *right)
-{
-    const struct daemon_pod *a = left, *b = right;
-    int order = bytes_compare(a->node, b->node);
-
-    if (order != 0) {
-        return order;
-    }
-    if (a->pod->facts.created != b->pod->facts.created) {
-        return a->pod->facts.created < b->pod->facts.created ? -1 : 1;
-    }
-    return bytes_compare(a->pod->facts.uid, b->pod->facts.uid);
-}
-
-static enum err read_pods(struct round *round)
-{
-    int64_t min_ready = GET_INT(round->spec, DaemonSetSpec.minReadySeconds);
-
-    round->pods = arena_alloc_array(round->input->arena, round->owned.count, sizeof *round->pods);
-    if (round->pods == NULL && round->owned.count > 0) {
-        return ERR_NO_MEMORY;
-    }
-    for (uint32_t i = 0; i < round->owned.count; i++) {
-        struct owned_pod *pod = &round->owned.items[i];
-        int64_t at = pod_facts_available_at(&pod->facts, min_ready);
-        struct bytes node = pod->facts.node;
-
-        if (pod->facts.is_deleted && pod->facts.is_finished &&
-            object_peek_has(pod->object, "metadata", "finalizers")) {
-            node = bytes_of(NULL, 0); /* It has stopped, and must not delay its replacement. */
-        } else if (node.size == 0) {
-            struct doc doc;
-            enum err err = owned_pods_doc(pod, round->input->arena, &doc);
-            if (err != ERR_OK) {
-                return err;
-            }
-            node = target_node(&doc);
-        }
-        round->pods[i] = (struct daemon_pod){.pod = pod,
-            .node = node,
-            .is_new = bytes_are_equal(
-                owned_pods_label(pod, TEMPLATE_HISTORY_LABEL), round->history.present.hash),
-            .is_available = at <= round->now};
-        if (at > round->now && at != INT64_MAX) {
-            reaction_requeue_at(round->reaction, (uint64_t)at * MS_PER_S);
-        }
-    }
-    if (round->owned.count > 1) {
-        qsort(round->pods, round->owned.count, sizeof *round->pods, compare_pods);
-    }
-    return ERR_OK;
-}
+/* -- Creating and deleting pods ---------------------------------------------------------------- */
 
 /* Add the default tolerations that let daemon pods run on unhealthy or cordoned nodes. */
 static void make_tolerations(struct round *round)
@@ -213,66 +117,6 @@ static void make_tolerations(struct round *round)
     }
 }
 
-/* Decide from selectors and taints whether the node should get a pod, and whether it may keep
- * one. */
-static void check_node(struct round *round, const struct doc *doc, struct daemon_node *node)
-{
-    struct bytes desired = GET_TEXT(round->spec, DaemonSetSpec.template.spec.nodeName);
-    struct placement_node place = {.name = node->name, .labels = GET(doc, Node.metadata.labels)};
-
-    node->should_run = node->may_stay =
-        (desired.size == 0 || bytes_are_equal(desired, node->name)) &&
-        node_match_allows(&round->match, &place);
-    FOR_EACH (item, GET_LIST(doc, Node.spec.taints)) {
-        struct taint taint = taint_of(item);
-
-        if ((taint.effect == TAINT_NO_SCHEDULE || taint.effect == TAINT_NO_EXECUTE) &&
-            !taint_is_tolerated(&taint, &round->tolerations)) {
-            node->should_run = false;
-            node->may_stay = node->may_stay && taint.effect == TAINT_NO_SCHEDULE;
-        }
-    }
-}
-
-static enum err read_nodes(struct round *round)
-{
-    const struct schema_kind *kind = builtin_kind(KIND_NODE);
-    struct arena *arena = round->input->arena;
-    struct view_list list;
-    struct object *object;
-    uint32_t pod = 0;
-
-    lookup_list_all(&list, round->input->view, KIND_NODE);
-    round->nodes = arena_alloc_array(arena, list.left, sizeof *round->nodes);
-    if (round->nodes == NULL && list.left > 0) {
-        return ERR_NO_MEMORY;
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        struct daemon_node *node = &round->nodes[round->nodes_count++];
-        struct doc doc;
-        enum err err;
-
-        *node = (struct daemon_node){.name = lookup_key(object).name};
-        err = object_doc_of(object, kind, 0, arena, &doc);
-        if (err != ERR_OK) {
-            return err;
-        }
-        check_node(round, &doc, node);
-        /* Nodes and pods are both sorted by node name. */
-        while (pod < round->owned.count && bytes_compare(round->pods[pod].node, node->name) < 0) {
-            pod++;
-        }
-        node->first = pod;
-        while (pod < round->owned.count && bytes_are_equal(round->pods[pod].node, node->name)) {
-            pod++;
-        }
-        node->count = pod - node->first;
-    }
-    return ERR_OK;
-}
-
-/* -- Creating and deleting pods ---------------------------------------------------------------- */
-
 static void record_event(
     struct round *round, const char *reason, bool is_warning, const char *what, struct bytes name)
 {
@@ -287,15 +131,15 @@ static enum err delete_pod(struct round *round, struct daemon_pod *pod)
     struct doc doc;
     enum err err;
 
-    if (pod->pod->facts.is_deleted || round->deleted == DELETE_MAX) {
+    if (pod->owned.facts.is_deleted || round->deleted == DELETE_MAX) {
         return ERR_OK;
     }
     round->deleted++;
-    err = owned_pods_doc(pod->pod, round->input->arena, &doc);
+    err = owned_pods_doc(&pod->owned, round->input->arena, &doc);
     if (err != ERR_OK) {
         return err;
     }
-    record_event(round, "SuccessfulDelete", false, "Deleted pod: ", pod->pod->facts.name);
+    record_event(round, "SuccessfulDelete", false, "Deleted pod: ", pod->owned.facts.name);
     return reaction_delete(round->reaction, KIND_POD, doc);
 }
 
@@ -402,16 +246,16 @@ static enum err replace_ended(
     struct bytes text;
     struct doc doc;
     bool is_failed;
-    enum err err = owned_pods_doc(pod->pod, round->input->arena, &doc);
+    enum err err = owned_pods_doc(&pod->owned, round->input->arena, &doc);
 
     if (err != ERR_OK) {
         return err;
     }
     text = tree_text(GET(&doc, Pod.metadata.annotations), FAILURES);
-    end = end_of(&doc, pod->pod->facts.created);
+    end = end_of(&doc, pod->owned.facts.created);
     is_failed = TEXT_IS(&doc, Pod.status.phase, "Failed");
     if (!text_read_uint(text, &before) || before > 32 ||
-        end - pod->pod->facts.created > BACK_OFF_RESET_S) {
+        end - pod->owned.facts.created > BACK_OFF_RESET_S) {
         before = 0;
     }
     delay = delay << before < BACK_OFF_MAX_S ? delay << before : BACK_OFF_MAX_S;
@@ -424,7 +268,7 @@ static enum err replace_ended(
     record_event(round, is_failed ? "FailedDaemonPod" : "SucceededDaemonPod", is_failed,
         is_failed ? "Found failed daemon pod, will try to kill it: "
                   : "Found succeeded daemon pod, will try to delete it: ",
-        pod->pod->facts.name);
+        pod->owned.facts.name);
     return delete_pod(round, pod);
 }
 
@@ -438,12 +282,12 @@ static enum err sync_node(struct round *round, struct daemon_node *node, bool is
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < node->count && err == ERR_OK; i++) {
-        struct daemon_pod *pod = &round->pods[node->first + i];
+        struct daemon_pod *pod = &node->pods[i];
         struct daemon_pod **place = pod->is_new ? &node->fresh : &node->old;
 
-        if (pod->pod->facts.is_deleted) {
+        if (pod->owned.facts.is_deleted) {
             node->is_occupied = node->is_occupied || !is_surging;
-        } else if (node->may_stay && pod->pod->facts.is_finished) {
+        } else if (node->may_stay && pod->owned.facts.is_finished) {
             err = replace_ended(round, node, pod, &failures);
         } else if (!node->may_stay || *place != NULL ||
                    (!is_surging && (node->old != NULL || node->fresh != NULL))) {
@@ -472,20 +316,27 @@ static int64_t share_of(const struct doc *value, int64_t whole)
                : 0;
 }
 
+/* Read as many of the settled nodes with an outdated pod as one reconcile can update. */
+static enum err add_outdated(struct round *round, int64_t allowed)
+{
+    return daemonset_nodes_add_outdated(&round->nodes, allowed < DELETE_MAX ? allowed : DELETE_MAX);
+}
+
 /* Delete outdated pods: unavailable ones at once, the others within maxUnavailable. */
 static enum err replace_old(struct round *round, int64_t unavailable_max)
 {
-    int64_t missing = 0;
-    enum err err = ERR_OK;
+    int64_t missing = round->nodes.unready;
+    enum err err;
 
-    for (uint32_t i = 0; i < round->nodes_count; i++) {
-        const struct daemon_node *node = &round->nodes[i];
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
+        const struct daemon_node *node = &round->nodes.items[i];
         const struct daemon_pod *pod = node->fresh != NULL ? node->fresh : node->old;
 
         missing += node->should_run && (pod == NULL || !pod->is_available);
     }
-    for (uint32_t i = 0; i < round->nodes_count && err == ERR_OK; i++) {
-        struct daemon_node *node = &round->nodes[i];
+    err = add_outdated(round, unavailable_max - missing);
+    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+        struct daemon_node *node = &round->nodes.items[i];
 
         if (node->should_run && node->old != NULL &&
             (!node->old->is_available || missing < unavailable_max)) {
@@ -503,18 +354,22 @@ static enum err surge(struct round *round, int64_t surge_max)
     int64_t surging = 0;
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < round->nodes_count && err == ERR_OK; i++) {
-        struct daemon_node *node = &round->nodes[i];
+    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+        struct daemon_node *node = &round->nodes.items[i];
 
         if (node->old != NULL && node->fresh != NULL &&
-            (node->fresh->is_available || !node->old->pod->facts.is_ready)) {
+            (node->fresh->is_available || !node->old->owned.facts.is_ready)) {
             err = delete_pod(round, node->old);
         } else {
             surging += node->old != NULL && node->fresh != NULL;
         }
     }
-    for (uint32_t i = 0; i < round->nodes_count && err == ERR_OK; i++) {
-        struct daemon_node *node = &round->nodes[i];
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = add_outdated(round, surge_max - surging);
+    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+        struct daemon_node *node = &round->nodes.items[i];
 
         if (node->should_run && node->old != NULL && node->fresh == NULL &&
             (!node->old->is_available || surging < surge_max)) {
@@ -525,21 +380,32 @@ static enum err surge(struct round *round, int64_t surge_max)
     return err;
 }
 
-/* Delete the unscheduled pods for nodes that are gone. pod_garbage.c deletes the scheduled ones. */
-static enum err delete_without_node(struct round *round)
+/* Delete the unscheduled pods for a node that is gone. pod_garbage.c deletes the scheduled ones. */
+static enum err delete_without_node(struct round *round, struct daemon_node *node)
 {
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < round->owned.count && err == ERR_OK; i++) {
-        struct daemon_pod *pod = &round->pods[i];
-        struct object_key key = lookup_cluster_key(KIND_NODE, pod->node);
-
-        if (pod->pod->facts.node.size == 0 && pod->node.size > 0 &&
-            view_get(round->input->view, &key) == NULL) {
-            err = delete_pod(round, pod);
+    for (uint32_t i = 0; i < node->count && err == ERR_OK; i++) {
+        if (!node->exists && node->name.size > 0 && node->pods[i].owned.facts.node.size == 0) {
+            err = delete_pod(round, &node->pods[i]);
         }
     }
     return err;
+}
+
+static void requeue_when_available(struct round *round, const struct daemon_node *node)
+{
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (!node->pods[i].is_available && node->pods[i].available_at != INT64_MAX) {
+            reaction_requeue_at(round->reaction, (uint64_t)node->pods[i].available_at * MS_PER_S);
+        }
+    }
+}
+
+/* The number of settled nodes that should run a pod. All of them have one. */
+static int64_t count_settled(const struct round *round)
+{
+    return round->nodes.unready + round->nodes.available + round->nodes.outdated;
 }
 
 static enum err manage(struct round *round)
@@ -548,16 +414,20 @@ static enum err manage(struct round *round)
     const struct doc *rolling = TEXT_IS(strategy, DaemonSetUpdateStrategy.type, "RollingUpdate")
                                     ? GET(strategy, DaemonSetUpdateStrategy.rollingUpdate)
                                     : NULL;
-    int64_t desired = 0, more, fewer;
-    enum err err = delete_without_node(round);
+    int64_t desired = count_settled(round), more, fewer;
+    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < round->nodes_count; i++) {
-        desired += round->nodes[i].should_run;
+    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+        desired += round->nodes.items[i].should_run;
+        requeue_when_available(round, &round->nodes.items[i]);
+        err = delete_without_node(round, &round->nodes.items[i]);
     }
     more = share_of(GET(rolling, RollingUpdateDaemonSet.maxSurge), desired);
     fewer = share_of(GET(rolling, RollingUpdateDaemonSet.maxUnavailable), desired);
-    for (uint32_t i = 0; i < round->nodes_count && err == ERR_OK; i++) {
-        err = sync_node(round, &round->nodes[i], more > 0);
+    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+        if (round->nodes.items[i].exists) {
+            err = sync_node(round, &round->nodes.items[i], more > 0);
+        }
     }
     if (err != ERR_OK || rolling == NULL) {
         return err;
@@ -571,21 +441,23 @@ static enum err write_status(struct round *round)
 {
     struct tree *tree = &round->tree;
     const struct doc *conditions = GET(&round->doc, DaemonSet.status.conditions);
-    int64_t desired = 0, current = 0, misscheduled = 0, ready = 0, updated = 0, available = 0;
+    int64_t desired = count_settled(round), current = desired;
+    int64_t misscheduled = round->nodes.misscheduled, updated = desired - round->nodes.outdated;
+    int64_t ready = desired - round->nodes.unready, available = ready;
     struct doc status = doc_object();
 
-    for (uint32_t i = 0; i < round->nodes_count; i++) {
-        const struct daemon_node *node = &round->nodes[i];
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
+        const struct daemon_node *node = &round->nodes.items[i];
         const struct daemon_pod *pod =
             node->fresh != NULL && (node->old == NULL || node->fresh->is_available) ? node->fresh
                                                                                     : node->old;
 
         desired += node->should_run;
-        misscheduled += !node->should_run && node->count > 0;
+        misscheduled += node->exists && !node->should_run && node->count > 0;
         current += node->should_run && (node->count > 0 || node->is_creating);
         updated +=
             node->should_run && node->old == NULL && (node->fresh != NULL || node->is_creating);
-        ready += node->should_run && pod != NULL && pod->pod->facts.is_ready;
+        ready += node->should_run && pod != NULL && pod->owned.facts.is_ready;
         available += node->should_run && pod != NULL && pod->is_available;
     }
     SET_FIELD(tree, &status, DaemonSetStatus.currentNumberScheduled, doc_int(current));
@@ -609,23 +481,20 @@ static enum err write_status(struct round *round)
 
 static bool has_pods(void *data, const struct template_revision *revision)
 {
-    const struct round *round = data;
-
-    for (uint32_t i = 0; i < round->owned.count; i++) {
-        if (bytes_are_equal(
-                owned_pods_label(&round->owned.items[i], TEMPLATE_HISTORY_LABEL), revision->hash)) {
-            return true;
-        }
-    }
-    return false;
+    return daemonset_nodes_have_hash(data, revision->hash);
 }
 
 static enum err reconcile(struct round *round, const struct object *object)
 {
     const struct doc *limit = GET(round->spec, DaemonSetSpec.revisionHistoryLimit);
-    const struct owned_pods_query query = {
-        .input = round->input, .kind = round->kind, .object = object, .owner = &round->doc};
-    enum err err = template_history_claim(&round->owned, query, &round->tree, round->reaction);
+    /* The change handler drops the cache if there is a pod to release. */
+    const struct owned_pods_query query = {.input = round->input,
+        .kind = round->kind,
+        .object = object,
+        .owner = &round->doc,
+        .adopts_only = round->nodes.cache->is_built};
+    struct owned_pods owned;
+    enum err err = template_history_claim(&owned, query, &round->tree, round->reaction);
 
     /* Apply adoptions and releases first. They trigger another reconcile. */
     if (err != ERR_OK || round->reaction->decisions_count > 0 ||
@@ -640,17 +509,9 @@ static enum err reconcile(struct round *round, const struct object *object)
     if (err != ERR_OK) {
         return err;
     }
-    err = node_match_read(
-        &round->match, GET(round->spec, DaemonSetSpec.template.spec), round->input->arena);
-    if (err != ERR_OK) {
-        return err;
-    }
     make_tolerations(round);
-    err = read_pods(round);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_nodes(round);
+    round->nodes.hash = round->history.present.hash;
+    err = daemonset_nodes_read(&round->nodes);
     if (err != ERR_OK) {
         return err;
     }
@@ -660,7 +521,7 @@ static enum err reconcile(struct round *round, const struct object *object)
         return err;
     }
     err = template_history_clean(
-        &round->history, limit == NULL ? 10 : limit->integer, has_pods, round);
+        &round->history, limit == NULL ? 10 : limit->integer, has_pods, &round->nodes);
     if (err != ERR_OK) {
         return err;
     }
@@ -685,7 +546,16 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     round.name = key.name;
     round.namespace = key.namespace;
     round.spec = GET(&round.doc, DaemonSet.spec);
-    return reconcile(&round, object);
+    round.nodes = (struct daemonset_nodes){.input = input,
+        .cache = key_cache_open(input),
+        .set = object,
+        .spec = round.spec,
+        .tolerations = &round.tolerations,
+        .now = round.now};
+    if (round.nodes.cache == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    return key_cache_close(input, round.nodes.cache, reconcile(&round, object));
 }
 
 const struct reactor daemonset_reactor = {.name = "daemonset-controller",
@@ -693,4 +563,5 @@ const struct reactor daemonset_reactor = {.name = "daemonset-controller",
     .user = "system:serviceaccount:kube-system:daemon-set-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
-    .react = react};
+    .react = react,
+    .forget = key_cache_forget};

@@ -81,6 +81,13 @@ bool lookup_is_unchanged(const struct change *change, const char *first, const c
                object_peek_value(change->after, first, second));
 }
 
+bool lookup_is_pod(const struct object *object)
+{
+    struct object_key key = lookup_key(object);
+
+    return key.group.size == 0 && text_is(key.resource, "pods");
+}
+
 bool lookup_is_finished(const struct object *pod)
 {
     struct bytes phase = pod == NULL ? bytes_of(NULL, 0) : object_peek_text(pod, "status", "phase");

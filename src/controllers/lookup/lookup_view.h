@@ -40,6 +40,8 @@ MUST_USE enum err lookup_fields(const struct view *view, const char *group, cons
 /* Whether the change is an update that leaves object[first][second] as it was. */
 bool lookup_is_unchanged(const struct change *change, const char *first, const char *second);
 
+bool lookup_is_pod(const struct object *object);
+
 /* Whether the pod's phase is Succeeded or Failed. False for NULL. */
 bool lookup_is_finished(const struct object *pod);
 

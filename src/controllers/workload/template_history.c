@@ -17,7 +17,7 @@
 #include "schema/schema_default.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/view_owner.h"
+#include "state/value_index.h"
 
 #define STATEFUL_HASH_LABEL "controller.kubernetes.io/hash"
 
@@ -32,9 +32,11 @@ void template_history_enqueue(
     }
 }
 
-static bool is_revision(const struct object *object)
+static void walk_revisions(
+    struct index_walk *walk, const struct view *view, const struct object *owner)
 {
-    return text_is(lookup_key(object).resource, builtin_kind(KIND_CONTROLLER_REVISION)->plural);
+    value_index_walk(
+        walk, view, VALUE_INDEX_REVISIONS_BY_OWNER, lookup_key(owner).namespace, lookup_uid(owner));
 }
 
 static enum err adopt_revisions(
@@ -46,17 +48,11 @@ static enum err adopt_revisions(
         .owner = owner->owner,
         .member_kind = builtin_kind(KIND_CONTROLLER_REVISION),
         .selector = owner->selector};
-    const struct object *found;
     struct index_walk walk;
     struct claims claims;
 
-    view_find_dependents(&walk, owner->input->view, owner->object);
-    while ((found = index_walk_next(&walk)) != NULL) {
-        if (is_revision(found)) {
-            return ERR_OK;
-        }
-    }
-    return claims_find(&claims, &query, tree, reaction);
+    walk_revisions(&walk, owner->input->view, owner->object);
+    return index_walk_next(&walk) != NULL ? ERR_OK : claims_find(&claims, &query, tree, reaction);
 }
 
 enum err template_history_claim(struct owned_pods *out_pods, struct owned_pods_query owner,
@@ -105,20 +101,20 @@ static enum err collect(struct template_history *history, const struct object *o
     uint32_t capacity = 0;
     enum err err = ERR_OK;
 
-    view_find_dependents(&walk, history->input->view, object);
-    while ((found = index_walk_next(&walk)) != NULL) {
-        capacity += is_revision(found);
+    walk_revisions(&walk, history->input->view, object);
+    while (index_walk_next(&walk) != NULL) {
+        capacity++;
     }
     history->count = 0;
     history->items = arena_alloc_array(arena, capacity, sizeof *history->items);
     if (history->items == NULL && capacity > 0) {
         return ERR_NO_MEMORY;
     }
-    view_find_dependents(&walk, history->input->view, object);
+    walk_revisions(&walk, history->input->view, object);
     while (err == ERR_OK && history->count < capacity && (found = index_walk_next(&walk)) != NULL) {
         struct template_revision *revision = &history->items[history->count];
 
-        if (is_revision(found) && !object_peek_has(found, "metadata", "deletionTimestamp")) {
+        if (!object_peek_has(found, "metadata", "deletionTimestamp")) {
             *revision = (struct template_revision){0};
             err = object_doc_of(found, kind, 0, arena, &revision->doc);
             read_revision(revision);
