@@ -608,7 +608,6 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
         exchange_fairness_note(shared, NULL);
     }
     for (uint32_t i = 0; i < changes->count; i++) {
-        rights_note(&shared->rights, &changes->items[i]);
         exchange_fairness_note(shared, &changes->items[i]);
         is_restore |= is_incarnation(&changes->items[i]);
     }
@@ -649,6 +648,7 @@ static void each_relay(struct exchange_shared *shared)
 void exchange_shared_tick(struct exchange_shared *shared)
 {
     feed_window_age(&shared->window, env_now_ms(shared->env));
+    rbac_cache_refresh(&shared->rights.cache, shared->window.view);
     each_watch(shared, tick_watch);
     each_relay(shared);
     exchange_fairness_tick(shared);

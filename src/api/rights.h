@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rights that a state gives: its roles and bindings, compiled when they are first asked for and
- * again when one of them has changed.
+ * The permissions that the roles and bindings of a state give to API requests. They are compiled
+ * when first needed, and then follow each view that is passed in (writer/rbac/rbac_cache.h).
  *
  * Owner    the front; init/deinit.
  * Thread   the front's thread.
@@ -9,27 +9,22 @@
 #ifndef API_RIGHTS_H
 #define API_RIGHTS_H
 
-#include "base/arena.h"
 #include "security/rbac.h"
-#include "state/change.h"
 #include "state/view.h"
-
-#define RIGHTS_MEMORY_MAX (768u << 20)
+#include "writer/rbac/rbac_cache.h"
 
 /* A zeroed struct is empty. */
 struct rights {
-    struct arena arena; /* Of the documents. */
-    struct view *view;  /* They point into its objects. */
-    struct rbac *rbac;  /* NULL: to be compiled. */
+    struct rbac_cache cache;
+    struct rbac *nothing; /* Grants nothing; NULL until it is needed. */
+    size_t ignored_count; /* The cache's, when it was last logged. */
+    enum err err;         /* The same. */
 };
 
 void rights_init(struct rights *rights);
 void rights_deinit(struct rights *rights);
 
-/* Look whether the change is about roles or bindings. */
-void rights_note(struct rights *rights, const struct change *change);
-
-/* The state was replaced. */
+/* Release the compiled rules and their view. */
 void rights_forget(struct rights *rights);
 
 /* What holds in `view`; NULL without memory. Valid until the next call of a function here. */

@@ -364,12 +364,14 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
     uint64_t next;
 
     if (!crew->is_leading) {
+        rbac_cache_deinit(&crew->rbac_cache);
         return crew->keeps_timers && follow(crew) ? now_ms : CREW_NEVER;
     }
     crew->heard = crew->ops->view(crew->data);
     view = view_forget_heard(view_ref(crew->heard)); /* Decisions follow from the log. */
     crew->seen = view;
     crew->fork_random.term = crew->ops->term == NULL ? 0 : crew->ops->term(crew->data);
+    rbac_cache_refresh(&crew->rbac_cache, view);
     settle_landed(crew, view, now_ms);
     wake_delayed(crew, now_ms);
     crew_timers_expire(crew, view);
@@ -516,6 +518,7 @@ void crew_destroy(struct crew **pointer)
         recorder_destroy(&crew->stations[i].recorder);
     }
     fork_random_deinit(&crew->fork_random);
+    rbac_cache_deinit(&crew->rbac_cache);
     arena_deinit(&crew->arena);
     free(crew->reaction);
     free(crew);

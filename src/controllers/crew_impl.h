@@ -17,12 +17,11 @@
 #include "base/map.h"
 #include "base/meter.h"
 #include "controllers/crew.h"
-#include "controllers/decision.h"
 #include "controllers/fork_random.h"
 #include "controllers/reconcile.h"
 #include "controllers/recorder.h"
-#include "controllers/seeded_random.h"
 #include "state/origin.h"
+#include "writer/rbac/rbac_cache.h"
 #include "writer/webhook/webhook_cache.h"
 
 #define CREW_MEMORY_MAX (256u << 20) /* Of one reconcile. */
@@ -178,6 +177,7 @@ struct crew {
     size_t calls_size;  /* Of the webhook calls under way, which the two above leave out. */
     struct arena arena; /* The scratch memory of a job. */
     struct reaction *reaction;
+    struct rbac_cache rbac_cache;   /* For admission policies. */
     struct view *heard;             /* In a turn: the newest state with what was heard, */
     struct view *seen;              /* and without it. */
     struct fork_random fork_random; /* In a fork. */

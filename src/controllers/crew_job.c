@@ -95,6 +95,7 @@ static void prepare_reconcile(struct crew_job *job, struct task *task, uint64_t 
             .silent_ms = REACTOR_SILENT,
             .memory = task->station->reactor->forget != NULL ? &task->station->memory : NULL},
         .seed = job->look.seed,
+        .rbac_cache = &crew->rbac_cache,
         .webhook_cache = crew->ops->call_webhooks != NULL ? &job->run->cache : NULL,
         .data = job};
     crew_evaluation_prepare(job);

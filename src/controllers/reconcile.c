@@ -6,23 +6,33 @@
 #include "base/meter.h"
 #include "controllers/controller_user.h"
 #include "state/command.h"
+#include "writer/rbac/rbac_cache.h"
 #include "writer/webhook/webhook_cache.h"
 
 enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
 
 static void on_chance_wanted(void *data, void *base, size_t size)
 {
-    seeded_random_fill(data, base, size);
+    seeded_random_fill(&((struct reconcile *)data)->seeded_random, base, size);
+}
+
+static bool is_allowed(void *data, const struct rbac_user *user, const struct rbac_action *action)
+{
+    struct reconcile *reconcile = data;
+    const struct rbac *rbac = rbac_cache_get(reconcile->rbac_cache, reconcile->input.view);
+
+    reconcile->lacks_rbac = reconcile->lacks_rbac || rbac == NULL;
+    return rbac != NULL && rbac_allows(rbac, user, action);
 }
 
 static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t count, uint32_t place,
     struct buffer *out_body)
 {
     struct controller_user user;
-    const struct writing_source source = {.view = reconcile->input.view,
+    struct writing_source source = {.view = reconcile->input.view,
         .now_ms = reconcile->input.now_ms,
         .on_chance_wanted = on_chance_wanted,
-        .data = &reconcile->seeded_random,
+        .data = reconcile,
         .arena = reconcile->input.arena,
         .caller = controller_user_of(&user, reconcile->reactor),
         .report = &reconcile->report,
@@ -32,6 +42,8 @@ static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t cou
         .memo = reconcile->memo};
     enum err err = ERR_OK;
 
+    source.caller.is_allowed = reconcile->rbac_cache != NULL ? is_allowed : NULL;
+    reconcile->lacks_rbac = false;
     reconcile->first_place = place == 0 ? 0 : first + 1;
     reconcile->report = (struct admission_report){0};
     /* Decisions after a denial depend on the webhook results that caused it, so keep those marked
@@ -47,6 +59,10 @@ static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t cou
     if (meter_is_stopped(reconcile->meter)) {
         reconcile->refusal = (struct decision_refusal){0};
         return ERR_PENDING;
+    }
+    if (reconcile->lacks_rbac) {
+        reconcile->refusal = (struct decision_refusal){0};
+        return ERR_NO_MEMORY;
     }
     return err;
 }

@@ -40,6 +40,8 @@ typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction
 typedef enum err (*reconcile_command_fn)(
     void *data, uint32_t place, enum err result, struct buffer *body);
 
+struct rbac_cache;
+
 struct reconcile {
     const struct reactor *reactor;
     struct reactor_input input; /* reconcile_run() fills in the random value and any denial. */
@@ -52,6 +54,7 @@ struct reconcile {
     struct meter *meter; /* Limits CEL evaluation in admission. Once it stops, all commands are
                             ERR_PENDING. May be NULL. */
     struct admission_memo *memo;       /* May be NULL. */
+    struct rbac_cache *rbac_cache;     /* For policies that use `authorizer`; may be NULL. */
     struct secret_decrypter decrypter; /* For admission; may be zeroed. */
     reconcile_decided_fn on_decided;   /* May be NULL. */
     reconcile_command_fn on_command;
@@ -66,6 +69,7 @@ struct reconcile {
     /* Private. */
     struct seeded_random seeded_random;
     struct decision_refusal refusal;
+    bool lacks_rbac; /* There was no memory to answer a policy's authorization check. */
 };
 
 /* Returns the first error of the controller or of a command. */

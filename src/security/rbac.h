@@ -2,13 +2,13 @@
 /*
  * Role based access control, as Kubernetes has it: who may do what, by the rules that it is given.
  *
- * Roles and bindings are added in any order and then sealed; from then on it only answers. A
- * ClusterRole with an aggregation rule has the rules of the roles that it selects, in place of its
- * own (schema/cluster_role.h).
+ * Roles and bindings are added and removed in any order. After that it must be sealed before it
+ * answers. A ClusterRole with an aggregation rule has the rules of the roles that it selects, in
+ * place of its own (schema/cluster_role.h).
  *
- * Owner    the creator; documents that are added must live as long.
- * Thread   after rbac_seal(): any.
- * Limit    RBAC_ITEMS_MAX roles, and as many bindings.
+ * Owner    the creator. The document of a role must live until it is removed.
+ * Thread   while it is sealed: any.
+ * Limit    RBAC_ITEMS_MAX roles, including those that bindings name but that do not exist.
  * Promise  pure: the same rules give the same answers, whatever their order.
  */
 #ifndef SECURITY_RBAC_H
@@ -44,12 +44,19 @@ struct rbac *rbac_create(void);
 void rbac_destroy(struct rbac **rbac);
 
 /* Add a Role (`namespace` is its own), ClusterRole, RoleBinding or ClusterRoleBinding
- * (`namespace` is empty). ERR_TOO_MANY, ERR_NO_MEMORY. */
+ * (`namespace` is empty). After ERR_TOO_MANY or ERR_NO_MEMORY, `rbac` can only be destroyed. */
 MUST_USE enum err rbac_add_role(struct rbac *rbac, struct bytes namespace, const struct doc *role);
 MUST_USE enum err rbac_add_binding(
     struct rbac *rbac, struct bytes namespace, const struct doc *binding);
 
-/* Nothing is added any more. ERR_NO_MEMORY, ERR_TOO_BIG. */
+/* Remove what an equal document has added. ERR_NO_MEMORY, as above. */
+MUST_USE enum err rbac_remove_role(
+    struct rbac *rbac, struct bytes namespace, const struct doc *role);
+MUST_USE enum err rbac_remove_binding(
+    struct rbac *rbac, struct bytes namespace, const struct doc *binding);
+
+/* Finish a series of changes. This reads all ClusterRoles if one has changed that aggregates or is
+ * aggregated, and costs nothing otherwise. ERR_NO_MEMORY, ERR_TOO_BIG, as above. */
 MUST_USE enum err rbac_seal(struct rbac *rbac);
 
 /* Whether one PolicyRule allows the action. The namespace is a matter of the binding. */

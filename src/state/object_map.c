@@ -5,16 +5,14 @@
 
 #include "base/check.h"
 #include "base/ref.h"
+#include "state/object_map_impl.h"
 
 /*
- * FANOUT      items of a full node. Copying a node touches the counter of each of its items, so
- *             more would make shared maps dearer, and fewer would make the tree higher.
  * COUNT_MIN   items of every node but the root.
  * MERGE_MAX   two neighbours that hold no more become one, with room left for what comes next.
  * SPLIT_END   items that stay left when a full node grows at its end: keys often come in order.
  */
 enum {
-    FANOUT = 32,
     COUNT_MIN = 8,
     MERGE_MAX = 24,
     SPLIT_END = 24,
@@ -32,17 +30,6 @@ struct separator {
     struct ref ref;
     uint16_t size;
     uint8_t base[];
-};
-
-/* Invariants: items are in the order of their keys; all keys begin with the same `prefix_size`
- * bytes; heads[i] is what follows them in key i, padded with zeros, as a big-endian number. */
-struct object_map_node {
-    struct ref ref;
-    uint8_t height;       /* 0: a leaf, its items are objects; else a branch, they are nodes. */
-    uint8_t count;        /* Items in use. */
-    uint16_t prefix_size; /* In bytes. */
-    uint32_t heads[FANOUT];
-    void *items[FANOUT];
 };
 
 /* Invariants: separators[i] is not after any key of child i, and for i > 0 after every key of child

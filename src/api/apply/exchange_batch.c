@@ -123,7 +123,6 @@ static void stage_command(struct exchange *child, exchange_step_fn on_step)
     struct exchange_stage *stage = child->stage;
     struct exchange_batch *batch = exchange_batch_of(stage->parent);
     const struct buffer *command = &child->command;
-    enum builtin kind = child->route.kind->builtin;
     enum err err;
 
     if (exchange_batch_has_deadline(batch)) {
@@ -141,9 +140,6 @@ static void stage_command(struct exchange *child, exchange_step_fn on_step)
         child->write.is_committed = false;
         exchange_fail_err(child, err);
         return;
-    }
-    if (kind == KIND_ROLE || kind == KIND_CLUSTER_ROLE) {
-        rights_forget(&stage->roles);
     }
     current_document(batch)->is_changed = true;
     on_step(child);

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "schema/field/field.h"
-#include "state/rbac/rbac_usage.h"
 #include "state/view_resource.h"
 
 _Static_assert(RBAC_SELECTION_BUDGET / RBAC_USAGE_OBJECT_COST <= RBAC_ITEMS_MAX,
@@ -170,8 +169,7 @@ void rbac_selection_deinit(struct rbac_selection *selection)
 
 /* -- Compiling --------------------------------------------------------------------------------- */
 
-/* Decode the name and the fields that the object's cost accounts for. */
-static enum err decode(
+enum err rbac_selection_document(
     struct bytes name, const struct rbac_usage *usage, struct arena *arena, struct doc *out_doc)
 {
     const char *const keys[RBAC_USAGE_FIELDS] = {[RBAC_USAGE_RULES] = "rules",
@@ -195,10 +193,8 @@ static enum err decode(
         }
         tree_set(&tree, i == RBAC_USAGE_LABELS ? &metadata : &doc, keys[i], value);
     }
-    if (usage->is_role) {
-        SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(name));
-        SET_FIELD(&tree, &doc, Object.metadata, metadata);
-    }
+    SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(name));
+    SET_FIELD(&tree, &doc, Object.metadata, metadata);
     *out_doc = doc;
     return tree.err;
 }
@@ -206,6 +202,7 @@ static enum err decode(
 static enum err compile_object(const struct object *object, struct arena *arena, struct rbac *rbac)
 {
     const struct object_key key = key_of(object);
+    const struct arena_mark mark = arena_mark(arena);
     struct doc *doc = arena_alloc(arena, sizeof *doc);
     struct rbac_usage usage;
     bool is_read = rbac_usage_read(key.resource, object_body(object), &usage);
@@ -215,12 +212,16 @@ static enum err compile_object(const struct object *object, struct arena *arena,
     if (doc == NULL) {
         return arena_refusal(arena, sizeof *doc);
     }
-    err = decode(key.name, &usage, arena, doc);
+    err = rbac_selection_document(key.name, &usage, arena, doc);
     if (err != ERR_OK) {
         return err;
     }
-    return usage.is_role ? rbac_add_role(rbac, key.namespace, doc)
-                         : rbac_add_binding(rbac, key.namespace, doc);
+    if (usage.is_role) {
+        return rbac_add_role(rbac, key.namespace, doc);
+    }
+    err = rbac_add_binding(rbac, key.namespace, doc);
+    arena_release(arena, mark);
+    return err;
 }
 
 enum err rbac_selection_compile(

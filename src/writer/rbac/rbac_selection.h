@@ -17,6 +17,7 @@
 #define WRITER_RBAC_RBAC_SELECTION_H
 
 #include "security/rbac.h"
+#include "state/rbac/rbac_usage.h"
 #include "state/view.h"
 
 #define RBAC_SELECTION_BUDGET (UINT64_C(256) << 20)
@@ -44,6 +45,11 @@ struct rbac_selection {
 MUST_USE enum err rbac_selection_init(
     struct rbac_selection *selection, const struct view *view, uint64_t budget);
 void rbac_selection_deinit(struct rbac_selection *selection);
+
+/* Decode an object's name and the fields of its `usage`. The result points into the object and the
+ * arena. ERR_TOO_BIG, ERR_NO_MEMORY; any other error means that the object is malformed. */
+MUST_USE enum err rbac_selection_document(
+    struct bytes name, const struct rbac_usage *usage, struct arena *arena, struct doc *out_doc);
 
 /* Add the selected objects to the empty `rbac`, and seal it. It then points into the view and the
  * arena. ERR_TOO_BIG, ERR_NO_MEMORY. */

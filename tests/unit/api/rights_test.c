@@ -12,7 +12,7 @@
 #include "state/state.h"
 #include "support/posix_world.h"
 
-static void rights_are_compiled_anew_when_a_role_changes(void **cmocka_state)
+static void rights_follow_the_view(void **cmocka_state)
 {
     struct bytes groups[] = {bytes_of_string("system:authenticated")};
     struct rbac_user user = {.name = bytes_of_string("u"), .groups = groups, .groups_count = 1};
@@ -37,11 +37,6 @@ static void rights_are_compiled_anew_when_a_role_changes(void **cmocka_state)
     assert_int_equal(state_apply(state, &entry, &changes, &failed), ERR_OK);
     view_release(&view);
     view = state_view(state);
-    rights_note(&rights, &changes.items[0]); /* A namespace. */
-    assert_false(rbac_allows(rights_get(&rights, view), &user, &action));
-    for (uint32_t i = 0; i < changes.count; i++) {
-        rights_note(&rights, &changes.items[i]); /* Bindings are among them. */
-    }
     assert_true(rbac_allows(rights_get(&rights, view), &user, &action));
     rights_forget(&rights);
     assert_true(rbac_allows(rights_get(&rights, view), &user, &action));
@@ -56,7 +51,7 @@ static void rights_are_compiled_anew_when_a_role_changes(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rights_are_compiled_anew_when_a_role_changes),
+        cmocka_unit_test(rights_follow_the_view),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
