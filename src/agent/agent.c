@@ -504,8 +504,7 @@ static enum err create_csi_node(struct agent *agent)
     const struct csi_node_options options = {.env = agent->options.env,
         .client = agent->options.client,
         .name = agent->options.name,
-        .folder = agent->options.drivers_dir,
-        .recorder = agent->recorder};
+        .folder = agent->options.drivers_dir};
 
     return options.folder == NULL ? ERR_OK : csi_node_create(&options, &agent->csi_node);
 }
@@ -594,7 +593,7 @@ static void set_hooks(struct agent *agent)
         .on_removed = attachments_release,
         .on_mount_found = attachments_restore,
         .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
-        .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
+        .patch_claim = agent->csi_node == NULL ? NULL : csi_node_patch_claim,
         .driver_data = agent->csi_node,
         .recorder = agent->recorder};
 }

@@ -137,6 +137,9 @@ static void fail_pod(struct step *step)
     struct pod_life *life = step->life;
     uint64_t delay_ms = RETRY_FIRST_MS;
 
+    if (is_unwanted(life) && step->input->err == ERR_CANCELED) {
+        return;
+    }
     pod_life_tell(step, true, -1, step->input->reason, "%s",
         step->input->text == NULL ? err_text(step->input->err) : step->input->text);
     for (uint32_t i = 0; i < life->failures && delay_ms < RETRY_MAX_MS; i++) {

@@ -217,6 +217,17 @@ void pod_worker_wake(struct pod_worker *worker)
     env_timer_start(worker->due, 0, 0);
 }
 
+/* A deleted pod that has never run does not wait for its volumes. */
+static void cancel_mounts(struct pod_worker *worker)
+{
+    const struct pod_life *life = &worker->life;
+
+    if (life->stage == POD_PREPARING && life->is_working && !life->has_sandbox &&
+        (life->is_deleted || life->is_vanished) && worker->shared.volumes->ops->cancel != NULL) {
+        worker->shared.volumes->ops->cancel(worker->shared.volumes, worker->uid);
+    }
+}
+
 void pod_worker_step(struct pod_worker *worker, struct pod_input *input)
 {
     AUTO(arena_deinit) struct arena arena = {0};
@@ -239,6 +250,7 @@ void pod_worker_step(struct pod_worker *worker, struct pod_input *input)
     if (worker->life.stage > POD_RUNNING) {
         pod_worker_cancel_pulls(worker);
     }
+    cancel_mounts(worker);
     if (output->wake_ms != 0) {
         env_timer_start(worker->alarm, output->wake_ms > now_ms ? output->wake_ms - now_ms : 0, 0);
     }

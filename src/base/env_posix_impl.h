@@ -26,7 +26,7 @@
 #include <uv.h>
 
 #define ENV_POSIX_READ_BUFFER_SIZE ((size_t)256 * 1024)
-#define ENV_POSIX_WORKERS_MAX 256
+#define ENV_POSIX_WORKERS_MAX 1280
 #define ENV_POSIX_SIGNAL_MAX 65
 
 struct env_posix_signal;

@@ -269,8 +269,8 @@ static void serve(int file, const char *path, const char *folder)
         ssize_t count;
 
         while ((count = nghttp2_session_mem_send(visit->session, &out)) > 0) {
-            if (write(file, out, (size_t)count) != count) {
-                _exit(1);
+            if (send(file, out, (size_t)count, MSG_NOSIGNAL) != count) {
+                break; /* The client has gone. */
             }
         }
     }

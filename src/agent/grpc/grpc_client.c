@@ -29,15 +29,25 @@ static ssize_t on_body_wanted(nghttp2_session *session, int32_t id, uint8_t *bas
 
 static enum err submit(struct grpc_client *client, const struct grpc_request *request)
 {
-    const char *const words[] = {":method", "POST", ":scheme", "http", ":path", request->method,
-        ":authority", request->authority, "content-type", "application/grpc", "te", "trailers",
-        "user-agent", request->user_agent};
-    enum { HEADERS_MAX = sizeof words / sizeof *words / 2 };
+    enum { HEADERS_MAX = 8 };
+    const char *words[2 * HEADERS_MAX] = {":method", "POST", ":scheme", "http", ":path",
+        request->method, ":authority", request->authority, "content-type", "application/grpc", "te",
+        "trailers"};
     const nghttp2_data_provider body = {.read_callback = on_body_wanted};
-    size_t count = request->user_agent != NULL ? HEADERS_MAX : HEADERS_MAX - 1;
+    size_t count = HEADERS_MAX - 2;
     char copies[2 * HEADERS_MAX][HEADER_SIZE_MAX]; /* nghttp2 takes no const pointers. */
     nghttp2_nv headers[HEADERS_MAX];
+    char timeout[16];
 
+    if (request->timeout_ms > 0) {
+        (void)snprintf(timeout, sizeof timeout, "%um", (unsigned)request->timeout_ms);
+        words[2 * count] = "grpc-timeout";
+        words[2 * count++ + 1] = timeout;
+    }
+    if (request->user_agent != NULL) {
+        words[2 * count] = "user-agent";
+        words[2 * count++ + 1] = request->user_agent;
+    }
     for (size_t i = 0; i < 2 * count; i++) {
         if (snprintf(copies[i], HEADER_SIZE_MAX, "%s", words[i]) >= HEADER_SIZE_MAX) {
             return ERR_TOO_BIG;

@@ -18,10 +18,13 @@ enum grpc_status {
     GRPC_STATUS_OK = 0,
     GRPC_STATUS_CANCELED = 1,
     GRPC_STATUS_UNKNOWN = 2,
+    GRPC_STATUS_INVALID_ARGUMENT = 3,
     GRPC_STATUS_DEADLINE_EXCEEDED = 4,
     GRPC_STATUS_NOT_FOUND = 5,
     GRPC_STATUS_RESOURCE_EXHAUSTED = 8,
+    GRPC_STATUS_FAILED_PRECONDITION = 9,
     GRPC_STATUS_ABORTED = 10,
+    GRPC_STATUS_OUT_OF_RANGE = 11,
     GRPC_STATUS_UNIMPLEMENTED = 12,
     GRPC_STATUS_UNAVAILABLE = 14,
 };
@@ -30,6 +33,7 @@ struct grpc_request {
     const char *authority;  /* "host:port". */
     const char *method;     /* "/grpc.health.v1.Health/Check". */
     const char *user_agent; /* NULL: none is sent. */
+    uint32_t timeout_ms;    /* Sent as grpc-timeout, unless it is 0. */
     struct bytes message;   /* Protobuf; copied. */
     size_t response_max;
 };

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/csi_linux.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -14,11 +12,12 @@
 #include "agent/volumes/csi_call_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
+#include "base/sha256.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/field/field.h"
 
-enum { CALL_MS = 120000, LINE_MAX_SIZE = 2048 };
+enum { CALL_MS = 120000 };
 
 /* Node capabilities, as CSI numbers them. */
 enum { CAN_STAGE = 1, CAN_EXPAND = 3, CAN_MULTI_WRITER = 5, CAN_MOUNT_GROUP = 6 };
@@ -30,11 +29,6 @@ static const struct {
     unsigned exact; /* Replaces `number` if the driver has SINGLE_NODE_MULTI_WRITER. */
 } modes[] = {{"ReadWriteOnce", 1, 7}, {"ReadWriteOncePod", 1, 6}, {"ReadOnlyMany", 3, 3},
     {"ReadWriteMany", 5, 5}};
-
-static const char *path_of(struct arena *arena, const char *first, const char *second)
-{
-    return (const char *)text_format(arena, "%s/%s", first, second).base;
-}
 
 static enum err fail(struct error *error, const char *path)
 {
@@ -48,7 +42,10 @@ static enum err fail(struct error *error, const char *path)
 static enum err make_directories(
     const char *root, const char *shut, const char *path, struct error *error)
 {
-    enum err err = volume_disk_host_path(path, "DirectoryOrCreate", error);
+    /* A mount is not examined, because its file system may be dead. */
+    enum err err = volume_disk_is_mount(path)
+                       ? ERR_OK
+                       : volume_disk_host_path(path, "DirectoryOrCreate", error);
     char gate[VOLUMES_PATH_MAX];
 
     (void)snprintf(gate, sizeof gate, "%s/%s", root, shut);
@@ -89,11 +86,36 @@ static bool is_name(const char *text)
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-static struct grpc_endpoint endpoint_of(
-    const struct csi_driver_way *way, const char *socket, uint64_t *out_status)
+static struct grpc_endpoint endpoint_of(const struct csi_driver_way *way, const char *socket)
 {
-    return (struct grpc_endpoint){
-        .socket = socket, .timeout_ms = CALL_MS, .stop = way->stop, .out_status = out_status};
+    return (struct grpc_endpoint){.socket = socket, .timeout_ms = CALL_MS, .stop = way->stop};
+}
+
+/* Send the call, and classify how it ended. The status is UINT64_MAX if none arrived. */
+static enum csi_outcome send_for_status(
+    struct csi_call *call, const char *method, uint64_t *out_status, struct error *error)
+{
+    enum err err;
+
+    *out_status = UINT64_MAX;
+    call->line.out_status = out_status;
+    err = csi_call_send(call, method, error);
+    call->line.out_status = NULL;
+    if (err == ERR_OK) {
+        return CSI_OUTCOME_DONE;
+    }
+    if (err == ERR_NOT_FOUND || call->writer.err != ERR_OK) {
+        return CSI_OUTCOME_NOT_SENT;
+    }
+    return *out_status == UINT64_MAX || *out_status == GRPC_STATUS_OK ? CSI_OUTCOME_UNCERTAIN
+                                                                      : csi_outcome_of(*out_status);
+}
+
+static enum csi_outcome send_call(struct csi_call *call, const char *method, struct error *error)
+{
+    uint64_t status;
+
+    return send_for_status(call, method, &status, error);
 }
 
 /* Like the kubelet, use the volume's first access mode. */
@@ -131,13 +153,7 @@ static enum err find_capabilities(
     return err;
 }
 
-/* -- Mount records ----------------------------------------------------------------------------- */
-
-struct record {
-    char socket[LINE_MAX_SIZE], handle[LINE_MAX_SIZE];
-    char staging[LINE_MAX_SIZE]; /* "" if the volume is not staged. */
-    char driver[LINE_MAX_SIZE];
-};
+/* -- Parameters -------------------------------------------------------------------------------- */
 
 /* The parameters of one mount. */
 struct params {
@@ -156,120 +172,57 @@ static bool can(const struct params *params, unsigned ability)
     return (params->capabilities >> ability & 1) != 0;
 }
 
-static enum err write_record(const struct params *params, struct arena *arena, struct error *error)
+enum err csi_check(const struct csi_kept *volume, struct error *error)
 {
-    const char *directory = params->directory, *handle = params->handle;
-    const char *path = path_of(arena, directory, "reckon");
-    const char *new_path = path_of(arena, directory, "reckon.new");
-    FILE *file = path == NULL || new_path == NULL ? NULL : fopen(new_path, "we");
-    bool is_written;
-
-    if (strchr(handle, '\n') != NULL || strlen(handle) >= LINE_MAX_SIZE - 1) {
-        if (file != NULL) {
-            (void)fclose(file);
-        }
+    if (!is_name(volume->driver) || !is_name(volume->name) || volume->handle == NULL) {
+        return error_set(error, ERR_INVALID, "the volume has no valid driver or volumeHandle");
+    }
+    if (strchr(volume->handle, '\n') != NULL || strlen(volume->handle) >= CSI_RECORD_LINE_MAX - 1) {
         return error_set(error, ERR_INVALID, "the volumeHandle is not a single line of text");
     }
-    if (file == NULL) {
-        return fail(error, directory);
-    }
-    is_written = fprintf(file, "%s\n%s\n%s\n%s\n", params->socket, handle, params->staging,
-                     params->driver) > 0 &&
-                 fflush(file) == 0 && fsync(fileno(file)) == 0;
-    return fclose(file) == 0 && is_written && rename(new_path, path) == 0 ? ERR_OK
-                                                                          : fail(error, path);
+    return ERR_OK;
 }
 
-static bool read_line(FILE *file, char out[LINE_MAX_SIZE])
+const char *csi_staging_path(const char *root, const struct csi_kept *volume, struct arena *arena)
 {
-    size_t size;
+    uint8_t hash[SHA256_SIZE];
+    char text[2 * SHA256_SIZE + 1] = "";
 
-    if (fgets(out, LINE_MAX_SIZE, file) == NULL) {
-        return false;
-    }
-    size = strlen(out);
-    if (size == 0 || out[size - 1] != '\n') {
-        return false;
-    }
-    out[size - 1] = '\0';
-    return true;
-}
-
-/* Derive the driver's name from its socket's directory, for records of older releases that lack the
- * name. */
-static void name_driver(struct record *record)
-{
-    const char *end = strrchr(record->socket, '/');
-    const char *begin =
-        end == NULL ? NULL : memrchr(record->socket, '/', (size_t)(end - record->socket));
-
-    (void)snprintf(record->driver, sizeof record->driver, "%.*s",
-        begin == NULL ? 0 : (int)(end - begin - 1), begin == NULL ? "" : begin + 1);
-}
-
-static bool read_record(const char *path, struct record *record)
-{
-    FILE *file = fopen(path, "re");
-    bool is_whole = file != NULL && read_line(file, record->socket) &&
-                    read_line(file, record->handle) && read_line(file, record->staging);
-
-    if (is_whole && !read_line(file, record->driver)) {
-        name_driver(record);
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    return is_whole;
-}
-
-/* Find a mount record, other than the one at `own`, that has this volume staged: at `staging`, or
- * anywhere if that is NULL. Several PersistentVolumes can have one handle. */
-static enum err find_staged(const char *root, const char *own, const struct params *volume,
-    const char *staging, struct record *out_record)
-{
-    char pattern[VOLUMES_PATH_MAX];
-    glob_t records = {0};
-    enum err err;
-
-    (void)snprintf(pattern, sizeof pattern, "%s/pods/*/volumes/kubernetes.io~csi/*/reckon", root);
-    err = glob(pattern, 0, NULL, &records) == GLOB_NOSPACE ? ERR_NO_MEMORY : ERR_NOT_FOUND;
-    for (size_t i = 0; err == ERR_NOT_FOUND && i < records.gl_pathc; i++) {
-        if (strcmp(records.gl_pathv[i], own) == 0 ||
-            !read_record(records.gl_pathv[i], out_record)) {
-            continue;
-        }
-        if (staging != NULL ? strcmp(out_record->staging, staging) == 0
-                            : out_record->staging[0] != '\0' &&
-                                  strcmp(out_record->driver, volume->driver) == 0 &&
-                                  strcmp(out_record->handle, volume->handle) == 0) {
-            err = ERR_OK;
-        }
-    }
-    globfree(&records);
-    return err;
-}
-
-/* Returns the volume's existing staging path, because CSI allows only one per volume, or else the
- * default path. Returns NULL if out of memory. */
-static const char *choose_staging(
-    const struct csi_volume *volume, const struct params *params, struct arena *arena)
-{
-    const char *own = path_of(arena, params->directory, "reckon");
-    struct record *record = arena_alloc(arena, sizeof *record);
-    enum err err;
-
-    if (own == NULL || record == NULL) {
-        return NULL;
-    }
-    err = read_record(own, record) && record->staging[0] != '\0'
-              ? ERR_OK
-              : find_staged(volume->way.root, own, params, NULL, record);
-    if (err != ERR_NOT_FOUND) {
-        return err == ERR_OK ? record->staging : NULL;
-    }
-    return (const char *)text_format(arena, "%s/plugins/kubernetes.io/csi/%s/%s/globalmount",
-        volume->way.root, params->driver, volume->name)
+    sha256_of(bytes_of_string(volume->handle), hash);
+    text_write_hex(bytes_of(hash, sizeof hash), text);
+    return (const char *)text_format(
+        arena, "%s/plugins/kubernetes.io/csi/%s/%s/globalmount", root, volume->driver, text)
         .base;
+}
+
+const char *csi_target_path(
+    const char *root, const char *pod_uid, const char *name, struct arena *arena)
+{
+    return (const char *)text_format(
+        arena, "%s/pods/%s/volumes/kubernetes.io~csi/%s/mount", root, pod_uid, name)
+        .base;
+}
+
+/* Returns NULL if out of memory, or if `path` is NULL. */
+static const char *parent_of(const char *path, struct arena *arena)
+{
+    const char *end = path == NULL ? NULL : strrchr(path, '/');
+
+    return path == NULL
+               ? NULL
+               : (const char *)text_format(arena, "%.*s", end == NULL ? 0 : (int)(end - path), path)
+                     .base;
+}
+
+static struct csi_record record_of(const struct params *params)
+{
+    struct csi_record record;
+
+    (void)snprintf(record.socket, sizeof record.socket, "%s", params->socket);
+    (void)snprintf(record.handle, sizeof record.handle, "%s", params->handle);
+    (void)snprintf(record.staging, sizeof record.staging, "%s", params->staging);
+    (void)snprintf(record.driver, sizeof record.driver, "%s", params->driver);
+    return record;
 }
 
 /* -- Mounting ---------------------------------------------------------------------------------- */
@@ -304,31 +257,26 @@ static void put_capability(
     protobuf_put_head(writer, number, writer->size - begin);
 }
 
-static enum err stage(const struct csi_volume *volume, const struct params *params,
-    uint64_t *out_status, struct error *error)
+static enum csi_outcome stage(
+    const struct csi_volume *volume, const struct params *params, struct error *error)
 {
-    struct grpc_endpoint endpoint = endpoint_of(&volume->way, params->socket, out_status);
+    struct grpc_endpoint endpoint = endpoint_of(&volume->way, params->socket);
     AUTO(csi_call_deinit) struct csi_call call;
-    enum err err =
-        make_directories(volume->way.root, "plugins/kubernetes.io", params->staging, error);
 
     csi_call_init(&call, &endpoint);
-    if (err != ERR_OK) {
-        return err;
-    }
     csi_call_put_map(&call, 6, params->attributes);
     csi_call_put_map(&call, 5, volume->stage_secrets);
     put_capability(&call, 4, volume->spec, params);
     csi_call_put_text(&call, 3, params->staging);
     csi_call_put_map(&call, 2, volume->attachment);
     csi_call_put_text(&call, 1, params->handle);
-    return csi_call_send(&call, "/csi.v1.Node/NodeStageVolume", error);
+    return send_call(&call, "/csi.v1.Node/NodeStageVolume", error);
 }
 
-static enum err publish(const struct csi_volume *volume, const struct params *params,
-    uint64_t *out_status, struct error *error)
+static enum csi_outcome publish(
+    const struct csi_volume *volume, const struct params *params, struct error *error)
 {
-    struct grpc_endpoint endpoint = endpoint_of(&volume->way, params->socket, out_status);
+    struct grpc_endpoint endpoint = endpoint_of(&volume->way, params->socket);
     AUTO(csi_call_deinit) struct csi_call call;
 
     csi_call_init(&call, &endpoint);
@@ -343,7 +291,7 @@ static enum err publish(const struct csi_volume *volume, const struct params *pa
     }
     csi_call_put_map(&call, 2, volume->attachment);
     csi_call_put_text(&call, 1, params->handle);
-    return csi_call_send(&call, "/csi.v1.Node/NodePublishVolume", error);
+    return send_call(&call, "/csi.v1.Node/NodePublishVolume", error);
 }
 
 static enum err find_params(const struct csi_volume *volume, struct arena *arena,
@@ -359,73 +307,83 @@ static enum err find_params(const struct csi_volume *volume, struct arena *arena
     params->file_system = volume_text(csi, "fsType", arena);
     params->attributes = doc_lookup(csi, "volumeAttributes");
     params->is_device = mode != NULL && strcmp(mode, "Block") == 0;
-    if (!is_name(params->driver) || !is_name(volume->name) || params->handle == NULL) {
-        return error_set(error, ERR_INVALID, "the volume has no valid driver or volumeHandle");
+    err = csi_check(
+        &(struct csi_kept){
+            .driver = params->driver, .name = volume->name, .handle = params->handle},
+        error);
+    if (err != ERR_OK) {
+        return err;
     }
     params->socket =
         volume->way.socket != NULL
             ? volume->way.socket
             : (const char *)text_format(arena, "%s/plugins/%s/csi.sock", root, params->driver).base;
-    params->directory = (const char *)text_format(
-        arena, "%s/pods/%s/volumes/kubernetes.io~csi/%s", root, volume->pod_uid, volume->name)
-                            .base;
-    params->target = params->directory == NULL ? NULL : path_of(arena, params->directory, "mount");
-    if (params->socket == NULL || params->target == NULL) {
+    params->target = csi_target_path(root, volume->pod_uid, volume->name, arena);
+    params->directory = parent_of(params->target, arena);
+    if (params->socket == NULL || params->directory == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    endpoint = endpoint_of(&volume->way, params->socket, NULL);
+    endpoint = endpoint_of(&volume->way, params->socket);
     err = find_capabilities(&endpoint, &params->capabilities, error);
     if (can(params, CAN_MOUNT_GROUP) && volume->group != VOLUME_NO_GROUP) {
         (void)snprintf(params->group, sizeof params->group, "%lld", (long long)volume->group);
     }
-    params->staging =
-        !can(params, CAN_STAGE) || volume->is_inline ? "" : choose_staging(volume, params, arena);
-    return err == ERR_OK && params->staging == NULL
-               ? error_set(error, ERR_NO_MEMORY, "out of memory")
-               : err;
+    params->staging = !can(params, CAN_STAGE) || volume->is_inline ? "" : volume->staging;
+    return err;
 }
 
-/* Whether the driver has answered that the call failed and is not in progress. */
-static bool is_final_error(uint64_t status)
+enum csi_outcome csi_stage(
+    const struct csi_volume *volume, bool was_staged, struct arena *arena, struct error *error)
 {
-    return status != GRPC_STATUS_OK && status != GRPC_STATUS_CANCELED &&
-           status != GRPC_STATUS_DEADLINE_EXCEEDED && status != GRPC_STATUS_RESOURCE_EXHAUSTED &&
-           status != GRPC_STATUS_ABORTED && status != GRPC_STATUS_UNAVAILABLE;
+    const char *directory = parent_of(volume->staging, arena);
+    struct params params = {0};
+    struct csi_record record;
+    enum csi_outcome outcome;
+    bool is_first;
+
+    if (volume->is_inline) {
+        return CSI_OUTCOME_DONE;
+    }
+    if (directory == NULL) {
+        error_set(error, ERR_NO_MEMORY, "out of memory");
+        return CSI_OUTCOME_NOT_SENT;
+    }
+    if (find_params(volume, arena, &params, error) != ERR_OK) {
+        return CSI_OUTCOME_NOT_SENT;
+    }
+    if (params.staging[0] == '\0') {
+        return CSI_OUTCOME_DONE;
+    }
+    is_first = csi_record_read(directory, &record) == ERR_NOT_FOUND;
+    record = record_of(&params);
+    outcome = make_directories(volume->way.root, "plugins/kubernetes.io", params.staging, error) ==
+                          ERR_OK &&
+                      csi_record_write(directory, &record, NULL, error) == ERR_OK
+                  ? stage(volume, &params, error)
+                  : CSI_OUTCOME_NOT_SENT;
+    if (outcome != CSI_OUTCOME_DONE && volume_disk_is_mount(params.staging)) {
+        return CSI_OUTCOME_UNCERTAIN;
+    }
+    if (!was_staged &&
+        (csi_outcome_is_final_error(outcome) || (is_first && outcome == CSI_OUTCOME_NOT_SENT))) {
+        (void)!csi_record_remove(directory, &(struct error){0});
+        remove_empty(params.staging, 2, arena);
+    }
+    return outcome;
 }
 
 /* The record is written first, because a call without a response may have mounted something. If the
  * very first call fails for good, the record is removed: there is nothing to undo, and the driver
  * may reject the attempt. */
-static enum err stage_and_publish(const struct csi_volume *volume, const struct params *params,
-    struct arena *arena, struct error *error)
-{
-    const char *record = path_of(arena, params->directory, "reckon");
-    bool is_first = record != NULL && access(record, F_OK) != 0;
-    bool is_staged = params->staging[0] != '\0';
-    uint64_t status = GRPC_STATUS_OK;
-    enum err err = write_record(params, arena, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err =
-        is_staged ? stage(volume, params, &status, error) : publish(volume, params, &status, error);
-    if (is_first && is_final_error(status) && !volume_disk_is_mount(params->target) &&
-        !(is_staged && volume_disk_is_mount(params->staging))) {
-        (void)unlink(record);
-        (void)rmdir(params->target);
-        remove_empty(params->directory, 4, arena);
-        if (is_staged) {
-            remove_empty(params->staging, 2, arena);
-        }
-    }
-    return err == ERR_OK && is_staged ? publish(volume, params, NULL, error) : err;
-}
-
 enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     struct csi_mount *out_mount, struct error *error)
 {
+    const struct csi_record_pod pod = {
+        .name = volume->name, .node_name = volume->node_name, .is_inline = volume->is_inline};
     struct params params = {0};
+    struct csi_record record;
+    enum csi_outcome outcome;
+    bool is_first;
     enum err err = find_params(volume, arena, &params, error);
 
     if (err != ERR_OK) {
@@ -435,15 +393,27 @@ enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     if (err != ERR_OK) {
         return err;
     }
-    err = stage_and_publish(volume, &params, arena, error);
+    is_first = csi_record_read(params.directory, &record) == ERR_NOT_FOUND;
+    record = record_of(&params);
+    err = csi_record_write(params.directory, &record, &pod, error);
     if (err != ERR_OK) {
         return err;
     }
-    *out_mount = (struct csi_mount){.path = params.target, .has_group = params.group[0] != '\0'};
-    return ERR_OK;
+    outcome = publish(volume, &params, error);
+    if (outcome == CSI_OUTCOME_DONE) {
+        *out_mount =
+            (struct csi_mount){.path = params.target, .has_group = params.group[0] != '\0'};
+        return ERR_OK;
+    }
+    if (is_first && outcome != CSI_OUTCOME_UNCERTAIN && !volume_disk_is_mount(params.target)) {
+        (void)!csi_record_remove(params.directory, &(struct error){0});
+        (void)rmdir(params.target);
+        remove_empty(params.directory, 1, arena);
+    }
+    return error->code;
 }
 
-enum err csi_expand(
+enum csi_outcome csi_expand(
     const struct csi_volume *volume, uint64_t size, struct arena *arena, struct error *error)
 {
     AUTO(csi_call_deinit) struct csi_call call = {0};
@@ -453,9 +423,9 @@ enum err csi_expand(
     enum err err = find_params(volume, arena, &params, error);
 
     if (err != ERR_OK || !can(&params, CAN_EXPAND)) {
-        return err;
+        return err == ERR_OK ? CSI_OUTCOME_DONE : CSI_OUTCOME_NOT_SENT;
     }
-    endpoint = endpoint_of(&volume->way, params.socket, NULL);
+    endpoint = endpoint_of(&volume->way, params.socket);
     csi_call_init(&call, &endpoint);
     csi_call_put_map(&call, 6, volume->expand_secrets);
     put_capability(&call, 5, volume->spec, &params);
@@ -467,139 +437,114 @@ enum err csi_expand(
     protobuf_put_head(&call.writer, 3, call.writer.size - before);
     csi_call_put_text(&call, 2, params.target);
     csi_call_put_text(&call, 1, params.handle);
-    return csi_call_send(&call, "/csi.v1.Node/NodeExpandVolume", error);
+    return send_call(&call, "/csi.v1.Node/NodeExpandVolume", error);
 }
 
 /* -- Unmounting -------------------------------------------------------------------------------- */
 
 /* Unpublish or unstage `path`. NOT_FOUND from the driver counts as success, unless the path is
  * still mounted. */
-static enum err undo(const struct csi_driver_way *way, const struct grpc_endpoint *endpoint,
-    const char *method, const char *handle, const char *path, struct error *error)
+static enum csi_outcome undo(const struct csi_driver_way *way, const struct csi_record *record,
+    const char *method, const char *path, struct error *error)
 {
+    struct grpc_endpoint endpoint =
+        endpoint_of(way, way->socket != NULL ? way->socket : record->socket);
     AUTO(csi_call_deinit) struct csi_call call;
-    uint64_t status = GRPC_STATUS_OK;
+    enum csi_outcome outcome;
+    uint64_t status;
     struct error cause;
-    enum err err;
 
-    csi_call_init(&call, endpoint);
-    call.line.out_status = &status;
+    csi_call_init(&call, &endpoint);
     csi_call_put_text(&call, 2, path);
-    csi_call_put_text(&call, 1, handle);
-    err = csi_call_send(&call, method, &cause);
-    if (err == ERR_OK || (status == GRPC_STATUS_NOT_FOUND && !volume_disk_is_mount(path))) {
-        return ERR_OK;
+    csi_call_put_text(&call, 1, record->handle);
+    outcome = send_for_status(&call, method, &status, &cause);
+    if (outcome == CSI_OUTCOME_DONE ||
+        (status == GRPC_STATUS_NOT_FOUND && !volume_disk_is_mount(path))) {
+        return CSI_OUTCOME_DONE;
     }
     if (way->is_optional &&
         (!volume_disk_is_mount(path) || umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)) {
         trace(TRACE_WARNING, "agent", "unmounted %s without its CSI driver: %s", path, cause.text);
-        return ERR_OK;
+        return CSI_OUTCOME_DONE;
     }
-    return error_set(error, err, "%s", cause.text);
+    *error = cause;
+    return outcome;
 }
 
-/* A pod's volume with its mount record. */
-struct mounted {
-    const struct csi_driver_way *way;
-    const char *directory;
-    const struct record *record;
-};
-
-/* Whether another mount of this node uses the staged volume. `own` is the path of our record. */
-static bool is_shared(const struct mounted *mounted, const char *own, struct arena *arena)
+/* Releases before 0.9.0 kept the staging path only in the pod's record, which is about to go. */
+static enum err keep_staging(
+    const struct csi_record *record, struct arena *arena, struct error *error)
 {
-    struct record *other = arena_alloc(arena, sizeof *other);
-
-    return other == NULL || find_staged(mounted->way->root, own, NULL, mounted->record->staging,
-                                other) != ERR_NOT_FOUND;
-}
-
-static enum err unpublish_one(
-    const struct mounted *mounted, struct arena *arena, struct error *error)
-{
-    const struct record *record = mounted->record;
-    struct grpc_endpoint endpoint = endpoint_of(
-        mounted->way, mounted->way->socket != NULL ? mounted->way->socket : record->socket, NULL);
-    const char *path = path_of(arena, mounted->directory, "reckon");
-    const char *target = path_of(arena, mounted->directory, "mount");
+    const char *directory = parent_of(record->staging, arena);
+    struct csi_record existing;
     enum err err;
 
-    if (path == NULL || target == NULL) {
+    if (directory == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = undo(
-        mounted->way, &endpoint, "/csi.v1.Node/NodeUnpublishVolume", record->handle, target, error);
-    if (err == ERR_OK && record->staging[0] != '\0' && !is_shared(mounted, path, arena)) {
-        err = undo(mounted->way, &endpoint, "/csi.v1.Node/NodeUnstageVolume", record->handle,
-            record->staging, error);
-        remove_empty(record->staging, 2, arena);
+    if (record->staging[0] == '\0' || csi_record_read(directory, &existing) == ERR_OK) {
+        return ERR_OK;
     }
-    if (err == ERR_OK && unlink(path) != 0) {
-        err = fail(error, path);
-    }
-    /* The target is a file for a block volume. A directory that still has data is kept. */
-    (void)unlink(target);
-    (void)rmdir(target);
-    return err;
+    err = volume_disk_host_path(directory, "DirectoryOrCreate", error);
+    return err == ERR_OK ? csi_record_write(directory, record, NULL, error) : err;
 }
 
 enum err csi_unpublish(const struct csi_driver_way *way, const char *name, const char *pod_uid,
     struct arena *arena, struct error *error)
 {
-    const char *volumes =
-        (const char *)text_format(arena, "%s/pods/%s/volumes", way->root, pod_uid).base;
-    const char *directory =
-        (const char *)text_format(arena, "%s/kubernetes.io~csi/%s", volumes, name).base;
-    struct record *record = arena_alloc(arena, sizeof *record);
-    const char *path = directory == NULL ? NULL : path_of(arena, directory, "reckon");
-    enum err err = ERR_OK;
+    const char *target = csi_target_path(way->root, pod_uid, name, arena);
+    const char *directory = parent_of(target, arena);
+    struct csi_record record;
+    enum err err = directory == NULL ? ERR_NO_MEMORY : csi_record_read(directory, &record);
 
-    if (volumes == NULL || path == NULL || record == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    if (err == ERR_NOT_FOUND) { /* The volume is already unpublished. */
+        return ERR_OK;
     }
-    if (read_record(path, record)) { /* Without a record, the volume is already unpublished. */
-        const struct mounted mounted = {.way = way, .directory = directory, .record = record};
-
-        err = unpublish_one(&mounted, arena, error);
+    if (err != ERR_OK) {
+        return error_set(
+            error, err, "cannot read the record of volume %s: %s", name, err_text(err));
     }
+    if (undo(way, &record, "/csi.v1.Node/NodeUnpublishVolume", target, error) != CSI_OUTCOME_DONE ||
+        keep_staging(&record, arena, error) != ERR_OK ||
+        csi_record_remove(directory, error) != ERR_OK) {
+        return error->code;
+    }
+    /* The target is a file for a block volume. A directory that still has data is kept. */
+    (void)unlink(target);
+    (void)rmdir(target);
     remove_empty(directory, 4, arena);
-    return err;
+    return ERR_OK;
 }
 
-enum err csi_find(const char *root, const char *pod_uid, struct arena *arena,
-    struct csi_kept out_volumes[CSI_VOLUMES_MAX], size_t *out_count)
+enum csi_outcome csi_unstage(
+    const struct csi_driver_way *way, const char *staging, struct arena *arena, struct error *error)
 {
-    const char *volumes =
-        (const char *)text_format(arena, "%s/pods/%s/volumes/kubernetes.io~csi", root, pod_uid)
-            .base;
-    struct record *record = arena_alloc(arena, sizeof *record);
-    DIR *dir = volumes == NULL || record == NULL ? NULL : opendir(volumes);
-    struct dirent *entry;
-    enum err err = volumes == NULL || record == NULL ? ERR_NO_MEMORY : ERR_OK;
+    const char *directory = parent_of(staging, arena);
+    struct csi_record record;
+    enum csi_outcome outcome;
+    enum err err = directory == NULL ? ERR_NO_MEMORY : csi_record_read(directory, &record);
 
-    *out_count = 0;
-    while (dir != NULL && err == ERR_OK && (entry = readdir(dir)) != NULL) {
-        const char *path =
-            (const char *)text_format(arena, "%s/%s/reckon", volumes, entry->d_name).base;
-
-        if (entry->d_name[0] == '.' || path == NULL || !read_record(path, record)) {
-            continue;
-        }
-        if (*out_count == CSI_VOLUMES_MAX) {
-            err = ERR_TOO_MANY;
-            break;
-        }
-        out_volumes[*out_count] =
-            (struct csi_kept){.driver = (const char *)text_format(arena, "%s", record->driver).base,
-                .name = (const char *)text_format(arena, "%s", entry->d_name).base,
-                .handle = (const char *)text_format(arena, "%s", record->handle).base};
-        err = out_volumes[*out_count].driver == NULL || out_volumes[*out_count].name == NULL
-                  ? ERR_NO_MEMORY
-                  : ERR_OK;
-        (*out_count)++;
+    if (err == ERR_NOT_FOUND) { /* The driver does not stage. */
+        return CSI_OUTCOME_DONE;
     }
-    if (dir != NULL) {
-        closedir(dir);
+    if (err != ERR_OK) {
+        error_set(error, err, "cannot read the volume's record: %s", err_text(err));
+        return CSI_OUTCOME_NOT_SENT;
     }
-    return err;
+    if (csi_record_check_unpublished(way->root, staging, error) != ERR_OK) {
+        return CSI_OUTCOME_NOT_SENT;
+    }
+    outcome = undo(way, &record, "/csi.v1.Node/NodeUnstageVolume", staging, error);
+    if (outcome != CSI_OUTCOME_DONE) {
+        return outcome;
+    }
+    if (volume_disk_is_mount(staging)) {
+        error_set(error, ERR_CONFLICT, "the driver has left %.300s mounted", staging);
+        return CSI_OUTCOME_FAILED;
+    }
+    if (csi_record_remove(directory, error) != ERR_OK) {
+        return CSI_OUTCOME_FAILED;
+    }
+    remove_empty(staging, 2, arena);
+    return CSI_OUTCOME_DONE;
 }

@@ -4,10 +4,10 @@
  * paths below `root` are the kubelet's, which drivers' manifests expect:
  *
  * plugins/DRIVER/csi.sock                               the driver's socket
- * plugins/kubernetes.io/csi/DRIVER/VOLUME/globalmount   staged once per node
+ * plugins/kubernetes.io/csi/DRIVER/HASH/globalmount     staged once per node
  * pods/UID/volumes/kubernetes.io~csi/VOLUME/mount       published once per pod
  *
- * A file `reckon` next to each pod mount records how to undo it, even after the agent restarts.
+ * HASH is the SHA-256 of the volume handle. Each mount has a record (csi_record_linux.h).
  *
  * Thread   any; blocks. Calls for one volume must not overlap.
  * Promise  calls are idempotent.
@@ -15,13 +15,14 @@
 #ifndef AGENT_VOLUMES_CSI_LINUX_H
 #define AGENT_VOLUMES_CSI_LINUX_H
 
+#include "agent/volumes/csi/csi_outcome.h"
+#include "agent/volumes/csi/csi_record_linux.h"
 #include "agent/volumes/grpc_call_linux.h"
 #include "base/arena.h"
 #include "base/doc.h"
 #include "base/error.h"
 
 #define CSI_ROOT "/var/lib/kubelet"
-#define CSI_VOLUMES_MAX 64 /* Per pod. */
 
 /* Create `root` and the directories in it that drivers' manifests expect the kubelet to create. */
 MUST_USE enum err csi_create_root(const char *root, struct error *error);
@@ -40,6 +41,8 @@ struct csi_volume {
     const char *pod_uid;
     const char *name;       /* The PersistentVolume's name. */
     const struct doc *spec; /* The PersistentVolume's spec. */
+    const char *staging;    /* Used if the driver stages its volumes. */
+    const char *node_name;  /* For vol_data.json; may be NULL. */
     bool is_read_only;
     bool is_inline; /* An ephemeral inline volume, which is never staged. */
     /* The volume context for publishing. If NULL, the volume's own attributes are used. */
@@ -54,30 +57,36 @@ struct csi_mount {
     bool has_group;   /* The driver has applied the fsGroup. */
 };
 
-/* Stage and publish the volume for the pod. Fails with ERR_IO and the driver's message, or with
+/* Fails with ERR_INVALID if the driver, name or handle is missing or cannot be recorded. */
+MUST_USE enum err csi_check(const struct csi_kept *volume, struct error *error);
+
+/* Where the kubelet stages the volume. Returns NULL if out of memory. */
+const char *csi_staging_path(const char *root, const struct csi_kept *volume, struct arena *arena);
+
+/* Where the pod's volume `name` is published. Returns NULL if out of memory. */
+const char *csi_target_path(
+    const char *root, const char *pod_uid, const char *name, struct arena *arena);
+
+/* Stage the volume, if its driver does that. After a final error the record is removed, unless the
+ * volume `was_staged` before. `error` is set unless the outcome is CSI_OUTCOME_DONE. */
+enum csi_outcome csi_stage(
+    const struct csi_volume *volume, bool was_staged, struct arena *arena, struct error *error);
+
+/* Publish the staged volume for the pod. Fails with ERR_IO and the driver's message, or with
  * ERR_NOT_FOUND if the driver is not listening. */
 MUST_USE enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     struct csi_mount *out_mount, struct error *error);
 
-/* Expand a mounted volume to `size` bytes, if the driver supports node expansion. Fails like
- * csi_publish(). */
-MUST_USE enum err csi_expand(
+/* Expand a published volume to `size` bytes, if the driver supports node expansion. */
+enum csi_outcome csi_expand(
     const struct csi_volume *volume, uint64_t size, struct arena *arena, struct error *error);
 
-/* A volume that a driver has mounted for a pod. */
-struct csi_kept {
-    const char *driver;
-    const char *name;   /* The PersistentVolume's name. */
-    const char *handle; /* The driver's ID of the volume; NULL if unknown. */
-};
-
-/* List the pod's mounted CSI volumes. Fails with ERR_TOO_MANY or ERR_NO_MEMORY. */
-MUST_USE enum err csi_find(const char *root, const char *pod_uid, struct arena *arena,
-    struct csi_kept out_volumes[CSI_VOLUMES_MAX], size_t *out_count);
-
-/* Unpublish the pod's volume `name`, and unstage it unless it is shared. Fails like
- * csi_publish(). */
+/* Unpublish the pod's volume `name`. Fails like csi_publish(). */
 MUST_USE enum err csi_unpublish(const struct csi_driver_way *way, const char *name,
     const char *pod_uid, struct arena *arena, struct error *error);
+
+/* Unstage the volume at `staging`. This fails while the record of a pod still refers to it. */
+enum csi_outcome csi_unstage(const struct csi_driver_way *way, const char *staging,
+    struct arena *arena, struct error *error);
 
 #endif

@@ -284,29 +284,22 @@ const struct csi_driver *csi_node_dra_driver(const struct csi_node *self, size_t
     return self != NULL && index < self->dra_count ? &self->dra_drivers[index] : NULL;
 }
 
-void csi_node_tell_growth(void *csi_node, const struct doc *claim, const struct doc *patch)
+void csi_node_patch_claim(void *csi_node, const struct doc *claim, const struct doc *patch)
 {
     struct csi_node *self = csi_node;
     const struct doc *metadata = GET(claim, PersistentVolumeClaim.metadata);
-    const struct event_about about = {.kind = "PersistentVolumeClaim",
-        .namespace = GET_TEXT(metadata, ObjectMeta.namespace),
-        .name = GET_TEXT(metadata, ObjectMeta.name),
-        .uid = GET_TEXT(metadata, ObjectMeta.uid)};
-    char target[2 * TARGET_MAX], message[TARGET_MAX];
-    const struct api_ask request_options = {
-        .method = "PATCH", .target = target, .content_type = API_CLIENT_MERGE_PATCH, .body = patch};
-    int size = snprintf(message, sizeof message,
-        "MountVolume.NodeExpandVolume succeeded for volume \"%.*s\" %s",
-        TEXT_OF(GET_TEXT(claim, PersistentVolumeClaim.spec.volumeName)), self->options.name);
+    char target[2 * TARGET_MAX];
+    const struct api_ask request_options = {.method = "PATCH",
+        .target = target,
+        .content_type = API_CLIENT_STRATEGIC_PATCH,
+        .body = patch};
 
     (void)snprintf(target, sizeof target,
-        "/api/v1/namespaces/%.*s/persistentvolumeclaims/%.*s/status", TEXT_OF(about.namespace),
-        TEXT_OF(about.name));
+        "/api/v1/namespaces/%.*s/persistentvolumeclaims/%.*s/status",
+        TEXT_OF(GET_TEXT(metadata, ObjectMeta.namespace)),
+        TEXT_OF(GET_TEXT(metadata, ObjectMeta.name)));
     /* If the patch is lost, the claim stays pending and is handled again. */
-    if (api_client_ask(self->options.client, &request_options, NULL) == ERR_OK) {
-        event_recorder_tell(self->options.recorder, &about, false, "FileSystemResizeSuccessful",
-            bytes_of(message, (size_t)size < sizeof message ? (size_t)size : sizeof message - 1));
-    }
+    (void)!api_client_ask(self->options.client, &request_options, NULL);
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */

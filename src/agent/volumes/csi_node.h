@@ -9,7 +9,7 @@
 #ifndef AGENT_VOLUMES_CSI_NODE_H
 #define AGENT_VOLUMES_CSI_NODE_H
 
-#include "agent/event_recorder.h"
+#include "api/client/api_client.h"
 
 struct csi_driver;
 struct csi_node;
@@ -20,7 +20,6 @@ struct csi_node_options {
     struct api_client *client;
     const char *name;   /* The node's name. */
     const char *folder; /* Where drivers register. */
-    struct event_recorder *recorder;
 };
 
 /* Fails with ERR_NO_MEMORY or ERR_TOO_MANY. */
@@ -40,7 +39,7 @@ const char *csi_node_find(void *csi_node, struct bytes driver);
  * Returns NULL after the last one, or if `csi_node` is NULL. */
 const struct csi_driver *csi_node_dra_driver(const struct csi_node *csi_node, size_t index);
 
-/* Implements volumes_source.on_grown: reports the expansion in the claim's status and an Event. */
-void csi_node_tell_growth(void *csi_node, const struct doc *claim, const struct doc *patch);
+/* Implements volumes_source.patch_claim. */
+void csi_node_patch_claim(void *csi_node, const struct doc *claim, const struct doc *patch);
 
 #endif

@@ -7,9 +7,9 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/doc_json.h"
+#include "base/sha256.h"
 #include "base/text.h"
 #include "schema/field/field.h"
-#include "schema/storage/attachment_name.h"
 
 #define POD_INFO "csi.storage.k8s.io/"
 #define TOKENS POD_INFO "serviceAccount.tokens"
@@ -39,7 +39,6 @@ enum err csi_plan_make(const struct doc *volume, struct arena *arena, struct csi
     }
     *plan = (struct csi_plan){.volume = volume,
         .driver = doc_null(),
-        .attachment = doc_null(),
         .stage_secrets = doc_null(),
         .publish_secrets = doc_null(),
         .expand_secrets = doc_null(),
@@ -96,17 +95,6 @@ enum err csi_plan_make_inline(const struct doc *pod, const char *name, const str
 
 /* -- Objects to fetch -------------------------------------------------------------------------- */
 
-/* Whether the volume must be attached before it is mounted. Without a CSIDriver object, that is
- * assumed only if the driver has registered. */
-static bool is_attached_first(const struct csi_plan *plan)
-{
-    const struct doc *required = GET(&plan->driver, CSIDriver.spec.attachRequired);
-
-    return !plan->is_inline &&
-           (plan->driver.type == DOC_NULL ? plan->is_registered
-                                          : required == NULL || required->boolean);
-}
-
 static const struct doc *token_request(const struct csi_plan *plan)
 {
     const struct doc *list = GET(&plan->driver, CSIDriver.spec.tokenRequests);
@@ -125,34 +113,23 @@ static const struct doc *secret_reference(const struct csi_plan *plan)
 
 static bool is_step_needed(const struct csi_plan *plan)
 {
+    bool is_published = !plan->is_mounted || csi_plan_is_repeated(plan);
+
     switch (plan->step) {
     case CSI_STEP_DRIVER:
         return true;
-    case CSI_STEP_ATTACHMENT:
-        return is_attached_first(plan);
     case CSI_STEP_STAGE_SECRET:
+        return !plan->is_mounted && secret_reference(plan) != NULL;
     case CSI_STEP_PUBLISH_SECRET:
+        return is_published && secret_reference(plan) != NULL;
     case CSI_STEP_EXPAND_SECRET:
         return secret_reference(plan) != NULL;
     case CSI_STEP_TOKEN:
-        return token_request(plan) != NULL;
+        return is_published && token_request(plan) != NULL;
     case CSI_STEP_END:
         break;
     }
     return true;
-}
-
-static void ask_for_attachment(const struct csi_plan *plan, const struct doc *pod,
-    struct arena *arena, struct volumes_ask *ask)
-{
-    struct bytes handle = GET_TEXT(source_of(plan), CSIPersistentVolumeSource.volumeHandle);
-    struct bytes driver = GET_TEXT(source_of(plan), CSIPersistentVolumeSource.driver);
-    char name[ATTACHMENT_NAME_SIZE];
-
-    attachment_name(handle, driver, GET_TEXT(pod, Pod.spec.nodeName), name);
-    ask->kind = VOLUMES_ATTACHMENT;
-    ask->name = (const char *)text_format(arena, "%s", name).base;
-    ask->volume = (const char *)attachment_name_of_volume(handle, driver, arena).base;
 }
 
 static void ask_for_token(const struct csi_plan *plan, const struct doc *pod, struct arena *arena,
@@ -178,9 +155,6 @@ bool csi_plan_ask(const struct csi_plan *plan, const struct doc *pod, struct are
     case CSI_STEP_DRIVER:
         out_ask->kind = VOLUMES_DRIVER;
         out_ask->name = text_at(source_of(plan), "driver", arena);
-        break;
-    case CSI_STEP_ATTACHMENT:
-        ask_for_attachment(plan, pod, arena, out_ask);
         break;
     case CSI_STEP_STAGE_SECRET:
     case CSI_STEP_PUBLISH_SECRET:
@@ -253,7 +227,6 @@ static enum err take_token(struct csi_plan *plan, const struct doc *answer, stru
 static enum err take(
     struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
 {
-    const struct doc *about = GET(answer, VolumeAttachment.status.attachmentMetadata);
     struct doc *secrets = plan->step == CSI_STEP_STAGE_SECRET     ? &plan->stage_secrets
                           : plan->step == CSI_STEP_PUBLISH_SECRET ? &plan->publish_secrets
                                                                   : &plan->expand_secrets;
@@ -263,14 +236,10 @@ static enum err take(
     }
     if (answer == NULL) {
         return error_set(error, ERR_INVALID, "%s",
-            plan->step == CSI_STEP_ATTACHMENT ? "the volume is not attached"
-            : plan->step == CSI_STEP_TOKEN    ? "the pod's service account is missing"
-                                              : "a Secret of the volume is missing");
+            plan->step == CSI_STEP_TOKEN ? "the pod's service account is missing"
+                                         : "a Secret of the volume is missing");
     }
     switch (plan->step) {
-    case CSI_STEP_ATTACHMENT:
-        plan->attachment = about == NULL ? doc_null() : *about;
-        return ERR_OK;
     case CSI_STEP_STAGE_SECRET:
     case CSI_STEP_PUBLISH_SECRET:
     case CSI_STEP_EXPAND_SECRET:
@@ -284,14 +253,8 @@ static enum err take(
     return ERR_OK;
 }
 
-enum err csi_plan_take(
-    struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
+static void advance(struct csi_plan *plan)
 {
-    enum err err = take(plan, answer, arena, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
     if (plan->step == CSI_STEP_TOKEN) {
         plan->token++;
     } else {
@@ -300,7 +263,27 @@ enum err csi_plan_take(
     while (!is_step_needed(plan)) {
         plan->step++;
     }
-    return ERR_OK;
+}
+
+enum err csi_plan_take(
+    struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
+{
+    enum err err = take(plan, answer, arena, error);
+
+    if (err == ERR_OK) {
+        advance(plan);
+    }
+    return err;
+}
+
+bool csi_plan_skip(struct csi_plan *plan, const struct error *cause)
+{
+    if (plan->step != CSI_STEP_EXPAND_SECRET) {
+        return false;
+    }
+    plan->expand_error = *cause;
+    advance(plan);
+    return true;
 }
 
 /* -- Results ----------------------------------------------------------------------------------- */
@@ -355,46 +338,6 @@ enum err csi_plan_finish(const struct csi_plan *plan, const struct doc *pod, str
 bool csi_plan_is_repeated(const struct csi_plan *plan)
 {
     return GET_BOOL(&plan->driver, CSIDriver.spec.requiresRepublish);
-}
-
-static const struct doc *growth_of(const struct doc *claim)
-{
-    FOR_EACH (condition, GET_LIST(claim, PersistentVolumeClaim.status.conditions)) {
-        if (TEXT_IS(condition, PersistentVolumeClaimCondition.type, "FileSystemResizePending") &&
-            TEXT_IS(condition, PersistentVolumeClaimCondition.status, "True")) {
-            return condition;
-        }
-    }
-    return NULL;
-}
-
-bool csi_plan_is_growing(const struct doc *claim)
-{
-    return growth_of(claim) != NULL;
-}
-
-struct doc csi_plan_grown(const struct csi_plan *plan, const struct doc *claim, struct arena *arena)
-{
-    const struct doc *size = tree_at(GET(plan->volume, PersistentVolume.spec.capacity), "storage");
-    struct doc patch = doc_object(), status = doc_object(), capacity = doc_object();
-    struct doc conditions = doc_array(), steps = doc_object();
-    struct tree tree = {.arena = arena};
-
-    FOR_EACH (item, GET_LIST(claim, PersistentVolumeClaim.status.conditions)) {
-        struct bytes type = GET_TEXT(item, PersistentVolumeClaimCondition.type);
-
-        if (!text_is(type, "FileSystemResizePending") && !text_is(type, "Resizing")) {
-            tree_append(&tree, &conditions, *item);
-        }
-    }
-    tree_set(&tree, &capacity, "storage", size == NULL ? doc_null() : *size);
-    tree_set(&tree, &steps, "storage", doc_null());
-    SET_FIELD(&tree, &status, PersistentVolumeClaimStatus.capacity, capacity);
-    SET_FIELD(&tree, &status, PersistentVolumeClaimStatus.allocatedResourceStatuses, steps);
-    SET_FIELD(&tree, &status, PersistentVolumeClaimStatus.conditions,
-        conditions.count > 0 ? conditions : doc_null());
-    SET_FIELD(&tree, &patch, PersistentVolumeClaim.status, status);
-    return tree.err == ERR_OK ? patch : doc_null();
 }
 
 bool csi_plan_applies_fs_group(const struct csi_plan *plan)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Collects the API objects that are needed to mount a CSI volume. They are fetched in this order:
- * the CSIDriver, the VolumeAttachment, Secrets, and service account tokens.
+ * the CSIDriver, Secrets, and service account tokens.
  *
  * Owner    the arena.
  * Thread   any: pure functions.
@@ -13,7 +13,6 @@
 
 enum csi_step {
     CSI_STEP_DRIVER,
-    CSI_STEP_ATTACHMENT,
     CSI_STEP_STAGE_SECRET,
     CSI_STEP_PUBLISH_SECRET,
     CSI_STEP_EXPAND_SECRET,
@@ -24,14 +23,14 @@ enum csi_step {
 struct csi_plan {
     const struct doc *volume; /* The PersistentVolume; synthesized for an inline volume. */
     bool is_inline;           /* An ephemeral inline volume. */
-    bool is_registered;       /* Set by the caller if the driver has registered. */
+    bool is_mounted;          /* Set by the caller to skip what only a first mount needs. */
     enum csi_step step;       /* The next object to fetch. */
     uint32_t token;           /* Index into the driver's tokenRequests. */
     struct doc driver;        /* The CSIDriver; null: there is none. */
-    struct doc attachment;    /* The attachment metadata, or null. */
     /* The decoded data of each Secret, or null. */
     struct doc stage_secrets, publish_secrets, expand_secrets;
-    struct doc tokens; /* By audience. */
+    struct doc tokens;         /* By audience. */
+    struct error expand_error; /* Why `expand_secrets` is missing. That stops only an expansion. */
 };
 
 /* Start a plan for a PersistentVolume. Fails with ERR_NO_MEMORY. */
@@ -52,6 +51,9 @@ bool csi_plan_ask(const struct csi_plan *plan, const struct doc *pod, struct are
 MUST_USE enum err csi_plan_take(
     struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error);
 
+/* The next object cannot be fetched. Returns true if the plan goes on without it. */
+bool csi_plan_skip(struct csi_plan *plan, const struct error *cause);
+
 /* Build the volume context and secrets for NodePublishVolume, with the pod information and tokens
  * that the driver requests. Fails with ERR_NO_MEMORY or ERR_TOO_BIG. */
 MUST_USE enum err csi_plan_finish(const struct csi_plan *plan, const struct doc *pod,
@@ -59,13 +61,6 @@ MUST_USE enum err csi_plan_finish(const struct csi_plan *plan, const struct doc 
 
 /* Whether the driver sets requiresRepublish. */
 bool csi_plan_is_repeated(const struct csi_plan *plan);
-
-/* Whether the claim waits for the node to expand its file system. */
-bool csi_plan_is_growing(const struct doc *claim);
-
-/* The merge patch for the claim's status after the expansion. */
-struct doc csi_plan_grown(
-    const struct csi_plan *plan, const struct doc *claim, struct arena *arena);
 
 /* Whether the node must apply the pod's fsGroup, according to the driver's fsGroupPolicy. */
 bool csi_plan_applies_fs_group(const struct csi_plan *plan);

@@ -128,6 +128,7 @@ enum err grpc_call(const struct grpc_endpoint *endpoint, const char *method, str
         .end_ms = command_now_ms() + endpoint->timeout_ms};
     const struct grpc_request asked = {.authority = "localhost",
         .method = method,
+        .timeout_ms = endpoint->timeout_ms,
         .message = request,
         .response_max = GRPC_CALL_RESPONSE_MAX};
     enum err err = grpc_client_init(&call.client, &asked);

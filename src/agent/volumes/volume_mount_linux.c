@@ -20,7 +20,6 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/field/field.h"
-#include "schema/quantity.h"
 
 enum { DIRECTORY_MODE = 0777, SHARE_MS = 120000 };
 
@@ -336,11 +335,6 @@ static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nf
 
 /* -- Drivers ----------------------------------------------------------------------------------- */
 
-static const struct doc *some(const struct doc *doc)
-{
-    return doc->type == DOC_NULL ? NULL : doc;
-}
-
 /* The result points into the arena and into `mount`. */
 static enum err read_csi(const struct volume_mount *mount, struct arena *arena,
     struct csi_volume *out_volume, struct error *error)
@@ -360,10 +354,10 @@ static enum err read_csi(const struct volume_mount *mount, struct arena *arena,
         .is_read_only = mount->is_read_only,
         .is_inline = plan->is_inline,
         .attributes = &made[0],
-        .attachment = some(&plan->attachment),
-        .stage_secrets = some(&plan->stage_secrets),
+        .staging = mount->staging,
+        .node_name = volume_text(mount->pod, "spec.nodeName", arena),
+        .attachment = mount->attachment,
         .publish_secrets = &made[1],
-        .expand_secrets = some(&plan->expand_secrets),
         .group = mount->group};
     return ERR_OK;
 }
@@ -392,27 +386,33 @@ static enum err mount_csi(const struct volume_mount *mount, const struct doc *cs
     return bind(mount, made.path, error);
 }
 
-enum err volume_mount_renew(const struct volume_mount *mount, bool is_again, struct arena *arena,
-    bool *out_has_grown, struct error *error)
+enum err volume_mount_republish(
+    const struct volume_mount *mount, struct arena *arena, struct error *error)
 {
-    const char *text = volume_text(mount->source, "capacity.storage", arena);
     struct csi_volume volume;
     struct csi_mount made;
-    struct quantity size;
-    bool is_growing = mount->claim != NULL && csi_plan_is_growing(mount->claim);
     enum err err = read_csi(mount, arena, &volume, error);
 
-    *out_has_grown = false;
-    if (err == ERR_OK && is_again && csi_plan_is_repeated(mount->csi)) {
-        err = csi_publish(&volume, arena, &made, error);
+    return err == ERR_OK ? csi_publish(&volume, arena, &made, error) : err;
+}
+
+enum err volume_mount_follow(
+    const char *path, const char *target, unsigned long flags, struct error *error)
+{
+    struct stat ours, theirs;
+
+    if (!volume_disk_is_mount(target) || stat(target, &theirs) != 0) {
+        return ERR_OK;
     }
-    if (err != ERR_OK || mount->claim == NULL || !(is_growing || mount->is_behind) ||
-        text == NULL || quantity_parse(bytes_of_string(text), &size) != ERR_OK) {
-        return err;
+    if (stat(path, &ours) == 0 && ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino) {
+        return ERR_OK;
     }
-    err = csi_expand(&volume, (uint64_t)quantity_units(&size), arena, error);
-    *out_has_grown = err == ERR_OK && is_growing;
-    return err;
+    while (volume_disk_is_mount(path)) {
+        if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
+            return fail(error, path);
+        }
+    }
+    return bind(&(struct volume_mount){.path = path, .options.flags = flags}, target, error);
 }
 
 /* -- Block devices ----------------------------------------------------------------------------- */

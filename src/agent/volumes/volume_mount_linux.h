@@ -7,7 +7,8 @@
  * is created at its path.
  *
  * Thread   any; blocks.
- * Promise  existing mounts are left unchanged, and no directory is ever removed here.
+ * Promise  only volume_mount_follow() changes an existing mount, and no directory is ever removed
+ * here.
  */
 #ifndef AGENT_VOLUMES_VOLUME_MOUNT_LINUX_H
 #define AGENT_VOLUMES_VOLUME_MOUNT_LINUX_H
@@ -25,8 +26,9 @@ struct volume_mount {
     struct csi_driver_way way;  /* How to reach a CSI volume's driver. */
     const struct csi_plan *csi; /* The fetched objects of a CSI volume. */
     const struct doc *pod;
-    const struct doc *claim; /* The volume's claim, or NULL. */
-    bool is_behind;          /* The volume has grown since this node mounted it. */
+    const struct doc *claim;      /* The volume's claim, or NULL. */
+    const char *staging;          /* A CSI volume's staging path ... */
+    const struct doc *attachment; /* ... and attachment metadata. */
     const char *pod_uid;
     const char *name;         /* The PersistentVolume's name; NULL for a pod's own volume. */
     const struct doc *source; /* A PersistentVolume's spec, or a pod's volume. */
@@ -47,10 +49,14 @@ bool volume_is_device(const struct doc *source);
 MUST_USE enum err volume_mount(
     const struct volume_mount *mount, struct arena *arena, struct error *error);
 
-/* Maintain a mounted CSI volume: republish it if the driver requires that, and expand it if needed.
- * `out_has_grown` is set if the claim's pending resize was completed. */
-MUST_USE enum err volume_mount_renew(const struct volume_mount *mount, bool is_again,
-    struct arena *arena, bool *out_has_grown, struct error *error);
+/* Publish a mounted CSI volume again. */
+MUST_USE enum err volume_mount_republish(
+    const struct volume_mount *mount, struct arena *arena, struct error *error);
+
+/* If the CSI driver has replaced its mount at `target`, as FUSE drivers do after a restart, bind
+ * the new one at `path`, with the mount flags `flags`. */
+MUST_USE enum err volume_mount_follow(
+    const char *path, const char *target, unsigned long flags, struct error *error);
 
 /* Expand a mounted `local` volume if its capacity exceeds that in the claim's status, and then set
  * `out_has_grown`. Only a file system on a block device needs any work. */

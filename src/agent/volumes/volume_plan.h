@@ -50,8 +50,8 @@ struct volume_part {
     const struct doc *claim;  /* That led to the answer; NULL: none did. */
     struct csi_plan *csi;     /* What its driver has to know; NULL: it has none. */
     bool is_elsewhere;        /* The node affinity of the volume excludes this node. */
-    bool is_behind;           /* The volume has grown since this node has had it. */
-    bool has_grown;           /* The driver has given the claim's volume more room. */
+    bool is_mounted;          /* The pod already has the CSI volume. */
+    bool has_grown;           /* The claim's `local` volume has been expanded. */
     bool is_group_skipped;    /* The volume keeps another pod's group instead of the fsGroup. */
 };
 

@@ -63,7 +63,7 @@ struct volumes_ask {
     const char *audience;       /* VOLUMES_TOKEN: "" is the API server's own. */
     int64_t expiration_seconds; /* VOLUMES_TOKEN. */
     const char *pod_name;       /* VOLUMES_TOKEN: to which it is bound. */
-    const char *pod_uid;        /* The same; VOLUMES_ATTACHMENT: who uses the volume ... */
+    const char *pod_uid;        /* The same; VOLUMES_ATTACHMENT: the user of the volume ... */
     const char *volume;         /* ... that the node's status calls so. */
 };
 
@@ -81,16 +81,15 @@ struct volumes_source {
     /* Find the object and call `on_answered` once, now or later. */
     void (*fetch)(void *data, const struct volumes_ask *ask, volumes_answer_fn on_answered,
         void *answer_data);
-    /* Nothing of the pod is mounted any more; NULL: nobody wants to know. */
-    void (*on_removed)(void *data, const char *pod_uid);
-    /* list() found a mounted CSI volume, named as in status.volumesInUse. May be NULL. */
-    void (*on_mount_found)(void *data, const char *pod_uid, const char *volume);
+    /* The CSI volume, named as in status.volumesInUse, is unstaged. May be NULL. */
+    void (*on_removed)(void *data, const char *user);
+    /* An earlier agent may have staged the CSI volume, which is its own user. May be NULL. */
+    void (*on_mount_found)(void *data, const char *user, const char *volume);
     void *data;
     /* The socket of a CSI driver that has registered; NULL: it has not. NULL: none does here. */
     const char *(*find_driver)(void *driver_data, struct bytes name);
-    /* The volume of the claim has more room now: its status is to be changed by the merge patch.
-     * NULL: nobody wants to know. */
-    void (*on_grown)(void *driver_data, const struct doc *claim, const struct doc *patch);
+    /* Apply a strategic merge patch to the claim's status. May be NULL. */
+    void (*patch_claim)(void *driver_data, const struct doc *claim, const struct doc *patch);
     void *driver_data;
     struct event_recorder *recorder; /* For warnings about pods. May be NULL. */
 };
@@ -110,7 +109,7 @@ typedef void (*volumes_mounts_fn)(
 /* `bytes` on disk of each volume, by its place in the spec; 0 for what is not measured. */
 typedef void (*volumes_measured_fn)(
     void *data, const struct error *error, const uint64_t *bytes, size_t count);
-/* Called for each pod that has a folder, and at the end once with NULL. */
+/* Called for each folder of a pod, which may have two, and at the end once with NULL. */
 typedef void (*volumes_listed_fn)(void *data, const char *pod_uid);
 
 /* How full a volume is. */
@@ -147,7 +146,11 @@ struct volumes_ops {
      * file system says it. */
     void (*gauge)(
         struct volumes *, struct volumes_gauge *gauges, size_t count, volumes_done_fn, void *);
-    /* After the pod's containers are gone: unmount and remove all of it. */
+    /* The pod is being deleted: have its prepare() stop waiting for volumes, and fail with
+     * ERR_CANCELED. NULL if the implementation never waits. */
+    void (*cancel)(struct volumes *, const char *pod_uid);
+    /* After the pod's containers are gone: unmount and remove all of it. CSI volumes are
+     * unstaged afterwards. */
     void (*remove)(struct volumes *, const char *pod_uid, volumes_done_fn, void *);
     void (*list)(struct volumes *, volumes_listed_fn, void *);
     /* What waits is answered first, with ERR_CANCELED where a fetch is open; the source must not

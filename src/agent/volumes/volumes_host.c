@@ -77,21 +77,51 @@ static void end_call(struct volumes_call *call)
     }
 }
 
-static void report_mounts(const struct volumes_call *call)
+static void restore_volumes(const struct volumes_call *call)
 {
-    const struct volumes_source *source = &call->host->volumes.source;
-
-    for (const struct volumes_found *found = call->found;
-         found != NULL && source->on_mount_found != NULL; found = found->next) {
-        source->on_mount_found(source->data, found->pod_uid, found->volume);
+    for (const struct volumes_found *found = call->found; found != NULL; found = found->next) {
+        for (size_t i = 0; i < found->count; i++) {
+            (void)csi_volumes_restore(call->host->csi, found->pod_uid, &found->volumes[i]);
+        }
     }
+    for (size_t i = 0; i < call->staged_count; i++) {
+        (void)csi_volumes_restore(call->host->csi, NULL, &call->staged[i]);
+    }
+}
+
+/* Start the call's next part. Returns false if it has none. */
+static bool go_on(struct volumes_call *call)
+{
+    struct volumes_host *host = call->host;
+    bool has_keys = call->keys_next < call->keys_count;
+    bool has_tasks = !call->has_started_tasks &&
+                     (call->kind == VOLUMES_CALL_PREPARE || call->kind == VOLUMES_CALL_REMOVE);
+
+    if (host->is_ending && call->kind == VOLUMES_CALL_REMOVE && call->published_count == 0) {
+        has_tasks = false;
+    }
+    if (call->error.code != ERR_OK || !(has_keys || has_tasks)) {
+        return false;
+    }
+    if (host->is_ending || (call->is_late && call->kind != VOLUMES_CALL_REMOVE)) {
+        error_set(&call->error, ERR_CANCELED, "%s",
+            host->is_ending ? "the volume manager is shutting down" : "the pod is being removed");
+        return false;
+    }
+    if (has_keys) {
+        call->key = call->keys[call->keys_next++];
+        volume_workers_submit(host->workers, call->key, &call->job);
+        return true;
+    }
+    call->has_started_tasks = true;
+    return volumes_host_start_tasks(call);
 }
 
 static void answer_call(struct env_job *job)
 {
     struct volumes_call *call = LIST_ITEM(job, struct volumes_call, job);
 
-    if (volumes_host_go_on(call)) {
+    if (go_on(call)) {
         return;
     }
     if (call->error.code == ERR_OK) {
@@ -117,16 +147,11 @@ static void answer_call(struct env_job *job)
         call->on_measured(call->data, &call->error, call->bytes, call->bytes_count);
         break;
     case VOLUMES_CALL_GAUGE:
-        call->on_done(call->data, &call->error);
-        break;
     case VOLUMES_CALL_REMOVE:
-        if (call->error.code == ERR_OK && call->host->volumes.source.on_removed != NULL) {
-            call->host->volumes.source.on_removed(call->host->volumes.source.data, call->pod_uid);
-        }
         call->on_done(call->data, &call->error);
         break;
     case VOLUMES_CALL_LIST:
-        report_mounts(call);
+        restore_volumes(call);
         for (size_t i = 0; i < call->listed_count; i++) {
             call->on_listed(call->data, call->listed[i]);
         }
@@ -149,6 +174,7 @@ static struct volumes_call *create_call(
     call->job.run = volumes_host_run;
     call->job.on_done = answer_call;
     arena_init(&call->arena, VOLUMES_HOST_MEMORY_MAX);
+    list_init(&call->tasks);
     list_push_back(&host->calls, &call->link);
     return call;
 }
@@ -266,11 +292,9 @@ static void gauge(struct volumes *volumes, struct volumes_gauge *gauges, size_t 
     volumes_host_submit(call);
 }
 
-static void remove_pod(
-    struct volumes *volumes, const char *pod_uid, volumes_done_fn on_done, void *data)
+static void cancel(struct volumes *volumes, const char *pod_uid)
 {
     struct volumes_host *host = host_of(volumes);
-    struct volumes_call *call;
 
     /* What still waits for contents must not be written afterwards. */
     for (struct list *link = host->calls.next; link != &host->calls; link = link->next) {
@@ -280,10 +304,20 @@ static void remove_pod(
             continue;
         }
         other->is_late = true;
+        volumes_host_cancel_tasks(other, "the pod is being removed");
         if (!other->is_submitted && other->error.code == ERR_OK) {
             error_set(&other->error, ERR_CANCELED, "the pod is being removed");
         }
     }
+}
+
+static void remove_pod(
+    struct volumes *volumes, const char *pod_uid, volumes_done_fn on_done, void *data)
+{
+    struct volumes_host *host = host_of(volumes);
+    struct volumes_call *call;
+
+    cancel(volumes, pod_uid);
     volumes_host_forget_tokens(host, pod_uid);
     volumes_host_forget_driven(host, pod_uid);
     call = create_call(host, VOLUMES_CALL_REMOVE, data);
@@ -310,11 +344,22 @@ static void list_pods(struct volumes *volumes, volumes_listed_fn on_listed, void
 static void free_host(struct volumes_host *host)
 {
     host->is_ending = true;
-    grpc_stop_raise(&host->stop);
+    /* The removal of a node waits until its volumes are unstaged. */
+    if (!host->volumes.source.is_node_removed) {
+        grpc_stop_raise(&host->stop);
+    }
+    if (host->csi != NULL) {
+        csi_volumes_stop(host->csi);
+    }
+    for (struct list *link = host->calls.next; link != &host->calls; link = link->next) {
+        volumes_host_cancel_tasks(
+            LIST_ITEM(link, struct volumes_call, link), "the volume manager is shutting down");
+    }
     env_worker_destroy(&host->worker);
     env_worker_destroy(&host->stats_collector);
     env_worker_destroy(&host->gauge);
-    volumes_host_end_lanes(host);
+    volume_workers_destroy(&host->workers);
+    csi_volumes_destroy(&host->csi);
     grpc_stop_deinit(&host->stop);
     volumes_host_forget_tokens(host, NULL);
     volumes_host_forget_driven(host, NULL);
@@ -348,6 +393,7 @@ static const struct volumes_ops host_ops = {
     .read = read_text,
     .measure = measure,
     .gauge = gauge,
+    .cancel = cancel,
     .remove = remove_pod,
     .list = list_pods,
     .destroy = destroy,
@@ -383,6 +429,9 @@ enum err volumes_host_create(
         if (err == ERR_OK) {
             err = env_worker_create(env, "gauge", &host->gauge);
         }
+        if (err == ERR_OK) {
+            err = volume_workers_create(env, &host->workers);
+        }
         if (err != ERR_OK) {
             error_set(error, err, "cannot start the volume workers: %s", err_text(err));
         }
@@ -391,6 +440,11 @@ enum err volumes_host_create(
         free_host(host);
         return err;
     }
+    host->csi = csi_volumes_create(&(struct csi_volumes_options){.env = env,
+        .source = &host->volumes.source,
+        .workers = host->workers,
+        .root = CSI_ROOT,
+        .stop = &host->stop});
     *out_volumes = &host->volumes;
     return ERR_OK;
 }

@@ -5,6 +5,8 @@
  *   DATA/volumes/<pod uid>/<volume>/              what containers mount
  *   DATA/volumes/<pod uid>/..paths/<container>-<n>  mounts of subPaths
  *
+ * Data volumes are also at the kubelet's paths (kubelet_paths_linux.h).
+ *
  * Secrets and tokens are kept in memory (a tmpfs per volume), all else on disk. A pod's fsGroup
  * owns what is made here, not what is below a hostPath.
  *

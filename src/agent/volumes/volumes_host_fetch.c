@@ -13,9 +13,8 @@
 
 #define REFRESH_MAX_MS (24u * 3600 * 1000)
 
-/* A pod may have thousands of sources, which must not fill the queue of the node's API client. Each
- * CSI volume may wait for its attachment, so there is room for more than those. */
-enum { OPEN_FETCHES_MAX = CSI_VOLUMES_MAX + 16 };
+/* A pod may have thousands of sources, which must not fill the queue of the node's API client. */
+enum { OPEN_FETCHES_MAX = 80 };
 
 /* -- Tokens ------------------------------------------------------------------------------------ */
 
@@ -61,6 +60,17 @@ static struct volumes_token *find_token(struct volumes_host *host, const struct 
         }
     }
     return NULL;
+}
+
+static const struct volumes_token *find_fresh_token(
+    struct volumes_host *host, const struct volumes_ask *ask)
+{
+    const struct volumes_token *token = ask->kind == VOLUMES_TOKEN ? find_token(host, ask) : NULL;
+
+    return token != NULL && token->refresh_at_ms > env_wall_ms(host->env) &&
+                   token->incarnation == incarnation_of(host)
+               ? token
+               : NULL;
 }
 
 /* When a token that begins now is due for renewal: what it says of its end counts. */
@@ -110,7 +120,8 @@ void volumes_host_keep_tokens(struct volumes_call *call)
     for (size_t i = 0; i < call->fetches_count; i++) {
         struct volumes_fetch *fetch = &call->fetches[i];
 
-        if (fetch->part->ask.kind == VOLUMES_TOKEN && fetch->part->answer == &fetch->answer) {
+        if (fetch->part->ask.kind == VOLUMES_TOKEN && fetch->part->csi == NULL &&
+            fetch->part->answer == &fetch->answer) {
             uint64_t at_ms = choose_refresh(call, &fetch->part->ask, &fetch->answer);
 
             keep_token(call->host, &fetch->part->ask, &fetch->answer, at_ms);
@@ -146,16 +157,7 @@ static const struct doc *keep_answer(const struct volumes_fetch *fetch)
     return kept;
 }
 
-static bool has_other_size(
-    const struct volumes_driven *driven, const struct doc *doc, const char *path)
-{
-    const struct doc *size = doc_lookup(doc, path);
-
-    return size != NULL && size->type == DOC_STRING && driven->size[0] != '\0' &&
-           !text_is(doc_bytes(size), driven->size);
-}
-
-/* Whether the driver has anything to do for a mounted volume, whose claim is there. */
+/* Whether the PersistentVolume of a mounted volume is needed too, now that its claim is there. */
 static bool has_more_to_do(const struct volumes_fetch *fetch)
 {
     const struct volumes_driven *driven =
@@ -165,8 +167,7 @@ static bool has_more_to_do(const struct volumes_fetch *fetch)
         return volume_storage(GET(&fetch->answer, PersistentVolumeClaim.spec.resources.requests)) >
                volume_storage(GET(&fetch->answer, PersistentVolumeClaim.status.capacity));
     }
-    return driven != NULL && (driven->is_repeated || csi_plan_is_growing(&fetch->answer) ||
-                                 has_other_size(driven, &fetch->answer, "status.capacity.storage"));
+    return driven != NULL;
 }
 
 /* Whether the answer led to another question, which is asked. */
@@ -196,6 +197,7 @@ static bool ask_for_driver(struct volumes_fetch *fetch, struct error *cause)
 {
     struct volumes_call *call = fetch->call;
     const struct volumes_source *source;
+    const struct volumes_token *token;
 
     /* Nobody would take back what is said of a volume behind the pod's end. */
     if (cause->code != ERR_OK || call->is_late ||
@@ -203,7 +205,13 @@ static bool ask_for_driver(struct volumes_fetch *fetch, struct error *cause)
         return false;
     }
     source = &call->host->volumes.source;
-    source->fetch(source->data, &fetch->part->ask, on_answered, fetch);
+    token = find_fresh_token(call->host, &fetch->part->ask);
+    fetch->is_token_kept = token != NULL;
+    if (token != NULL) {
+        on_answered(fetch, &(struct error){0}, &token->answer);
+    } else {
+        source->fetch(source->data, &fetch->part->ask, on_answered, fetch);
+    }
     return true;
 }
 
@@ -220,36 +228,41 @@ static bool begin_driver(struct volumes_fetch *fetch, struct error *cause)
 {
     struct volumes_call *call = fetch->call;
     const struct doc *volume = fetch->part->answer;
-    const struct volumes_driven *driven;
 
     if (fetch->part->kind != VOLUME_PART_PERSISTENT || call->pod_uid == NULL ||
         doc_lookup(volume, "spec.csi") == NULL) {
         return false;
     }
-    driven = volumes_host_find_driven(call->host, call->pod_uid, fetch->plan->name);
-    fetch->part->is_behind =
-        driven != NULL && has_other_size(driven, volume, "spec.capacity.storage");
     cause->code = csi_plan_make(volume, &call->arena, &fetch->part->csi);
     return ask_for_driver(fetch, cause);
+}
+
+static enum err take_for_driver(
+    struct volumes_fetch *fetch, const struct doc *doc, struct error *cause)
+{
+    struct volumes_call *call = fetch->call;
+    const struct volumes_ask *ask = &fetch->part->ask;
+    struct doc *answer = doc == NULL ? NULL : arena_alloc(&call->arena, sizeof *answer);
+
+    *cause = (struct error){0};
+    if (doc != NULL && (answer == NULL || doc_copy(doc, &call->arena, answer) != ERR_OK)) {
+        return error_set(cause, ERR_NO_MEMORY, "out of memory");
+    }
+    if (doc != NULL && ask->kind == VOLUMES_TOKEN && !fetch->is_token_kept && !call->is_late) {
+        keep_token(call->host, ask, answer, choose_refresh(call, ask, answer));
+    }
+    fetch->part->csi->is_mounted = call->is_refresh;
+    return csi_plan_take(fetch->part->csi, answer, &call->arena, cause);
 }
 
 static bool go_on_for_driver(
     struct volumes_fetch *fetch, const struct doc *doc, struct error *cause)
 {
-    struct volumes_call *call = fetch->call;
-    struct csi_plan *plan = fetch->part->csi;
-    struct doc *answer = doc == NULL ? NULL : arena_alloc(&call->arena, sizeof *answer);
-
-    if (cause->code != ERR_OK && cause->code != ERR_NOT_FOUND) {
-        return false;
+    if (cause->code == ERR_OK || cause->code == ERR_NOT_FOUND) {
+        cause->code = take_for_driver(fetch, doc, cause);
     }
-    *cause = (struct error){0};
-    if (doc != NULL) {
-        cause->code = answer == NULL ? ERR_NO_MEMORY : doc_copy(doc, &call->arena, answer);
-    }
-    if (cause->code == ERR_OK) {
-        plan->is_registered = volumes_host_finds(call->host, plan->volume);
-        cause->code = csi_plan_take(plan, answer, &call->arena, cause);
+    if (cause->code != ERR_OK && csi_plan_skip(fetch->part->csi, cause)) {
+        *cause = (struct error){0};
     }
     return ask_for_driver(fetch, cause);
 }
@@ -289,12 +302,10 @@ static void on_answered(void *data, const struct error *error, const struct doc 
 
 static bool take_kept_token(struct volumes_call *call, struct volumes_fetch *fetch)
 {
-    struct volumes_token *token =
-        fetch->part->ask.kind == VOLUMES_TOKEN ? find_token(call->host, &fetch->part->ask) : NULL;
+    const struct volumes_token *token = find_fresh_token(call->host, &fetch->part->ask);
     struct doc *copy;
 
-    if (token == NULL || token->refresh_at_ms <= env_wall_ms(call->host->env) ||
-        token->incarnation != incarnation_of(call->host)) {
+    if (token == NULL) {
         return false;
     }
     /* Not fetch->answer: that would count as fetched. */
@@ -373,8 +384,7 @@ static bool is_due(const struct volumes_call *call, const struct volume_plan *pl
             ? volumes_host_find_driven(call->host, call->pod_uid, plan->name)
             : NULL;
 
-    return !call->is_refresh || plan->type != VOLUME_CLAIM ||
-           (driven != NULL && (plan->parts[0].csi == NULL || driven->is_repeated));
+    return !call->is_refresh || plan->type != VOLUME_CLAIM || driven != NULL;
 }
 
 /* The list is complete before anything is asked: an answer may come at once. */

@@ -8,30 +8,23 @@
 #ifndef AGENT_VOLUMES_VOLUMES_HOST_IMPL_H
 #define AGENT_VOLUMES_VOLUMES_HOST_IMPL_H
 
-#include "agent/volumes/csi_linux.h"
+#include "agent/volumes/csi/csi_volumes.h"
+#include "agent/volumes/volume_mount_linux.h"
 #include "agent/volumes/volume_plan.h"
 #include "agent/volumes/volumes_host.h"
 #include "base/list.h"
 
 #define VOLUMES_UID_MAX 63
 #define VOLUMES_DIR_MAX 512
-#define VOLUMES_LANES_MAX 256 /* Each is created when all others are busy. */
-#define VOLUMES_LANES_OF_DRIVER_MAX 8
-
-/* A worker for operations that may hang. */
-struct volumes_lane {
-    struct env_worker *worker;
-    unsigned jobs_count; /* That it has. */
-};
 
 struct volumes_host {
     struct volumes volumes;
     struct env *env;
     struct env_worker *worker;
     struct env_worker *stats_collector; /* Of MEASURE calls: nobody waits behind them. */
-    struct env_worker *gauge; /* The same of GAUGE calls: a server of files may be silent. */
-    struct volumes_lane lanes[VOLUMES_LANES_MAX];
-    size_t lanes_count;
+    struct env_worker *gauge;       /* The same of GAUGE calls: a server of files may be silent. */
+    struct volume_workers *workers; /* For all that may hang. */
+    struct csi_volumes *csi;
     struct grpc_stop stop; /* Of what is asked of drivers. */
     bool is_ending;
     char data_dir[VOLUMES_DIR_MAX];
@@ -48,8 +41,8 @@ struct volumes_driven {
     char pod_uid[VOLUMES_UID_MAX + 1];
     char name[64]; /* Of the pod's volume. */
     bool is_local;
-    bool is_repeated; /* The driver wants to mount again. */
-    char size[32];    /* The volume's when this node last had it mounted or grown. */
+    char csi_name[254];        /* Of the PersistentVolume or inline volume; "" if `is_local`. */
+    unsigned long mount_flags; /* Of our bind mount of a CSI volume. */
 };
 
 /* A token that was fetched, by what it was asked for. */
@@ -78,24 +71,29 @@ struct volumes_fetch {
     struct volumes_call *call;
     struct volume_part *part;
     struct volume_plan *plan;
-    struct doc answer; /* A copy in the call's arena. */
+    struct doc answer;  /* A copy in the call's arena. */
+    bool is_token_kept; /* The driver's current token is not a new one. */
 };
 
 /* One volumeMount, ready for the worker. */
 struct volumes_mount {
     const char *volume;
-    const char *source;   /* Without the subPath. */
-    const char *sub_path; /* "": none. */
-    const char *bind;     /* Where the subPath is mounted. */
-    bool has_files;       /* A ConfigMap, Secret, projected or downward API volume. */
+    const char *source;        /* Without the subPath. */
+    const char *sub_path;      /* "": none. */
+    const char *bind;          /* Where the subPath is mounted. */
+    const char *csi_target;    /* Where the driver has published the volume, or NULL. */
+    unsigned long mount_flags; /* With `csi_target`. */
+    bool has_files;            /* A ConfigMap, Secret, projected or downward API volume. */
     bool is_host_path;
     bool is_persistent; /* A claim or an NFS share. */
 };
 
-/* A mounted CSI volume, in a list. */
+/* The CSI volumes that may be published for a pod, in a list. */
 struct volumes_found {
     struct volumes_found *next;
-    const char *pod_uid, *volume;
+    const char *pod_uid;
+    struct csi_kept *volumes;
+    size_t count;
 };
 
 struct volumes_call {
@@ -111,12 +109,12 @@ struct volumes_call {
     struct arena arena;
     struct doc pod;
     const char *pod_uid; /* NULL where the pod has none. */
-    /* Volumes of CSI drivers, and whose turn it is; NULL: what needs no driver is done. */
-    struct csi_kept volumes[VOLUMES_COUNT_MAX];
-    size_t volumes_count, volumes_next;
-    const struct csi_kept *volume;
-    struct csi_driver_way way; /* To its driver. */
-    struct volumes_lane *lane;
+    /* After the common worker, the job runs once for each of these keys of volume_workers.h. */
+    const char *keys[VOLUMES_COUNT_MAX];
+    size_t keys_count, keys_next;
+    const char *key;   /* The current one; NULL on the common worker. */
+    struct list tasks; /* Then these run, one for each CSI volume. */
+    bool has_started_tasks, is_starting_tasks;
     /* prepare() */
     struct volume_plan *plans;
     size_t plans_count;
@@ -140,7 +138,12 @@ struct volumes_call {
     /* gauge() */
     struct volumes_gauge *gauges;
     size_t gauges_count;
+    /* remove() */
+    struct csi_kept *published;
+    size_t published_count;
     /* list() */
+    struct csi_kept *staged;
+    size_t staged_count;
     const char **listed;
     size_t listed_count;
     struct volumes_found *found;
@@ -175,20 +178,47 @@ void volumes_host_fail(
 /* Worker: carry the call out. */
 void volumes_host_run(struct env_job *job);
 
+/* These return paths and keys in the call's arena; the paths are NULL if it is full. */
+const char *volumes_host_join(struct volumes_call *call, const char *a, const char *b);
+const char *volumes_host_pod_dir(struct volumes_call *call);
+const char *volumes_host_pod_key(struct volumes_call *call, const char *work);
+
+/* Have the call's job also run under this key. */
+void volumes_host_add_key(struct volumes_call *call, const char *key);
+
+/* The pod's volume `name`, or NULL. */
+const struct doc *volumes_host_find_volume(const struct doc *pod, const char *name);
+
+/* Whether the plan is that of a CSI volume whose objects were fetched. */
+bool volumes_host_is_csi(const struct volume_plan *plan);
+
+/* Any thread: how to mount the volume of a VOLUME_CLAIM or VOLUME_SHARE. */
+struct volume_mount volumes_host_mount_of(
+    const struct volumes_call *call, const struct volume_plan *plan, struct arena *arena);
+
+/* Worker: check that volume and mount it. */
+MUST_USE enum err volumes_host_mount(const struct volumes_call *call,
+    const struct volume_plan *plan, struct volume_mount *mount, struct arena *arena,
+    struct error *error);
+
+/* -- A container's mounts (volumes_host_mounts.c) ---------------------------------------------- */
+
 /* Fill in call->mounts and call->wanted from the container's volumeMounts. */
 MUST_USE enum err volumes_host_plan_mounts(struct volumes_call *call, const char *const *env);
 
-/* -- Drivers (volumes_host_lane.c) ------------------------------------------------------------- */
+/* Worker: check the volumes, and mount the subPaths. */
+MUST_USE enum err volumes_host_run_mounts(struct volumes_call *call);
 
-/* Whether a CSI driver mounts the volume, and what it is called then. */
-bool volumes_host_finds_driver(
-    const struct volume_plan *plan, struct arena *arena, struct csi_kept *out_volume);
+/* -- CSI volumes (volumes_host_csi.c) ---------------------------------------------------------- */
 
-/* Whether the driver of the PersistentVolume has registered on this node. */
-bool volumes_host_finds(const struct volumes_host *host, const struct doc *volume);
+/* Start to publish or unpublish the call's CSI volumes. Returns true if the call must wait for
+ * that; its job's on_done() is then called again. */
+bool volumes_host_start_tasks(struct volumes_call *call);
 
-/* The call has a part of the volume's driver. */
-void volumes_host_add(struct volumes_call *call, const struct csi_kept *volume);
+/* End the tasks that wait for their volume. */
+void volumes_host_cancel_tasks(struct volumes_call *call, const char *reason);
+
+/* -- Periodic refresh (volumes_host_refresh.c) ------------------------------------------------- */
 
 /* Remember the driver volumes that the call has mounted. Report expansions and skipped fsGroups. */
 void volumes_host_keep_driven(struct volumes_call *call);
@@ -199,11 +229,6 @@ const struct volumes_driven *volumes_host_find_driven(
 
 /* Forget those of a pod; NULL: all. */
 void volumes_host_forget_driven(struct volumes_host *host, const char *pod_uid);
-
-/* Have the driver of the next volume do its part; false where nothing is left to do. */
-bool volumes_host_go_on(struct volumes_call *call);
-
-void volumes_host_end_lanes(struct volumes_host *host);
 
 /* -- volumes_host.c ---------------------------------------------------------------------------- */
 

@@ -20,6 +20,8 @@
     "{\"accessModes\":[\"ReadWriteOnce\"],\"csi\":{\"driver\":\"paper.example.com\","              \
     "\"volumeHandle\":\"" handle "\",\"volumeAttributes\":{\"a\":\"b\"}}}"
 
+#define STAGING "plugins/kubernetes.io/csi/paper.example.com/pv/globalmount"
+
 static char dir[64], folder[80], sock[128];
 static struct error error;
 static struct arena arena;
@@ -67,7 +69,10 @@ static enum err publish(const char *pod, const char *spec, const char **out_path
     enum err err;
 
     volume.group = VOLUME_NO_GROUP;
-    err = csi_publish(&volume, &arena, &made, &error);
+    volume.staging = at(STAGING);
+    err = csi_stage(&volume, false, &arena, &error) == CSI_OUTCOME_DONE
+              ? csi_publish(&volume, &arena, &made, &error)
+              : error.code;
     *out_path = made.path;
     return err;
 }
@@ -75,11 +80,13 @@ static enum err publish(const char *pod, const char *spec, const char **out_path
 static enum err take_back(const char *pod)
 {
     const struct csi_driver_way way = {.root = dir};
-    struct csi_kept volumes[CSI_VOLUMES_MAX];
-    size_t count;
 
-    assert_int_equal(csi_find(dir, pod, &arena, volumes, &count), ERR_OK);
-    return count == 0 ? ERR_OK : csi_unpublish(&way, volumes[0].name, pod, &arena, &error);
+    return csi_unpublish(&way, "pv", pod, &arena, &error);
+}
+
+static enum csi_outcome unstage(void)
+{
+    return csi_unstage(&(struct csi_driver_way){.root = dir}, at(STAGING), &arena, &error);
 }
 
 TEST_WITH(a_driver_publishes_and_unpublishes_for_each_pod, set_up, tear_down)
@@ -92,9 +99,11 @@ TEST_WITH(a_driver_publishes_and_unpublishes_for_each_pod, set_up, tear_down)
     assert_int_equal(access((const char *)text_format(&arena, "%s/data", second).base, F_OK), 0);
     assert_int_equal(take_back("one"), ERR_OK);
     assert_int_equal(access(first, F_OK), -1);
+    assert_int_equal(unstage(), CSI_OUTCOME_NOT_SENT);
     assert_true(
         volume_disk_is_mount(at("plugins/kubernetes.io/csi/paper.example.com/pv/globalmount")));
     assert_int_equal(take_back("two"), ERR_OK);
+    assert_int_equal(unstage(), CSI_OUTCOME_DONE);
     assert_false(
         volume_disk_is_mount(at("plugins/kubernetes.io/csi/paper.example.com/pv/globalmount")));
     assert_int_equal(access(at("plugins/kubernetes.io/csi/paper.example.com/pv"), F_OK), -1);
@@ -120,12 +129,16 @@ TEST_WITH(volume_directories_are_not_world_accessible, set_up, tear_down)
 TEST_WITH(a_mounted_volume_is_expanded, set_up, tear_down)
 {
     struct doc doc = wire_vector_json(SPEC("v"), &arena);
-    const struct csi_volume volume = {
-        .way.root = dir, .pod_uid = "one", .name = "pv", .spec = &doc, .group = VOLUME_NO_GROUP};
+    const struct csi_volume volume = {.way.root = dir,
+        .pod_uid = "one",
+        .name = "pv",
+        .spec = &doc,
+        .staging = at(STAGING),
+        .group = VOLUME_NO_GROUP};
     const char *path;
 
     assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
-    assert_int_equal(csi_expand(&volume, 1 << 30, &arena, &error), ERR_OK);
+    assert_int_equal(csi_expand(&volume, 1 << 30, &arena, &error), CSI_OUTCOME_DONE);
     assert_int_equal(access((const char *)text_format(&arena, "%s/grown", path).base, F_OK), 0);
     assert_int_equal(take_back("one"), ERR_OK);
 }
@@ -176,6 +189,7 @@ TEST_WITH(a_volume_that_was_never_published_leaves_nothing_to_undo, set_up, tear
 
     assert_int_equal(publish("one", SPEC("unknown"), &path), ERR_IO);
     assert_int_equal(access(at("pods/one"), F_OK), -1);
+    assert_int_equal(rmdir(at("plugins/kubernetes.io/csi/paper.example.com")), 0);
     assert_int_equal(take_back("one"), ERR_OK);
 }
 
@@ -193,21 +207,35 @@ TEST_WITH(not_found_ends_an_unmount_only_if_nothing_is_mounted, set_up, tear_dow
     assert_int_equal(access(at("pods/one"), F_OK), -1);
 }
 
-TEST_WITH(volumes_with_one_handle_are_staged_once, set_up, tear_down)
+TEST_WITH(a_final_error_keeps_the_record_of_a_mounted_staging_path, set_up, tear_down)
 {
-    const char *staging = at("plugins/kubernetes.io/csi/paper.example.com/pv/globalmount");
-    struct doc doc = wire_vector_json(SPEC("v"), &arena);
-    const struct csi_volume twin = {
-        .way.root = dir, .pod_uid = "two", .name = "twin", .spec = &doc, .group = VOLUME_NO_GROUP};
-    struct csi_mount made;
     const char *path;
 
     assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
-    assert_int_equal(csi_publish(&twin, &arena, &made, &error), ERR_OK);
     assert_int_equal(take_back("one"), ERR_OK);
-    assert_int_equal(csi_publish(&twin, &arena, &made, &error), ERR_OK);
-    assert_int_equal(access(at("plugins/kubernetes.io/csi/paper.example.com/twin"), F_OK), -1);
-    assert_true(volume_disk_is_mount(staging));
-    assert_int_equal(take_back("two"), ERR_OK);
-    assert_int_equal(access(staging, F_OK), -1);
+    assert_int_equal(publish("one", SPEC("unknown"), &path), ERR_IO);
+    assert_int_equal(access(at(STAGING "/../reckon"), F_OK), 0);
+}
+
+TEST_WITH(a_volume_that_is_still_mounted_is_not_unstaged, set_up, tear_down)
+{
+    const char *path;
+
+    assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
+    assert_int_equal(take_back("one"), ERR_OK);
+    assert_int_equal(mount("tmpfs", at(STAGING), "tmpfs", 0, NULL), 0);
+    assert_int_equal(unstage(), CSI_OUTCOME_FAILED);
+    assert_int_equal(unstage(), CSI_OUTCOME_DONE);
+}
+
+/* Releases before 0.9.0 have no record beside the staging path. */
+TEST_WITH(unpublishing_leaves_a_record_of_the_staging_path, set_up, tear_down)
+{
+    const char *path;
+
+    assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
+    assert_int_equal(unlink(at(STAGING "/../reckon")), 0);
+    assert_int_equal(take_back("one"), ERR_OK);
+    assert_int_equal(unstage(), CSI_OUTCOME_DONE);
+    assert_false(volume_disk_is_mount(at(STAGING)));
 }

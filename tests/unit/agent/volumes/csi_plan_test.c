@@ -71,10 +71,6 @@ TEST_WITH(a_driver_gets_all_that_it_asks_for, set_up, tear_down)
           "\"nodePublishSecretRef\":{\"name\":\"t\",\"namespace\":\"y\"}}}}");
     assert_string_equal(ask.name, "driver1");
     answer("{\"spec\":{\"podInfoOnMount\":true,\"tokenRequests\":[{\"audience\":\"vault\"}]}}",
-        VOLUMES_ATTACHMENT, "csi-277fb9628e864dc71a29d97e84a29d03f19eb560a7cfe7ad08be7306da360ba6");
-    assert_string_equal(ask.volume, "kubernetes.io/csi/driver1^vol1");
-    assert_string_equal(ask.pod_uid, "u");
-    answer("{\"status\":{\"attached\":true,\"attachmentMetadata\":{\"device\":\"/dev/x\"}}}",
         VOLUMES_DRIVER_SECRET, "s");
     assert_string_equal(ask.namespace, "x");
     answer("{\"data\":{\"key\":\"dmFsdWU=\"}}", VOLUMES_DRIVER_SECRET, "t");
@@ -82,7 +78,6 @@ TEST_WITH(a_driver_gets_all_that_it_asks_for, set_up, tear_down)
     assert_string_equal(ask.audience, "vault");
     answer(
         "{\"status\":{\"token\":\"abc\",\"expirationTimestamp\":\"2026-01-01T00:00:00Z\"}}", 0, "");
-    assert_true(text_is(tree_text(&plan->attachment, "device"), "/dev/x"));
     assert_true(text_is(tree_text(&plan->stage_secrets, "key"), "value"));
     assert_int_equal(csi_plan_finish(plan, &pod, &arena, &attributes, &secrets), ERR_OK);
     expected = wire_vector_json(
@@ -97,16 +92,16 @@ TEST_WITH(a_driver_gets_all_that_it_asks_for, set_up, tear_down)
     assert_true(csi_plan_applies_fs_group(plan));
 }
 
-TEST_WITH(an_unregistered_driver_needs_no_attachment, set_up, tear_down)
+TEST_WITH(a_mounted_volume_needs_only_its_secret_for_expansion, set_up, tear_down)
 {
-    begin("{\"spec\":{\"csi\":{\"driver\":\"d\",\"volumeHandle\":\"v\"}}}");
-    answer(NULL, 0, "");
+    begin("{\"spec\":{\"csi\":{\"driver\":\"d\",\"nodeStageSecretRef\":{\"name\":\"s\"},"
+          "\"nodePublishSecretRef\":{\"name\":\"t\"},\"nodeExpandSecretRef\":{\"name\":\"e\"}}}}");
+    plan->is_mounted = true;
+    assert_false(csi_plan_skip(plan, &error));
+    answer(NULL, VOLUMES_DRIVER_SECRET, "e");
+    assert_true(csi_plan_skip(plan, &error));
+    assert_false(csi_plan_ask(plan, &pod, &arena, &ask));
     assert_false(csi_plan_applies_fs_group(plan));
-    begin("{\"spec\":{\"csi\":{\"driver\":\"d\",\"volumeHandle\":\"v\"}}}");
-    plan->is_registered = true;
-    assert_int_equal(csi_plan_take(plan, NULL, &arena, &error), ERR_OK);
-    assert_true(csi_plan_ask(plan, &pod, &arena, &ask));
-    assert_int_equal(ask.kind, VOLUMES_ATTACHMENT);
 }
 
 TEST_WITH(an_inline_volume_needs_a_driver_that_supports_it, set_up, tear_down)
@@ -120,22 +115,4 @@ TEST_WITH(an_inline_volume_needs_a_driver_that_supports_it, set_up, tear_down)
     answer("{\"spec\":{\"volumeLifecycleModes\":[\"Ephemeral\"]}}", VOLUMES_DRIVER_SECRET, "s");
     assert_string_equal(ask.namespace, "n");
     assert_int_equal(csi_plan_take(plan, NULL, &arena, &error), ERR_INVALID);
-}
-
-TEST_WITH(an_expanded_claim_is_reported, set_up, tear_down)
-{
-    const struct doc *claim =
-        parse("{\"status\":{\"capacity\":{\"storage\":\"1Gi\"},\"conditions\":[{\"type\":"
-              "\"FileSystemResizePending\",\"status\":\"True\"},{\"type\":\"ModifyingVolume\"}]}}");
-    struct doc patch, expected;
-
-    begin("{\"spec\":{\"capacity\":{\"storage\":\"2Gi\"},\"csi\":{\"driver\":\"d\"}}}");
-    assert_true(csi_plan_is_growing(claim));
-    patch = csi_plan_grown(plan, claim, &arena);
-    expected = wire_vector_json(
-        "{\"status\":{\"capacity\":{\"storage\":\"2Gi\"},\"allocatedResourceStatuses\":{"
-        "\"storage\":null},\"conditions\":[{\"type\":\"ModifyingVolume\"}]}}",
-        &arena);
-    assert_true(doc_is_equal(&patch, &expected));
-    assert_false(csi_plan_is_growing(&patch));
 }

@@ -10,17 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "agent/volumes/csi_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "support/csi_paper.h"
 #include "support/posix_world.h"
 
 #define UID "0c6f1f1e-0d5e-4a5e-9a51-1f4c5b1b7f10"
@@ -48,8 +46,6 @@ struct rig {
     size_t mounts_count;
     uint64_t bytes[4];
     int listed;
-    char found[64]; /* The last mounted CSI volume that list() reported. */
-    int removals;   /* That were told. */
 };
 
 static struct doc parse(struct rig *rig, const char *json)
@@ -146,28 +142,11 @@ static void await(struct rig *rig)
     rig->answers = 0;
 }
 
-static void on_removed(void *data, const char *pod_uid)
-{
-    struct rig *rig = data;
-
-    assert_string_equal(pod_uid, UID);
-    rig->removals++;
-}
-
-static void on_mount_found(void *data, const char *pod_uid, const char *volume)
-{
-    struct rig *rig = data;
-
-    (void)pod_uid;
-    snprintf(rig->found, sizeof rig->found, "%s", volume);
-}
-
 static void create(struct rig *rig)
 {
     assert_int_equal(
         volumes_host_create(rig->world.env, rig->dir, &rig->volumes, &rig->error), ERR_OK);
-    rig->volumes->source = (struct volumes_source){
-        .fetch = fetch, .on_removed = on_removed, .on_mount_found = on_mount_found, .data = rig};
+    rig->volumes->source = (struct volumes_source){.fetch = fetch, .data = rig};
 }
 
 static int set_up(void **cmocka_state)
@@ -180,6 +159,8 @@ static int set_up(void **cmocka_state)
         return -1;
     }
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("tmpfs", "/var/lib", "tmpfs", 0, NULL), 0);
+    assert_int_equal(csi_create_root(CSI_ROOT, &rig->error), ERR_OK);
     snprintf(rig->dir, sizeof rig->dir, "/tmp/reckon-volumes-XXXXXX");
     assert_non_null(mkdtemp(rig->dir));
     posix_world_init(&rig->world);
@@ -280,17 +261,15 @@ static void volumes_are_filled_and_mounted(void **cmocka_state)
     assert_int_equal(rig->mounts_count, 0);
     rig->volumes->ops->list(rig->volumes, on_listed, rig);
     await(rig);
-    assert_int_equal(rig->listed, 1);
+    assert_int_equal(rig->listed, 2); /* It also has a directory at the kubelet's path. */
     rig->volumes->ops->gauge(rig->volumes, NULL, 0, on_done, rig);
     await(rig);
-    assert_int_equal(rig->removals, 0);
     rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
     await(rig);
     assert_string_equal(rig->error.text, "");
-    assert_int_equal(rig->removals, 1);
     rig->volumes->ops->list(rig->volumes, on_listed, rig);
     await(rig);
-    assert_int_equal(rig->listed, 1);
+    assert_int_equal(rig->listed, 2);
 }
 
 /* The runtime has its files: the path is one inside of the image. */
@@ -526,11 +505,6 @@ static void stopping_frees_a_call_that_waits(void **cmocka_state)
 
 static int growths; /* Of claims, that were told. */
 
-static const char *find_driver(void *driver_data, struct bytes name)
-{
-    return text_is(name, "hung") ? driver_data : NULL;
-}
-
 static void on_grown(void *driver_data, const struct doc *claim, const struct doc *patch)
 {
     const struct doc *size = doc_lookup(patch, "status.capacity.storage");
@@ -539,118 +513,6 @@ static void on_grown(void *driver_data, const struct doc *claim, const struct do
     assert_non_null(doc_lookup(claim, "spec.volumeName"));
     assert_true(size != NULL && text_is(doc_bytes(size), "2Gi"));
     growths++;
-}
-
-/* A claim whose volume has more room than its files know of, or not. */
-static void put_claim(struct rig *rig, const char *is_pending)
-{
-    char json[256];
-
-    snprintf(json, sizeof json,
-        "{\"spec\":{\"volumeName\":\"v\"},\"status\":{\"phase\":\"Bound\",\"conditions\":[{"
-        "\"type\":\"FileSystemResizePending\",\"status\":\"%s\"}]}}",
-        is_pending);
-    rig->claim = parse(rig, json);
-}
-
-static void a_drivers_volume_grows_when_it_is_mounted_and_while_it_is(void **cmocka_state)
-{
-    static const char volumes[] =
-        "{\"name\":\"d\",\"persistentVolumeClaim\":{\"claimName\":\"c\"}}";
-    struct rig *rig = *cmocka_state;
-    struct doc pod = pod_with(rig, volumes);
-    char path[128], grown[128];
-    int driver;
-
-    /* Drivers' folders lie below /var/lib: this test has one of its own. */
-    assert_int_equal(mount("tmpfs", "/var/lib", "tmpfs", 0, NULL), 0);
-    snprintf(path, sizeof path, "%s/driver", rig->dir);
-    snprintf(grown, sizeof grown, "%s/h/grown", rig->dir);
-    driver = csi_paper_start(path, rig->dir);
-    rig->map = parse(rig, "{\"spec\":{\"attachRequired\":false}}");
-    rig->volume = parse(rig, "{\"metadata\":{\"name\":\"v\"},\"spec\":{\"capacity\":{\"storage\":"
-                             "\"2Gi\"},\"csi\":{\"driver\":\"hung\",\"volumeHandle\":\"h\"}}}");
-    rig->volumes->source.find_driver = find_driver;
-    rig->volumes->source.on_grown = on_grown;
-    rig->volumes->source.driver_data = path;
-    growths = 0;
-    put_claim(rig, "True");
-    prepare(rig, volumes);
-    assert_string_equal(rig->error.text, "");
-    assert_int_not_equal(rig->refresh_at_ms, 0);
-    assert_int_equal(growths, 1);
-    assert_int_equal(rmdir(grown), 0);
-    put_claim(rig, "False");
-    rig->volumes->ops->refresh(rig->volumes, &pod, on_ready, rig);
-    await(rig);
-    assert_int_equal(growths, 1);
-    put_claim(rig, "True");
-    rig->volumes->ops->refresh(rig->volumes, &pod, on_ready, rig);
-    await(rig);
-    assert_int_equal(growths, 2);
-    assert_int_equal(access(grown, F_OK), 0);
-    /* Another node was first to hear of more: the claim has it already, the files here have not. */
-    assert_int_equal(rmdir(grown), 0);
-    rig->claim = parse(rig, "{\"spec\":{\"volumeName\":\"v\"},\"status\":{\"phase\":\"Bound\","
-                            "\"capacity\":{\"storage\":\"3Gi\"}}}");
-    rig->volume = parse(rig, "{\"metadata\":{\"name\":\"v\"},\"spec\":{\"capacity\":{\"storage\":"
-                             "\"3Gi\"},\"csi\":{\"driver\":\"hung\",\"volumeHandle\":\"h\"}}}");
-    for (int i = 0; i < 2; i++) {
-        rig->volumes->ops->refresh(rig->volumes, &pod, on_ready, rig);
-        await(rig);
-        assert_string_equal(rig->error.text, "");
-        assert_int_equal(growths, 2);
-        assert_int_equal(rmdir(grown), i == 0 ? 0 : -1);
-    }
-    rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
-    await(rig);
-    assert_string_equal(rig->error.text, "");
-    prepare(rig, volumes);
-    rig->volumes->ops->list(rig->volumes, on_listed, rig);
-    await(rig);
-    assert_string_equal(rig->found, "kubernetes.io/csi/hung^h");
-    csi_paper_stop(driver);
-    for (int i = 0; i < 2; i++) { /* Only the removal of the node goes on without the driver. */
-        rig->volumes->source.is_node_removed = i == 1;
-        rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
-        await(rig);
-        assert_int_equal(rig->error.code == ERR_OK, i == 1);
-    }
-    assert_int_equal(umount2("/var/lib", MNT_DETACH), 0);
-}
-
-static void a_driver_that_hangs_holds_up_only_pods_that_need_it(void **cmocka_state)
-{
-    struct rig *rig = *cmocka_state;
-    struct doc pod =
-        pod_with(rig, "{\"name\":\"d\",\"persistentVolumeClaim\":{\"claimName\":\"c\"}}");
-    struct doc other =
-        parse(rig, "{\"metadata\":{\"name\":\"o\",\"namespace\":\"n\",\"uid\":\"o\"},"
-                   "\"spec\":{\"volumes\":[{\"name\":\"e\",\"emptyDir\":{}}]}}");
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int file = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    snprintf(address.sun_path, sizeof address.sun_path, "%s/hung", rig->dir);
-    assert_int_equal(bind(file, (const struct sockaddr *)&address, sizeof address), 0);
-    assert_int_equal(listen(file, 8), 0);
-    rig->claim = parse(rig, "{\"spec\":{\"volumeName\":\"v\"},\"status\":{\"phase\":\"Bound\"}}");
-    rig->volume =
-        parse(rig, "{\"metadata\":{\"name\":\"v\"},\"spec\":{\"csi\":{\"driver\":\"hung\","
-                   "\"volumeHandle\":\"h\"}}}");
-    rig->volumes->source.find_driver = find_driver;
-    rig->volumes->source.driver_data = address.sun_path;
-    rig->volumes->ops->prepare(rig->volumes, &pod, on_ready, rig);
-    rig->volumes->ops->prepare(rig->volumes, &other, on_ready, rig);
-    await(rig);
-    assert_string_equal(rig->error.text, "");
-    /* What is under way for the pod comes to its end before it is removed, and that does not wait
-     * for the driver when all ends. */
-    rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
-    rig->volumes->ops->destroy(rig->volumes);
-    rig->volumes = NULL;
-    assert_int_equal(rig->answers, 2);
-    assert_int_equal(rig->error.code, ERR_CANCELED);
-    close(file);
 }
 
 static void a_failed_volume_stops_no_other(void **cmocka_state)
@@ -738,7 +600,7 @@ static void a_local_volume_is_checked_and_expanded(void **cmocka_state)
         "{\"spec\":{\"volumeName\":\"v\",\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}},"
         "\"status\":{\"phase\":\"Bound\",\"capacity\":{\"storage\":\"1Gi\"}}}");
     rig->volumes->source.node = &node;
-    rig->volumes->source.on_grown = on_grown;
+    rig->volumes->source.patch_claim = on_grown;
     growths = 0;
     prepare(rig, volumes);
     assert_non_null(strstr(rig->error.text, "NodeAffinity"));
@@ -783,10 +645,6 @@ int main(void)
             a_removed_pod_is_not_filled_by_a_late_answer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(of_a_removed_pod_nothing_more_is_asked, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_removed_pod_leaves_no_token, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            a_drivers_volume_grows_when_it_is_mounted_and_while_it_is, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            a_driver_that_hangs_holds_up_only_pods_that_need_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(stopping_frees_a_call_that_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_volume_stops_no_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/volumes/kubelet_paths_linux.h"
+
+#include <string.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "agent/volumes/volume_disk_linux.h"
+
+static const char *const PLUGINS[] = {
+    "kubernetes.io~empty-dir", "kubernetes.io~local-volume", "kubernetes.io~nfs"};
+_Static_assert(sizeof PLUGINS / sizeof *PLUGINS == KUBELET_PLUGINS, "one name per plugin");
+
+/* Create the directories of `path` after its first `known` bytes, closed to other users. */
+static enum err make_directories(char *path, size_t known, struct error *error)
+{
+    for (char *end = strchr(path + known + 1, '/'); end != NULL; end = strchr(end + 1, '/')) {
+        enum err err;
+
+        *end = '\0';
+        err = volume_disk_folder(path, 0750, VOLUME_NO_GROUP, error);
+        *end = '/';
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return volume_disk_folder(path, 0750, VOLUME_NO_GROUP, error);
+}
+
+enum err kubelet_paths_bind(
+    const struct kubelet_path *path, const char *source, struct error *error)
+{
+    char target[FOLDER_PATH_MAX];
+    enum err err;
+
+    if (path->name == NULL || path->name[0] == '\0' || path->name[0] == '.' ||
+        strchr(path->name, '/') != NULL) {
+        return error_set(error, ERR_INVALID, "the volume has no valid name");
+    }
+    err = folder_path(target, error, "%s/pods/%s/volumes/%s/%s", path->root, path->pod_uid,
+        PLUGINS[path->plugin], path->name);
+    if (err != ERR_OK || volume_disk_is_mount(target)) {
+        return err;
+    }
+    err = make_directories(target, strlen(path->root) + strlen("/pods"), error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* The mount is private and not recursive, or undoing it would also unmount what is mounted
+     * inside the volume itself. */
+    if (mount(source, target, NULL, MS_BIND, NULL) != 0 ||
+        mount(NULL, target, NULL, MS_PRIVATE, NULL) != 0) {
+        return folder_fail(error, "mount", target);
+    }
+    return ERR_OK;
+}
+
+struct unbinding {
+    const char *directory;
+    struct error error; /* The last one. */
+};
+
+static void unbind(void *data, const char *name)
+{
+    struct unbinding *unbinding = data;
+    char target[FOLDER_PATH_MAX];
+
+    if (folder_path(target, &unbinding->error, "%s/%s", unbinding->directory, name) != ERR_OK) {
+        return;
+    }
+    while (volume_disk_is_mount(target)) {
+        if (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
+            (void)folder_fail(&unbinding->error, "unmount", target);
+            return;
+        }
+    }
+    (void)rmdir(target);
+}
+
+static enum err unbind_plugin(const char *volumes, const char *plugin, struct error *error)
+{
+    char directory[FOLDER_PATH_MAX];
+    struct unbinding unbinding = {.directory = directory};
+    enum err err = folder_path(directory, error, "%s/%s", volumes, plugin);
+
+    if (err != ERR_OK || !folder_has(directory)) {
+        return err;
+    }
+    err = folder_list(directory, unbind, &unbinding, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (unbinding.error.code != ERR_OK) {
+        *error = unbinding.error;
+        return error->code;
+    }
+    (void)rmdir(directory);
+    return ERR_OK;
+}
+
+enum err kubelet_paths_unbind(const char *root, const char *pod_uid, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = folder_path(path, error, "%s/pods/%s/volumes", root, pod_uid);
+
+    for (size_t i = 0; i < KUBELET_PLUGINS && err == ERR_OK; i++) {
+        err = unbind_plugin(path, PLUGINS[i], error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = folder_path(path, error, "%s/pods/%s/volumes/kubernetes.io~csi", root, pod_uid);
+    for (int level = 0; level < 3 && err == ERR_OK; level++) {
+        (void)rmdir(path);
+        *strrchr(path, '/') = '\0';
+    }
+    return err;
+}
