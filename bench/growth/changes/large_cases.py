@@ -10,7 +10,7 @@ from bench.growth import growth_objects
 from bench.growth.changes import manifests
 from bench.growth.changes.control_plane import ControlPlane, median_cost, path_of
 from bench.growth.growth_cases import GRACE_S
-from bench.growth.growth_cluster import commands_cpu, wait_until
+from bench.growth.growth_cluster import command, commands_cpu, wait_until
 from bench.support.servers import Json
 from tests.programs.harness import expect
 
@@ -35,9 +35,9 @@ def incidents(plane: ControlPlane) -> float:
         "nodeSelector": {"disk": "tape"}}}}}) for one in broken)
     plane.wait_for_count("/api/v1/pods?fieldSelector=spec.nodeName%3D", len(broken))
     time.sleep(GRACE_S)
-    before = commands_cpu()
+    group, before = plane.server.group, commands_cpu()
     with plane.measured():
-        output = plane.server.group.run(1, "incidents", "-A", "-o", "json").stdout
+        output = command(group.reckon, "incidents", "-A", "-o", "json", "--data", group.data(1))
     expect(sum("cause" in item for item in json.loads(output)["items"]) >= len(broken),
            "%d incidents with a cause: %s" % (len(broken), output[:1000]))
     return median_cost(plane.samples) + commands_cpu() - before

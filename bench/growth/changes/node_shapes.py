@@ -17,10 +17,11 @@ DEVICES = "resource.k8s.io/v1"
 
 
 def grow_daemon_set(plane: ControlPlane, items: range) -> None:
+    placed = len(plane.names(PODS))
     plane.grow_nodes(items.stop, IMAGES)
     if items.start == 0:
         plane.create(workload("DaemonSet", "agent"))
-    plane.wait_for_placed(items.stop)
+    plane.wait_for_placed(placed + len(items))
 
 
 def daemon_pod_ready(plane: ControlPlane, number: int) -> None:
