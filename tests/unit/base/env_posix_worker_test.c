@@ -223,14 +223,14 @@ static void a_post_from_the_loop_is_answered_in_a_later_turn(void **cmocka_state
 
 static void workers_are_bounded(void **cmocka_state)
 {
-    struct env_worker *workers[300] = {NULL};
+    struct env_worker *workers[1300] = {NULL};
     struct posix_world world;
     enum err err = ERR_OK;
     int count = 0;
 
     (void)cmocka_state;
     posix_world_init(&world);
-    while (err == ERR_OK && count < 300) {
+    while (err == ERR_OK && count < 1300) {
         err = env_worker_create(world.env, "many", &workers[count]);
         count += err == ERR_OK;
     }
