@@ -32,6 +32,7 @@ struct visit {
     nghttp2_session *session;
     const char *path, *folder;
     char method[128];
+    bool has_timeout;
     uint8_t heard[HEARD_MAX];
     size_t heard_size;
     uint8_t answer[PREFIX_SIZE + TEXT_SIZE];
@@ -207,6 +208,7 @@ static int on_field(nghttp2_session *session, const nghttp2_frame *frame, const 
     (void)session;
     (void)frame;
     (void)flags;
+    visit->has_timeout |= text_is(bytes_of(name, name_size), "grpc-timeout");
     if (text_is(bytes_of(name, name_size), ":path")) {
         (void)snprintf(visit->method, sizeof visit->method, "%.*s", (int)value_size, value);
     }
@@ -239,7 +241,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         return 0;
     }
     visit->answer_size = PREFIX_SIZE;
-    visit->status = act(visit) ? "0" : "5";
+    visit->status = visit->has_timeout && act(visit) ? "0" : "5";
     visit->message = visit->status[0] == '0' ? "" : "no such%20volume";
     return nghttp2_submit_response(session, frame->hd.stream_id, headers, 2, &body);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A fake CSI driver in its own process. Its volumes are directories, which it stages and then
- * publishes. Staging the volume "unknown" fails.
+ * publishes. Staging the volume "unknown" fails, and so does any call without a grpc-timeout.
  *
  * It reports a limit of 5 volumes per node, or 6 if the directory "more" exists. If "nonsense"
  * exists, it reports a topology that is not a valid label.

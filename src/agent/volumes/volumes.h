@@ -109,7 +109,7 @@ typedef void (*volumes_mounts_fn)(
 /* `bytes` on disk of each volume, by its place in the spec; 0 for what is not measured. */
 typedef void (*volumes_measured_fn)(
     void *data, const struct error *error, const uint64_t *bytes, size_t count);
-/* Called for each folder of a pod, which may have two, and at the end once with NULL. */
+/* Called for each pod that has a folder, again for each with CSI mounts, and last with NULL. */
 typedef void (*volumes_listed_fn)(void *data, const char *pod_uid);
 
 /* How full a volume is. */

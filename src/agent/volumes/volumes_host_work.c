@@ -459,12 +459,20 @@ static void warn_unlisted(enum err err)
 
 static enum err run_list(struct volumes_call *call)
 {
+    size_t count = 0;
+
     call->listed = arena_alloc_array(&call->arena, LISTED_MAX, sizeof *call->listed);
-    /* Drivers may still have some whose folder is gone. */
+    /* Drivers may still have some whose folder is gone. Other pods there may be a kubelet's. */
     (void)!env_dir_list(call->host->env, CSI_ROOT "/pods", keep_name, call);
     for (size_t i = 0; i < call->listed_count; i++) {
-        warn_unlisted(find_published(call, call->listed[i]));
+        enum err err = find_published(call, call->listed[i]);
+
+        warn_unlisted(err);
+        if (err != ERR_OK || call->found->count > 0) {
+            call->listed[count++] = call->listed[i];
+        }
     }
+    call->listed_count = count;
     warn_unlisted(
         csi_record_find_staged(CSI_ROOT, &call->arena, &call->staged, &call->staged_count));
     return env_dir_list(call->host->env, call->host->dir, keep_name, call);

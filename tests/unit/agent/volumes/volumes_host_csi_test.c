@@ -107,6 +107,8 @@ static void on_listed(void *data, const char *pod_uid)
 {
     if (pod_uid == NULL) {
         on_done(data, &(struct error){0});
+    } else {
+        assert_string_equal(pod_uid, "a");
     }
 }
 
@@ -423,6 +425,7 @@ TEST_WITH(the_mounts_of_a_kubelets_pod_are_left_alone, set_up, tear_down)
 
     assert_int_equal(folder_make(path, &error), ERR_OK);
     assert_int_equal(mount(BACK "/h", path, NULL, MS_BIND, NULL), 0);
+    start_agent();
     assert_int_equal(remove_pod("k"), ERR_OK);
     assert_true(volume_disk_is_mount(path));
 }

@@ -261,7 +261,7 @@ static void volumes_are_filled_and_mounted(void **cmocka_state)
     assert_int_equal(rig->mounts_count, 0);
     rig->volumes->ops->list(rig->volumes, on_listed, rig);
     await(rig);
-    assert_int_equal(rig->listed, 2); /* It also has a directory at the kubelet's path. */
+    assert_int_equal(rig->listed, 1);
     rig->volumes->ops->gauge(rig->volumes, NULL, 0, on_done, rig);
     await(rig);
     rig->volumes->ops->remove(rig->volumes, UID, on_done, rig);
@@ -269,7 +269,7 @@ static void volumes_are_filled_and_mounted(void **cmocka_state)
     assert_string_equal(rig->error.text, "");
     rig->volumes->ops->list(rig->volumes, on_listed, rig);
     await(rig);
-    assert_int_equal(rig->listed, 2);
+    assert_int_equal(rig->listed, 1);
 }
 
 /* The runtime has its files: the path is one inside of the image. */
