@@ -34,7 +34,10 @@ def rejoin(server, node):
     server.run(KUBECTL + "patch node %s --subresource status -p '%s'" % (
         node.name, '{"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}'))
     node.run(join)
-    assert " Ready " in server.run(KUBECTL + "get node " + node.name)
+    # The join waits for the agent's report. Its first one says that it is still starting.
+    assert server.run(KUBECTL + "get node %s -o jsonpath='%s'" % (
+        node.name, '{.status.conditions[?(@.type=="Ready")].status}')).strip() in ("True", "False")
+    server.wait(KUBECTL + "get node %s | grep ' Ready '" % node.name)
     assert node.path(VOLUME + "/rows").read_text() == "data\n"
     assert "the token is not used" in node.run(join)
 
