@@ -24,6 +24,8 @@ struct bridge_repair {
     struct host_watch *watch;
     struct env_timer *soon, *tick;
     struct env_job job;
+    struct env_job cni_job;
+    bool is_retrying_cni;
     unsigned due;     /* Checks that are pending. */
     unsigned running; /* Checks that the job is running; 0 if idle. */
     unsigned failed;  /* Checks to retry after a pause. */
@@ -176,6 +178,27 @@ void bridge_repair_set_peers(struct bridge *bridge, const struct bridge_route *r
     }
 }
 
+/* -- Failed CNI calls -------------------------------------------------------------------------- */
+
+static void run_cni_retries(struct env_job *job)
+{
+    cni_retry_deletions(&LIST_ITEM(job, struct bridge_repair, cni_job)->bridge->cni);
+}
+
+static void on_cni_retried(struct env_job *job)
+{
+    LIST_ITEM(job, struct bridge_repair, cni_job)->is_retrying_cni = false;
+}
+
+static void retry_cni(struct bridge_repair *repair)
+{
+    if (repair->bridge->mode == BRIDGE_CNI && !repair->is_retrying_cni) {
+        repair->cni_job = (struct env_job){.run = run_cni_retries, .on_done = on_cni_retried};
+        repair->is_retrying_cni =
+            cni_pool_submit(&repair->bridge->cni_pool, &repair->cni_job) == ERR_OK;
+    }
+}
+
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
 static void on_tick(void *data)
@@ -186,6 +209,9 @@ static void on_tick(void *data)
     repair->due |= SYSCTLS | (repair->ticks % RETRY_TICKS == 0 ? repair->failed : 0) |
                    (repair->ticks % FULL_TICKS == 0 ? HOST_CHANGE_LINKS : 0);
     on_soon(repair);
+    if (repair->ticks % FULL_TICKS == 0) {
+        retry_cni(repair);
+    }
     if (repair->ticks % PROBE_TICKS == 0 &&
         (repair->probe.peers.size > 0 || repair->unreachable[0] != '\0')) {
         probe_peers(repair);

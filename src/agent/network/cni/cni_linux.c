@@ -2,13 +2,17 @@
 #include "agent/network/cni/cni_linux.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
@@ -17,9 +21,15 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/trace.h"
 #include "schema/field/field.h"
 
-enum { ARENA_MAX = 64 << 20, SHOWN_MAX = 300, PATH_SIZE = 2 * NETWORK_PATH_MAX };
+enum {
+    ARENA_MAX = 64 << 20,
+    SHOWN_MAX = 300,
+    RETRY_ROUND_SECONDS = 10,
+    PATH_SIZE = 2 * NETWORK_PATH_MAX
+};
 
 enum err cni_init(struct cni *cni, const char *data_dir, const char *conf_dir, const char *bin_dirs,
     struct error *error)
@@ -253,6 +263,33 @@ static void state_path(const struct cni *cni, const char *pod_uid, char out_path
     (void)snprintf(out_path, PATH_SIZE, "%s/%s", cni->state_dir, pod_uid);
 }
 
+static void failed_path(const struct cni *cni, const char *pod_uid, char out_path[PATH_SIZE])
+{
+    (void)snprintf(out_path, PATH_SIZE, "%s/failed/%.64s", cni->state_dir, pod_uid);
+}
+
+/* Open and lock the file of a failed DEL. Returns -1 if there is none. A pod keeps its container
+ * ID, so a DEL that overlapped with its next ADD could release the new address. */
+static int lock_failed(const char *path)
+{
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (file >= 0 && flock(file, LOCK_EX) != 0) {
+        folder_close(&file);
+    }
+    return file;
+}
+
+static void await_retry(const struct cni *cni, const char *pod_uid)
+{
+    char path[PATH_SIZE];
+    int file;
+
+    failed_path(cni, pod_uid, path);
+    file = lock_failed(path);
+    folder_close(&file);
+}
+
 static enum err save(const struct cni *cni, const struct run *run, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = CNI_FILE_MAX};
@@ -296,6 +333,7 @@ enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char 
             "K8S_POD_UID=%s",
             names->namespace, names->name, pod->pod_uid, pod->pod_uid));
     err = save(cni, &run, error);
+    await_retry(cni, pod->pod_uid);
     for (uint32_t i = 0; err == ERR_OK && i < GET_COUNT(&network, CNINetwork.plugins); i++) {
         err = run_plugin(&run, i, &result, error);
         tree_set(&run.tree, &run.state, "result", result);
@@ -317,15 +355,80 @@ bool cni_has_pod(const struct cni *cni, const char *pod_uid)
     return folder_has(path);
 }
 
+static enum err read_state(struct run *run, const char *path, struct error *error)
+{
+    struct bytes text;
+    enum err err = read_file(path, run->tree.arena, &text, error);
+
+    if (err == ERR_OK) {
+        err = doc_json_decode(text, run->tree.arena, &run->state, error);
+    }
+    if (err != ERR_OK) {
+        error_prefix(error, "%s", path);
+    }
+    return err;
+}
+
+/* Run the plugins in reverse, and return the first error. */
+static enum err run_deletion(struct run *run, bool goes_on, struct error *error)
+{
+    const struct doc *plugins = tree_at(&run->state, "network.plugins");
+    struct error later;
+    struct doc output;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = plugins != NULL && plugins->type == DOC_ARRAY ? plugins->count : 0;
+         i > 0 && (goes_on || err == ERR_OK); i--) {
+        if (err == ERR_OK) {
+            err = run_plugin(run, i - 1, &output, error);
+        } else {
+            (void)run_plugin(run, i - 1, &output, &later);
+        }
+    }
+    return err;
+}
+
+/* containerd sends DEL only to the present plugins, so pods outlive an uninstalled one. */
+static bool delete_with_successor(const struct cni *cni, struct run *run)
+{
+    const struct doc *former = tree_at(&run->state, "network");
+    struct error ignored;
+    struct doc network;
+
+    if (load(cni, run->tree.arena, &network, &ignored) != ERR_OK ||
+        doc_is_equal(&network, former)) {
+        return false;
+    }
+    tree_set(&run->tree, &run->state, "network", network);
+    tree_set(&run->tree, &run->state, "path", doc_text(cni->bin_dirs));
+    (void)doc_object_remove(&run->state, bytes_of_string("result"));
+    return run_deletion(run, false, &ignored) == ERR_OK;
+}
+
+static enum err defer_deletion(const struct cni *cni, const char *pod_uid, struct error *error)
+{
+    char path[PATH_SIZE], failed[PATH_SIZE];
+    enum err err;
+
+    trace(TRACE_WARNING, "network", "pod %s: %s; the call will be repeated", pod_uid, error->text);
+    failed_path(cni, "", failed);
+    err = folder_make(failed, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    state_path(cni, pod_uid, path);
+    failed_path(cni, pod_uid, failed);
+    return utimensat(AT_FDCWD, path, NULL, 0) == 0 && rename(path, failed) == 0
+               ? ERR_OK
+               : folder_fail(error, "rename", path);
+}
+
 enum err cni_delete(
     const struct cni *cni, const char *pod_uid, const char *netns, struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct run run = {.tree.arena = &arena, .command = "DEL", .pod_uid = pod_uid, .netns = netns};
-    const struct doc *plugins;
     char path[PATH_SIZE];
-    struct bytes text;
-    struct doc output;
     bool is_added;
     enum err err;
 
@@ -333,20 +436,67 @@ enum err cni_delete(
         return ERR_OK;
     }
     state_path(cni, pod_uid, path);
-    err = read_file(path, &arena, &text, error);
-    err = err == ERR_OK ? doc_json_decode(text, &arena, &run.state, error) : err;
+    err = read_state(&run, path, error);
     if (err != ERR_OK) {
-        error_prefix(error, "%s", path);
         return err;
     }
-    plugins = tree_at(&run.state, "network.plugins");
+    /* The same bad configuration may break ADD and DEL, and must not block the pod's deletion. */
     is_added = tree_at(&run.state, "result") != NULL;
-    for (uint32_t i = plugins != NULL && plugins->type == DOC_ARRAY ? plugins->count : 0;
-         i > 0 && err == ERR_OK; i--) {
-        err = run_plugin(&run, i - 1, &output, error);
-        /* Ignore DEL errors if ADD never succeeded. The same bad configuration may break both, and
-         * must not block the pod's deletion. */
-        err = is_added ? err : ERR_OK;
+    err = run_deletion(&run, !is_added, error);
+    if (err == ERR_OK) {
+        return folder_remove(path, error);
     }
-    return err == ERR_OK ? folder_remove(path, error) : err;
+    return !is_added || delete_with_successor(cni, &run) ? defer_deletion(cni, pod_uid, error)
+                                                         : err;
+}
+
+struct retry {
+    const struct cni *cni;
+    time_t end; /* The agent's exit waits for a round, so a slow plugin ends it. */
+};
+
+static void retry_deletion(void *data, const char *pod_uid)
+{
+    const struct retry *retry = data;
+    const struct cni *cni = retry->cni;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    AUTO(folder_close) int file = -1;
+    struct run run = {.tree.arena = &arena, .command = "DEL", .pod_uid = pod_uid, .netns = ""};
+    char path[PATH_SIZE];
+    struct error error;
+    struct stat status;
+
+    if (time(NULL) > retry->end) {
+        return;
+    }
+    failed_path(cni, pod_uid, path);
+    file = lock_failed(path);
+    if (file < 0 || fstat(file, &status) != 0 || status.st_nlink == 0 ||
+        cni_has_pod(cni, pod_uid)) {
+        return;
+    }
+    if (read_state(&run, path, &error) != ERR_OK || run_deletion(&run, true, &error) != ERR_OK) {
+        if (time(NULL) - status.st_mtime < CNI_RETRY_SECONDS_MAX) {
+            return;
+        }
+        trace(TRACE_WARNING, "network", "pod %s: %s; giving up, its address may stay reserved",
+            pod_uid, error.text);
+    }
+    if (folder_remove(path, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "network", "%s", error.text);
+    }
+}
+
+void cni_retry_deletions(const struct cni *cni)
+{
+    char path[PATH_SIZE];
+    struct error error;
+    enum err err;
+
+    failed_path(cni, "", path);
+    err = folder_list(
+        path, retry_deletion, &(struct retry){cni, time(NULL) + RETRY_ROUND_SECONDS}, &error);
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        trace(TRACE_WARNING, "network", "cannot repeat failed CNI calls: %s", error.text);
+    }
 }

@@ -4,7 +4,8 @@
  * directory, which is read again for each pod.
  *
  * DATA/cni/<uid> has what the plugins were given, and their result. It is written before the first
- * plugin runs, so that a pod is always removed by the plugins that connected it.
+ * plugin runs, so that a pod is removed by the plugins that connected it. If their DEL fails but
+ * must not hold the pod, the file moves to DATA/cni/failed/<uid> for cni_retry_deletions().
  *
  * Owner    the caller's storage.
  * Thread   any, one at a time for each pod; calls block.
@@ -18,6 +19,7 @@
 #define CNI_CONF_DIR "/etc/cni/net.d"
 #define CNI_BIN_DIRS "/opt/cni/bin:/usr/lib/cni"
 #define CNI_TIMEOUT_MS 120000
+#define CNI_RETRY_SECONDS_MAX (24 * 3600)
 #define CNI_FILE_MAX (1u << 20)
 
 struct cni {
@@ -45,8 +47,14 @@ MUST_USE enum err cni_add(const struct cni *cni, const struct cni_pod *names, co
 /* Whether cni_add() was called for the pod, and cni_delete() has not succeeded. */
 bool cni_has_pod(const struct cni *cni, const char *pod_uid);
 
-/* Does nothing unless cni_has_pod(). `netns` is "" if the namespace is gone. */
+/* Does nothing unless cni_has_pod(). `netns` is "" if the namespace is gone. A failed DEL is left
+ * to cni_retry_deletions() if ADD had failed too, or if the configuration has changed since and its
+ * DEL succeeds. */
 MUST_USE enum err cni_delete(
     const struct cni *cni, const char *pod_uid, const char *netns, struct error *error);
+
+/* Repeat each DEL that cni_delete() has left, unless its pod is connected again. One that still
+ * fails after CNI_RETRY_SECONDS_MAX is given up. It may run beside all other calls. */
+void cni_retry_deletions(const struct cni *cni);
 
 #endif

@@ -2,9 +2,11 @@
 /* Scripts stand in for plugins that fail. tests/e2e/network/cni_test.py runs real ones. */
 #include "agent/network/cni/cni_linux.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
@@ -86,4 +88,56 @@ TEST_WITH(a_failure_is_reported_and_does_not_hold_the_pod, setup, teardown)
     assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
     assert_false(cni_has_pod(&cni, pod.pod_uid));
     assert_calls("ADD first\nADD broken\nDEL broken\nDEL first\n");
+}
+
+TEST_WITH(a_pod_of_a_broken_plugin_is_removed_only_after_its_replacement, setup, teardown)
+{
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"first\"}");
+    assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_OK);
+    put("first", NOTE "echo unauthorized >&2; exit 1\n");
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_IO);
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"broken\"}");
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_IO);
+    assert_non_null(strstr(error.text, "unauthorized"));
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"second\"}");
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    assert_false(cni_has_pod(&cni, pod.pod_uid));
+    put("calls", "");
+    cni_retry_deletions(&cni);
+    put("first", NOTE);
+    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni);
+    assert_calls("DEL first\nDEL first\n");
+}
+
+static void fail_to_add_and_delete(void)
+{
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"broken\"}");
+    assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_IO);
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    put("calls", "");
+}
+
+TEST_WITH(a_failed_deletion_is_not_repeated_while_the_pod_is_connected, setup, teardown)
+{
+    fail_to_add_and_delete();
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"first\"}");
+    assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_OK);
+    cni_retry_deletions(&cni);
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    cni_retry_deletions(&cni);
+    assert_calls("ADD first\nDEL first\nDEL broken\n");
+}
+
+TEST_WITH(a_failed_deletion_is_given_up_after_a_day, setup, teardown)
+{
+    const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
+    char path[256];
+
+    fail_to_add_and_delete();
+    (void)snprintf(path, sizeof path, "%s/cni/failed/%s", dir, pod.pod_uid);
+    assert_int_equal(utimensat(AT_FDCWD, path, long_ago, 0), 0);
+    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni);
+    assert_calls("DEL broken\n");
 }
