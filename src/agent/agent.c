@@ -488,11 +488,21 @@ static bool on_volumes_told(void *volumes_data, struct tree *tree, struct doc *o
            attachments_tell(agent->attachments, tree, out_status);
 }
 
+static void on_volume_limit_reached(void *data)
+{
+    const struct agent *agent = data;
+
+    if (agent->csi_node != NULL) {
+        csi_node_refresh_limits(agent->csi_node);
+    }
+}
+
 static enum err create_attachments(struct agent *agent)
 {
     const struct attachments_options options = {.env = agent->options.env,
         .source = &agent->objects,
         .on_changed = on_volumes_changed,
+        .on_limit_reached = on_volume_limit_reached,
         .data = agent};
 
     agent->objects = (struct volumes_source){.fetch = object_source_fetch, .data = agent->source};

@@ -149,12 +149,28 @@ static void fail_pod(struct step *step)
     life->not_before_ms = step->input->now_ms + delay_ms;
 }
 
+/* The pod fails before its containers have ended. */
+static void give_up(struct step *step, bool is_warning, const char *reason, const char *message)
+{
+    struct pod_life *life = step->life;
+
+    life->is_failed = true;
+    life->end_reason = reason;
+    snprintf(life->end_message, sizeof life->end_message, "%s", message);
+    pod_life_tell(step, is_warning, -1, reason, "%s", message);
+}
+
 static void on_prepared(struct step *step)
 {
     struct pod_life *life = step->life;
 
     life->is_working = false;
     if (life->stage != POD_PREPARING) {
+        return;
+    }
+    if (step->input->err == ERR_QUOTA && !is_ending(life)) { /* Its controller can replace it. */
+        give_up(step, true, "VolumeAttachmentLimitExceeded", step->input->text);
+        life->is_over = true;
         return;
     }
     if (step->input->err != ERR_OK) {
@@ -185,17 +201,6 @@ static void on_sandbox(struct step *step)
     life->failures = 0;
     life->has_sandbox = true;
     move(life, POD_RUNNING);
-}
-
-/* The pod fails before its containers have ended. */
-static void give_up(struct step *step, bool is_warning, const char *reason, const char *message)
-{
-    struct pod_life *life = step->life;
-
-    life->is_failed = true;
-    life->end_reason = reason;
-    snprintf(life->end_message, sizeof life->end_message, "%s", message);
-    pod_life_tell(step, is_warning, -1, reason, "%s", message);
 }
 
 /* What runs already goes on. */

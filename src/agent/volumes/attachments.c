@@ -11,6 +11,8 @@
 
 enum { POLL_MS = 250, STALE_MS = 2000, KNOWN_SIZE_MAX = 4 << 20 };
 
+enum { RESOURCE_EXHAUSTED = 8 }; /* The gRPC status code. */
+
 /* A pod that uses a volume. */
 struct use {
     struct list link;
@@ -27,6 +29,7 @@ struct wait {
     uint64_t end_ms;
     bool is_fetching;
     char why[256]; /* The attacher's error message, or "". */
+    char driver[64];
     volumes_answer_fn on_answered;
     void *data;
 };
@@ -178,12 +181,44 @@ static void end_wait(struct wait *wait, const struct error *error, const struct 
     free(wait);
 }
 
+static void end_if_late(struct wait *wait)
+{
+    struct error late;
+
+    if (env_now_ms(wait->owner->options.env) >= wait->end_ms) {
+        error_set(&late, ERR_TIMEOUT, "volume attachment is not complete yet%s%s",
+            wait->why[0] == '\0' ? ": waiting for the external-attacher of its driver" : ": ",
+            wait->why);
+        end_wait(wait, &late, NULL);
+    }
+}
+
+/* Only such a driver's limit tells the scheduler to put the pod's replacement elsewhere. */
+static void on_driver_found(void *data, const struct error *error, const struct doc *doc)
+{
+    struct wait *wait = data;
+    const struct attachments_options *options = &wait->owner->options;
+    struct error full;
+
+    wait->is_fetching = false;
+    if (error->code != ERR_OK ||
+        GET_INT(doc, CSIDriver.spec.nodeAllocatableUpdatePeriodSeconds) <= 0) {
+        end_if_late(wait);
+        return;
+    }
+    if (options->on_limit_reached != NULL) {
+        options->on_limit_reached(options->data);
+    }
+    error_set(&full, ERR_QUOTA, "the node has reached its volume attachment limit: %s", wait->why);
+    end_wait(wait, &full, NULL);
+}
+
 static void on_found(void *data, const struct error *error, const struct doc *doc)
 {
     struct wait *wait = data;
     const struct doc *status = error->code == ERR_OK ? GET(doc, VolumeAttachment.status) : NULL;
     struct bytes why = GET_TEXT(status, VolumeAttachmentStatus.attachError.message);
-    struct error late;
+    const struct volumes_source *source = wait->owner->options.source;
 
     wait->is_fetching = false;
     if (GET_BOOL(status, VolumeAttachmentStatus.attached) &&
@@ -192,12 +227,15 @@ static void on_found(void *data, const struct error *error, const struct doc *do
         return;
     }
     (void)snprintf(wait->why, sizeof wait->why, "%.*s", TEXT_OF(why));
-    if (env_now_ms(wait->owner->options.env) >= wait->end_ms) {
-        error_set(&late, ERR_TIMEOUT, "volume attachment is not complete yet%s%s",
-            wait->why[0] == '\0' ? ": waiting for the external-attacher of its driver" : ": ",
-            wait->why);
-        end_wait(wait, &late, NULL);
+    if (GET_INT(status, VolumeAttachmentStatus.attachError.errorCode) != RESOURCE_EXHAUSTED) {
+        end_if_late(wait);
+        return;
     }
+    (void)snprintf(wait->driver, sizeof wait->driver, "%.*s",
+        TEXT_OF(GET_TEXT(doc, VolumeAttachment.spec.attacher)));
+    wait->is_fetching = true;
+    source->fetch(source->data, &(struct volumes_ask){.kind = VOLUMES_DRIVER, .name = wait->driver},
+        on_driver_found, wait);
 }
 
 static void on_time(void *data)

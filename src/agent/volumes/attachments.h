@@ -24,6 +24,8 @@ struct attachments_options {
     struct env *env;
     const struct volumes_source *source; /* Fetches API objects; must outlive the tracker. */
     void (*on_changed)(void *data);      /* The node's status needs an update. */
+    /* A driver can attach no more volumes to the node. May be NULL. */
+    void (*on_limit_reached)(void *data);
     void *data;
 };
 
@@ -36,7 +38,8 @@ MUST_USE enum err attachments_create(
 void attachments_destroy(struct attachments **attachments);
 
 /* Implements volumes_source.fetch(). Waits for a VolumeAttachment, and fails with ERR_TIMEOUT if it
- * is not attached in time. Other kinds are passed on to the source. */
+ * is not attached in time, or with ERR_QUOTA if the node is at the limit of a driver that keeps
+ * its limit up to date. Other kinds are passed on to the source. */
 void attachments_fetch(void *attachments, const struct volumes_ask *ask,
     volumes_answer_fn on_answered, void *answer_data);
 

@@ -26,9 +26,10 @@ struct csi_node {
     bool has_scanned;
     bool is_published; /* The API is up to date, or the write is in flight. */
     struct api_request *request;
-    struct api_request *driver_list;             /* Lists the CSIDrivers. */
-    uint64_t driver_list_ms;                     /* When to list them again. */
-    bool is_scanning;                            /* The job runs. */
+    struct api_request *driver_list; /* Lists the CSIDrivers. */
+    uint64_t driver_list_ms;         /* When to list them again. */
+    bool is_scanning;                /* The job runs. */
+    bool are_limits_due;
     struct csi_driver drivers[CSI_REGISTRY_MAX]; /* In the order of their names. */
     size_t count;
     struct csi_driver dra_drivers[CSI_REGISTRY_MAX];
@@ -246,6 +247,10 @@ static void on_scanned(struct env_job *job)
     struct csi_node *self = LIST_ITEM(job, struct csi_node, job);
 
     self->is_scanning = false;
+    if (self->are_limits_due) {
+        self->are_limits_due = false;
+        csi_registry_expire_limits(self->registry);
+    }
     if (self->has_changed || !self->has_scanned) {
         self->count = csi_registry_list(self->registry, self->drivers);
         qsort(self->drivers, self->count, sizeof self->drivers[0], compare_names);
@@ -265,6 +270,11 @@ static void on_time(void *data)
     self->job = (struct env_job){.run = run_scan, .on_done = on_scanned};
     self->is_scanning = true;
     env_worker_submit(self->worker, &self->job);
+}
+
+void csi_node_refresh_limits(struct csi_node *csi_node)
+{
+    csi_node->are_limits_due = true; /* The worker may be using the registry. */
 }
 
 const char *csi_node_find(void *csi_node, struct bytes driver)

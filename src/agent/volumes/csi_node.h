@@ -32,6 +32,9 @@ void csi_node_destroy(struct csi_node **csi_node);
 /* Record the Node as stored in the API, or NULL if it does not exist. */
 void csi_node_look(struct csi_node *csi_node, const struct doc *node);
 
+/* Ask the drivers that have an update period for their volume limits now. */
+void csi_node_refresh_limits(struct csi_node *csi_node);
+
 /* The socket of the driver (volumes_source.find_driver); NULL: it has not registered. */
 const char *csi_node_find(void *csi_node, struct bytes driver);
 

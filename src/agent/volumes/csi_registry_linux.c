@@ -384,6 +384,13 @@ void csi_registry_set_period(struct csi_registry *registry, struct bytes name, u
     }
 }
 
+void csi_registry_expire_limits(struct csi_registry *registry)
+{
+    for (size_t i = 0; i < registry->count; i++) {
+        registry->plugins[i]->renew_ms = 0;
+    }
+}
+
 bool csi_registry_scan(struct csi_registry *registry)
 {
     bool has_changed;

@@ -50,6 +50,9 @@ bool csi_registry_scan(struct csi_registry *registry);
  * csi_registry_scan(). */
 void csi_registry_set_period(struct csi_registry *registry, struct bytes name, uint64_t period_ms);
 
+/* Make the next scans refresh the limit of each driver that has a period. */
+void csi_registry_expire_limits(struct csi_registry *registry);
+
 /* Copy the registered CSI drivers and return their number. If several have the same name, only the
  * newest is included. */
 size_t csi_registry_list(

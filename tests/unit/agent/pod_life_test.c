@@ -466,6 +466,12 @@ static void a_pod_that_the_node_does_not_take_has_failed(void **cmocka_state)
     give(POD_INPUT_CLEANED, 0);
     assert_int_equal(life.stage, POD_ENDED);
     end();
+    begin(ONE);
+    give(POD_INPUT_TICK, 0);
+    step((struct pod_input){.kind = POD_INPUT_PREPARED, .err = ERR_QUOTA, .text = "full"});
+    assert_int_equal(life.stage, POD_CLEANING);
+    assert_string_equal(life.end_reason, "VolumeAttachmentLimitExceeded");
+    end();
     begin(ONE); /* What ran before the node had such a rule runs on. */
     step((struct pod_input){.kind = POD_INPUT_FOUND, .id = "id", .is_running = true});
     step(rejection);

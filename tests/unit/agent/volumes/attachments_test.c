@@ -10,7 +10,7 @@ static struct env_sim *sim;
 static struct arena arena;
 static struct attachments *attachments;
 static struct doc attachment; /* The stored VolumeAttachment. */
-static int fetches, answers, changes;
+static int fetches, answers, changes, limits_reached;
 static enum err result;
 
 static void fetch(
@@ -30,6 +30,12 @@ static void on_changed(void *data)
     changes++;
 }
 
+static void on_limit_reached(void *data)
+{
+    (void)data;
+    limits_reached++;
+}
+
 static void on_answered(void *data, const struct error *error, const struct doc *doc)
 {
     (void)data;
@@ -41,7 +47,8 @@ static void on_answered(void *data, const struct error *error, const struct doc 
 static int set_up(void **cmocka_state)
 {
     static const struct volumes_source source = {.fetch = fetch};
-    struct attachments_options options = {.source = &source, .on_changed = on_changed};
+    struct attachments_options options = {
+        .source = &source, .on_changed = on_changed, .on_limit_reached = on_limit_reached};
 
     (void)cmocka_state;
     arena_init(&arena, 1 << 20);
@@ -49,7 +56,7 @@ static int set_up(void **cmocka_state)
     options.env = env_sim_host_env(env_sim_host_create(sim, "node"));
     assert_int_equal(attachments_create(&options, &attachments), ERR_OK);
     attachment = wire_vector_json("{}", &arena);
-    fetches = answers = changes = 0;
+    fetches = answers = changes = limits_reached = 0;
     return 0;
 }
 
@@ -150,4 +157,30 @@ TEST_WITH(a_mounted_volume_stays_in_use_after_a_restart, set_up, tear_down)
     assert_false(tell());
     attachments_release(attachments, "one");
     assert_true(tell());
+}
+
+/* The source answers every fetch with the same document, which is also the CSIDriver. */
+TEST_WITH(a_full_node_fails_the_wait_only_if_the_driver_updates_its_limit, set_up, tear_down)
+{
+    static const struct {
+        const char *spec;
+        int code;
+        enum err expected;
+    } cases[] = {{"\"nodeAllocatableUpdatePeriodSeconds\":10", 8, ERR_QUOTA}, {"", 8, ERR_TIMEOUT},
+        {"\"nodeAllocatableUpdatePeriodSeconds\":10", 13, ERR_TIMEOUT}};
+
+    for (int i = 0; i < 3; i++) {
+        attachment =
+            wire_vector_json((const char *)text_format(&arena,
+                                 "{\"spec\":{%s},\"status\":{\"attachError\":{\"errorCode\":%d}}}",
+                                 cases[i].spec, cases[i].code)
+                                 .base,
+                &arena);
+        want("one");
+        (void)tell();
+        run_for(2 * ATTACHMENTS_WAIT_MS);
+        assert_int_equal(answers, i + 1);
+        assert_int_equal(result, cases[i].expected);
+        assert_int_equal(limits_reached, 1);
+    }
 }
