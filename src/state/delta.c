@@ -8,11 +8,10 @@
 #include "base/pack.h"
 #include "base/pack_fast.h"
 #include "schema/quantity.h"
+#include "state/sequence/list_order.h"
+#include "state/sequence/text_edit.h"
 
-/* What stands first in an edit. */
-enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3, EDIT_ADD = 4 };
-
-enum { EDIT_VALUES_MAX = 3, USUAL_EDITS = 16 };
+enum { EDIT_VALUES_MAX = 4, USUAL_EDITS = 16 };
 
 /* One edit of a map's key or an array's item; all point into the delta. */
 struct edit {
@@ -22,6 +21,7 @@ struct edit {
     bool is_used;          /* The body had its key or item. */
     struct bytes operand;  /* The value that is set, or the edits further down. */
     struct bytes appended; /* Packed array of values that go behind an array; may be empty. */
+    struct bytes order;    /* The array's new order; empty if it stays. */
 };
 
 /* A map or array of the body that is being copied with edits. */
@@ -35,6 +35,7 @@ struct frame {
     size_t header_at;   /* Where the header goes in the output. */
     size_t header_size; /* Bytes kept free for it. */
     struct bytes appended;
+    struct bytes order;
 };
 
 struct delta_run {
@@ -102,9 +103,9 @@ static void read_edit(
     uint32_t count = pack_read_array(reader, EDIT_VALUES_MAX);
     enum pack_type wanted;
 
-    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_ADD);
+    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_TEXT);
     if (edit->code == EDIT_REMOVE ? count != 1
-                                  : count != 2 && (edit->code != EDIT_ARRAY || count != 3)) {
+                                  : count != 2 && (edit->code != EDIT_ARRAY || count < 3)) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
     if (count < 2) {
@@ -112,15 +113,19 @@ static void read_edit(
     }
     wanted = pack_reader_next(reader);
     if (((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) ||
-        (edit->code == EDIT_ADD && wanted != PACK_STR)) {
+        (edit->code == EDIT_ADD && wanted != PACK_STR) ||
+        (edit->code == EDIT_TEXT && wanted != PACK_ARRAY)) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
     edit->operand = read_operand(run, reader, is_last && count == 2);
-    if (count == 3) {
+    if (count >= 3) {
         if (pack_reader_next(reader) != PACK_ARRAY) {
             pack_reader_fail(reader, ERR_MALFORMED);
         }
-        edit->appended = read_operand(run, reader, is_last);
+        edit->appended = read_operand(run, reader, is_last && count == 3);
+    }
+    if (count == 4) {
+        edit->order = read_operand(run, reader, is_last);
     }
 }
 
@@ -172,10 +177,10 @@ static uint32_t appended_count(struct bytes appended, struct pack_reader *out_re
 }
 
 /* Go down into the map or array that comes next in the body. */
-static void push_frame(
-    struct delta_run *run, bool is_map, struct bytes edits, struct bytes appended)
+static void push_frame(struct delta_run *run, const struct edit *edit)
 {
     static const uint8_t placeholder[5];
+    const bool is_map = edit->code == EDIT_MAP;
     struct frame *frame = &run->frames[run->depth];
     struct pack_reader values;
     uint64_t bound;
@@ -188,14 +193,14 @@ static void push_frame(
         fail(run, pack_reader_next(&run->body) == PACK_NONE ? ERR_MALFORMED : ERR_CONFLICT);
         return;
     }
-    *frame = (struct frame){.is_map = is_map, .appended = appended};
+    *frame = (struct frame){.is_map = is_map, .appended = edit->appended, .order = edit->order};
     frame->left =
         is_map ? pack_read_map(&run->body, UINT32_MAX) : pack_read_array(&run->body, UINT32_MAX);
     frame->edits_first = frame->next = edits_count(run);
-    push_edits(run, is_map, edits);
+    push_edits(run, is_map, edit->operand); /* This may move `edit`. */
     /* How many items there will be is known at the end; what they are at most, now. */
     bound = (uint64_t)frame->left + edits_count(run) - frame->edits_first +
-            appended_count(appended, &values);
+            appended_count(frame->appended, &values);
     frame->header_at = run->writer.buffer->size;
     frame->header_size = header_size_of(bound > UINT32_MAX ? UINT32_MAX : (uint32_t)bound);
     pack_write_raw(&run->writer, bytes_of(placeholder, frame->header_size));
@@ -253,6 +258,15 @@ static void add_quantity(struct delta_run *run, struct bytes packed_amount)
     pack_write_str(&run->writer, bytes_of(text, quantity_write(&sum, text)));
 }
 
+static void edit_text(struct delta_run *run, struct bytes parts)
+{
+    if (pack_reader_next(&run->body) != PACK_STR) {
+        fail(run, pack_reader_next(&run->body) == PACK_NONE ? ERR_MALFORMED : ERR_CONFLICT);
+        return;
+    }
+    fail(run, text_edit_apply(pack_read_str(&run->body, SIZE_MAX), parts, &run->writer));
+}
+
 /* Copy or edit the next item of the innermost frame. */
 static void step_item(struct delta_run *run, struct frame *frame)
 {
@@ -296,7 +310,11 @@ static void step_item(struct delta_run *run, struct frame *frame)
         add_quantity(run, edit->operand);
         return;
     }
-    push_frame(run, edit->code == EDIT_MAP, edit->operand, edit->appended);
+    if (edit->code == EDIT_TEXT) {
+        edit_text(run, edit->operand);
+        return;
+    }
+    push_frame(run, edit);
 }
 
 /* Write what is new behind the items that were there. */
@@ -353,6 +371,13 @@ static void pop_frame(struct delta_run *run)
     struct frame *frame = &run->frames[run->depth - 1];
 
     add_new(run, frame);
+    if (!is_failed(run) && frame->order.size > 0) {
+        const struct buffer *out = run->writer.buffer;
+        const size_t content_at = frame->header_at + frame->header_size;
+
+        fail(run, list_order_apply(
+                      frame->order, out->base + content_at, out->size - content_at, frame->count));
+    }
     if (is_failed(run)) {
         return;
     }
@@ -387,7 +412,7 @@ enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
     if (buffer_reserve(&run.edits, USUAL_EDITS * sizeof(struct edit)) == NULL) {
         return ERR_NO_MEMORY;
     }
-    push_frame(&run, true, delta, (struct bytes){0});
+    push_frame(&run, &(struct edit){.code = EDIT_MAP, .operand = delta});
     while (!is_failed(&run) && run.depth > 0) {
         struct frame *frame = &run.frames[run.depth - 1];
 
@@ -405,4 +430,38 @@ enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
     err = err != ERR_OK ? err : pack_reader_end(&run.body);
     return err != ERR_OK || run.deepest + DELTA_DEPTH_MAX <= PACK_DEPTH_MAX ? err
                                                                             : check_result(out);
+}
+
+/* Read one level of edits. The recursion ends at DELTA_DEPTH_MAX. */
+static bool find_text_edit(struct pack_reader *reader, int depth)
+{
+    for (uint32_t left = pack_read_map(reader, DELTA_EDITS_MAX); left > 0; left--) {
+        uint32_t count, read = 1;
+        uint64_t code;
+
+        pack_read_skip(reader);
+        count = pack_read_array(reader, EDIT_VALUES_MAX);
+        code = pack_read_uint(reader, EDIT_TEXT);
+        if (code == EDIT_TEXT) {
+            return true;
+        }
+        if ((code == EDIT_MAP || code == EDIT_ARRAY) && depth < DELTA_DEPTH_MAX) {
+            if (find_text_edit(reader, depth + 1)) {
+                return true;
+            }
+            read++;
+        }
+        for (; read < count; read++) {
+            pack_read_skip(reader);
+        }
+    }
+    return false;
+}
+
+bool delta_edits_text(struct bytes delta)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, delta);
+    return find_text_edit(&reader, 0);
 }

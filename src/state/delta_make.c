@@ -6,6 +6,10 @@
 #include "base/pack.h"
 #include "base/pack_fast.h"
 #include "state/delta.h"
+#include "state/level.h"
+#include "state/sequence/list_order.h"
+#include "state/sequence/sequence_match.h"
+#include "state/sequence/text_edit.h"
 
 /* Differences further down are written as whole values: nothing of ours nests so deep that it would
  * matter, and the recursion below is bounded by it. */
@@ -13,8 +17,8 @@ enum { LEVELS = 8, FEW = 8 };
 
 _Static_assert(LEVELS < DELTA_DEPTH_MAX, "what is made can be applied");
 
-/* Numbers of the format (docs/internals/formats/body.md). */
-enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3 };
+/* Smaller lists are compared index by index, and smaller strings are set. */
+enum { SEQUENCE_SIZE_MIN = 1024 };
 
 /* A member of a map or an item of an array, packed. */
 struct piece {
@@ -45,7 +49,17 @@ struct edits {
     uint32_t count;
 };
 
+/* What follows the edits of an array's items. */
+struct additions {
+    struct pieces more;
+    uint32_t *order; /* Of all resulting items; NULL if it stays. */
+    uint32_t order_count;
+};
+
 struct making {
+    struct bytes unchecked; /* The old version, until it has been searched for redactions. */
+    bool is_redacted;
+    unsigned level;
     struct arena *arena;
     struct buffer scratch; /* For pack_parts(). */
     enum err err;          /* The first. */
@@ -259,6 +273,71 @@ static struct edits compare_arrays(struct making *making, struct pieces from, st
     return edits;
 }
 
+static struct sequence sequence_of(struct making *making, struct pieces pieces)
+{
+    struct sequence_item *items = take(making, (size_t)pieces.count + 1, sizeof *items);
+
+    for (uint32_t i = 0; items != NULL && i < pieces.count; i++) {
+        items[i].bytes = pieces.items[i].value;
+    }
+    return (struct sequence){.items = items, .count = pieces.count};
+}
+
+/* Move the new items of `to` to its front, and find the order. */
+static struct additions collect_additions(
+    struct making *making, struct sequence before, struct sequence after, struct pieces to)
+{
+    struct additions additions = {.more.items = to.items,
+        .order = take(making, (size_t)to.count + 1, sizeof *additions.order),
+        .order_count = to.count};
+    uint32_t kept = 0;
+
+    if (making->err != ERR_OK) {
+        return (struct additions){0};
+    }
+    for (uint32_t i = 0; i < before.count; i++) {
+        if (before.items[i].match != SEQUENCE_UNMATCHED) {
+            additions.order[before.items[i].match] = kept++;
+        }
+    }
+    for (uint32_t i = 0; i < after.count; i++) {
+        if (after.items[i].match == SEQUENCE_UNMATCHED) {
+            additions.order[i] = kept + additions.more.count;
+            to.items[additions.more.count++] = to.items[i];
+        }
+    }
+    additions.order = list_order_is_unchanged(additions.order, to.count) ? NULL : additions.order;
+    return additions;
+}
+
+/* The edits of two arrays whose items may have moved. */
+static struct edits compare_sequences(struct making *making, struct pieces from, struct pieces to,
+    unsigned levels, struct additions *out_additions)
+{
+    struct edits edits = {.items = take(making, (size_t)from.count + 1, sizeof(struct edit))};
+    const struct sequence before = sequence_of(making, from), after = sequence_of(making, to);
+
+    if (making->err == ERR_OK) {
+        making->err = sequence_match(before, after, making->arena);
+    }
+    if (making->err != ERR_OK) {
+        return edits;
+    }
+    sequence_match_replaced(before, after);
+    for (uint32_t i = 0; i < from.count; i++) {
+        const uint32_t match = before.items[i].match;
+        struct edit edit = {.code = EDIT_REMOVE};
+
+        if (match == SEQUENCE_UNMATCHED ||
+            make_edit(making, from.items[i].value, to.items[match].value, levels, &edit)) {
+            edit.index = i;
+            edits.items[edits.count++] = edit;
+        }
+    }
+    *out_additions = collect_additions(making, before, after, to);
+    return edits;
+}
+
 static void write_edit(struct pack_writer *writer, const struct edit *edit)
 {
     if (edit->is_member) {
@@ -281,32 +360,72 @@ static void write_edits(struct pack_writer *writer, const struct edits *edits)
     }
 }
 
-/* The edit that goes further down, packed, in the arena. */
-static struct bytes pack_parts(struct making *making, enum edit_code code,
-    const struct edits *edits, const struct pieces *more)
+/* Copy what `writer` has written to the arena. */
+static struct bytes keep_scratch(struct making *making, const struct pack_writer *writer)
 {
-    struct pack_writer writer;
+    const size_t size = making->scratch.size;
     const uint8_t *copy = NULL;
-    size_t size;
 
-    buffer_clear(&making->scratch);
-    pack_writer_init(&writer, &making->scratch);
-    pack_write_array(&writer, more->count > 0 ? 3 : 2);
-    pack_write_uint(&writer, code);
-    write_edits(&writer, edits);
-    if (more->count > 0) {
-        pack_write_array(&writer, more->count);
-    }
-    for (uint32_t i = 0; i < more->count; i++) {
-        pack_write_raw(&writer, more->items[i].value);
-    }
-    making->err = pack_writer_result(&writer);
-    size = making->scratch.size;
+    making->err = pack_writer_result(writer);
     if (making->err == ERR_OK) {
         copy = arena_copy(making->arena, buffer_bytes(&making->scratch));
         making->err = copy == NULL ? arena_refusal(making->arena, size) : ERR_OK;
     }
     return bytes_of(copy, copy == NULL ? 0 : size);
+}
+
+/* The edit that goes further down, packed, in the arena. */
+static struct bytes pack_parts(struct making *making, enum edit_code code,
+    const struct edits *edits, const struct additions *additions)
+{
+    const struct pieces *more = &additions->more;
+    const uint32_t count = additions->order != NULL ? 4 : more->count > 0 ? 3 : 2;
+    struct pack_writer writer;
+
+    buffer_clear(&making->scratch);
+    pack_writer_init(&writer, &making->scratch);
+    pack_write_array(&writer, count);
+    pack_write_uint(&writer, code);
+    write_edits(&writer, edits);
+    if (count > 2) {
+        pack_write_array(&writer, more->count);
+    }
+    for (uint32_t i = 0; i < more->count; i++) {
+        pack_write_raw(&writer, more->items[i].value);
+    }
+    if (additions->order != NULL) {
+        list_order_write(additions->order, additions->order_count, &writer);
+    }
+    return keep_scratch(making, &writer);
+}
+
+static struct bytes text_of(struct bytes packed)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, packed);
+    return pack_read_str(&reader, packed.size);
+}
+
+/* Replace `edit`, which sets a string, by one that edits it, if that saves at least half. */
+static void try_text_edit(struct making *making, struct bytes before, struct edit *edit)
+{
+    const struct bytes from = text_of(before), to = text_of(edit->packed);
+    struct pack_writer writer;
+
+    making->is_redacted |= text_edit_is_redacted(making->unchecked);
+    making->unchecked.size = 0;
+    if (from.size == 0 || to.size == 0 || making->is_redacted) {
+        return;
+    }
+    buffer_clear(&making->scratch);
+    pack_writer_init(&writer, &making->scratch);
+    pack_write_array(&writer, 2);
+    pack_write_uint(&writer, EDIT_TEXT);
+    making->err = text_edit_make(from, to, making->arena, &writer);
+    if (making->err == ERR_OK && making->scratch.size < to.size / 2) {
+        *edit = (struct edit){.code = EDIT_TEXT, .packed = keep_scratch(making, &writer)};
+    }
 }
 
 /* Whether they say the same, further down than edits go. */
@@ -325,8 +444,10 @@ static bool is_alike(struct making *making, struct bytes before, struct bytes af
 static bool make_edit(struct making *making, struct bytes before, struct bytes after,
     unsigned levels, struct edit *out_edit)
 {
+    const bool is_sequence = making->level >= LEVEL_SEQUENCES && before.size >= SEQUENCE_SIZE_MIN;
     enum pack_type type;
-    struct pieces from, to, more = {0};
+    struct pieces from, to;
+    struct additions additions = {0};
     struct edits edits;
     struct bytes parts;
 
@@ -335,6 +456,9 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     }
     *out_edit = (struct edit){.code = EDIT_SET, .packed = after};
     type = type_of(after);
+    if (is_sequence && type == PACK_STR) {
+        try_text_edit(making, before, out_edit);
+    }
     if (type_of(before) != type || (type != PACK_MAP && type != PACK_ARRAY)) {
         return true;
     }
@@ -344,11 +468,13 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     from = split(making, before, NULL);
     to = split(making, after, &from);
     edits = type == PACK_MAP ? compare_maps(making, from, to, levels - 1)
-                             : compare_arrays(making, from, to, levels - 1, &more);
-    if (making->err != ERR_OK || (edits.count == 0 && more.count == 0)) {
+            : is_sequence    ? compare_sequences(making, from, to, levels - 1, &additions)
+                             : compare_arrays(making, from, to, levels - 1, &additions.more);
+    if (making->err != ERR_OK ||
+        (edits.count == 0 && additions.more.count == 0 && additions.order == NULL)) {
         return false;
     }
-    parts = pack_parts(making, type == PACK_MAP ? EDIT_MAP : EDIT_ARRAY, &edits, &more);
+    parts = pack_parts(making, type == PACK_MAP ? EDIT_MAP : EDIT_ARRAY, &edits, &additions);
     if (parts.size < 2 + after.size) { /* What stands before a value that is set. */
         out_edit->code = type == PACK_MAP ? EDIT_MAP : EDIT_ARRAY;
         out_edit->packed = parts;
@@ -388,10 +514,11 @@ static enum err check_body(struct bytes body)
     return pack_reader_end(&reader);
 }
 
-enum err delta_make(
-    struct bytes before, struct bytes after, struct arena *arena, struct buffer *out_delta)
+enum err delta_make(struct bytes before, struct bytes after, unsigned level, struct arena *arena,
+    struct buffer *out_delta)
 {
-    struct making making = {.arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {
+        .unchecked = before, .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
 
     making.err = check_body(before);
     making.err = making.err != ERR_OK ? making.err : check_body(after);
@@ -402,11 +529,12 @@ enum err delta_make(
     return making.err;
 }
 
-enum err delta_make_checked(struct bytes before, struct bytes after, struct arena *arena,
-    struct buffer *out_delta, bool *out_is_usable)
+enum err delta_make_checked(struct bytes before, struct bytes after, unsigned level,
+    struct arena *arena, struct buffer *out_delta, bool *out_is_usable)
 {
     AUTO(buffer_deinit) struct buffer applied = {.size_max = out_delta->size_max};
-    struct making making = {.arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {
+        .unchecked = before, .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
     struct pieces wanted = make(&making, before, after, out_delta);
     enum err err = making.err;
 

@@ -37,11 +37,12 @@ enum level {
     LEVEL_0_5 = 8,        /* The stored forms that version 0.5.0 adds (level.md). */
     LEVEL_0_6 = 9,        /* The stored forms that version 0.6.0 adds (level.md). */
 
-    LEVEL_COLUMNS = 10,  /* The archive may store old entries by column. */
-    LEVEL_0_7 = 11,      /* The stored forms that version 0.7.0 adds (level.md). */
-    LEVEL_MANAGERS = 12, /* Controllers record their fields in managedFields (level.md). */
-    LEVEL_CHARGES = 13,  /* Commands add to the usage of ResourceQuotas (quota/quota_charge.h). */
-    LEVEL_NEWEST = LEVEL_CHARGES /* The highest supported level; new clusters start at it. */
+    LEVEL_COLUMNS = 10,   /* The archive may store old entries by column. */
+    LEVEL_0_7 = 11,       /* The stored forms that version 0.7.0 adds (level.md). */
+    LEVEL_MANAGERS = 12,  /* Controllers record their fields in managedFields (level.md). */
+    LEVEL_CHARGES = 13,   /* Commands add to the usage of ResourceQuotas (quota/quota_charge.h). */
+    LEVEL_SEQUENCES = 14, /* Deltas reorder lists and edit strings (delta.h). */
+    LEVEL_NEWEST = LEVEL_SEQUENCES /* The highest supported level; new clusters start at it. */
 };
 
 /* The highest level that may be written. It can exceed LEVEL_NEWEST. O(1). */

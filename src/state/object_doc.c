@@ -205,7 +205,7 @@ enum err object_doc_pack(const struct doc *doc, struct arena *arena, struct buff
     return tree.err != ERR_OK ? tree.err : doc_msgpack_encode(&stored, DOC_WALK_AS_IS, out_body);
 }
 
-enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
+enum err object_doc_pack_change(const struct object *before, const struct doc *doc, unsigned level,
     struct arena *arena, struct buffer *out_payload, bool *out_is_delta)
 {
     AUTO(buffer_deinit) struct buffer body = {0};
@@ -222,7 +222,8 @@ enum err object_doc_pack_change(const struct object *before, const struct doc *d
     if (err != ERR_OK) {
         return err;
     }
-    err = delta_make_checked(object_body(before), buffer_bytes(&body), arena, &delta, out_is_delta);
+    err = delta_make_checked(
+        object_body(before), buffer_bytes(&body), level, arena, &delta, out_is_delta);
     if (*out_is_delta) {
         chosen = &delta;
     } else if (err == ERR_TOO_BIG || err == ERR_TOO_DEEP || err == ERR_MALFORMED) {

@@ -39,9 +39,10 @@ const struct schema_kind *object_doc_kind(const struct object_key *key);
 struct bytes object_doc_version(const struct schema_kind *kind, struct arena *arena);
 
 /* Append what makes `before` the object that `doc` says: a delta where that is much shorter, else
- * the body as object_doc_pack() writes it; `out_is_delta` says which. Errors as above. */
+ * the body as object_doc_pack() writes it; `out_is_delta` says which. `level` is the cluster's.
+ * Errors as above. */
 MUST_USE enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
-    struct arena *arena, struct buffer *out_payload, bool *out_is_delta);
+    unsigned level, struct arena *arena, struct buffer *out_payload, bool *out_is_delta);
 
 /* A document with only its metadata, as PartialObjectMetadata. */
 MUST_USE enum err object_doc_metadata(

@@ -112,8 +112,8 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
         return ERR_NO_MEMORY;
     }
     err = before == NULL ? object_doc_pack(&stored, arena, &payload)
-                         : object_doc_pack_change(
-                               delta_base(writing, before), &stored, arena, &payload, &is_delta);
+                         : object_doc_pack_change(delta_base(writing, before), &stored,
+                               view_level(writing->source.view), arena, &payload, &is_delta);
     if (err == ERR_TOO_BIG) {
         writing->failure = failure_make(arena, (unsigned)err_http_code(err), err_reason(err),
             "the object is larger than the limit of %u MiB for a stored object, including its "

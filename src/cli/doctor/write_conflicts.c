@@ -11,6 +11,7 @@
 #include "cli/history/log/console_log.h"
 #include "history/replay/entries/command_body.h"
 #include "state/delta.h"
+#include "state/level.h"
 
 enum {
     ENTRIES_MAX = 4000,
@@ -122,9 +123,9 @@ static enum err add_update(struct scan *scan, const struct operation *operation)
         buffer_init(body, COMMAND_SIZE_MAX);
     }
     if (body->size > 0 &&
-        (operation->kind == OPERATION_DELTA
-                ? delta_apply(buffer_bytes(body), delta, &derived)
-                : delta_make(buffer_bytes(body), after, &scratch, &derived)) != ERR_OK) {
+        (operation->kind == OPERATION_DELTA ? delta_apply(buffer_bytes(body), delta, &derived)
+                                            : delta_make(buffer_bytes(body), after, LEVEL_NEWEST,
+                                                  &scratch, &derived)) != ERR_OK) {
         buffer_clear(&derived);
     }
     *(operation->kind == OPERATION_DELTA ? &after : &delta) = buffer_bytes(&derived);

@@ -216,9 +216,10 @@ static enum err add_put(struct draft *draft, const uint8_t *uid, const struct do
         .is_expecting = true,
         .expected_revision = before != NULL ? object_revision(before) : 0};
     bool is_delta = false;
-    enum err err = before == NULL ? object_doc_pack(doc, &draft->arena, &payload)
-                                  : object_doc_pack_change(view_logged(draft->view, before), doc,
-                                        &draft->arena, &payload, &is_delta);
+    enum err err = before == NULL
+                       ? object_doc_pack(doc, &draft->arena, &payload)
+                       : object_doc_pack_change(view_logged(draft->view, before), doc,
+                             view_level(draft->view), &draft->arena, &payload, &is_delta);
 
     if (err != ERR_OK) {
         return err;

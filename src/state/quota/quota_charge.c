@@ -13,8 +13,6 @@ static const char head[] = "\x81\xa6"
                            "status\x92\x02\x81\xa4"
                            "used\x92\x02";
 
-enum { EDIT_ADD = 4 }; /* docs/internals/formats/body.md */
-
 struct difference {
     struct bytes resource;
     struct quantity amount;

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "schema/tree.h"
 #include "state/delta.h"
+#include "state/level.h"
 #include "state/object.h"
 #include "support/alloc_fault.h"
 #include "support/dice.h"
@@ -28,7 +29,9 @@ static void assert_makes(const char *before, const char *after, const char *expe
     struct bytes bytes = packed(&wanted, expected);
 
     arena_init(&arena, 1 << 20);
-    assert_int_equal(delta_make(packed(&from, before), packed(&to, after), &arena, &delta), ERR_OK);
+    assert_int_equal(
+        delta_make(packed(&from, before), packed(&to, after), LEVEL_NEWEST, &arena, &delta),
+        ERR_OK);
     assert_int_equal(delta.size, bytes.size);
     assert_memory_equal(delta.base, bytes.base, bytes.size);
 }
@@ -54,11 +57,14 @@ static void what_is_no_map_has_no_delta(void **cmocka_state)
     (void)cmocka_state;
     arena_init(&arena, 1 << 20);
     assert_int_equal(
-        delta_make(bytes_of("\x80", 1), bytes_of("\x90", 1), &arena, &delta), ERR_MALFORMED);
-    assert_int_equal(delta_make(bytes_of("\x80", 1), bytes_of("\x81\xa1k\xa2v", 5), &arena, &delta),
+        delta_make(bytes_of("\x80", 1), bytes_of("\x90", 1), LEVEL_NEWEST, &arena, &delta),
+        ERR_MALFORMED);
+    assert_int_equal(delta_make(bytes_of("\x80", 1), bytes_of("\x81\xa1k\xa2v", 5), LEVEL_NEWEST,
+                         &arena, &delta),
         ERR_MALFORMED);
     assert_int_equal(
-        delta_make(bytes_of("\x81", 1), bytes_of("\x80", 1), &arena, &delta), ERR_MALFORMED);
+        delta_make(bytes_of("\x81", 1), bytes_of("\x80", 1), LEVEL_NEWEST, &arena, &delta),
+        ERR_MALFORMED);
 }
 
 /* A value like those of objects, `depth` levels deep at most. */
@@ -140,13 +146,14 @@ static void a_delta_that_was_made_makes_what_it_was_made_for(void **cmocka_state
         assert_int_equal(doc_msgpack_encode(&from, DOC_WALK_AS_IS, &before), ERR_OK);
         assert_int_equal(doc_msgpack_encode(&to, DOC_WALK_AS_IS, &after), ERR_OK);
         assert_int_equal(
-            delta_make(buffer_bytes(&before), buffer_bytes(&after), &arena, &delta), ERR_OK);
+            delta_make(buffer_bytes(&before), buffer_bytes(&after), LEVEL_NEWEST, &arena, &delta),
+            ERR_OK);
         assert_int_equal(delta_apply(buffer_bytes(&before), buffer_bytes(&delta), &made), ERR_OK);
         assert_int_equal(doc_msgpack_decode(buffer_bytes(&made), &arena, &back, NULL), ERR_OK);
         assert_true(doc_is_equal(&back, &to));
         buffer_clear(&made);
-        assert_int_equal(delta_make_checked(buffer_bytes(&before), buffer_bytes(&after), &arena,
-                             &made, &is_usable),
+        assert_int_equal(delta_make_checked(buffer_bytes(&before), buffer_bytes(&after),
+                             LEVEL_NEWEST, &arena, &made, &is_usable),
             ERR_OK);
         assert_true(bytes_are_equal(buffer_bytes(&made), buffer_bytes(&delta)));
         assert_int_equal(is_usable, delta.size < after.size / 2);
@@ -163,9 +170,9 @@ static void a_delta_with_a_wrong_result_is_not_usable(void **cmocka_state)
     bool is_usable = true;
 
     (void)cmocka_state;
-    assert_int_equal(
-        delta_make_checked(packed(&from, "{'long':'a text that is long','a':1}"),
-            packed(&to, "{'long':'a text that is long','a':1,'a':2}"), &arena, &delta, &is_usable),
+    assert_int_equal(delta_make_checked(packed(&from, "{'long':'a text that is long','a':1}"),
+                         packed(&to, "{'long':'a text that is long','a':1,'a':2}"), LEVEL_NEWEST,
+                         &arena, &delta, &is_usable),
         ERR_OK);
     assert_true(delta.size < to.size / 2);
     assert_false(is_usable);
@@ -187,7 +194,7 @@ static void without_memory_none_is_made(void **cmocka_state)
         enum err err;
         arena_init(&arena, 1 << 20);
         alloc_fault_after(allocations++);
-        err = delta_make(before, after, &arena, &delta);
+        err = delta_make(before, after, LEVEL_NEWEST, &arena, &delta);
         has_failed = alloc_fault_end();
         assert_int_equal(err, has_failed ? ERR_NO_MEMORY : ERR_OK);
     } while (has_failed);

@@ -9,13 +9,11 @@
 #include "schema/tree.h"
 #include "state/delta.h"
 
-enum { EDIT_REMOVE, EDIT_SET, EDIT_MAP, EDIT_ITEMS, EDIT_ADD }; /* docs/internals/formats/body.md */
-
 struct edit_frame {
     struct doc *container;
     uint32_t left;    /* Edits still to read. */
     uint32_t removed; /* Items removed so far; indexes refer to the list before the edit. */
-    bool has_appended;
+    uint32_t values;  /* In the edit: 3 with appended items, and 4 with an order. */
 };
 
 struct editor {
@@ -36,7 +34,7 @@ static struct doc read_doc(struct editor *editor)
     return value;
 }
 
-static void push(struct editor *editor, struct doc *container, bool has_appended)
+static void push(struct editor *editor, struct doc *container, uint32_t values)
 {
     if (editor->depth == DELTA_DEPTH_MAX) {
         pack_reader_fail(&editor->delta, ERR_TOO_DEEP);
@@ -44,7 +42,7 @@ static void push(struct editor *editor, struct doc *container, bool has_appended
     }
     editor->frames[editor->depth++] = (struct edit_frame){.container = container,
         .left = pack_read_map(&editor->delta, DELTA_EDITS_MAX),
-        .has_appended = has_appended};
+        .values = values};
 }
 
 static void remove_item(struct doc *list, uint64_t index)
@@ -79,8 +77,8 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     bool is_member = container->type == DOC_OBJECT;
     struct bytes key = is_member ? pack_read_str(delta, OBJECT_BODY_MAX) : bytes_of(NULL, 0);
     uint64_t index = is_member ? 0 : pack_read_uint(delta, OBJECT_BODY_MAX) - frame->removed;
-    uint32_t values = pack_read_array(delta, 3);
-    uint64_t edit = pack_read_uint(delta, EDIT_ADD);
+    uint32_t values = pack_read_array(delta, 4);
+    uint64_t edit = pack_read_uint(delta, EDIT_TEXT);
 
     if (index > OBJECT_BODY_MAX || pack_reader_result(delta) != ERR_OK) {
         pack_reader_fail(delta, ERR_MALFORMED);
@@ -95,7 +93,7 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
         frame->removed++;
         return;
     }
-    if (edit == EDIT_ADD) { /* The sum is unknown, because the stub lacks some of the usage. */
+    if (edit == EDIT_ADD || edit == EDIT_TEXT) { /* The result depends on an unknown value. */
         pack_read_skip(delta);
         target = get_or_add(&editor->tree, container, key, index, false);
         if (target != NULL) {
@@ -109,15 +107,63 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
         *target = value;
     }
     if (target != NULL && edit != EDIT_SET) {
-        push(editor, target, edit == EDIT_ITEMS && values == 3);
+        push(editor, target, edit == EDIT_ARRAY ? values : 2);
     }
+}
+
+/* The length of the list that `order` rearranges. */
+static uint64_t count_ordered(struct pack_reader order)
+{
+    uint64_t count = 0;
+
+    for (uint32_t left = pack_read_array(&order, UINT32_MAX); left > 0; left--) {
+        pack_read_array_of(&order, 2);
+        pack_read_skip(&order);
+        count += pack_read_uint(&order, OBJECT_BODY_MAX);
+    }
+    return count;
+}
+
+/* The order tells how many items the stub lacks. */
+static void reorder(struct editor *editor, struct doc *list, const struct doc *appended)
+{
+    const uint64_t count = count_ordered(editor->delta);
+    const uint64_t kept = count - appended->count;
+    struct pack_reader *order = &editor->delta;
+    struct doc ordered = doc_array();
+
+    if (count > OBJECT_BODY_MAX || count < appended->count) {
+        pack_reader_fail(order, ERR_MALFORMED);
+        return;
+    }
+    for (uint32_t left = pack_read_array(order, UINT32_MAX); left > 0; left--) {
+        const struct doc *known = appended->count > 0 ? appended : list;
+        const bool is_map = known->count == 0 || known->elements[0].type == DOC_OBJECT;
+        uint64_t index, end;
+
+        pack_read_array_of(order, 2);
+        index = pack_read_uint(order, count);
+        end = index + pack_read_uint(order, count - index);
+        for (; index < end; index++) {
+            tree_append(&editor->tree, &ordered,
+                index >= kept         ? appended->elements[index - kept]
+                : index < list->count ? list->elements[index]
+                : is_map              ? doc_object()
+                                      : doc_text(REDACTED_VALUE));
+        }
+    }
+    *list = ordered;
 }
 
 static void pop(struct editor *editor)
 {
     const struct edit_frame *frame = &editor->frames[--editor->depth];
-    struct doc appended = frame->has_appended ? read_doc(editor) : doc_array();
+    struct doc appended = frame->values >= 3 ? read_doc(editor) : doc_array();
 
+    if (frame->values == 4 && appended.type == DOC_ARRAY) {
+        reorder(editor, frame->container, &appended);
+        return;
+    }
     for (uint32_t i = 0; appended.type == DOC_ARRAY && i < appended.count; i++) {
         tree_append(&editor->tree, frame->container, appended.elements[i]);
     }
@@ -150,7 +196,7 @@ enum err redacted_edit(struct bytes stub, struct bytes delta, struct buffer *out
     }
     tree_init(&editor.tree, &arena);
     pack_reader_init(&editor.delta, delta);
-    push(&editor, &object, false);
+    push(&editor, &object, 2);
     while (editor.depth > 0 && editor.tree.err == ERR_OK &&
            pack_reader_result(&editor.delta) == ERR_OK) {
         struct edit_frame *frame = &editor.frames[editor.depth - 1];

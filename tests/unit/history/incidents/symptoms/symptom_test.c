@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "state/delta.h"
+#include "state/level.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -82,8 +83,8 @@ TEST(each_symptom_is_read_and_its_first_write_is_recognised)
 
         assert_int_equal(symptom_of(&key, cases[i].before), SYMPTOM_NONE);
         assert_int_equal(symptom_of(&key, cases[i].after), cases[i].symptom);
-        assert_int_equal(
-            delta_make(body_of(cases[i].before), body_of(cases[i].after), yaml_doc_arena(), &delta),
+        assert_int_equal(delta_make(body_of(cases[i].before), body_of(cases[i].after), LEVEL_NEWEST,
+                             yaml_doc_arena(), &delta),
             ERR_OK);
         assert_true(symptom_may_begin(&key, buffer_bytes(&delta)));
     }
