@@ -192,8 +192,36 @@ static void visit_service(struct pass *pass)
         mentions(annotations, "reckon.dev/balanced-by")) {
         visit(pass, VALUE_INDEX_BALANCED_SERVICES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
     }
+    if (object_peek_has(pass->object, "spec", "externalIPs")) {
+        visit(pass, VALUE_INDEX_EXTERNAL_IP_SERVICES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    }
     if (mentions(annotations, "service.kubernetes.io/topology-")) {
         visit(pass, VALUE_INDEX_TOPOLOGY_SERVICES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    }
+}
+
+static bool is_ready(const struct object *node)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_peek_value(node, "status", "conditions"));
+    for (uint32_t left = pack_read_array(&reader, UINT32_MAX); left > 0; left--) {
+        struct bytes condition = pack_read_value(&reader);
+
+        if (text_is(text_in(member(condition, "type")), "Ready")) {
+            return text_is(text_in(member(condition, "status")), "True");
+        }
+    }
+    return false;
+}
+
+static void visit_node(struct pass *pass)
+{
+    struct bytes taints = object_peek_value(pass->object, "spec", "taints");
+
+    if (mentions(taints, "node.kubernetes.io/not-ready") ||
+        mentions(taints, "node.kubernetes.io/unreachable") || !is_ready(pass->object)) {
+        visit(pass, VALUE_INDEX_UNREADY_NODES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
     }
 }
 
@@ -236,6 +264,12 @@ static void visit_role(struct pass *pass)
 {
     struct pack_reader reader;
 
+    if (object_peek_value(pass->object, "aggregationRule", NULL).size > 0) {
+        visit(pass, VALUE_INDEX_AGGREGATED_ROLES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    }
+    if (mentions(object_peek_value(pass->object, "rules", NULL), "services/status")) {
+        visit(pass, VALUE_INDEX_STATUS_ROLES, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    }
     (void)visit_labels(pass, VALUE_INDEX_ROLES_BY_LABEL,
         object_peek_value(pass->object, "metadata", "labels"), UINT32_MAX);
     pack_reader_init(
@@ -262,7 +296,7 @@ static visit_fn visitor_of(const struct object *object)
         visit_fn visit;
     } kinds[] = {{PREFIX("\0pods"), visit_pod}, {PREFIX("\0persistentvolumeclaims"), visit_claim},
         {PREFIX("\0persistentvolumes"), visit_volume}, {PREFIX("\0secrets"), visit_secret},
-        {PREFIX("\0services"), visit_service},
+        {PREFIX("\0services"), visit_service}, {PREFIX("\0nodes"), visit_node},
         {PREFIX("apiregistration.k8s.io\0apiservices"), visit_api_service},
         {PREFIX("apps\0controllerrevisions"), visit_revision},
         {PREFIX("apps\0daemonsets"), visit_daemon_set},

@@ -31,6 +31,10 @@ enum value_index {
     VALUE_INDEX_TOPOLOGY_SERVICES,       /* None, none: has a topology annotation. */
     VALUE_INDEX_SECRETS_BY_ACCOUNT,      /* Namespace, name of a ServiceAccount. */
     VALUE_INDEX_CUSTOM_AUTOSCALERS,      /* Namespace, none: the target is not in v1 or apps/v1. */
+    VALUE_INDEX_EXTERNAL_IP_SERVICES,    /* None, none: has spec.externalIPs. */
+    VALUE_INDEX_UNREADY_NODES,           /* None, none: not ready, or tainted as if it were not. */
+    VALUE_INDEX_AGGREGATED_ROLES,        /* None, none. */
+    VALUE_INDEX_STATUS_ROLES,            /* None, none: the rules mention services/status. */
     VALUE_INDEX_ROLES_BY_LABEL,          /* Key and value of a ClusterRole's label. */
     /* Key and value of the first of matchLabels in each selector of a ClusterRole's aggregation
      * rule; none, none for a selector without them. */

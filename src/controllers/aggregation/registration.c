@@ -14,6 +14,23 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
+/* `object` is a Service, its Endpoints, one of its slices, or NULL. */
+static void enqueue_served_by(const struct object *object, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key key;
+
+    if (object == NULL) {
+        return;
+    }
+    key = lookup_key(object);
+    if (kind->builtin != KIND_ENDPOINT_SLICE ||
+        object_peek_label(object, bytes_of_string("kubernetes.io/service-name"), &key.name)) {
+        lookup_enqueue_found(
+            touch, view, VALUE_INDEX_API_SERVICES_BY_SERVICE, key.namespace, key.name);
+    }
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -21,8 +38,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_SERVICE || kind->builtin == KIND_ENDPOINTS ||
                kind->builtin == KIND_ENDPOINT_SLICE) {
-        /* APIServices are few, so enqueue all. */
-        lookup_enqueue_list(touch, view, KIND_API_SERVICE, bytes_of(NULL, 0));
+        enqueue_served_by(change->before, kind, view, touch);
+        enqueue_served_by(change->after, kind, view, touch);
     }
 }
 
@@ -82,7 +99,7 @@ static enum err find_address(const struct reactor_input *input, struct object_ke
 {
     const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
     const struct object *object;
-    struct view_list list;
+    struct index_walk walk;
     struct bytes name;
     struct doc doc;
     enum err err;
@@ -93,8 +110,9 @@ static enum err find_address(const struct reactor_input *input, struct object_ke
     if (err != ERR_OK || object != NULL) {
         return err;
     }
-    lookup_list(&list, input->view, KIND_ENDPOINT_SLICE, service.namespace);
-    while (err == ERR_OK && !*out_is_found && (object = view_list_next(&list)) != NULL) {
+    value_index_walk(
+        &walk, input->view, VALUE_INDEX_SLICES_BY_SERVICE, service.namespace, service.name);
+    while (err == ERR_OK && !*out_is_found && (object = index_walk_next(&walk)) != NULL) {
         if (object_peek_label(object, bytes_of_string("kubernetes.io/service-name"), &name) &&
             bytes_are_equal(name, service.name)) {
             err = object_doc_of(object, kind, 0, input->arena, &doc);

@@ -22,25 +22,15 @@ static void enqueue_secret(const struct object *secret, struct reactor_touch *to
     }
 }
 
-static void enqueue_secrets(
-    const struct view *view, struct bytes namespace, struct reactor_touch *touch)
-{
-    struct view_list list;
-    struct object *object;
-
-    lookup_list(&list, view, KIND_SECRET, namespace);
-    while ((object = view_list_next(&list)) != NULL) {
-        enqueue_secret(object, touch);
-    }
-}
-
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
     if (kind->builtin == KIND_SECRET && change->after != NULL) {
         enqueue_secret(change->after, touch);
     } else if (kind->builtin == KIND_SERVICE_ACCOUNT && change->after == NULL) {
-        enqueue_secrets(view, lookup_key(change->before).namespace, touch);
+        struct object_key key = lookup_key(change->before);
+
+        lookup_enqueue_found(touch, view, VALUE_INDEX_SECRETS_BY_ACCOUNT, key.namespace, key.name);
     }
 }
 

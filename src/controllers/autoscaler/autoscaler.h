@@ -35,7 +35,7 @@ struct scaling {
  * exist, and `scaling->target` is null if the target does not. */
 MUST_USE enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *input);
 
-/* The name of another HPA for the same target or pods, or empty. Reads the namespace's HPAs. */
+/* The name of another HPA for the same target or pods, or empty. */
 struct bytes autoscaler_find_duplicate(const struct scaling *scaling);
 
 #endif

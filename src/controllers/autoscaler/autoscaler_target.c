@@ -3,8 +3,10 @@
 #include "controllers/autoscaler/autoscaler.h"
 
 #include "base/auto.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "controllers/lookup/selected_pods.h"
 #include "controllers/pod_facts.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -12,6 +14,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/selector_index.h"
 
 static enum err find_target(struct scaling *scaling)
 {
@@ -57,67 +60,26 @@ static bool counts(const struct scaling *scaling, const struct object *pod)
     return pod_facts_is_active(&facts);
 }
 
-static void add_candidate(struct scaling *scaling, const struct object *pod)
-{
-    if (scaling->pods == NULL) {
-        scaling->pods_count++;
-    } else if (counts(scaling, pod)) {
-        scaling->pods[scaling->pods_count++] = pod;
-    }
-}
-
-/* A label that all selected pods have; NULL if the selector names none. */
-static const struct label_requirement *find_label(const struct label_selector *selector)
-{
-    for (uint32_t i = 0; i < selector->count; i++) {
-        if (selector->items[i].op == LABEL_IN && selector->items[i].value_count == 1) {
-            return &selector->items[i];
-        }
-    }
-    return NULL;
-}
-
-static void walk_namespace(struct scaling *scaling)
-{
-    struct view_list list;
-    const struct object *pod;
-
-    lookup_list(&list, scaling->input->view, KIND_POD, scaling->namespace);
-    while ((pod = view_list_next(&list)) != NULL) {
-        add_candidate(scaling, pod);
-    }
-}
-
-static void walk_pods(struct scaling *scaling)
-{
-    const struct label_requirement *label = find_label(&scaling->selector);
-    uint8_t text[INDEX_LABEL_SIZE];
-    struct index_walk walk;
-    const struct object *pod;
-
-    scaling->pods_count = 0;
-    if (label == NULL && scaling->selector.count > 0) {
-        walk_namespace(scaling);
-    }
-    for (int i = 0; i < 2 && label != NULL; i++) {
-        view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
-            i == 0 ? index_label(scaling->namespace, label->key, label->values[0], text)
-                   : index_labels_all(scaling->namespace, text));
-        while ((pod = index_walk_next(&walk)) != NULL) {
-            add_candidate(scaling, pod);
-        }
-    }
-}
-
-/* Collect the target's pods in two walks: the first sizes the array, and the second fills it. */
+/* An empty selector selects no pod. */
 static enum err find_pods(struct scaling *scaling)
 {
-    scaling->pods = NULL;
-    walk_pods(scaling);
-    scaling->pods =
-        arena_alloc_array(scaling->input->arena, scaling->pods_count, sizeof(struct object *));
-    walk_pods(scaling);
-    return scaling->pods == NULL ? ERR_NO_MEMORY : ERR_OK;
+    struct selected_pods pods;
+    const struct object *pod;
+    uint32_t capacity = 0;
+
+    selected_pods_init(&pods, scaling->input->view, scaling->namespace, &scaling->selector);
+    while (scaling->selector.count > 0 && (pod = selected_pods_next(&pods)) != NULL) {
+        if (!counts(scaling, pod)) {
+            continue;
+        }
+        scaling->pods = arena_array_reserve(scaling->input->arena, scaling->pods,
+            scaling->pods_count, &capacity, sizeof(struct object *));
+        if (scaling->pods == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        scaling->pods[scaling->pods_count++] = pod;
+    }
+    return ERR_OK;
 }
 
 enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *input)
@@ -158,19 +120,77 @@ static bool has_same_pods(const struct scaling *scaling, const struct object *au
         GET_TEXT(&scaling->target, Object.metadata.uid));
 }
 
-struct bytes autoscaler_find_duplicate(const struct scaling *scaling)
+/* A search for other autoscalers of the same pods. */
+struct duplicates {
+    const struct scaling *scaling;
+    const struct schema_kind *kind; /* Of the workloads that are being searched. */
+    const struct object *first;     /* By name; NULL if there is none so far. */
+};
+
+static void check_autoscalers(struct duplicates *duplicates, struct index_walk *walk)
 {
+    const struct scaling *scaling = duplicates->scaling;
     const struct object *other;
-    struct view_list list;
 
-    lookup_list(&list, scaling->input->view, KIND_HORIZONTAL_POD_AUTOSCALER, scaling->namespace);
-    while ((other = view_list_next(&list)) != NULL) {
-        struct bytes name = lookup_key(other).name;
+    while ((other = index_walk_next(walk)) != NULL) {
+        struct object_key key = lookup_key(other);
 
-        if (!bytes_are_equal(name, GET_TEXT(&scaling->doc, Object.metadata.name)) &&
+        if (bytes_are_equal(key.namespace, scaling->namespace) &&
+            !bytes_are_equal(key.name, GET_TEXT(&scaling->doc, Object.metadata.name)) &&
+            lookup_first(duplicates->first, other) != duplicates->first &&
             has_same_pods(scaling, other)) {
-            return name;
+            duplicates->first = other;
         }
     }
-    return bytes_of(NULL, 0);
+}
+
+static void check_target(struct duplicates *duplicates, struct bytes name)
+{
+    struct index_walk walk;
+
+    selector_index_walk_autoscalers(&walk, duplicates->scaling->input->view,
+        duplicates->scaling->namespace, bytes_of_string(duplicates->kind->kind), name);
+    check_autoscalers(duplicates, &walk);
+}
+
+static void on_workload_found(void *data, const struct object *workload)
+{
+    check_target(data, lookup_key(workload).name);
+}
+
+static void check_workloads_of(struct duplicates *duplicates, const struct object *pod)
+{
+    static const enum builtin kinds[] = {
+        KIND_DEPLOYMENT, KIND_REPLICA_SET, KIND_STATEFUL_SET, KIND_REPLICATION_CONTROLLER};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        duplicates->kind = builtin_kind(kinds[i]);
+        selector_index_find(
+            duplicates->scaling->input->view, duplicates->kind, pod, on_workload_found, duplicates);
+    }
+}
+
+/* The selectors of custom resources are not indexed, so all of their autoscalers are checked. */
+struct bytes autoscaler_find_duplicate(const struct scaling *scaling)
+{
+    struct duplicates duplicates = {.scaling = scaling, .kind = scaling->target_kind};
+    struct bytes last = bytes_of(NULL, 0);
+    struct index_walk walk;
+
+    if (scaling->target_kind == NULL) {
+        return last;
+    }
+    check_target(&duplicates, GET_TEXT(&scaling->target, Object.metadata.name));
+    for (uint32_t i = 0; i < scaling->pods_count; i++) {
+        struct bytes labels = object_peek_value(scaling->pods[i], "metadata", "labels");
+
+        if (i == 0 || !bytes_are_equal(labels, last)) {
+            check_workloads_of(&duplicates, scaling->pods[i]);
+        }
+        last = labels;
+    }
+    value_index_walk(&walk, scaling->input->view, VALUE_INDEX_CUSTOM_AUTOSCALERS,
+        scaling->namespace, VALUE_INDEX_NONE);
+    check_autoscalers(&duplicates, &walk);
+    return duplicates.first == NULL ? bytes_of(NULL, 0) : lookup_key(duplicates.first).name;
 }

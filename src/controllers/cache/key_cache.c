@@ -7,7 +7,7 @@
 
 enum { ENTRIES_PER_OBJECT = 2, ENTRIES_SPARE = 1024 };
 
-_Static_assert(2 + 2 * KEY_CACHE_TEXT_MAX <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
+_Static_assert(3 + 2 * KEY_CACHE_TEXT_MAX <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
 
 /* The memory of a controller. */
 struct caches {
@@ -234,6 +234,15 @@ bool key_cache_next_group(const struct key_cache *cache, uint8_t table, const st
     (void)make_key(table, *group, bytes_of(NULL, 0), &key);
     key.base[key.size - 1] = 1; /* After the NUL that ends the group in its keys. */
     return seek(cache, object_key_bytes_of(&key), 1, out_entry);
+}
+
+bool key_cache_next(const struct key_cache *cache, uint8_t table, struct key_cache_entry *entry)
+{
+    struct object_key_bytes key;
+
+    (void)make_key(table, entry->group, entry->name, &key);
+    key.base[key.size++] = '\0';
+    return seek(cache, object_key_bytes_of(&key), 1, entry);
 }
 
 uint64_t key_cache_count(const struct key_cache *cache, uint8_t table)

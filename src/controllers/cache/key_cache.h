@@ -82,6 +82,9 @@ bool key_cache_find(const struct key_cache *cache, uint8_t table, struct bytes g
 bool key_cache_next_group(const struct key_cache *cache, uint8_t table, const struct bytes *group,
     struct key_cache_entry *out_entry);
 
+/* Replace a returned `entry` with the one that follows it in the table. */
+bool key_cache_next(const struct key_cache *cache, uint8_t table, struct key_cache_entry *entry);
+
 /* The number of entries in the table, or in one of its groups. */
 uint64_t key_cache_count(const struct key_cache *cache, uint8_t table);
 uint64_t key_cache_count_group(const struct key_cache *cache, uint8_t table, struct bytes group);

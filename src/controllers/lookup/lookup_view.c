@@ -41,6 +41,30 @@ void lookup_enqueue_list(
     }
 }
 
+void lookup_walk(struct index_walk *walk, const struct view *view, enum value_index index)
+{
+    value_index_walk(walk, view, index, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+}
+
+void lookup_enqueue_found(struct reactor_touch *touch, const struct view *view,
+    enum value_index index, struct bytes scope, struct bytes value)
+{
+    const struct object *object;
+    struct index_walk walk;
+
+    value_index_walk(&walk, view, index, scope, value);
+    while ((object = index_walk_next(&walk)) != NULL) {
+        reactor_touch(touch, object_key_encoded(object));
+    }
+}
+
+const struct object *lookup_first(const struct object *first, const struct object *other)
+{
+    return first != NULL && bytes_compare(object_key_encoded(first), object_key_encoded(other)) <= 0
+               ? first
+               : other;
+}
+
 struct object_key lookup_key_in(enum builtin kind, struct bytes namespace, struct bytes name)
 {
     const struct schema_kind *schema = builtin_kind(kind);

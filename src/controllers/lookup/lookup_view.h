@@ -11,6 +11,7 @@
 #include "base/pick.h"
 #include "controllers/reactor.h"
 #include "schema/builtin.h"
+#include "state/value_index.h"
 
 /* Start a list of a resource's objects in `namespace`, or in all namespaces if that is empty.
  * The list is empty if no key can have these parts. */
@@ -23,6 +24,16 @@ void lookup_list_all(struct view_list *list, const struct view *view, enum built
 /* Enqueue every object that lookup_list() returns. */
 void lookup_enqueue_list(struct reactor_touch *touch, const struct view *view, enum builtin kind,
     struct bytes namespace);
+
+/* Walk the objects of an index that has neither scopes nor values. */
+void lookup_walk(struct index_walk *walk, const struct view *view, enum value_index index);
+
+/* Enqueue the objects that an index finds. */
+void lookup_enqueue_found(struct reactor_touch *touch, const struct view *view,
+    enum value_index index, struct bytes scope, struct bytes value);
+
+/* Return the object whose key sorts first. `first` may be NULL. */
+const struct object *lookup_first(const struct object *first, const struct object *other);
 
 /* The key of a namespaced or cluster-scoped object. It points into the arguments. */
 struct object_key lookup_key_in(enum builtin kind, struct bytes namespace, struct bytes name);

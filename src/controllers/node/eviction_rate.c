@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/pick.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -213,34 +214,83 @@ static enum err cancel_evictions(const struct pass *pass, const struct node *nod
     return err;
 }
 
+struct nodes {
+    struct node *items;
+    uint32_t count, capacity;
+    uint32_t unready, counted_unready;
+};
+
+static enum err add_node(struct nodes *nodes, const struct object *object, struct arena *arena)
+{
+    struct node *items =
+        arena_array_reserve(arena, nodes->items, nodes->count, &nodes->capacity, sizeof *items);
+
+    if (items == NULL) {
+        return arena_refusal(arena, arena_array_next_capacity(nodes->count) * sizeof *items);
+    }
+    nodes->items = items;
+    if (read_node(object, arena, &items[nodes->count])) {
+        nodes->unready += !items[nodes->count].is_ready;
+        nodes->counted_unready += !items[nodes->count].is_ready && items[nodes->count].is_counted;
+        nodes->count++;
+    }
+    return ERR_OK;
+}
+
+static bool is_any_ready(const struct reactor_input *input)
+{
+    const struct object *object;
+    struct view_list list;
+    struct node node;
+
+    lookup_list_all(&list, input->view, KIND_NODE);
+    while ((object = view_list_next(&list)) != NULL) {
+        if (read_node(object, input->arena, &node) && node.is_ready && node.is_counted) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Healthy nodes matter only for the size of a zone that may be unhealthy. */
+static enum err read_nodes(const struct reactor_input *input, struct nodes *nodes)
+{
+    const struct object *object;
+    struct index_walk walk;
+    struct view_list list;
+    enum err err = ERR_OK;
+
+    lookup_walk(&walk, input->view, VALUE_INDEX_UNREADY_NODES);
+    while (err == ERR_OK && nodes->counted_unready < UNHEALTHY_MIN &&
+           (object = index_walk_next(&walk)) != NULL) {
+        err = add_node(nodes, object, input->arena);
+    }
+    if (err != ERR_OK || nodes->unready == 0 ||
+        (nodes->counted_unready < UNHEALTHY_MIN && is_any_ready(input))) {
+        return err;
+    }
+    *nodes = (struct nodes){0};
+    lookup_list_all(&list, input->view, KIND_NODE);
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        err = add_node(nodes, object, input->arena);
+    }
+    return err;
+}
+
 enum err eviction_rate_reconcile(const struct reactor_input *input, struct reaction *out_reaction)
 {
     const struct pass pass = {input, out_reaction, (int64_t)(input->now_ms / 1000)};
-    bool is_any_ready = false, is_any_unready = false;
-    const struct object *object;
-    struct view_list list;
-    struct node *nodes;
-    size_t count = 0;
-    enum err err = ERR_OK;
+    struct nodes found = {0};
+    enum err err = read_nodes(input, &found);
+    struct node *nodes = found.items;
+    size_t count = found.count;
 
-    lookup_list_all(&list, input->view, KIND_NODE);
-    nodes = arena_alloc_array(input->arena, list.left + 1, sizeof *nodes);
-    if (nodes == NULL) {
-        return arena_refusal(input->arena, (list.left + 1) * sizeof *nodes);
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        if (read_node(object, input->arena, &nodes[count])) {
-            is_any_ready = is_any_ready || (nodes[count].is_ready && nodes[count].is_counted);
-            is_any_unready = is_any_unready || !nodes[count].is_ready;
-            count++;
-        }
-    }
-    if (!is_any_unready) {
-        return ERR_OK;
+    if (err != ERR_OK || found.unready == 0) {
+        return err;
     }
     out_reaction->is_separate = true;
     out_reaction->again_ms = input->now_ms + PERIOD_S * UINT64_C(1000);
-    if (!is_any_ready) {
+    if (!is_any_ready(input)) {
         return cancel_evictions(&pass, nodes, count);
     }
     qsort(nodes, count, sizeof *nodes, compare_nodes);

@@ -60,7 +60,7 @@ static void enqueue_services_of_node(
 static void enqueue_shared_services(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
-    struct view_list list;
+    struct index_walk walk;
     const struct object *service;
 
     if (lookup_is_unchanged(change, "metadata", "labels") &&
@@ -68,8 +68,8 @@ static void enqueue_shared_services(
         lookup_is_unchanged(change, "status", "allocatable")) {
         return;
     }
-    lookup_list_all(&list, view, KIND_SERVICE);
-    while ((service = view_list_next(&list)) != NULL) {
+    lookup_walk(&walk, view, VALUE_INDEX_TOPOLOGY_SERVICES);
+    while ((service = index_walk_next(&walk)) != NULL) {
         if (endpoint_topology_is_enabled(service)) {
             reactor_touch(touch, object_key_encoded(service));
         }

@@ -90,17 +90,17 @@ static bool is_bound(const struct view *view, enum builtin kind, const struct ob
 
 struct bytes lb_handover_find_addon(const struct view *view)
 {
-    const struct object *role;
-    struct view_list list;
+    const struct object *role, *first = NULL;
+    struct index_walk walk;
 
-    lookup_list_all(&list, view, KIND_CLUSTER_ROLE);
-    while ((role = view_list_next(&list)) != NULL) {
+    lookup_walk(&walk, view, VALUE_INDEX_STATUS_ROLES);
+    while ((role = index_walk_next(&walk)) != NULL) {
         if (is_addon_role(role) && (is_bound(view, KIND_CLUSTER_ROLE_BINDING, role) ||
                                        is_bound(view, KIND_ROLE_BINDING, role))) {
-            return lookup_key(role).name;
+            first = lookup_first(first, role);
         }
     }
-    return bytes_of(NULL, 0);
+    return first == NULL ? bytes_of(NULL, 0) : lookup_key(first).name;
 }
 
 struct status_condition lb_handover_assigned(struct tree *tree, const struct doc *ingress)

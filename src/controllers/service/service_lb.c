@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
@@ -47,11 +48,6 @@ struct node {
     bool has_endpoint;            /* The node has a ready endpoint of the current Service. */
 };
 
-struct slice {
-    struct bytes namespace, service;
-    const struct object *object;
-};
-
 struct pass {
     const struct reactor_input *input;
     bool is_disabled;   /* If set, the controller only withdraws its addresses. */
@@ -60,8 +56,6 @@ struct pass {
     struct node *nodes; /* The ready nodes, sorted by name. */
     uint32_t nodes_count;
     struct doc everywhere[SETS]; /* The addresses of all ready nodes, per set of families. */
-    struct slice *slices; /* Sorted by Service. Loaded only if some Service has the Local policy. */
-    uint32_t slices_count;
     struct service_lb_ports *ports;
     size_t size; /* The total bytes of the Services updated so far. */
 };
@@ -213,35 +207,6 @@ static enum err find_nodes(struct pass *pass)
 
 /* -- Nodes with local endpoints ---------------------------------------------------------------- */
 
-static int compare_slices(const void *a, const void *b)
-{
-    const struct slice *one = a;
-    const struct slice *other = b;
-    int order = bytes_compare(one->namespace, other->namespace);
-
-    return order != 0 ? order : bytes_compare(one->service, other->service);
-}
-
-static enum err find_slices(struct pass *pass)
-{
-    struct view_list list;
-    const struct object *object;
-
-    lookup_list_all(&list, pass->input->view, KIND_ENDPOINT_SLICE);
-    pass->slices = arena_alloc_array(pass->input->arena, list.left + 1, sizeof *pass->slices);
-    if (pass->slices == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        struct slice slice = {.namespace = lookup_key(object).namespace, .object = object};
-        if (object_peek_label(object, bytes_of_string(SLICE_LABELS_SERVICE), &slice.service)) {
-            pass->slices[pass->slices_count++] = slice;
-        }
-    }
-    qsort(pass->slices, pass->slices_count, sizeof *pass->slices, compare_slices);
-    return ERR_OK;
-}
-
 static enum err mark_endpoint_nodes(struct pass *pass, const struct object *slice)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SLICE_MAX};
@@ -266,20 +231,23 @@ static enum err mark_endpoint_nodes(struct pass *pass, const struct object *slic
 static enum err find_endpoint_nodes(struct pass *pass, const struct object *service)
 {
     struct object_key key = lookup_key(service);
-    struct slice sought = {.namespace = key.namespace, .service = key.name};
-    const struct slice *end = &pass->slices[pass->slices_count];
-    const struct slice *slice =
-        bsearch(&sought, pass->slices, pass->slices_count, sizeof sought, compare_slices);
+    const struct object *slice;
+    struct index_walk walk;
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < pass->nodes_count; i++) {
         pass->nodes[i].has_endpoint = false;
     }
-    while (slice != NULL && slice > pass->slices && compare_slices(slice - 1, &sought) == 0) {
-        slice--;
-    }
-    while (slice != NULL && slice < end && compare_slices(slice, &sought) == 0 && err == ERR_OK) {
-        err = mark_endpoint_nodes(pass, slice++->object);
+    value_index_walk(
+        &walk, pass->input->view, VALUE_INDEX_SLICES_BY_SERVICE, key.namespace, key.name);
+    while (err == ERR_OK && (slice = index_walk_next(&walk)) != NULL) {
+        struct bytes name;
+
+        if (bytes_are_equal(lookup_key(slice).namespace, key.namespace) &&
+            object_peek_label(slice, bytes_of_string(SLICE_LABELS_SERVICE), &name) &&
+            bytes_are_equal(name, key.name)) {
+            err = mark_endpoint_nodes(pass, slice);
+        }
     }
     return err;
 }
@@ -343,31 +311,35 @@ static enum err set_ingress(struct pass *pass, struct doc *service, const struct
 
 struct candidates {
     const struct object **items;
-    uint32_t count;
+    uint32_t count, capacity;
 };
 
 static int compare_ages(const void *a, const void *b)
 {
-    uint64_t one = object_created_revision(*(const struct object *const *)a);
-    uint64_t other = object_created_revision(*(const struct object *const *)b);
+    const struct object *left = *(const struct object *const *)a;
+    const struct object *right = *(const struct object *const *)b;
+    uint64_t one = object_created_revision(left), other = object_created_revision(right);
 
-    return (one > other) - (one < other);
+    return one != other ? (one > other) - (one < other)
+                        : bytes_compare(object_key_encoded(left), object_key_encoded(right));
 }
 
 static enum err find_services(struct pass *pass, struct candidates *found)
 {
-    struct view_list list;
     const struct object *object;
+    struct index_walk walk;
 
-    lookup_list_all(&list, pass->input->view, KIND_SERVICE);
-    found->items = arena_alloc_array(pass->input->arena, list.left, sizeof *found->items);
-    if (found->items == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        if (is_served(pass, object) || may_be_marked(object)) {
-            found->items[found->count++] = object;
+    lookup_walk(&walk, pass->input->view, VALUE_INDEX_BALANCED_SERVICES);
+    while ((object = index_walk_next(&walk)) != NULL) {
+        if (!is_served(pass, object) && !may_be_marked(object)) {
+            continue;
         }
+        found->items = arena_array_reserve(pass->input->arena, found->items, found->count,
+            &found->capacity, sizeof(const struct object *));
+        if (found->items == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        found->items[found->count++] = object;
     }
     if (found->count > 0) {
         qsort(found->items, found->count, sizeof *found->items, compare_ages);
@@ -597,7 +569,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         .ports = &ports,
         .is_disabled = (view_config(input->view).disabled & CLUSTER_COMPONENT_SERVICELB) != 0};
     struct candidates found = {0};
-    bool needs_slices = false;
     enum err err;
 
     tree_init(&pass.tree, input->arena);
@@ -621,12 +592,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     find_holders(&pass, &found, true);
     find_holders(&pass, &found, false);
     err = pass.tree.err;
-    for (uint32_t i = 0; i < found.count && !needs_slices; i++) {
-        needs_slices = is_local(found.items[i]);
-    }
-    if (err == ERR_OK && needs_slices) {
-        err = find_slices(&pass);
-    }
     /* These updates trigger another reconcile, which handles any remaining Services. */
     for (uint32_t i = 0; i < found.count && err == ERR_OK &&
                          out_reaction->decisions_count < REACTOR_DECISIONS_MAX &&

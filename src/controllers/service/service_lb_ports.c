@@ -35,23 +35,17 @@ struct scan {
     enum err err;
 };
 
-/* Call `on_read` with some fields of each object of `kind` that `is_relevant` selects. */
-static void scan_kind(struct scan *scan, enum builtin kind, const struct pick *fields,
-    bool (*is_relevant)(const struct object *), void (*on_read)(struct scan *, const struct doc *))
+/* Call `on_read` with some fields of the object. */
+static void scan_object(struct scan *scan, const struct object *object, const struct pick *fields,
+    void (*on_read)(struct scan *, const struct doc *))
 {
-    struct view_list list;
     struct doc doc;
 
-    lookup_list_all(&list, scan->ports->view, kind);
-    while (scan->err == ERR_OK && (scan->object = view_list_next(&list)) != NULL) {
-        if (!is_relevant(scan->object)) {
-            continue;
-        }
-        arena_reset(&scan->arena);
-        scan->err = pick_read(object_body(scan->object), fields, &scan->arena, &doc);
-        if (scan->err == ERR_OK) {
-            on_read(scan, &doc);
-        }
+    scan->object = object;
+    arena_reset(&scan->arena);
+    scan->err = pick_read(object_body(object), fields, &scan->arena, &doc);
+    if (scan->err == ERR_OK) {
+        on_read(scan, &doc);
     }
 }
 
@@ -92,11 +86,6 @@ static void read_node(struct scan *scan, const struct doc *node)
             scan->err = buffer_append(&scan->addresses, &ip, sizeof ip);
         }
     }
-}
-
-static bool has_external_ips(const struct object *service)
-{
-    return object_peek_has(service, "spec", "externalIPs");
 }
 
 static int compare_ips(const void *a, const void *b)
@@ -145,12 +134,23 @@ static enum err find_users(struct service_lb_ports *ports)
     static const struct pick spec[] = {{"spec", NULL}, {NULL, NULL}};
     struct scan scan = {
         .ports = ports, .arena.size_max = SCRATCH_MAX, .addresses.size_max = SCRATCH_MAX};
+    const struct object *object;
+    struct index_walk services;
+    struct view_list nodes;
 
-    scan_kind(&scan, KIND_NODE, node, is_included, read_node);
+    lookup_list_all(&nodes, ports->view, KIND_NODE);
+    while (scan.err == ERR_OK && (object = view_list_next(&nodes)) != NULL) {
+        if (is_included(object)) {
+            scan_object(&scan, object, node, read_node);
+        }
+    }
     if (scan.addresses.size > 0) {
         qsort(scan.addresses.base, scan.addresses.size / sizeof(struct ip), sizeof(struct ip),
             compare_ips);
-        scan_kind(&scan, KIND_SERVICE, spec, has_external_ips, read_service);
+    }
+    lookup_walk(&services, ports->view, VALUE_INDEX_EXTERNAL_IP_SERVICES);
+    while (scan.err == ERR_OK && (object = index_walk_next(&services)) != NULL) {
+        scan_object(&scan, object, spec, read_service);
     }
     if (scan.err == ERR_OK) {
         scan.err = host_ports_each(ports->view, bytes_of(NULL, 0), add_host_port, &scan);

@@ -90,25 +90,12 @@ static void enqueue_attached(
     }
 }
 
-/* A quick test that allows false positives. The claim of a generic ephemeral volume is named
- * POD-VOLUME, and that name does not appear in the pod. */
-static bool may_use_claim(const struct object *pod, struct bytes claim)
-{
-    struct bytes volumes = object_peek_value(pod, "spec", "volumes"), name = lookup_key(pod).name;
-
-    if (claim.size > name.size && claim.base[name.size] == '-' &&
-        memcmp(claim.base, name.base, name.size) == 0) {
-        return true;
-    }
-    return volumes.size > 0 && memmem(volumes.base, volumes.size, claim.base, claim.size) != NULL;
-}
-
 /* Enqueue the nodes whose pods may be waiting for a volume that has just been detached. */
 static void enqueue_next(
     const struct object *attachment, const struct view *view, struct reactor_touch *touch)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = TOUCH_MAX};
-    struct view_list list;
+    struct index_walk walk;
     const struct object *pod;
     struct doc doc, volume;
     struct bytes namespace, claim;
@@ -124,11 +111,9 @@ static void enqueue_next(
     if (namespace.size == 0) {
         return;
     }
-    lookup_list(&list, view, KIND_POD, namespace);
-    while ((pod = view_list_next(&list)) != NULL) {
-        if (may_use_claim(pod, claim)) {
-            enqueue_node(object_peek_text(pod, "spec", "nodeName"), touch);
-        }
+    value_index_walk(&walk, view, VALUE_INDEX_PODS_BY_CLAIM, namespace, claim);
+    while ((pod = index_walk_next(&walk)) != NULL) {
+        enqueue_node(object_peek_text(pod, "spec", "nodeName"), touch);
     }
 }
 
@@ -359,13 +344,14 @@ static bool is_attached_elsewhere(
     struct pass *pass, const struct use *use, const struct object **first)
 {
     const struct object *volume;
-    struct view_list list;
+    struct index_walk walk;
 
     if (has_other_node(pass, use->volume)) {
         return true;
     }
-    lookup_list(&list, pass->input->view, KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0));
-    while ((volume = view_list_next(&list)) != NULL) {
+    value_index_walk(
+        &walk, pass->input->view, VALUE_INDEX_VOLUMES_BY_HANDLE, use->driver, use->handle);
+    while ((volume = index_walk_next(&walk)) != NULL) {
         if (!has_csi_field(volume, "volumeHandle", use->handle) ||
             !has_csi_field(volume, "driver", use->driver)) {
             continue;
@@ -374,7 +360,7 @@ static bool is_attached_elsewhere(
             requeue_after(pass, RETRY_MS); /* Its detachment enqueues only its own claim's nodes. */
             return true;
         }
-        *first = *first == NULL ? volume : *first;
+        *first = lookup_first(*first, volume);
     }
     return false;
 }

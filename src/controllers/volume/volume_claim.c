@@ -254,13 +254,13 @@ static enum err add_offer(const struct object *object, const struct volume_claim
 enum err volume_claim_offers(const struct view *view, const struct volume_claim *claim,
     struct arena *arena, struct volume_claim_offer **out_offers, uint32_t *out_count)
 {
-    struct view_list list;
+    struct index_walk walk;
     const struct object *object;
     uint32_t most = 0, count = 0;
     enum err err = ERR_OK;
 
-    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME);
-    while ((object = view_list_next(&list)) != NULL) {
+    lookup_walk(&walk, view, VALUE_INDEX_UNBOUND_VOLUMES);
+    while ((object = index_walk_next(&walk)) != NULL) {
         most += may_match(object, claim);
     }
     *out_count = 0;
@@ -268,8 +268,8 @@ enum err volume_claim_offers(const struct view *view, const struct volume_claim 
     if (*out_offers == NULL) {
         return arena_refusal(arena, (most + 1) * sizeof **out_offers);
     }
-    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    lookup_walk(&walk, view, VALUE_INDEX_UNBOUND_VOLUMES);
+    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
         err = may_match(object, claim) ? add_offer(object, claim, arena, *out_offers, &count)
                                        : ERR_OK;
     }

@@ -53,21 +53,21 @@ static void enqueue_for_volume(struct bytes claim, struct reactor_touch *touch)
 static void enqueue_open(
     const struct view *view, struct bytes class, struct bytes volume, struct reactor_touch *touch)
 {
-    struct view_list list;
     const struct object *claim;
+    struct index_walk walk;
 
-    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME_CLAIM);
-    while ((claim = view_list_next(&list)) != NULL) {
+    lookup_walk(&walk, view, VALUE_INDEX_PENDING_CLAIMS);
+    while ((claim = index_walk_next(&walk)) != NULL) {
         struct bytes named = object_peek_text(claim, "spec", "storageClassName");
 
-        if (volume.size > 0 &&
-            bytes_are_equal(object_peek_text(claim, "spec", "volumeName"), volume)) {
-            enqueue_for_volume(object_key_encoded(claim), touch);
-        } else if (text_is(object_peek_text(claim, "status", "phase"), "Pending") &&
-                   (bytes_are_equal(named, class) || named.size == 0 ||
-                       (volume.size > 0 && class.size == 0))) {
+        if (bytes_are_equal(named, class) || named.size == 0 ||
+            (volume.size > 0 && class.size == 0)) {
             reactor_touch(touch, object_key_encoded(claim));
         }
+    }
+    value_index_walk(&walk, view, VALUE_INDEX_CLAIMS_BY_VOLUME, VALUE_INDEX_NONE, volume);
+    while ((claim = index_walk_next(&walk)) != NULL) {
+        enqueue_for_volume(object_key_encoded(claim), touch);
     }
 }
 

@@ -299,23 +299,25 @@ struct user_query {
 static enum err find_user(const struct view *view, const struct user_query *query,
     struct arena *arena, const struct object **out_pod)
 {
-    struct view_list list;
+    struct index_walk walk;
     const struct object *pod;
     enum err err = ERR_OK;
 
     *out_pod = NULL;
-    lookup_list(&list, view, KIND_POD, query->namespace);
-    while (err == ERR_OK && *out_pod == NULL && (pod = view_list_next(&list)) != NULL) {
+    value_index_walk(&walk, view, VALUE_INDEX_PODS_BY_CLAIM, query->namespace, query->claim);
+    while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
         struct arena_mark mark = arena_mark(arena);
         struct volume_needs_names names = {0};
 
-        if (object_peek_text(pod, "spec", "nodeName").size == 0 ||
+        if (lookup_first(*out_pod, pod) != pod ||
+            object_peek_text(pod, "spec", "nodeName").size == 0 ||
+            !bytes_are_equal(lookup_key(pod).namespace, query->namespace) ||
             (query->is_active && lookup_is_finished(pod)) ||
             (query->deleted != NULL && pod_shutdown_releases(pod, query->deleted))) {
             continue;
         }
         err = volume_needs_names(pod, arena, &names);
-        *out_pod = err == ERR_OK && is_named(&names, query->claim) ? pod : NULL;
+        *out_pod = err == ERR_OK && is_named(&names, query->claim) ? pod : *out_pod;
         arena_release(arena, mark);
     }
     return err;

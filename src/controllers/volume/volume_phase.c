@@ -47,7 +47,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
             lookup_touch(touch, &key);
         }
     } else if (kind->builtin == KIND_NODE && change->after == NULL) {
-        lookup_enqueue_list(touch, view, KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0));
+        lookup_enqueue_found(touch, view, VALUE_INDEX_LOCAL_VOLUMES_BY_NODE, VALUE_INDEX_NONE,
+            lookup_key(object).name);
     }
 }
 
@@ -58,10 +59,11 @@ static bool is_claimed(const struct pass *pass)
 {
     struct bytes name = GET_TEXT(&pass->volume, PersistentVolume.metadata.name);
     const struct object *claim;
-    struct view_list list;
+    struct index_walk walk;
 
-    lookup_list_all(&list, pass->input->view, KIND_PERSISTENT_VOLUME_CLAIM);
-    while ((claim = view_list_next(&list)) != NULL) {
+    value_index_walk(
+        &walk, pass->input->view, VALUE_INDEX_CLAIMS_BY_VOLUME, VALUE_INDEX_NONE, name);
+    while ((claim = index_walk_next(&walk)) != NULL) {
         if (bytes_are_equal(object_peek_text(claim, "spec", "volumeName"), name) &&
             text_is(object_peek_text(claim, "status", "phase"), "Bound")) {
             return true;
