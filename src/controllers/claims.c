@@ -226,7 +226,7 @@ enum err claims_find(struct claims *out_claims, const struct claims_query *query
 
     *out_claims = (struct claims){0};
     view_find_dependents(&walk, query->input->view, query->object);
-    while (err == ERR_OK && !query->adopts_only && (object = index_walk_next(&walk)) != NULL) {
+    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
         if (!is_of_kind(object, query->member_kind) ||
             !lookup_is_controlled_by(object, query->object)) {
             continue;

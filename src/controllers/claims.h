@@ -38,7 +38,6 @@ struct claims_query {
     /* Whether an orphan may be adopted. If NULL, all may. */
     bool (*is_adoptable)(const void *data, const struct object *member);
     const void *data;
-    bool adopts_only; /* The caller tracks the owned objects: do not find or release them. */
 };
 
 /* Enqueue the owners of `kind` that the change affects. */

@@ -17,6 +17,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/value_index.h"
 #include "state/view_deletion.h"
 
 #define FINALIZER "kubernetes"
@@ -336,20 +337,15 @@ static bool waits_for_extensions(const struct emptying *emptying)
 {
     const struct doc *condition =
         status_condition_find(&emptying->namespace, "NamespaceExtensionContentRemaining");
-    const struct object *service;
-    struct view_list list;
+    struct index_walk walk;
 
     if (text_is(tree_text(condition, "status"), "False") ||
-        view_is_fork(emptying->input->view, NULL) ||
-        !list_all(emptying->input->view, KIND_API_SERVICE, &list)) {
+        view_is_fork(emptying->input->view, NULL)) {
         return false;
     }
-    while ((service = view_list_next(&list)) != NULL) {
-        if (object_peek_has(service, "spec", "service")) {
-            return true;
-        }
-    }
-    return false;
+    value_index_walk(&walk, emptying->input->view, VALUE_INDEX_API_SERVICES_BY_SERVICE,
+        VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    return index_walk_next(&walk) != NULL;
 }
 
 /* Nothing is left: take our finalizer out, and the namespace goes unless another holds it. */

@@ -3,9 +3,16 @@
 
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "controllers/cache/key_cache.h"
+#include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
+#include "controllers/lookup/selected_pods.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/selector_index.h"
+#include "state/view_owner.h"
 
 static bool is_adoptable(const void *data, const struct object *pod)
 {
@@ -28,10 +35,9 @@ enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_qu
         .selector = query->selector,
         .finalizer = query->finalizer,
         .is_adoptable = is_adoptable,
-        .data = query,
-        .adopts_only = query->adopts_only};
-    struct claims claims;
-    enum err err = claims_find(&claims, &claims_query, tree, reaction);
+        .data = query};
+    struct claims claims = {0};
+    enum err err = query->is_cached ? ERR_OK : claims_find(&claims, &claims_query, tree, reaction);
 
     *out_pods = (struct owned_pods){0};
     if (err != ERR_OK || claims.count == 0) {
@@ -47,6 +53,71 @@ enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_qu
     }
     out_pods->count = claims.count;
     return ERR_OK;
+}
+
+/* A pod belongs to the owner with the UID in its controller reference, whatever else that says. */
+static const struct object *find_large_owner(
+    const struct view *view, const struct schema_kind *kind, const struct object *pod)
+{
+    const struct object *found;
+    struct object_owner owner;
+    struct index_walk walk;
+
+    if (pod == NULL || !object_peek_controller(pod, &owner)) {
+        return NULL;
+    }
+    value_index_walk(&walk, view, VALUE_INDEX_LARGE_OWNERS_BY_UID, lookup_key(pod).namespace,
+        bytes_of(owner.uid, OBJECT_UID_SIZE));
+    while ((found = index_walk_next(&walk)) != NULL) {
+        if (object_is_owner(found, pod, owner.uid) &&
+            text_is(lookup_key(found).resource, kind->plural)) {
+            return found;
+        }
+    }
+    return NULL;
+}
+
+struct orphan {
+    const struct object *pod;
+    struct reactor_touch *touch;
+};
+
+static void drop_adopter(void *data, const struct object *owner)
+{
+    const struct orphan *orphan = data;
+    struct pod_facts facts;
+
+    pod_facts_read(orphan->pod, &facts);
+    if (pod_facts_is_active(&facts) && selected_pods_may_have(owner, orphan->pod)) {
+        key_cache_drop(orphan->touch, object_key_encoded(owner));
+    }
+}
+
+void owned_pods_mark(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch, owned_pods_mark_fn mark)
+{
+    bool has_same_owner = lookup_is_unchanged(change, "metadata", "ownerReferences");
+    const struct object *owner = find_large_owner(view, kind, change->before);
+    struct object_owner reference;
+
+    if (change->after != NULL && key_cache_is_used(touch) &&
+        !object_peek_controller(change->after, &reference)) {
+        selector_index_find(view, kind, change->after, drop_adopter,
+            &(struct orphan){.pod = change->after, .touch = touch});
+    }
+    if (owner != NULL) {
+        mark(owner, change->before, touch);
+    }
+    owner = has_same_owner ? owner : find_large_owner(view, kind, change->after);
+    if (owner == NULL) {
+        return;
+    }
+    if ((has_same_owner && lookup_is_unchanged(change, "metadata", "labels")) ||
+        selected_pods_may_have(owner, change->after)) {
+        mark(owner, change->after, touch);
+    } else {
+        key_cache_drop(touch, object_key_encoded(owner));
+    }
 }
 
 enum err owned_pods_doc(const struct owned_pod *pod, struct arena *arena, struct doc *out_doc)

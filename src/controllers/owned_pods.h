@@ -32,12 +32,22 @@ struct owned_pods_query {
     const char *finalizer; /* Added to adopted pods; may be NULL. */
     /* Whether a pod of that name may be adopted; NULL: any. */
     bool (*is_adoptable)(const struct doc *owner, struct bytes name);
-    bool adopts_only; /* As in struct claims_query. */
+    bool is_cached; /* Find nothing: see owned_pods_mark(). */
 };
 
 /* Find the pods, as claims_find() does. */
 MUST_USE enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_query *query,
     struct tree *tree, struct reaction *reaction);
+
+/* Adds a pod to the marks in its owner's cache (cache/key_cache.h). */
+typedef void (*owned_pods_mark_fn)(
+    const struct object *owner, const struct object *pod, struct reactor_touch *touch);
+
+/* Call `mark` for both versions of a changed pod, if their controller is a large owner of `kind`
+ * (state/value_index.h). Drop the cache of an owner that has to adopt or release the pod, so that
+ * one whose cache is built need not search. */
+void owned_pods_mark(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch, owned_pods_mark_fn mark);
 
 /* Decode the whole pod, if its summary is not enough. Fails like object_doc_of(). */
 MUST_USE enum err owned_pods_doc(

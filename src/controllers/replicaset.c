@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/replicaset.h"
 
+#include <stdlib.h>
+
 #include "base/text.h"
+#include "controllers/cache/key_cache.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
@@ -24,6 +28,10 @@ enum {
     MS_PER_S = 1000
 };
 
+/* The tables of a large ReplicaSet's cache, with a group for each pod. A settled pod is active, has
+ * the labels of the template, and does not wait for minReadySeconds. */
+enum table { UNSETTLED = 1, UNREADY, AVAILABLE };
+
 /* One look at a set. */
 struct sync {
     const struct reactor_input *input;
@@ -37,8 +45,9 @@ struct sync {
     struct doc after; /* What it becomes. */
     struct label_selector selector;
     struct label_selector template_labels;
-    struct owned_pod *pods; /* Its active ones. */
+    struct owned_pod *pods; /* Its active ones, except those that only the cache counts. */
     uint32_t count;
+    int64_t unready, available; /* Those. */
     uint32_t terminating;
     uint32_t just_created; /* In this second. */
     bool is_throttled;
@@ -67,13 +76,40 @@ static bool is_binding(const struct change *change)
     return !facts.is_ready;
 }
 
+static bool is_large(const struct object *set)
+{
+    return set != NULL && object_peek_int(set, "spec", "replicas") >= VALUE_INDEX_REPLICAS_MIN;
+}
+
+static bool keeps_cache(const struct change *change)
+{
+    return is_large(change->after) &&
+           bytes_are_equal(lookup_uid(change->before), lookup_uid(change->after)) &&
+           lookup_is_unchanged(change, "metadata", "deletionTimestamp") &&
+           lookup_is_unchanged(change, "spec", "selector") &&
+           lookup_is_unchanged(change, "spec", "template") &&
+           lookup_is_unchanged(change, "spec", "minReadySeconds");
+}
+
+static void mark_pod(
+    const struct object *set, const struct object *pod, struct reactor_touch *touch)
+{
+    key_cache_mark(
+        touch, object_key_encoded(set), (struct key_cache_entry){.group = lookup_key(pod).name});
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    if (kind->builtin == KIND_REPLICA_SET) {
+    if (kind->builtin == KIND_REPLICA_SET && is_large(change->before) && !keeps_cache(change)) {
+        key_cache_drop(touch, change_key(change));
+    } else if (kind->builtin == KIND_REPLICA_SET) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_POD && !is_binding(change)) {
         claims_touch(change, builtin_kind(KIND_REPLICA_SET), view, touch);
+        if (key_cache_is_used(touch)) {
+            owned_pods_mark(change, builtin_kind(KIND_REPLICA_SET), view, touch, mark_pod);
+        }
     }
 }
 
@@ -87,17 +123,12 @@ static bool is_pod_here(const struct sync *sync, const struct object *object)
            text_is(key.resource, "pods") && bytes_are_equal(key.namespace, sync->key.namespace);
 }
 
-static enum err find_pods(struct sync *sync)
+/* Count `owned`, and move its active pods to the front. */
+static void count_pods(struct sync *sync, struct owned_pods owned)
 {
-    struct owned_pods_query query = {.input = sync->input,
-        .kind = sync->set_kind,
-        .object = sync->object,
-        .owner = &sync->set,
-        .selector = &sync->selector};
-    struct owned_pods owned;
-    enum err err = owned_pods_find(&owned, &query, &sync->tree, sync->reaction);
-
     sync->pods = owned.items;
+    sync->count = sync->terminating = sync->just_created = 0;
+    sync->unready = sync->available = 0;
     for (uint32_t i = 0; i < owned.count; i++) {
         const struct pod_facts *facts = &owned.items[i].facts;
 
@@ -109,7 +140,130 @@ static enum err find_pods(struct sync *sync)
             sync->pods[sync->count++] = owned.items[i];
         }
     }
+}
+
+static int64_t count_missing(const struct sync *sync)
+{
+    return tree_int(doc_get(&sync->set, bytes_of_string("spec")), "replicas") - sync->count -
+           sync->unready - sync->available;
+}
+
+static bool has_template_labels(const struct sync *sync, const struct owned_pod *pod)
+{
+    return label_selector_matches_packed(
+        &sync->template_labels, object_peek_value(pod->object, "metadata", "labels"));
+}
+
+static enum table file_pod(
+    const struct sync *sync, struct key_cache *cache, const struct owned_pod *pod)
+{
+    int64_t min_ready = tree_int(doc_get(&sync->set, bytes_of_string("spec")), "minReadySeconds");
+    bool is_available = pod_facts_available_at(&pod->facts, min_ready) <= sync->now;
+    enum table table = is_available ? AVAILABLE : UNREADY;
+
+    if (!pod_facts_is_active(&pod->facts) || is_available != pod->facts.is_ready ||
+        !has_template_labels(sync, pod)) {
+        table = UNSETTLED;
+    }
+    key_cache_put(cache, (uint8_t)table, (struct key_cache_entry){.group = pod->facts.name});
+    return table;
+}
+
+/* Read the pod with this name. Returns false unless the set controls it. */
+static bool read_pod(const struct sync *sync, struct bytes name, struct owned_pod *out_pod)
+{
+    const struct object_key key = lookup_key_in(KIND_POD, sync->key.namespace, name);
+
+    out_pod->object = view_get(sync->input->view, &key);
+    if (out_pod->object == NULL || !lookup_is_controlled_by(out_pod->object, sync->object)) {
+        return false;
+    }
+    pod_facts_read(out_pod->object, &out_pod->facts);
+    return true;
+}
+
+/* Read the marked and the unsettled pods, and file those that are settled now. */
+static enum err read_changed(struct sync *sync, struct key_cache *cache)
+{
+    size_t room = key_cache_count(cache, KEY_CACHE_MARKED) + key_cache_count(cache, UNSETTLED);
+    struct owned_pods owned = {
+        .items = arena_alloc_array(sync->input->arena, room, sizeof *owned.items)};
+    struct key_cache_entry entry;
+
+    if (owned.items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (key_cache_next_group(cache, UNSETTLED, NULL, &entry)) {
+        key_cache_put(cache, KEY_CACHE_MARKED, entry);
+        key_cache_remove(cache, UNSETTLED, entry);
+    }
+    while (key_cache_next_group(cache, KEY_CACHE_MARKED, NULL, &entry)) {
+        struct owned_pod *pod = &owned.items[owned.count];
+
+        key_cache_remove(cache, UNREADY, entry);
+        key_cache_remove(cache, AVAILABLE, entry);
+        if (read_pod(sync, entry.group, pod)) {
+            owned.count += file_pod(sync, cache, pod) == UNSETTLED;
+        }
+        key_cache_remove(cache, KEY_CACHE_MARKED, entry);
+    }
+    count_pods(sync, owned);
+    sync->unready = (int64_t)key_cache_count(cache, UNREADY);
+    sync->available = (int64_t)key_cache_count(cache, AVAILABLE);
+    return ERR_OK;
+}
+
+/* Read all pods, and build `cache` unless it is NULL or built. */
+static enum err read_all(struct sync *sync, struct key_cache *cache)
+{
+    const struct owned_pods_query query = {.input = sync->input,
+        .kind = sync->set_kind,
+        .object = sync->object,
+        .owner = &sync->set,
+        .selector = &sync->selector};
+    struct owned_pods owned;
+    enum err err = owned_pods_find(&owned, &query, &sync->tree, sync->reaction);
+
+    if (err == ERR_OK && cache != NULL && !cache->is_built && !sync->is_deleting &&
+        sync->reaction->decisions_count == 0) {
+        for (uint32_t i = 0; i < owned.count; i++) {
+            (void)file_pod(sync, cache, &owned.items[i]);
+        }
+        cache->is_built = true;
+    }
+    count_pods(sync, owned);
     return err;
+}
+
+static enum err find_cached_pods(struct sync *sync, struct key_cache *cache)
+{
+    enum err err;
+
+    if (sync->now < cache->time_s) {
+        key_cache_clear(cache); /* Pods may have to wait for minReadySeconds again. */
+    }
+    cache->time_s = sync->now;
+    if (!cache->is_built) {
+        return read_all(sync, cache);
+    }
+    err = read_changed(sync, cache);
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* The choice of pods to delete, and the rate limit, depend on all pods. */
+    return count_missing(sync) < 0 || sync->is_throttled ? read_all(sync, cache) : ERR_OK;
+}
+
+static enum err find_pods(struct sync *sync)
+{
+    struct key_cache *cache;
+
+    if (sync->set_kind->builtin != KIND_REPLICA_SET || !is_large(sync->object)) {
+        return read_all(sync, NULL);
+    }
+    cache = key_cache_open(sync->input);
+    return cache == NULL ? ERR_NO_MEMORY
+                         : key_cache_close(sync->input, cache, find_cached_pods(sync, cache));
 }
 
 /* -- Making pods ------------------------------------------------------------------------------- */
@@ -159,23 +313,40 @@ static enum err create_pods(struct sync *sync, uint32_t count, uint32_t *out_cre
 
 /* -- Deleting pods ----------------------------------------------------------------------------- */
 
-/* Count `pod`, a stored one, with those of ours that share its node. */
-static void count_neighbour(struct sync *sync, const struct object *pod)
-{
-    struct bytes node = object_peek_text(pod, "spec", "nodeName");
-    struct bytes phase = object_peek_text(pod, "status", "phase");
+/* A node that has one of our pods, and how many pods of all sibling sets are on it. */
+struct neighbours {
+    struct bytes node;
+    uint32_t count;
+};
 
-    if (object_peek_has(pod, "metadata", "deletionTimestamp") || text_is(phase, "Succeeded") ||
-        text_is(phase, "Failed")) {
-        return;
-    }
-    for (uint32_t i = 0; i < sync->count; i++) {
-        sync->pods[i].facts.neighbours += bytes_are_equal(sync->pods[i].facts.node, node);
+static int compare_neighbours(const void *a, const void *b)
+{
+    return bytes_compare(
+        ((const struct neighbours *)a)->node, ((const struct neighbours *)b)->node);
+}
+
+/* `nodes` has an element for each of our pods. A search for a node always finds the same one. */
+static struct neighbours *find_neighbours(
+    const struct sync *sync, struct neighbours *nodes, struct bytes node)
+{
+    return bsearch(
+        &(struct neighbours){.node = node}, nodes, sync->count, sizeof *nodes, compare_neighbours);
+}
+
+/* Count `pod`, a stored one, if it shares its node with one of ours. */
+static void count_neighbour(struct sync *sync, struct neighbours *nodes, const struct object *pod)
+{
+    struct neighbours *found =
+        find_neighbours(sync, nodes, object_peek_text(pod, "spec", "nodeName"));
+
+    if (found != NULL && !object_peek_has(pod, "metadata", "deletionTimestamp") &&
+        !lookup_is_finished(pod)) {
+        found->count++;
     }
 }
 
 /* Count the pods of `set` as neighbours. */
-static void count_pods_of(struct sync *sync, const struct object *set)
+static void count_pods_of(struct sync *sync, struct neighbours *nodes, const struct object *set)
 {
     struct index_walk walk;
     const struct object *object;
@@ -183,20 +354,20 @@ static void count_pods_of(struct sync *sync, const struct object *set)
     view_find_dependents(&walk, sync->input->view, set);
     while ((object = index_walk_next(&walk)) != NULL) {
         if (is_pod_here(sync, object)) {
-            count_neighbour(sync, object);
+            count_neighbour(sync, nodes, object);
         }
     }
 }
 
 /* The pods of all ReplicaSets with the same owner, such as a Deployment, are spread together. */
-static void count_neighbours(struct sync *sync)
+static void count_siblings(struct sync *sync, struct neighbours *nodes)
 {
     struct object_owner owner, other;
     struct index_walk walk;
     const struct object *object;
 
     if (!object_peek_controller(sync->object, &owner)) {
-        count_pods_of(sync, sync->object);
+        count_pods_of(sync, nodes, sync->object);
         return;
     }
     view_find_siblings(&walk, sync->input->view, object_namespace(sync->object), owner.uid);
@@ -205,17 +376,35 @@ static void count_neighbours(struct sync *sync)
         if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
             text_is(key.resource, "replicasets") && object_peek_controller(object, &other) &&
             memcmp(owner.uid, other.uid, OBJECT_UID_SIZE) == 0) {
-            count_pods_of(sync, object);
+            count_pods_of(sync, nodes, object);
         }
     }
 }
 
+static enum err count_neighbours(struct sync *sync)
+{
+    struct neighbours *nodes = arena_alloc_array(sync->input->arena, sync->count, sizeof *nodes);
+
+    if (nodes == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < sync->count; i++) {
+        nodes[i] = (struct neighbours){.node = sync->pods[i].facts.node};
+    }
+    qsort(nodes, sync->count, sizeof *nodes, compare_neighbours);
+    count_siblings(sync, nodes);
+    for (uint32_t i = 0; i < sync->count; i++) {
+        sync->pods[i].facts.neighbours =
+            find_neighbours(sync, nodes, sync->pods[i].facts.node)->count;
+    }
+    return ERR_OK;
+}
+
 static enum err delete_pods(struct sync *sync, uint32_t count)
 {
-    enum err err = ERR_OK;
+    enum err err = count_neighbours(sync);
 
     count = count < DELETE_MAX ? count : DELETE_MAX;
-    count_neighbours(sync);
     owned_pods_sort(sync->pods, sync->count, sync->now);
     for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
         struct doc pod;
@@ -283,19 +472,19 @@ static void make_status(struct sync *sync, uint32_t created)
     const struct doc *spec = doc_get(&sync->set, bytes_of_string("spec"));
     struct doc conditions = make_conditions(sync);
     int64_t min_ready = tree_int(spec, "minReadySeconds");
-    int64_t labeled = created, ready = 0, available = 0, next = INT64_MAX;
+    int64_t unlisted = created + sync->unready + sync->available, labeled = unlisted;
+    int64_t ready = sync->available, available = sync->available, next = INT64_MAX;
     struct doc status = doc_object();
 
     for (uint32_t i = 0; i < sync->count; i++) {
         const struct owned_pod *pod = &sync->pods[i];
         int64_t at = pod_facts_available_at(&pod->facts, min_ready);
-        labeled += label_selector_matches_packed(
-            &sync->template_labels, object_peek_value(pod->object, "metadata", "labels"));
+        labeled += has_template_labels(sync, pod);
         ready += pod->facts.is_ready;
         available += at <= sync->now;
         next = at > sync->now && at < next ? at : next;
     }
-    tree_set(&sync->tree, &status, "replicas", doc_int((int64_t)sync->count + created));
+    tree_set(&sync->tree, &status, "replicas", doc_int(sync->count + unlisted));
     tree_set(&sync->tree, &status, "fullyLabeledReplicas", doc_int(labeled));
     tree_set(&sync->tree, &status, "readyReplicas", doc_int(ready));
     tree_set(&sync->tree, &status, "availableReplicas", doc_int(available));
@@ -314,8 +503,7 @@ static void make_status(struct sync *sync, uint32_t created)
 
 static enum err manage(struct sync *sync)
 {
-    int64_t wanted = tree_int(doc_get(&sync->set, bytes_of_string("spec")), "replicas");
-    int64_t missing = wanted - (int64_t)sync->count;
+    int64_t missing = count_missing(sync);
     int64_t allowed =
         sync->just_created < THROTTLED_PER_S ? THROTTLED_PER_S - sync->just_created : 0;
     bool is_delayed = sync->is_throttled && missing > allowed;
@@ -401,4 +589,5 @@ const struct reactor replicaset_reactor = {.name = "replicaset-controller",
     .version = 4,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
-    .react = react};
+    .react = react,
+    .forget = key_cache_forget};

@@ -149,10 +149,17 @@ static void visit_volume(struct pass *pass)
     }
 }
 
-static void visit_daemon_set(struct pass *pass)
+static void visit_large_owner(struct pass *pass)
 {
-    visit(pass, VALUE_INDEX_DAEMON_SETS_BY_UID, pass->key.namespace,
+    visit(pass, VALUE_INDEX_LARGE_OWNERS_BY_UID, pass->key.namespace,
         bytes_of(object_uid(pass->object), OBJECT_UID_SIZE));
+}
+
+static void visit_replica_set(struct pass *pass)
+{
+    if (object_peek_int(pass->object, "spec", "replicas") >= VALUE_INDEX_REPLICAS_MIN) {
+        visit_large_owner(pass);
+    }
 }
 
 static void visit_revision(struct pass *pass)
@@ -181,6 +188,9 @@ static void visit_api_service(struct pass *pass)
 
     visit_named(pass, VALUE_INDEX_API_SERVICES_BY_SERVICE, text_in(member(service, "namespace")),
         text_in(member(service, "name")));
+    if (object_peek_has(pass->object, "spec", "service")) {
+        visit(pass, VALUE_INDEX_API_SERVICES_BY_SERVICE, VALUE_INDEX_NONE, VALUE_INDEX_NONE);
+    }
 }
 
 static void visit_service(struct pass *pass)
@@ -299,7 +309,8 @@ static visit_fn visitor_of(const struct object *object)
         {PREFIX("\0services"), visit_service}, {PREFIX("\0nodes"), visit_node},
         {PREFIX("apiregistration.k8s.io\0apiservices"), visit_api_service},
         {PREFIX("apps\0controllerrevisions"), visit_revision},
-        {PREFIX("apps\0daemonsets"), visit_daemon_set},
+        {PREFIX("apps\0daemonsets"), visit_large_owner},
+        {PREFIX("apps\0replicasets"), visit_replica_set},
         {PREFIX("autoscaling\0horizontalpodautoscalers"), visit_autoscaler},
         {PREFIX("discovery.k8s.io\0endpointslices"), visit_slice},
         {PREFIX("rbac.authorization.k8s.io\0clusterroles"), visit_role}};

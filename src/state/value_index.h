@@ -23,10 +23,10 @@ enum value_index {
     VALUE_INDEX_UNBOUND_VOLUMES,         /* None, none: the phase is not Bound. */
     VALUE_INDEX_VOLUMES_BY_HANDLE,       /* CSI driver, volume handle. */
     VALUE_INDEX_LOCAL_VOLUMES_BY_NODE,   /* None, the first value of the node affinity. */
-    VALUE_INDEX_DAEMON_SETS_BY_UID,      /* Namespace, binary UID. */
+    VALUE_INDEX_LARGE_OWNERS_BY_UID,     /* Namespace, binary UID; see VALUE_INDEX_REPLICAS_MIN. */
     VALUE_INDEX_REVISIONS_BY_OWNER,      /* Namespace, binary UID of any owner. */
     VALUE_INDEX_SLICES_BY_SERVICE,       /* Namespace, name. */
-    VALUE_INDEX_API_SERVICES_BY_SERVICE, /* Namespace, name. */
+    VALUE_INDEX_API_SERVICES_BY_SERVICE, /* Namespace, name; all of them by none, none. */
     VALUE_INDEX_BALANCED_SERVICES,       /* None, none: is or may have been a LoadBalancer. */
     VALUE_INDEX_TOPOLOGY_SERVICES,       /* None, none: has a topology annotation. */
     VALUE_INDEX_SECRETS_BY_ACCOUNT,      /* Namespace, name of a ServiceAccount. */
@@ -40,6 +40,9 @@ enum value_index {
      * rule; none, none for a selector without them. */
     VALUE_INDEX_ROLES_BY_SELECTOR
 };
+
+/* The large owners are the DaemonSets, and the ReplicaSets with at least this many replicas. */
+#define VALUE_INDEX_REPLICAS_MIN 32
 
 #define VALUE_INDEX_NONE bytes_of(NULL, 0)
 

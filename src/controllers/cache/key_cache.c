@@ -107,6 +107,13 @@ void key_cache_drop(struct reactor_touch *touch, struct bytes key)
     }
 }
 
+bool key_cache_is_used(struct reactor_touch *touch)
+{
+    const struct caches *caches = reactor_touch_memory(touch);
+
+    return caches != NULL && caches->by_key.count > 0;
+}
+
 static struct caches *open_caches(const struct reactor_input *input)
 {
     uint8_t seed[SIPHASH_KEY_SIZE] = {0};

@@ -46,6 +46,9 @@ void key_cache_mark(struct reactor_touch *touch, struct bytes key, struct key_ca
 /* Enqueue `key`, and free its cache. */
 void key_cache_drop(struct reactor_touch *touch, struct bytes key);
 
+/* Whether the controller has a cache for any key. */
+bool key_cache_is_used(struct reactor_touch *touch);
+
 /* The memory of the controller whose change handler runs, or NULL. Defined in crew_touch.c. */
 void *reactor_touch_memory(struct reactor_touch *touch);
 

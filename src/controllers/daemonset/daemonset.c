@@ -487,12 +487,11 @@ static bool has_pods(void *data, const struct template_revision *revision)
 static enum err reconcile(struct round *round, const struct object *object)
 {
     const struct doc *limit = GET(round->spec, DaemonSetSpec.revisionHistoryLimit);
-    /* The change handler drops the cache if there is a pod to release. */
     const struct owned_pods_query query = {.input = round->input,
         .kind = round->kind,
         .object = object,
         .owner = &round->doc,
-        .adopts_only = round->nodes.cache->is_built};
+        .is_cached = round->nodes.cache->is_built};
     struct owned_pods owned;
     enum err err = template_history_claim(&owned, query, &round->tree, round->reaction);
 

@@ -9,12 +9,10 @@
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/lookup/selected_pods.h"
 #include "controllers/scheduler/taint.h"
 #include "controllers/workload/template_history.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
-#include "state/value_index.h"
 #include "state/view_owner.h"
 
 /* The tables of the cache. An entry is a node's name, a pod's name and the pod's template hash. A
@@ -79,25 +77,6 @@ static enum err find_node(const struct object *pod, struct arena *arena, struct 
 
 /* -- Change handlers --------------------------------------------------------------------------- */
 
-/* A pod belongs to the DaemonSet with the UID in its controller reference, whatever else that
- * says. Returns NULL if there is none. */
-static const struct object *find_set(const struct view *view, const struct object *pod)
-{
-    const struct object *set;
-    struct object_owner owner;
-    struct index_walk walk;
-
-    if (pod == NULL || !object_peek_controller(pod, &owner)) {
-        return NULL;
-    }
-    value_index_walk(&walk, view, VALUE_INDEX_DAEMON_SETS_BY_UID, lookup_key(pod).namespace,
-        bytes_of(owner.uid, OBJECT_UID_SIZE));
-    do {
-        set = index_walk_next(&walk);
-    } while (set != NULL && !object_is_owner(set, pod, owner.uid));
-    return set;
-}
-
 static void mark_pod(
     const struct object *set, const struct object *pod, struct reactor_touch *touch)
 {
@@ -114,22 +93,7 @@ static void mark_pod(
 void daemonset_nodes_mark_pod(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
-    bool has_same_owner = lookup_is_unchanged(change, "metadata", "ownerReferences");
-    const struct object *set = find_set(view, change->before);
-
-    if (set != NULL) {
-        mark_pod(set, change->before, touch);
-    }
-    set = has_same_owner ? set : find_set(view, change->after);
-    if (set == NULL) {
-        return;
-    }
-    if ((has_same_owner && lookup_is_unchanged(change, "metadata", "labels")) ||
-        selected_pods_may_have(set, change->after)) {
-        mark_pod(set, change->after, touch);
-    } else {
-        key_cache_drop(touch, object_key_encoded(set)); /* A full search releases the pod. */
-    }
+    owned_pods_mark(change, builtin_kind(KIND_DAEMON_SET), view, touch, mark_pod);
 }
 
 void daemonset_nodes_mark_node(

@@ -60,6 +60,8 @@ static const struct shape {
         "ClusterRole", "}, @", "aggregationRule: {}", "rules: []"},
     {VALUE_INDEX_STATUS_ROLES, "", "", "clusterroles", "rbac.authorization.k8s.io/v1",
         "ClusterRole", "}, rules: [{resources: [@]}]", "services/status", "services"},
+    {VALUE_INDEX_LARGE_OWNERS_BY_UID, "default", "aaaaaaaaaaaaaaaa", "replicasets", "apps/v1",
+        "ReplicaSet", ", uid: " UID "}, spec: {replicas: @}", "32", "31"},
     {VALUE_INDEX_ROLES_BY_LABEL, "k", "v", "clusterroles", "rbac.authorization.k8s.io/v1",
         "ClusterRole", ", labels: {a: b, k: @}}", "v", "w"},
     {VALUE_INDEX_ROLES_BY_SELECTOR, "k", "v", "clusterroles", "rbac.authorization.k8s.io/v1",
