@@ -31,6 +31,7 @@ enum {
     OUTAGE_MS = 10000, /* After this time without a leader, all timers restart. */
     FOLLOW_MS = 100,   /* A follower collects changes for this long. */
     COUNT_MS = 1000,
+    COUNT_MAX_MS = 15000,
     USER_MAX = 128,
     ROOT_MAX = 1 << 20,
     PROPOSALS_PER_TURN = 64 /* Of the loop. */
@@ -293,13 +294,16 @@ static const struct crew_ops crew_ops = {.propose = propose,
  * and then, and once more when all is quiet. */
 static void count_pending_pods(struct thinking *thinking)
 {
+    /* A long queue is counted less often, so that each second costs the same. */
+    const uint64_t scaled_ms = COUNT_MS + 4 * (uint64_t)thinking->unschedulable;
+    const uint64_t interval_ms = scaled_ms < COUNT_MAX_MS ? scaled_ms : COUNT_MAX_MS;
     struct index_walk walk;
     struct object *pod;
 
-    if (thinking->now_ms < thinking->counted_ms + COUNT_MS &&
+    if (thinking->now_ms < thinking->counted_ms + interval_ms &&
         thinking->now_ms >= thinking->counted_ms) {
-        if (thinking->next_ms > thinking->counted_ms + COUNT_MS) {
-            thinking->next_ms = thinking->counted_ms + COUNT_MS;
+        if (thinking->next_ms > thinking->counted_ms + interval_ms) {
+            thinking->next_ms = thinking->counted_ms + interval_ms;
         }
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/siphash.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -119,7 +120,7 @@ static void refresh_usage(struct node_cache *cache, struct placement_node *node,
     for (uint32_t i = 0; i < cache->resources.count; i++) {
         is_opening = is_opening || node->used.of[i] < before.of[i];
     }
-    cache->changes++;
+    node->used_at = ++cache->changes;
     cache->openings += is_opening;
 }
 
@@ -168,6 +169,7 @@ static enum err read_taints(struct placement_node *node, const struct doc *list)
 static enum err read_node(
     struct node_cache *cache, struct placement_node *node, struct object *object)
 {
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
     struct object_key key;
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
@@ -186,6 +188,7 @@ static enum err read_node(
     object_unref(node->object);
     node->object = object_ref(object);
     node->name = key.name;
+    node->hash = siphash(seed, key.name);
     node->labels = GET(&node->doc, Node.metadata.labels);
     node->images = GET(&node->doc, Node.status.images);
     node->is_ready = condition_is_true(&node->doc, "Ready");
@@ -388,6 +391,7 @@ static enum err refresh_list(
     }
     drop_tables(cache);
     cache->changes++;
+    cache->node_changes++;
     cache->openings++;
     err = make_room(cache, count);
     if (err != ERR_OK) {
@@ -416,17 +420,28 @@ static enum err refresh_list(
     return ERR_OK;
 }
 
+static bool differs(
+    const struct object *before, const struct object *after, const char *first, const char *second)
+{
+    return before == NULL || !bytes_are_equal(object_peek_value(before, first, second),
+                                 object_peek_value(after, first, second));
+}
+
 /* Decode a changed node, and update or invalidate the tables derived from all nodes. */
 static enum err refresh_node(struct node_cache *cache, uint32_t position, struct object *object)
 {
     struct placement_node *node = &cache->nodes[position];
-    bool is_moved = node->object == NULL ||
-                    !bytes_are_equal(object_peek_value(node->object, "metadata", "labels"),
-                        object_peek_value(object, "metadata", "labels"));
+    const bool is_moved = differs(node->object, object, "metadata", "labels");
+    const bool is_changed = is_moved || differs(node->object, object, "spec", NULL) ||
+                            differs(node->object, object, "status", "allocatable");
+    const bool was_ready = node->is_ready;
     enum err err = read_node(cache, node, object);
 
-    cache->changes++;
-    cache->openings++;
+    if (is_changed || node->is_ready != was_ready) {
+        node->changed_at = node->used_at = ++cache->changes;
+        cache->node_changes++;
+        cache->openings++;
+    }
     if (is_moved) {
         drop_tables(cache);
     }
@@ -488,28 +503,12 @@ static uint64_t seek(
            object_map_rank(map, object_key_bytes_of(&range.begin));
 }
 
-/* Detect namespace changes by their highest revision. Deletions do not matter, because a deleted
- * namespace was already empty. */
-static void refresh_namespaces(struct node_cache *cache, const struct view *view)
-{
-    struct object_map_cursor cursor;
-    uint64_t newest = 0;
-
-    for (uint64_t left = seek(view, "namespaces", &cursor); left > 0; left--) {
-        uint64_t revision = object_revision(object_map_next(&cursor));
-        newest = revision > newest ? revision : newest;
-    }
-    cache->changes += newest > cache->namespaces;
-    cache->namespaces = newest;
-}
-
 static enum err refresh(struct node_cache *cache, const struct view *view)
 {
     struct object_map_cursor cursor;
     uint64_t count = seek(view, "nodes", &cursor);
     enum err err = refresh_list(cache, cursor, count);
 
-    refresh_namespaces(cache, view);
     for (uint32_t i = 0; i < cache->count && err == ERR_OK; i++) {
         struct object *object = object_map_next(&cursor);
 
@@ -577,6 +576,7 @@ struct node_cache *node_cache_create(void)
     arena_init(&cache->tables, TABLES_MAX);
     arena_init(&cache->image_names, TABLES_MAX);
     begin_resources(cache);
+    cache->constrained_kins.is_constrained = true;
     return cache;
 }
 
@@ -589,6 +589,8 @@ void node_cache_destroy(struct node_cache **pointer)
         return;
     }
     forget_all(cache);
+    kin_table_deinit(&cache->constrained_kins);
+    kin_table_deinit(&cache->all_kins);
     arena_deinit(&cache->texts);
     arena_deinit(&cache->tables);
     arena_deinit(&cache->image_names);

@@ -12,6 +12,7 @@
 #ifndef CONTROLLERS_SCHEDULER_NODE_CACHE_H
 #define CONTROLLERS_SCHEDULER_NODE_CACHE_H
 
+#include "controllers/scheduler/kin_table.h"
 #include "controllers/scheduler/placement.h"
 
 #define NODE_CACHE_TOPOLOGIES_MAX 64
@@ -25,8 +26,9 @@ struct node_cache {
     struct placement_resources resources;
     /* Per resource, the number of nodes that offer it or whose pods request it. */
     uint32_t sharers[PLACEMENT_RESOURCES_MAX];
-    uint64_t changes;    /* Counts changes of nodes, their usage, and namespaces. */
-    uint64_t namespaces; /* The newest revision of any namespace. */
+    uint64_t changes;                            /* Counts changes of nodes and their usage. */
+    uint64_t node_changes;                       /* Counts those of nodes. */
+    struct kin_table constrained_kins, all_kins; /* Refreshed by the placement. */
     /* Counts the changes that may make a node feasible for a pod, ignoring pods on other nodes. */
     uint64_t openings;
     struct placement_topology topologies[NODE_CACHE_TOPOLOGIES_MAX];

@@ -19,7 +19,8 @@ enum err node_search_init(struct node_search *search, struct placement *placemen
     *search = (struct node_search){.placement = placement, .seed = chance};
     arena_init(&search->arena, SEARCH_MAX);
     search->suitable = arena_alloc_array(placement->arena, count, sizeof *search->suitable);
-    return search->suitable == NULL
+    search->refusers = arena_alloc(placement->arena, count);
+    return search->suitable == NULL || search->refusers == NULL
                ? arena_refusal(placement->arena, count * sizeof *search->suitable)
                : rule_scores_make(placement, &search->scores);
 }
@@ -41,6 +42,18 @@ static uint32_t nodes_to_find(uint32_t count)
     return enough < ENOUGH_MIN ? ENOUGH_MIN : enough;
 }
 
+static void note_refusal(struct node_search *search, uint32_t node, const struct rule_reasons *why)
+{
+    for (uint32_t i = 0; i < why->count; i++) {
+        node_reasons_add(&search->reasons, why->items[i], 1);
+    }
+    search->refusing |= UINT32_C(1) << why->rule;
+    if (!why->is_final) {
+        search->refusers[node] = (uint8_t)why->rule;
+        search->suitable[search->placement->nodes_count - ++search->hopeful_count] = node;
+    }
+}
+
 /* Filter and score nodes until enough feasible ones are found. */
 static void evaluate_nodes(struct node_search *search)
 {
@@ -50,7 +63,7 @@ static void evaluate_nodes(struct node_search *search)
     uint32_t evaluated = 0;
 
     search->reasons.count = search->suitable_count = search->hopeful_count = 0;
-    search->followers = 0;
+    search->followers = search->refusing = 0;
     for (; evaluated < count && search->suitable_count < enough; evaluated++) {
         uint32_t node = begin + evaluated < count ? begin + evaluated : begin + evaluated - count;
         struct rule_reasons reasons;
@@ -59,12 +72,8 @@ static void evaluate_nodes(struct node_search *search)
         if (reasons.count == 0) {
             rule_score_all(&search->rules, node, &search->scores);
             search->suitable[search->suitable_count++] = node;
-        }
-        for (uint32_t i = 0; i < reasons.count; i++) {
-            node_reasons_add(&search->reasons, reasons.items[i], 1);
-        }
-        if (reasons.count > 0 && !reasons.is_final) {
-            search->suitable[count - ++search->hopeful_count] = node;
+        } else {
+            note_refusal(search, node, &reasons);
         }
     }
     search->is_partial = evaluated < count;
@@ -170,15 +179,30 @@ enum err node_search_find(
 enum err node_search_try(struct node_search *search, const struct placement_pod *pod, uint32_t node,
     bool *out_is_suitable)
 {
-    struct rule_reasons reasons;
+    return node_search_try_some(search, pod, &node, 1, out_is_suitable);
+}
+
+enum err node_search_try_some(struct node_search *search, const struct placement_pod *pod,
+    const uint32_t *nodes, uint32_t count, bool *out_is_suitable)
+{
     enum err err = begin(search, pod);
 
-    if (err == ERR_OK) {
-        rule_judge_all(&search->rules, node, &reasons);
-        *out_is_suitable = reasons.count == 0;
-    }
     node_search_forget(search);
-    return err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    search->reasons.count = search->suitable_count = search->hopeful_count = search->refusing = 0;
+    *out_is_suitable = false;
+    for (uint32_t i = 0; i < count && !*out_is_suitable; i++) {
+        struct rule_reasons reasons;
+
+        rule_judge_all(&search->rules, nodes[i], &reasons);
+        *out_is_suitable = reasons.count == 0;
+        if (reasons.count > 0) {
+            note_refusal(search, nodes[i], &reasons);
+        }
+    }
+    return ERR_OK;
 }
 
 uint32_t node_search_candidate(const struct node_search *search, uint32_t place)
@@ -198,9 +222,4 @@ void node_search_placed(struct node_search *search, uint32_t node)
     CHECK(search->placement->pods_count > 0);
     search->last = &search->placement->pods[search->placement->pods_count - 1];
     search->last_node = node;
-}
-
-bool node_search_is_narrow(const struct node_search *search)
-{
-    return rule_is_narrow(&search->rules);
 }

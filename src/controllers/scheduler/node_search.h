@@ -37,6 +37,8 @@ struct node_search {
     uint32_t *suitable;
     uint32_t suitable_count;
     uint32_t hopeful_count;
+    uint8_t *refusers; /* For each preemption candidate, by node index: the rule that refused it. */
+    uint32_t refusing; /* The rules that refused a node, a bit for each. */
     struct rule_scores scores;
     struct node_reasons reasons;
 };
@@ -56,6 +58,11 @@ MUST_USE enum err node_search_find(
 MUST_USE enum err node_search_try(struct node_search *search, const struct placement_pod *pod,
     uint32_t node, bool *out_is_suitable);
 
+/* Check whether one of `nodes` is feasible. If not, the search is unsuccessful, as if there were no
+ * other nodes. `pod` must live as long as its results are read. Fails like node_search_find(). */
+MUST_USE enum err node_search_try_some(struct node_search *search, const struct placement_pod *pod,
+    const uint32_t *nodes, uint32_t count, bool *out_is_suitable);
+
 /* After an unsuccessful search, return a node on which preemption might help. `place` must be less
  * than hopeful_count. */
 uint32_t node_search_candidate(const struct node_search *search, uint32_t place);
@@ -65,8 +72,5 @@ void node_search_forget(struct node_search *search);
 
 /* Record that the pod of the last search was assigned to `node` and appended to the placement. */
 void node_search_placed(struct node_search *search, uint32_t node);
-
-/* Whether the results are independent of the pods on other nodes. */
-bool node_search_is_narrow(const struct node_search *search);
 
 #endif

@@ -239,109 +239,67 @@ static enum err read_whole_kin(struct bytes packed, struct arena *arena, struct 
     return err == ERR_INVALID ? ERR_OK : err; /* A selector that cannot be read selects nothing. */
 }
 
-/* Bytes read so far in a walk over kins, which come by namespace. */
-struct kin_budget {
-    struct bytes namespace;
-    size_t share_max; /* Of one namespace. */
-    size_t share, total;
-};
-
-static bool take_budget(struct kin_budget *budget, const struct occupancy_kin *kin)
+enum err placement_read_kin(
+    struct bytes packed, bool is_cut, struct arena *arena, struct placement_kin *kin)
 {
-    size_t size = kin->packed.size;
-
-    if (!bytes_are_equal(budget->namespace, kin->namespace)) {
-        budget->namespace = kin->namespace;
-        budget->share = 0;
-    }
-    if (budget->share + size >
-        (budget->total < PLACEMENT_SIZE_MAX ? budget->share_max : PLACEMENT_POD_SIZE_MAX)) {
-        return false;
-    }
-    budget->share += size;
-    budget->total += size;
-    return true;
+    return is_cut ? read_cut_kin(packed, arena, kin) : read_whole_kin(packed, arena, kin);
 }
 
-static enum err read_kins(struct placement *placement, struct bytes namespace, bool is_picky,
-    struct placement_kins *out_kins)
+static struct placement_walk walk_found(struct placement *placement, const struct kin_table *table)
 {
-    struct occupancy_walk walk;
-    struct occupancy_kin found;
-    struct kin_budget budget = {
-        .share_max = namespace.size > 0 ? PLACEMENT_SIZE_MAX : PLACEMENT_SHARE_MAX};
-    uint32_t count = 0;
-    enum err err = ERR_OK;
+    return (struct placement_walk){.placement = placement,
+        .kins = table->found,
+        .kins_count = table->found_count,
+        .pods_count = placement->pods_count};
+}
 
-    occupancy_walk_kins(&walk, view_index(placement->view), namespace, is_picky);
-    while (occupancy_next_kin(&walk, &found)) {
-        count++;
-    }
-    *out_kins = (struct placement_kins){.namespace = namespace};
-    out_kins->items = arena_alloc_array(placement->arena, count, sizeof *out_kins->items);
-    if (out_kins->items == NULL) {
-        return arena_refusal(placement->arena, count * sizeof *out_kins->items);
-    }
-    occupancy_walk_kins(&walk, view_index(placement->view), namespace, is_picky);
-    while (err == ERR_OK && occupancy_next_kin(&walk, &found)) {
-        struct placement_kin *kin = &out_kins->items[out_kins->count++];
-        bool is_oversized = placement_is_oversized(found.packed);
+enum err placement_walk_kins(struct placement *placement, struct bytes namespace,
+    const struct label_selector *selector, struct placement_walk *out_walk)
+{
+    struct kin_table *table = &placement->cache->all_kins;
+    enum err err = placement->has_all_kins
+                       ? ERR_OK
+                       : kin_table_refresh(table, view_index(placement->view), placement->arena);
 
-        *kin = (struct placement_kin){.namespace = found.namespace, .id = found.id};
-        if (!is_oversized && take_budget(&budget, &found)) {
-            err = read_whole_kin(found.packed, placement->arena, kin);
-        } else {
-            out_kins->is_incomplete = out_kins->is_incomplete || !is_oversized;
-            err = read_cut_kin(found.packed, placement->arena, kin);
-        }
+    if (err != ERR_OK) {
+        return err;
     }
+    placement->has_all_kins = true;
+    err = kin_table_find_selected(table, namespace, selector);
+    *out_walk = walk_found(placement, table);
     return err;
 }
 
-/* A pod whose rules depend on the pods of its own namespace is not placed by a part of them. */
-static enum err check_complete(const struct placement_kins *kins)
+enum err placement_walk_picky(
+    struct placement *placement, const struct placement_kin *kin, struct placement_walk *out_walk)
 {
-    return kins->is_incomplete && kins->namespace.size > 0 ? ERR_TOO_BIG : ERR_OK;
+    struct kin_table *table = &placement->cache->constrained_kins;
+    enum err err = kin_table_find_constrained(table, KIN_TABLE_TERMS, kin);
+
+    *out_walk = walk_found(placement, table);
+    out_walk->pods_count = placement->caring_count > 0 ? placement->pods_count : 0;
+    return err;
 }
 
-enum err placement_walk_kins(
-    struct placement *placement, struct bytes namespace, struct placement_walk *out_walk)
+enum err placement_walk_ports(
+    struct placement *placement, const struct placement_kin *kin, struct placement_walk *out_walk)
 {
-    struct placement_kins *kins;
-    enum err err;
+    struct kin_table *table = &placement->cache->constrained_kins;
+    enum err err = kin_table_find_constrained(table, KIN_TABLE_PORTS, kin);
 
-    *out_walk = (struct placement_walk){.placement = placement};
-    for (uint32_t i = 0; i < placement->kins_count; i++) {
-        if (bytes_are_equal(placement->kins[i].namespace, namespace)) {
-            out_walk->kins = &placement->kins[i];
-            return check_complete(out_walk->kins);
-        }
-    }
-    kins = placement->kins_count < PLACEMENT_KINS_MAX ? &placement->kins[placement->kins_count]
-                                                      : arena_alloc(placement->arena, sizeof *kins);
-    err = kins == NULL ? arena_refusal(placement->arena, sizeof *kins)
-                       : read_kins(placement, namespace, false, kins);
-    if (err == ERR_OK) {
-        placement->kins_count += placement->kins_count < PLACEMENT_KINS_MAX;
-        out_walk->kins = kins;
-    }
-    return err == ERR_OK ? check_complete(kins) : err;
-}
-
-void placement_walk_picky(struct placement *placement, struct placement_walk *out_walk)
-{
-    *out_walk = (struct placement_walk){.placement = placement, .kins = &placement->picky};
+    *out_walk = walk_found(placement, table);
+    return err;
 }
 
 struct placement_kin *placement_next_kin(struct placement_walk *walk)
 {
     uint32_t at = walk->next++;
 
-    if (at < walk->kins->count) {
-        return &walk->kins->items[at];
+    if (at < walk->kins_count) {
+        return walk->kins[at];
     }
-    at -= walk->kins->count;
-    return at < walk->placement->pods_count ? &walk->placement->pods[at].kin : NULL;
+    at -= walk->kins_count;
+    return at < walk->pods_count ? &walk->placement->pods[at].kin : NULL;
 }
 
 enum err placement_find_places(struct placement *placement, struct placement_kin *kin)
@@ -492,11 +450,7 @@ enum err placement_init(struct placement *placement, struct node_cache *cache,
     if (placement->pods == NULL) {
         return arena_refusal(arena, PLACEMENT_PODS_MAX * sizeof *placement->pods);
     }
-    err = read_kins(placement, bytes_of(NULL, 0), true, &placement->picky);
-    for (uint32_t i = 0; i < placement->picky.count; i++) {
-        placement->caring_count += is_caring(&placement->picky.items[i]);
-    }
-    return err;
+    return kin_table_refresh(&cache->constrained_kins, view_index(view), arena);
 }
 
 bool placement_label(const struct placement_node *node, struct bytes key, struct bytes *out_text)

@@ -20,7 +20,6 @@
 
 #define PLACEMENT_RESOURCES_MAX 24
 #define PLACEMENT_PODS_MAX 1024
-#define PLACEMENT_KINS_MAX 16   /* Namespaces whose kins are remembered. */
 #define PLACEMENT_OWNERS_MAX 64 /* Controllers whose pods' nodes are remembered. */
 #define PLACEMENT_NOWHERE UINT32_MAX
 
@@ -129,6 +128,9 @@ struct placement_node {
     bool is_ready;
     bool is_unschedulable;
     bool is_touched;       /* Pods of a pass were added to what is used. */
+    uint64_t hash;         /* Of its name. */
+    uint64_t changed_at;   /* The cache's `changes` when a field that filters read last changed, */
+    uint64_t used_at;      /* and when such a field or the node's pods did. */
     struct object *object; /* What was read: the node, */
     struct object *use;    /* and what is used of it (state/occupancy.h); NULL: it has no pods. */
     struct arena arena;    /* Of `doc`. */
@@ -148,14 +150,6 @@ struct placement_image {
     uint32_t count; /* Nodes that have it. */
 };
 
-/* The kins of a namespace, or of all. */
-struct placement_kins {
-    struct bytes namespace; /* Empty: all. */
-    struct placement_kin *items;
-    uint32_t count;
-    bool is_incomplete; /* Some are cut although they are not oversized. */
-};
-
 /* How many pods of one controller each node has. */
 struct placement_owner {
     uint8_t uid[OBJECT_UID_SIZE];
@@ -170,10 +164,8 @@ struct placement {
     uint32_t nodes_count;
     struct placement_pod *pods; /* That got a node in this pass. */
     uint32_t pods_count;
-    struct placement_kins picky; /* All that care who is near them. */
-    uint32_t caring_count;       /* Of them, and of `pods`, by affinity. */
-    struct placement_kins kins[PLACEMENT_KINS_MAX];
-    uint32_t kins_count;
+    uint32_t caring_count; /* Those of `pods` that have pod affinity. */
+    bool has_all_kins;     /* The cache's table of all kins was refreshed for this pass. */
     struct placement_owner owners[PLACEMENT_OWNERS_MAX];
     uint32_t owners_next;                 /* Which one is forgotten next. */
     struct placement_resources resources; /* The cache's, then those of pods that wait. */
@@ -197,6 +189,10 @@ MUST_USE enum err placement_read_pod(struct placement *placement, const struct o
 /* Whether the labels and pod affinity of a stored pod exceed PLACEMENT_POD_SIZE_MAX. */
 bool placement_is_oversized(struct bytes packed);
 
+/* Read a packed kin (state/occupancy.h) into `arena`; only its host ports if `is_cut`. */
+MUST_USE enum err placement_read_kin(
+    struct bytes packed, bool is_cut, struct arena *arena, struct placement_kin *kin);
+
 /* Whether two pods differ in nothing that a rule looks at. */
 bool placement_is_alike(const struct placement_pod *a, const struct placement_pod *b);
 
@@ -219,20 +215,25 @@ bool placement_label(const struct placement_node *node, struct bytes key, struct
 MUST_USE enum err placement_count_owned(
     struct placement *placement, const uint8_t *uid, uint32_t **out_counts);
 
-/* A walk over kins, then over the pods that got a node in this pass. */
+/* A walk over kins, then over the pods that got a node in this pass. It may also find kins that
+ * were not asked for, and ends when the next walk begins. Errors as placement_init(). */
 struct placement_walk {
     struct placement *placement;
-    const struct placement_kins *kins;
-    uint32_t next;
+    struct placement_kin *const *kins;
+    uint32_t kins_count, pods_count, next;
 };
 
-/* Walk those of a namespace (of all where it is empty), and maybe others; remembered for the pass.
- * Errors as placement_init(). */
-MUST_USE enum err placement_walk_kins(
-    struct placement *placement, struct bytes namespace, struct placement_walk *out_walk);
+/* Walk those of a namespace (of all if it is empty) that `selector` matches. */
+MUST_USE enum err placement_walk_kins(struct placement *placement, struct bytes namespace,
+    const struct label_selector *selector, struct placement_walk *out_walk);
 
-/* Walk those that care who is near them, and maybe others. */
-void placement_walk_picky(struct placement *placement, struct placement_walk *out_walk);
+/* Walk those with an affinity term that matches `kin`. */
+MUST_USE enum err placement_walk_picky(
+    struct placement *placement, const struct placement_kin *kin, struct placement_walk *out_walk);
+
+/* Walk those that have one of the host ports of `kin`. */
+MUST_USE enum err placement_walk_ports(
+    struct placement *placement, const struct placement_kin *kin, struct placement_walk *out_walk);
 
 /* NULL at the end. */
 struct placement_kin *placement_next_kin(struct placement_walk *walk);

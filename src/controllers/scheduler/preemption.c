@@ -143,8 +143,7 @@ static void mark_protected(struct preemption *preemption, struct lower_pod *pods
 
 /* -- The pods of a node ------------------------------------------------------------------------ */
 
-/* Return the lowest pod priority on the node. It is cached until the node's pods change. */
-static int64_t lowest_on(const struct placement *placement, struct placement_node *node)
+int64_t preemption_lowest_on(const struct placement *placement, struct placement_node *node)
 {
     struct index_walk walk;
     const struct object *pod;
@@ -328,7 +327,7 @@ static enum err try_node(struct preemption *preemption, const struct placement_p
     uint32_t count = 0;
     enum err err;
 
-    if (lowest_on(preemption->search->placement, node) >= pod->priority) {
+    if (preemption_lowest_on(preemption->search->placement, node) >= pod->priority) {
         node_reasons_add(
             reasons, bytes_of_string("No preemption victims found for incoming pod"), 1);
         return ERR_OK;
@@ -352,6 +351,7 @@ static enum err try_node(struct preemption *preemption, const struct placement_p
     }
     for (uint32_t i = 0; i < refusal.count; i++) {
         node_reasons_add(reasons, refusal.items[i], 1);
+        preemption->search->refusing |= UINT32_C(1) << refusal.rule;
     }
     for (uint32_t i = 0; i < count; i++) {
         if (pods[i].is_removed) {
@@ -482,7 +482,7 @@ enum err preemption_find(struct preemption *preemption, const struct placement_p
     enum err err;
 
     *out_outcome = (struct preemption_outcome){.node = PLACEMENT_NOWHERE};
-    if (TEXT_IS(pod->spec, PodSpec.preemptionPolicy, "Never")) {
+    if (!preemption_is_allowed(pod)) {
         out_outcome->message =
             bytes_of_string("preemption: not eligible due to preemptionPolicy=Never.");
         return ERR_OK;
@@ -506,4 +506,30 @@ enum err preemption_find(struct preemption *preemption, const struct placement_p
     out_outcome->message = text_format(placement->arena, "preemption: %.*s",
         TEXT_OF(node_reasons_text(&reasons, placement->nodes_count, placement->arena)));
     return ERR_OK;
+}
+
+enum err preemption_may_help(
+    struct preemption *preemption, const struct placement_pod *pod, bool *out_may_help)
+{
+    const struct node_search *search = preemption->search;
+    struct candidate best = {.node = PLACEMENT_NOWHERE};
+    struct node_reasons reasons = {.count = 0};
+    enum err err = ERR_OK;
+
+    if (pod->nominated.size > 0) {
+        *out_may_help = !is_waiting(preemption, pod);
+        return ERR_OK;
+    }
+    for (uint32_t i = 0; i < search->hopeful_count && preemption_is_allowed(pod) && err == ERR_OK &&
+                         best.node == PLACEMENT_NOWHERE;
+         i++) {
+        err = try_node(preemption, pod, node_search_candidate(search, i), &best, &reasons);
+    }
+    *out_may_help = best.node != PLACEMENT_NOWHERE;
+    return err;
+}
+
+bool preemption_is_allowed(const struct placement_pod *pod)
+{
+    return !TEXT_IS(pod->spec, PodSpec.preemptionPolicy, "Never");
 }

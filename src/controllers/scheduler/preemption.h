@@ -58,4 +58,15 @@ void preemption_deinit(struct preemption *preemption);
 MUST_USE enum err preemption_find(struct preemption *preemption, const struct placement_pod *pod,
     struct preemption_outcome *out_outcome);
 
+/* After an unsuccessful search, check whether preemption_find() might change something for `pod`.
+ * It chooses no victims. Errors as above. */
+MUST_USE enum err preemption_may_help(
+    struct preemption *preemption, const struct placement_pod *pod, bool *out_may_help);
+
+/* Whether `pod` may preempt others at all. */
+bool preemption_is_allowed(const struct placement_pod *pod);
+
+/* The lowest pod priority on the node. It is cached until the node's pods change. */
+int64_t preemption_lowest_on(const struct placement *placement, struct placement_node *node);
+
 #endif

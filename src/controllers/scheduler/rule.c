@@ -66,10 +66,31 @@ void rule_judge_all(
     for (uint32_t i = 0; i < RULE_COUNT && out_reasons->count == 0; i++) {
         if (rules[i]->judge != NULL && is_asked(search, i)) {
             rules[i]->judge(search, search->state[i], node, out_reasons);
+            out_reasons->rule = (enum rule_place)i;
             out_reasons->is_final =
                 out_reasons->is_final || (out_reasons->count > 0 && rules[i]->is_final);
         }
     }
+}
+
+void rule_add_events(
+    const struct rule_search *search, uint32_t refusing, struct retry_events *events)
+{
+    for (uint32_t i = 0; i < RULE_COUNT; i++) {
+        if ((refusing >> i & 1) != 0 && rules[i]->add_events != NULL) {
+            rules[i]->add_events(search, search->state[i], events);
+        }
+    }
+}
+
+bool rule_is_any_wide(uint32_t places)
+{
+    for (uint32_t i = 0; places >> i != 0; i++) {
+        if ((places >> i & 1) != 0 && rules[i]->is_wide) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool rule_is_narrow(const struct rule_search *search)

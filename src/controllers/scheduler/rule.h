@@ -13,6 +13,7 @@
 #define CONTROLLERS_SCHEDULER_RULE_H
 
 #include "controllers/scheduler/placement.h"
+#include "controllers/scheduler/retry_events.h"
 
 enum rule_place {
 #define RULE(name, weight) RULE_PLACE_##name,
@@ -36,7 +37,8 @@ struct rule_search {
 struct rule_reasons {
     struct bytes items[RULE_REASONS_MAX];
     uint32_t count;
-    bool is_final; /* Whoever leaves the node, it stays refused. */
+    enum rule_place rule; /* The rule that gave them. */
+    bool is_final;        /* Whoever leaves the node, it stays refused. */
 };
 
 /* How a rule's numbers become scores of 0 to RULE_SCORE_MAX. */
@@ -66,6 +68,10 @@ struct rule {
      * same, unless the rule is wide. */
     bool (*follow)(
         const struct rule_search *search, void *state, const struct placement_kin *kin, int change);
+    /* Add the events that may lift a refusal. NULL: only a change of the node can, or of its pods
+     * unless the refusal is final. */
+    void (*add_events)(
+        const struct rule_search *search, const void *state, struct retry_events *events);
     enum rule_scale scale;
     bool is_wide;  /* What it says of a node depends on what is on others. */
     bool is_final; /* Whom it refuses a node does not get it by any pod that leaves. */
@@ -90,6 +96,13 @@ bool rule_follow_all(struct rule_search *search, const struct placement_kin *kin
 /* The reasons of the first rule that refuses the node; none where it suits. */
 void rule_judge_all(
     const struct rule_search *search, uint32_t node, struct rule_reasons *out_reasons);
+
+/* Add the events of the rules in `refusing`, which has a bit for each rule's place. */
+void rule_add_events(
+    const struct rule_search *search, uint32_t refusing, struct retry_events *events);
+
+/* Whether one of these rules is wide. */
+bool rule_is_any_wide(uint32_t places);
 
 /* Whether all that is asked of a node depends on the pod and that node alone. */
 bool rule_is_narrow(const struct rule_search *search);

@@ -35,9 +35,19 @@ static void filter(const struct rule_search *search, const void *state, uint32_t
     }
 }
 
+static void add_events(
+    const struct rule_search *search, const void *state, struct retry_events *events)
+{
+    (void)state;
+    retry_events_add(events, RETRY_EVENT_DEVICE);
+    retry_events_add_scoped(
+        events, RETRY_EVENT_DEVICE_CLAIM, search->pod->kin.namespace, bytes_of(NULL, 0));
+}
+
 const struct rule rule_devices = {
     .name = "DynamicResources",
     .prepare = prepare,
     .judge = filter,
+    .add_events = add_events,
     .is_final = true,
 };

@@ -89,11 +89,12 @@ static bool is_any_wide(const struct placement_terms *terms)
     return false;
 }
 
-/* Walk the kins of the pod's namespace, or of all. */
-static enum err walk_kins(struct rule_search *search, bool is_wide, struct placement_walk *out_walk)
+/* Walk the kins that a term may match, in the pod's namespace or in all. */
+static enum err walk_kins(struct rule_search *search, const struct placement_term *term,
+    bool is_wide, struct placement_walk *out_walk)
 {
-    return placement_walk_kins(
-        search->placement, is_wide ? bytes_of(NULL, 0) : search->pod->kin.namespace, out_walk);
+    return placement_walk_kins(search->placement,
+        is_wide ? bytes_of(NULL, 0) : search->pod->kin.namespace, &term->selector, out_walk);
 }
 
 /* The pod wants to be with those of the kin. */
@@ -107,27 +108,39 @@ static void count_companions(struct affinity *affinity, const struct placement_k
     }
 }
 
+static enum err count_repelled(
+    struct rule_search *search, struct counted *repelled, uint32_t term, bool is_wide)
+{
+    struct placement_walk walk;
+    struct placement_kin *kin;
+    enum err err = walk_kins(search, &repelled->terms.items[term], is_wide, &walk);
+
+    while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
+        if (placement_term_matches(search->placement, &repelled->terms.items[term], kin)) {
+            err = placement_find_places(search->placement, kin);
+            count_kin(repelled, term, kin, 1);
+        }
+    }
+    return err;
+}
+
 static enum err count_pods(struct rule_search *search, struct affinity *affinity)
 {
     struct counted *attracted = &affinity->attracted, *repelled = &affinity->repelled;
+    const bool is_wide = is_any_wide(&attracted->terms) || is_any_wide(&repelled->terms);
     struct placement_walk walk;
     struct placement_kin *kin;
-    enum err err;
+    enum err err = ERR_OK;
 
-    if (attracted->terms.count == 0 && repelled->terms.count == 0) {
-        return ERR_OK;
+    for (uint32_t i = 0; i < repelled->terms.count && err == ERR_OK; i++) {
+        err = count_repelled(search, repelled, i, is_wide);
     }
-    err = walk_kins(search, is_any_wide(&attracted->terms) || is_any_wide(&repelled->terms), &walk);
+    if (err != ERR_OK || attracted->terms.count == 0) {
+        return err;
+    }
+    err = walk_kins(search, &attracted->terms.items[0], is_wide, &walk);
     while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
-        bool is_attracting = !kin->is_expected && matches_all(search, &attracted->terms, kin);
-
-        for (uint32_t i = 0; i < repelled->terms.count && err == ERR_OK; i++) {
-            if (placement_term_matches(search->placement, &repelled->terms.items[i], kin)) {
-                err = placement_find_places(search->placement, kin);
-                count_kin(repelled, i, kin, 1);
-            }
-        }
-        if (is_attracting && err == ERR_OK) {
+        if (!kin->is_expected && matches_all(search, &attracted->terms, kin)) {
             err = placement_find_places(search->placement, kin);
             count_companions(affinity, kin, 1);
         }
@@ -220,9 +233,8 @@ static enum err hear_others(struct rule_search *search, struct affinity *affinit
 {
     struct placement_walk walk;
     struct placement_kin *other;
-    enum err err = ERR_OK;
+    enum err err = placement_walk_picky(search->placement, &search->pod->kin, &walk);
 
-    placement_walk_picky(search->placement, &walk);
     while (err == ERR_OK && (other = placement_next_kin(&walk)) != NULL) {
         err = hear_terms(search, &affinity->refused, &other->repelled, other, 1);
         for (int i = 0; i < PLACEMENT_WISHES && err == ERR_OK && !other->is_expected; i++) {
@@ -243,7 +255,7 @@ static enum err prefer(
     enum err err = near_begin(search, term->key, &affinity->preferences, &near);
 
     if (err == ERR_OK) {
-        err = walk_kins(search, placement_term_is_wide(term), &walk);
+        err = walk_kins(search, term, placement_term_is_wide(term), &walk);
     }
     while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
         if (!kin->is_expected && placement_term_matches(placement, term, kin)) {
@@ -278,7 +290,8 @@ static enum err prepare(struct rule_search *search, void **out_state)
     enum err err;
 
     if (search->pod->kin.repelled.count == 0 && terms_at(search, "podAffinity") == NULL &&
-        terms_at(search, "podAntiAffinity") == NULL && search->placement->caring_count == 0) {
+        terms_at(search, "podAntiAffinity") == NULL && search->placement->caring_count == 0 &&
+        search->placement->cache->constrained_kins.count == 0) {
         return ERR_OK;
     }
     affinity = arena_alloc(search->arena, sizeof *affinity);
@@ -388,12 +401,49 @@ static int64_t score(const struct rule_search *search, const void *state, uint32
     return affinity->preferences == NULL ? 0 : affinity->preferences[node];
 }
 
+static void add_selected(const struct placement_terms *terms, struct retry_events *events)
+{
+    for (uint32_t i = 0; i < terms->count; i++) {
+        const struct placement_term *term = &terms->items[i];
+
+        retry_events_add_selected(events,
+            placement_term_is_wide(term) ? bytes_of(NULL, 0) : term->own_namespace,
+            &term->selector);
+    }
+}
+
+static void add_events(
+    const struct rule_search *search, const void *state, struct retry_events *events)
+{
+    const struct affinity *affinity = state;
+    const struct placement_kin *other;
+    struct placement_walk walk;
+
+    retry_events_add(events, RETRY_EVENT_NODE);
+    retry_events_add(events, RETRY_EVENT_NAMESPACE);
+    add_selected(&affinity->attracted.terms, events);
+    add_selected(&affinity->repelled.terms, events);
+    if (placement_walk_picky(search->placement, &search->pod->kin, &walk) != ERR_OK) {
+        events->is_any = true;
+        return;
+    }
+    while (!events->is_any && (other = placement_next_kin(&walk)) != NULL) {
+        for (uint32_t i = 0; i < other->repelled.count; i++) {
+            if (placement_term_matches(
+                    search->placement, &other->repelled.items[i], &search->pod->kin)) {
+                retry_events_add_labelled(events, other->namespace, other->labels);
+            }
+        }
+    }
+}
+
 const struct rule rule_pod_affinity = {
     .name = "InterPodAffinity",
     .prepare = prepare,
     .judge = judge,
     .score = score,
     .follow = follow,
+    .add_events = add_events,
     .scale = RULE_SCALE_SPAN,
     .is_wide = true,
 };

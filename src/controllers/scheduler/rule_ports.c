@@ -26,6 +26,7 @@ static enum err prepare(struct rule_search *search, void **out_state)
     struct placement_walk walk;
     struct placement_kin *other;
     uint32_t *taken;
+    enum err err;
 
     if (search->pod->kin.ports_count == 0) {
         return ERR_OK;
@@ -35,10 +36,8 @@ static enum err prepare(struct rule_search *search, void **out_state)
         return arena_refusal(search->arena, search->placement->nodes_count * sizeof *taken);
     }
     memset(taken, 0, search->placement->nodes_count * sizeof *taken);
-    placement_walk_picky(search->placement, &walk);
-    while ((other = placement_next_kin(&walk)) != NULL) {
-        enum err err;
-
+    err = placement_walk_ports(search->placement, &search->pod->kin, &walk);
+    while (err == ERR_OK && (other = placement_next_kin(&walk)) != NULL) {
         if (!conflicts(&search->pod->kin, other)) {
             continue;
         }
@@ -51,7 +50,7 @@ static enum err prepare(struct rule_search *search, void **out_state)
         }
     }
     *out_state = taken;
-    return ERR_OK;
+    return err;
 }
 
 static bool follow(

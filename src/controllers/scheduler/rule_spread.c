@@ -142,7 +142,8 @@ static enum err count_matching(
     struct placement *placement = search->placement;
     struct placement_walk walk;
     struct placement_kin *kin;
-    enum err err = placement_walk_kins(placement, search->pod->kin.namespace, &walk);
+    enum err err =
+        placement_walk_kins(placement, search->pod->kin.namespace, &constraint->selector, &walk);
 
     while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
         if (!speaks_of(search, constraint, kin)) {
@@ -296,12 +297,27 @@ static int64_t score(const struct rule_search *search, const void *state, uint32
     return sum;
 }
 
+static void add_events(
+    const struct rule_search *search, const void *state, struct retry_events *events)
+{
+    const struct spread *spread = state;
+
+    retry_events_add(events, RETRY_EVENT_NODE);
+    for (uint32_t i = 0; i < spread->count; i++) {
+        if (spread->items[i].is_hard) {
+            retry_events_add_selected(
+                events, search->pod->kin.namespace, &spread->items[i].selector);
+        }
+    }
+}
+
 const struct rule rule_spread = {
     .name = "PodTopologySpread",
     .prepare = prepare,
     .judge = judge,
     .score = score,
     .follow = follow,
+    .add_events = add_events,
     .scale = RULE_SCALE_LOWEST,
     .is_wide = true,
 };

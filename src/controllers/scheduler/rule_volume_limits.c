@@ -277,8 +277,20 @@ static void filter(const struct rule_search *search, const void *state, uint32_t
     }
 }
 
+static void add_events(
+    const struct rule_search *search, const void *state, struct retry_events *events)
+{
+    (void)search;
+    (void)state;
+    retry_events_add(events, RETRY_EVENT_CLAIM);
+    retry_events_add(events, RETRY_EVENT_VOLUME);
+    retry_events_add(events, RETRY_EVENT_STORAGE);
+    retry_events_add(events, RETRY_EVENT_ATTACHMENT);
+}
+
 const struct rule rule_volume_limits = {
     .name = "NodeVolumeLimits",
     .prepare = prepare,
     .judge = filter,
+    .add_events = add_events,
 };

@@ -35,9 +35,34 @@ static void filter(const struct rule_search *search, const void *state, uint32_t
     }
 }
 
+static void add_events(
+    const struct rule_search *search, const void *state, struct retry_events *events)
+{
+    const struct volume_needs *needs = state;
+    const struct bytes namespace = search->pod->kin.namespace, none = bytes_of(NULL, 0);
+
+    retry_events_add(events, RETRY_EVENT_STORAGE);
+    for (uint32_t i = 0; i < needs->count; i++) {
+        const struct volume_claim *claim = &needs->items[i].claim;
+
+        retry_events_add_scoped(events, RETRY_EVENT_CLAIM, namespace, claim->name);
+        if (volume_claim_is_single_pod(claim)) {
+            retry_events_add_scoped(events, RETRY_EVENT_CLAIM_USER, namespace, none);
+        }
+        if (claim->volume.size > 0) {
+            retry_events_add_scoped(events, RETRY_EVENT_VOLUME, none, claim->volume);
+        }
+        if (claim->phase == VOLUME_CLAIM_OPEN && claim->is_late) {
+            retry_events_add(events, RETRY_EVENT_VOLUME);
+            retry_events_add(events, RETRY_EVENT_CAPACITY);
+        }
+    }
+}
+
 const struct rule rule_volumes = {
     .name = "VolumeBinding",
     .prepare = prepare,
     .judge = filter,
+    .add_events = add_events,
     .is_final = true,
 };

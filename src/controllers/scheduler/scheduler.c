@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/scheduler.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
@@ -8,18 +9,12 @@
 #include "base/crash/activity.h"
 #include "base/pick.h"
 #include "base/text.h"
-#include "base/uuid.h"
 #include "controllers/device/device_allocator.h"
-#include "controllers/device/device_backoff.h"
-#include "controllers/lookup.h"
 #include "controllers/reaction.h"
-#include "controllers/scheduler/preemption.h"
-#include "controllers/scheduler/unschedulable_pods.h"
+#include "controllers/scheduler/node_cache.h"
+#include "controllers/scheduler/scheduler_impl.h"
 #include "controllers/volume/volume_needs.h"
 #include "schema/builtin.h"
-#include "schema/pod/pod_condition.h"
-#include "schema/removal.h"
-#include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
 
@@ -34,13 +29,12 @@ enum {
     CHANGE_MAX = 8 << 20,
     PLACEMENT_MAX = 1 << 30, /* Bytes of memory. A pass ends early after a quarter of it, */
     DECIDED_MAX = 64 << 20,  /* or when its decisions take this much. */
-    LARGE_SIZE = 128 << 10,  /* Larger pods come after all others. */
-    IGNORED_MAX = 16,        /* Events of one pass about ignored affinity. */
-    BACKOFF_POLL_MS = 100,   /* For a pod that device_backoff.h left out. */
+    ATTEMPT_WORK = 128,      /* The cost of reading a pod, in node evaluations. */
+    BACKOFF_POLL_MS = 100,   /* For a pod that device_backoff.h left out, or an outdated message. */
     RETRY_MS = 10000         /* For a pod that needed too much memory. */
 };
 
-static const char *const scheduler_name = "default-scheduler";
+static const char *const scheduler_name = SCHEDULER_NAME;
 const char scheduler_placed[] = "placed", scheduler_refused[] = "refused";
 
 static void touch_pass(struct reactor_touch *touch)
@@ -58,9 +52,7 @@ static void touch_pass(struct reactor_touch *touch)
 /* It is not there, or it waits for another scheduler. */
 static bool is_irrelevant(const struct object *pod)
 {
-    return pod == NULL ||
-           (!object_peek_has(pod, "spec", "nodeName") &&
-               !text_is(object_peek_text(pod, "spec", "schedulerName"), scheduler_name));
+    return pod == NULL || (!object_peek_has(pod, "spec", "nodeName") && !pod_queue_is_own(pod));
 }
 
 /* A pod waits, or one with a node makes room, attracts others or keeps them away. */
@@ -113,268 +105,17 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     }
 }
 
-/* -- A pass ------------------------------------------------------------------------------------ */
-
-/* Of earlier passes. */
-struct memory {
-    struct device_backoff backoff;
-    struct node_cache *cache;
-    struct unschedulable_pods unschedulable_pods;
-};
-
-/* Why a pod has no node. */
-struct refusal {
-    const struct object *pod;
-    struct bytes message;
-    struct bytes nominated; /* The node that it waits for; empty: none. */
-    bool is_preempting;     /* Since now. */
-};
-
-struct pass {
-    const struct reactor_input *input;
-    struct reaction *reaction;
-    struct memory *memory;
-    struct placement placement;
-    struct node_search search;
-    struct preemption preemption;
-    struct device_inventory devices;
-    const struct schema_kind *kind; /* Pod. */
-    struct arena reconcile; /* Of the pod that is looked at: most of those that fit nowhere leave
-                           nothing behind. */
-    /* The last pod that fits nowhere, and what it was told: another that is just the same is told
-     * the same. */
-    struct arena misfit_arena;
-    struct placement_pod unschedulable_pod;
-    struct bytes misfit_message;
-    bool has_misfit;
-    bool is_misfit_wide; /* As unschedulable_pods_add(). */
-    /* Told behind all that got a node: so the place of those does not depend on whom the memory
-     * kept from being looked at. */
-    struct refusal refusals[SCHEDULER_BATCH_MAX];
-    uint32_t refusals_count;
-    struct arena placement_arena;
-    size_t size;       /* Bytes of the pods that it updates. */
-    bool is_short;     /* Other pods wait for the next pass. */
-    bool has_left_out; /* A pod, for the back-off of its namespace. */
-    bool has_placed;   /* The last pod that was examined got a node. */
-    bool has_failure;  /* A pod needed too much memory. */
-};
-
-/* -- What is decided --------------------------------------------------------------------------- */
-
-/* The time of the input, RFC 3339. */
-static struct bytes now_of(const struct pass *pass, struct tree *tree)
-{
-    struct doc now = lookup_now(pass->input, tree);
-
-    return doc_bytes(&now);
-}
-
-/* Whether the pod says of itself already that it has no node, why, and which one it waits for. */
-static bool is_told(struct pass *pass, const struct refusal *refusal)
-{
-    static const struct pick condition[] = {
-        {"type", NULL}, {"status", NULL}, {"message", NULL}, {NULL, NULL}};
-    static const struct pick conditions[] = {
-        {"conditions", condition}, {"nominatedNodeName", NULL}, {NULL, NULL}};
-    static const struct pick status[] = {{"status", conditions}, {NULL, NULL}};
-    const struct doc *there;
-    struct doc doc;
-
-    if (pick_read(object_body(refusal->pod), status, &pass->reconcile, &doc) != ERR_OK) {
-        return false;
-    }
-    there = pod_condition_find(&doc, "PodScheduled");
-    return there != NULL && text_is(tree_text(there, "status"), "False") &&
-           bytes_are_equal(tree_text(there, "message"), refusal->message) &&
-           bytes_are_equal(
-               tree_text(tree_at(&doc, "status"), "nominatedNodeName"), refusal->nominated);
-}
-
-static enum err decide_binding(struct pass *pass, const struct object *pod, struct bytes node)
-{
-    struct reactor_event event = {.schema = pass->kind, .reason = "Scheduled"};
-    struct object_key key = lookup_key(pod);
-    struct doc spec = doc_object();
-    struct decision *decision;
-    struct tree tree;
-    enum err err = object_doc_reference(pod, pass->input->arena, &event.about);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    tree_init(&tree, pass->input->arena);
-    tree_set(&tree, &spec, "nodeName", doc_string(node));
-    tree_set(&tree, &event.about, "spec", spec);
-    err = tree.err == ERR_OK
-              ? reaction_decide(pass->reaction, DECISION_BIND, pass->kind, event.about)
-              : tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
-    decision = &pass->reaction->decisions[pass->reaction->decisions_count - 1];
-    decision->outcome = scheduler_placed;
-    /* A pod that others write to fails at most one batch: after that it is no longer new. */
-    decision->can_batch = object_revision(pod) == object_created_revision(pod);
-    event.after = pass->reaction->decisions_count;
-    reaction_note(pass->reaction, pass->input->arena, &event, false,
-        "Successfully assigned %.*s/%.*s to %.*s", TEXT_OF(key.namespace), TEXT_OF(key.name),
-        TEXT_OF(node));
-    return ERR_OK;
-}
-
-/* Write into a pod why it has no node. */
-static enum err decide_refusal(struct pass *pass, const struct refusal *told)
-{
-    struct reactor_event event = {.schema = pass->kind, .reason = "FailedScheduling"};
-    struct pod_condition condition = {.type = "PodScheduled",
-        .reason = "Unschedulable",
-        .message = told->message,
-        .has_generation = true};
-    struct tree tree;
-    struct doc doc, *status;
-    enum err err = object_doc_of(told->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    tree_init(&tree, pass->input->arena);
-    condition.now = now_of(pass, &tree);
-    pod_condition_set(&tree, &doc, &condition);
-    status = tree_object_in(&tree, &doc, "status");
-    if (tree.err != ERR_OK) {
-        return tree.err;
-    }
-    (void)doc_object_remove(status, bytes_of_string("nominatedNodeName"));
-    tree_set_some(&tree, status, "nominatedNodeName", told->nominated);
-    err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)
-                             : tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
-    pass->reaction->decisions[pass->reaction->decisions_count - 1].outcome = scheduler_refused;
-    event.about = doc;
-    event.after = pass->reaction->decisions_count;
-    reaction_note(pass->reaction, pass->input->arena, &event, true, "%.*s", TEXT_OF(told->message));
-    return ERR_OK;
-}
-
-/* Have a pod end as it would when somebody deletes it, and say why. */
-static enum err send_away(struct pass *pass, const struct preemption_victim *victim)
-{
-    const struct removal_options options = {
-        .grace_seconds = REMOVAL_GRACE_DEFAULT, .now = (int64_t)(pass->input->now_ms / 1000)};
-    struct pod_condition condition = {.type = "DisruptionTarget",
-        .reason = "PreemptionByScheduler",
-        .message = text_format(pass->input->arena,
-            "%s: preempting to accommodate a higher priority pod", scheduler_name),
-        .is_true = true};
-    struct reactor_event event = {.schema = pass->kind, .reason = "Preempted"};
-    char preemptor[UUID_TEXT_SIZE + 1];
-    struct tree tree;
-    struct doc doc;
-    enum err err =
-        object_doc_of(victim->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    tree_init(&tree, pass->input->arena);
-    condition.now = now_of(pass, &tree);
-    condition.has_generation = true;
-    pod_condition_set(&tree, &doc, &condition);
-    (void)removal_begin(&tree, pass->kind, &options, &doc);
-    err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)
-                             : tree.err;
-    if (err == ERR_OK) {
-        event.about = doc;
-        event.after = pass->reaction->decisions_count;
-        uuid_write(victim->preemptor, preemptor);
-        reaction_note(pass->reaction, pass->input->arena, &event, false,
-            "Preempted by pod %s on node %.*s", preemptor, TEXT_OF(victim->node));
-    }
-    return err;
-}
-
-static void refuse(struct pass *pass, struct refusal refusal)
-{
-    if (!is_told(pass, &refusal)) {
-        pass->refusals[pass->refusals_count++] = refusal;
-        pass->size += object_body(refusal.pod).size;
-    }
-}
-
-/* What the reaction has no room for is left to the next pass. */
-static bool has_room(struct pass *pass, size_t size)
-{
-    bool is_full =
-        pass->reaction->decisions_count == REACTOR_DECISIONS_MAX || size > REACTION_BATCH_SIZE_MAX;
-
-    pass->is_short = pass->is_short || is_full;
-    return !is_full;
-}
-
-static enum err tell_refused(struct pass *pass)
-{
-    const struct preemption *preemption = &pass->preemption;
-    size_t size = 0; /* Of the victims. */
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < pass->refusals_count && err == ERR_OK && has_room(pass, 0); i++) {
-        err = decide_refusal(pass, &pass->refusals[i]);
-    }
-    for (uint32_t i = 0; i < preemption->victims_count && err == ERR_OK && has_room(pass, size);
-         i++) {
-        size += object_body(preemption->victims[i].pod).size;
-        err = send_away(pass, &preemption->victims[i]);
-    }
-    return err;
-}
-
-/* A pod of the kin's namespace and first node that has pod affinity; NULL: there is none. */
-static const struct object *find_pod_of(struct placement *placement, struct placement_kin *kin)
-{
-    const struct object *pod, *found = NULL;
-    struct index_walk walk;
-
-    if (placement_find_places(placement, kin) != ERR_OK || kin->places_count == 0) {
-        return NULL;
-    }
-    view_find(&walk, placement->view, INDEX_BY_NODE, placement->nodes[kin->places->node].name);
-    while ((pod = index_walk_next(&walk)) != NULL) {
-        if (bytes_are_equal(lookup_key(pod).namespace, kin->namespace) &&
-            object_peek_has(pod, "spec", "affinity") &&
-            (found == NULL || object_body(pod).size > object_body(found).size)) {
-            found = pod;
-        }
-    }
-    return found;
-}
-
-/* Tell each namespace, at its largest such pod on one node, that affinity is beyond the limits. */
-static void tell_ignored(struct pass *pass)
-{
-    const struct placement_kins *kins = &pass->placement.picky;
-    struct bytes told = bytes_of(NULL, 0);
-
-    for (uint32_t i = 0, count = 0; i < kins->count && count < IGNORED_MAX; i++) {
-        const struct object *pod;
-
-        if (!kins->items[i].is_cut || bytes_are_equal(kins->items[i].namespace, told)) {
-            continue;
-        }
-        told = kins->items[i].namespace;
-        count++;
-        pod = find_pod_of(&pass->placement, &kins->items[i]);
-        if (pod != NULL) {
-            reaction_warn(pass->reaction, pass->input->arena, pod, "AffinityIgnored",
-                "pod affinity is ignored for pods of this namespace: labels and pod affinity may "
-                "take 64 KiB per pod and 4 MiB per namespace");
-        }
-    }
-}
-
 /* -- One pod after the other ------------------------------------------------------------------- */
+
+/* A pod that takes room in this pass may be what a later one waits for. */
+static void note_arrival(struct pass *pass, const struct object *pod)
+{
+    struct unschedulable_pods *unschedulable = &pass->memory->queue.unschedulable;
+
+    if (unschedulable->groups.count > 0) {
+        retry_events_note_pod(&unschedulable->log, pod);
+    }
+}
 
 /* Keep the room for a pod that waits until others have left `node`. */
 static enum err expect(struct pass *pass, const struct object *object, struct bytes node)
@@ -390,7 +131,7 @@ static enum err expect(struct pass *pass, const struct object *object, struct by
     err = placement_read_pod(placement, object, placement->arena, &pod);
     if (err == ERR_OK) {
         placement_expect(placement, &pod, place);
-        node_search_forget(&pass->search);
+        note_arrival(pass, object);
     }
     return err;
 }
@@ -406,26 +147,11 @@ static bool is_displaced(const struct pass *pass, struct bytes node)
     return false;
 }
 
-/* Tell a pod that it fits nowhere, and remember that for those like it. */
-static enum err turn_away(struct pass *pass, const struct object *object, struct refusal refusal)
-{
-    enum err err;
-
-    arena_reset(&pass->misfit_arena);
-    pass->misfit_message = refusal.message;
-    err =
-        placement_read_pod(&pass->placement, object, &pass->misfit_arena, &pass->unschedulable_pod);
-    pass->has_misfit = err == ERR_OK;
-    if (err == ERR_OK) {
-        refuse(pass, refusal);
-    }
-    return err;
-}
-
 /* No node suits the pod: it takes the place of others, or is told why it cannot. */
 static enum err take_place(
     struct pass *pass, struct object *object, const struct placement_pod *pod)
 {
+    struct unschedulable_pods *unschedulable = &pass->memory->queue.unschedulable;
     struct placement *placement = &pass->placement;
     struct refusal refusal = {
         .pod = object, .message = bytes_of_string("no nodes available to schedule pods")};
@@ -443,25 +169,22 @@ static enum err take_place(
     if (outcome.node != PLACEMENT_NOWHERE) {
         refusal.nominated = placement->nodes[outcome.node].name;
         refusal.is_preempting = true;
-        refuse(pass, refusal);
+        unschedulable_pods_leave(unschedulable, &pass->item->group);
+        scheduler_refuse(pass, refusal);
         return expect(pass, object, refusal.nominated);
     }
     if (outcome.message.size > 0) {
         refusal.message = text_format(
             pass->input->arena, "%.*s %.*s", TEXT_OF(refusal.message), TEXT_OF(outcome.message));
     }
-    /* Who takes ports may find them free with as many pods as before. */
-    pass->is_misfit_wide = !node_search_is_narrow(&pass->search) || pod->kin.ports_count > 0;
-    if (!pod->has_claims && !pod->has_devices) { /* Else it depends on more than nodes. */
-        unschedulable_pods_add(
-            &pass->memory->unschedulable_pods, object, pass->memory->cache, pass->is_misfit_wide);
+    if (outcome.is_waiting || object_peek_text(object, "status", "nominatedNodeName").size == 0) {
+        unschedulable_pods_add(unschedulable, pod, refusal.message, &pass->item->group);
+    } else {
+        unschedulable_pods_leave(unschedulable, &pass->item->group);
     }
-    if (outcome.is_waiting) {
-        refusal.nominated = object_peek_text(object, "status", "nominatedNodeName");
-        refuse(pass, refusal);
-        return expect(pass, object, refusal.nominated);
-    }
-    return turn_away(pass, object, refusal);
+    refusal.nominated = outcome.is_waiting ? pod->nominated : bytes_of(NULL, 0);
+    scheduler_refuse(pass, refusal);
+    return expect(pass, object, refusal.nominated);
 }
 
 /* `kept` is the pod if it was read into the arena of the placement, else NULL. */
@@ -495,9 +218,10 @@ static enum err settle(
     }
     placement_assign(placement, &pod, node);
     node_search_placed(&pass->search, node);
+    note_arrival(pass, object);
     pass->has_placed = true;
     pass->size += object_body(object).size;
-    return decide_binding(pass, object, placement->nodes[node].name);
+    return scheduler_bind(pass, object, placement->nodes[node].name);
 }
 
 /* The best node for the pod; the one that it waits for, where that suits it now. */
@@ -528,61 +252,106 @@ static bool is_backing_off(const struct pass *pass, const struct object *pod)
            device_backoff_is_listed(pass->input->measured, key.namespace);
 }
 
-static enum err schedule(struct pass *pass, struct object *object)
+/* Try a pod only on the nodes that have changed, and on the one that it waits for. Sets
+ * `out_is_final` if it stays as it is. */
+static enum err try_changed(struct pass *pass, const struct placement_pod *pod, bool *out_is_final)
 {
-    struct unschedulable_pods *unschedulable_pods = &pass->memory->unschedulable_pods;
-    const struct node_cache *cache = pass->memory->cache;
-    struct bytes nominated = object_peek_text(object, "status", "nominatedNodeName");
-    bool has_lost = is_displaced(pass, nominated);
-    /* After a pod that got a node the next is likely to get one too, so it is read to stay. */
-    bool is_kept = pass->has_placed && !has_lost && object_body(object).size <= LARGE_SIZE;
-    struct placement_pod pod;
-    uint32_t node = PLACEMENT_NOWHERE;
+    struct unschedulable_pods *unschedulable = &pass->memory->queue.unschedulable;
+    uint32_t nominated = node_cache_find(pass->placement.cache, pod->nominated);
+    uint32_t count = unschedulable->nodes_count;
+    bool may_change;
     enum err err;
 
-    if (unschedulable_pods_has(unschedulable_pods, object, cache) && !has_lost) {
-        return expect(pass, object, nominated);
+    for (uint32_t i = 0; i < count; i++) {
+        nominated = unschedulable->nodes[i] == nominated ? PLACEMENT_NOWHERE : nominated;
     }
+    if (nominated != PLACEMENT_NOWHERE) {
+        unschedulable->nodes[count++] = nominated;
+    }
+    err = node_search_try_some(&pass->search, pod, unschedulable->nodes, count, &may_change);
+    if (err == ERR_OK && !may_change) {
+        pass->search.work += count;
+        err = preemption_may_help(&pass->preemption, pod, &may_change);
+    }
+    *out_is_final = err == ERR_OK && !may_change &&
+                    unschedulable_pods_confirm(unschedulable, pass->item->group);
+    return err;
+}
+
+/* Sets `out_is_final` if what is known of other attempts shows that the pod stays as it is. */
+static enum err try_known(struct pass *pass, const struct placement_pod *pod,
+    enum unschedulable_retry retry, bool *out_is_final)
+{
+    struct bytes message;
+    enum err err;
+
+    if (retry == UNSCHEDULABLE_RETRY_NODES) {
+        err = try_changed(pass, pod, out_is_final);
+        return *out_is_final ? expect(pass, pod->object, pod->nominated) : err;
+    }
+    message = unschedulable_pods_join(&pass->memory->queue.unschedulable, pod, &pass->item->group);
+    *out_is_final = message.size > 0;
+    if (*out_is_final) {
+        scheduler_refuse(pass, (struct refusal){.pod = pod->object, .message = message});
+    }
+    return ERR_OK;
+}
+
+static enum err schedule(struct pass *pass, struct object *object, enum unschedulable_retry retry)
+{
+    struct bytes nominated = object_peek_text(object, "status", "nominatedNodeName");
+    const bool has_lost = is_displaced(pass, nominated);
+    /* After a pod that got a node the next is likely to get one too, so it is read to stay. */
+    const bool is_next = pass->has_placed;
+    const bool is_kept = is_next && !has_lost && !pass->item->is_large;
+    struct placement_pod pod;
+    uint32_t node = PLACEMENT_NOWHERE;
+    bool is_final = false;
+    enum err err;
+
+    pass->has_placed = false;
     if (is_backing_off(pass, object)) {
         pass->has_left_out = true;
+        unschedulable_pods_leave(&pass->memory->queue.unschedulable, &pass->item->group);
         return expect(pass, object, nominated);
     }
     arena_reset(&pass->reconcile);
-    pass->has_placed = false;
     err = placement_read_pod(
         &pass->placement, object, is_kept ? pass->placement.arena : &pass->reconcile, &pod);
     if (has_lost) {
         pod.nominated = bytes_of(NULL, 0); /* It looks for another one. */
     }
-    if (err == ERR_OK && nominated.size == 0 && pass->has_misfit &&
-        placement_is_alike(&pass->unschedulable_pod, &pod)) {
-        unschedulable_pods_add(unschedulable_pods, object, cache, pass->is_misfit_wide);
-        refuse(pass, (struct refusal){.pod = object, .message = pass->misfit_message});
-        return ERR_OK;
+    /* The next pod may reuse the last search, and must do so with or without a memory. */
+    if (err == ERR_OK && !has_lost && !is_next) {
+        err = try_known(pass, &pod, retry, &is_final);
+    }
+    if (is_final) {
+        return err;
     }
     if (err == ERR_OK) {
         err = find(pass, &pod, &node);
     }
+    if (err == ERR_OK && node == PLACEMENT_NOWHERE) {
+        return take_place(pass, object, &pod);
+    }
+    unschedulable_pods_leave(&pass->memory->queue.unschedulable, &pass->item->group);
     if (err == ERR_INVALID) {
         /* Its affinity says what no rule understands: it keeps nobody else waiting. */
-        refuse(
+        scheduler_refuse(
             pass, (struct refusal){.pod = object, .message = bytes_of_string("invalid affinity")});
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return node != PLACEMENT_NOWHERE ? settle(pass, object, is_kept ? &pod : NULL, node)
-                                     : take_place(pass, object, &pod);
+    return err != ERR_OK ? err : settle(pass, object, is_kept ? &pod : NULL, node);
 }
 
 /* A pod that is beyond a limit is told so, and keeps no other pod waiting. */
-static enum err schedule_or_skip(struct pass *pass, struct object *pod)
+static enum err schedule_or_skip(struct pass *pass, enum unschedulable_retry retry)
 {
     AUTO(activity_end) struct activity activity;
+    struct object *pod = pass->item->pod;
     struct reaction *reaction = pass->reaction;
     uint32_t decisions = reaction->decisions_count, events = reaction->events_count;
-    uint32_t refusals = pass->refusals_count;
+    uint32_t refusals = pass->refusals_count, updates = pass->updates_count;
     uint64_t work = pass->search.work;
     struct refusal refusal = {.pod = pod};
     enum err err;
@@ -595,110 +364,165 @@ static enum err schedule_or_skip(struct pass *pass, struct object *pod)
     if (placement_is_oversized(object_body(pod))) {
         arena_reset(&pass->reconcile);
         refusal.message = bytes_of_string("the pod's labels and pod affinity exceed 64 KiB");
-        refuse(pass, refusal);
+        scheduler_refuse(pass, refusal);
         return ERR_OK;
     }
-    err = schedule(pass, pod);
+    err = schedule(pass, pod, retry);
     if (err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_NO_MEMORY) {
         reaction->decisions_count = decisions;
         reaction->events_count = events;
         pass->refusals_count = refusals;
+        pass->updates_count = updates;
         pass->has_failure = true;
-        node_search_forget(&pass->search);
+        pass->has_placed = false;
+        unschedulable_pods_leave(&pass->memory->queue.unschedulable, &pass->item->group);
         arena_reset(&pass->reconcile);
         refusal.message = bytes_of_string("the pod, its claims or the pods that it refers to "
                                           "exceed the scheduler's 64 MiB of memory for one pod");
-        refuse(pass, refusal);
+        scheduler_refuse(pass, refusal);
         err = ERR_OK;
     }
-    /* Every pass looks at such a pod again. Were that counted, enough of them would end each pass
-     * before the pods that come after them. */
-    if (reaction->decisions_count == decisions && pass->refusals_count == refusals &&
-        !unschedulable_pods_has(&pass->memory->unschedulable_pods, pod, pass->memory->cache)) {
-        pass->search.work = work;
+    if (!pass->has_placed) {
+        node_search_forget(&pass->search);
     }
+    if (reaction->decisions_count > decisions ||
+        (pass->refusals_count > refusals && pass->refusals[refusals].is_preempting)) {
+        return err;
+    }
+    /* Every pass examines a pod without a group again. Were that counted, enough of them would end
+     * each pass before the pods that come after them. */
+    if (pass->item->group != NULL || pass->refusals_count > refusals) {
+        pass->failed_work += pass->search.work - work + ATTEMPT_WORK;
+    }
+    pass->search.work = work;
     return err;
 }
 
-/* The next pod that waits for this scheduler; NULL where none does. */
-static struct object *next_waiting(struct index_walk *walk)
+static bool is_any_waiting(const struct view *view)
 {
-    struct object *pod;
+    struct index_walk walk;
+    const struct object *pod;
 
+    view_find(&walk, view, INDEX_WAITING, bytes_of(NULL, 0));
     do {
-        pod = index_walk_next(walk);
-    } while (
-        pod != NULL && !text_is(object_peek_text(pod, "spec", "schedulerName"), scheduler_name));
-    return pod;
+        pod = index_walk_next(&walk);
+    } while (pod != NULL && !pod_queue_is_own(pod));
+    return pod != NULL;
 }
 
+/* A replay also tries the pods that the original pass has skipped, so those must not count. */
 static bool is_full(const struct pass *pass)
 {
-    uint32_t count = pass->reaction->decisions_count + pass->refusals_count;
+    uint32_t count = pass->reaction->decisions_count + pass->refusals_count - pass->updates_count;
 
     return count >= SCHEDULER_BATCH_MAX ||
            pass->preemption.victims_count >= PREEMPTION_VICTIMS_MAX ||
+           (pass->failed_work > SCHEDULER_WORK_MAX && !pass->is_replay) ||
            pass->search.work > SCHEDULER_WORK_MAX || pass->size > REACTION_BATCH_SIZE_MAX ||
            (count > 0 && (pass->placement_arena.size > PLACEMENT_MAX / 4 ||
                              pass->input->arena->size > DECIDED_MAX));
 }
 
+static enum err visit(struct pass *pass, struct queued_pod *item)
+{
+    struct unschedulable_pods *unschedulable = &pass->memory->queue.unschedulable;
+    enum unschedulable_retry retry = UNSCHEDULABLE_RETRY_ALL;
+
+    if (item->is_outdated && scheduler_is_in_window(pass, item)) {
+        item->is_outdated = false;
+        unschedulable_pods_leave(unschedulable, &item->group);
+    }
+    if (item->group != NULL) {
+        retry = unschedulable_pods_check(unschedulable, item->group);
+    }
+    if (retry == UNSCHEDULABLE_RETRY_NOT) {
+        /* As after a failed attempt, which a replay makes here. */
+        pass->has_placed = false;
+        node_search_forget(&pass->search);
+        return ERR_OK;
+    }
+    if (is_full(pass)) {
+        pass->is_short = true;
+        return ERR_OK;
+    }
+    pass->item = item;
+    pass->memory->queue.attempts++;
+    return schedule_or_skip(pass, retry);
+}
+
 /* The small pods or the large ones, by priority and age. `out_has_others`: there are others. */
 static enum err schedule_some(struct pass *pass, bool is_large, bool *out_has_others)
 {
-    struct index_walk walk;
-    struct object *pod;
+    struct pod_queue *queue = &pass->memory->queue;
     enum err err = ERR_OK;
 
-    view_find(&walk, pass->input->view, INDEX_WAITING, bytes_of(NULL, 0));
-    while (err == ERR_OK && !pass->is_short && (pod = next_waiting(&walk)) != NULL) {
-        if ((object_body(pod).size > LARGE_SIZE) != is_large) {
+    for (uint32_t i = 0; i < queue->count && err == ERR_OK && !pass->is_short; i++) {
+        struct queued_pod *item = &queue->items[i];
+
+        pod_queue_load(queue, item);
+        if (item->is_foreign) {
+            continue;
+        }
+        if (item->is_large != is_large) {
             *out_has_others = true;
-        } else if (is_full(pass)) {
-            pass->is_short = true;
         } else {
-            err = schedule_or_skip(pass, pod);
+            err = visit(pass, item);
         }
     }
     return err;
 }
 
+/* Decide when the next pass is due, and release the queue if it knows nothing of use. */
+static void plan_next_pass(struct pass *pass)
+{
+    struct pod_queue *queue = &pass->memory->queue;
+    const bool has_outdated = pod_queue_first_outdated(queue) < queue->count;
+    const uint64_t now_ms = pass->input->now_ms;
+
+    if (!has_outdated && queue->unschedulable.groups.count == 0) {
+        pod_queue_clear(queue);
+    }
+    if (pass->is_short) {
+        pass->reaction->again_ms = now_ms + 1;
+    } else if (pass->has_left_out || has_outdated) {
+        pass->reaction->again_ms = now_ms + BACKOFF_POLL_MS;
+    } else {
+        pass->reaction->again_ms = pass->has_failure ? now_ms + RETRY_MS : queue->refresh_ms;
+    }
+}
+
 /* A few large pods fill a pass, so they come last. */
 static enum err schedule_all(struct pass *pass)
 {
+    struct pod_queue *queue = &pass->memory->queue;
     bool has_large = false;
-    enum err err;
+    enum err err = pod_queue_begin(queue, &pass->search, pass->input->now_ms);
 
-    unschedulable_pods_begin(&pass->memory->unschedulable_pods);
-    err = schedule_some(pass, false, &has_large);
+    if (err == ERR_OK) {
+        err = schedule_some(pass, false, &has_large);
+    }
     if (err == ERR_OK && has_large) {
         err = schedule_some(pass, true, &has_large);
     }
-    if (err == ERR_OK && !pass->is_short) {
-        pass->is_short = unschedulable_pods_end(&pass->memory->unschedulable_pods);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = tell_refused(pass);
-        tell_ignored(pass);
+    if (unschedulable_pods_end(
+            &queue->unschedulable, !pass->is_short, pass->failed_work > SCHEDULER_WORK_MAX / 2)) {
+        pass->is_short = true;
     }
-    if (pass->is_short || pass->has_left_out || pass->has_failure) {
-        pass->reaction->again_ms = pass->input->now_ms + (pass->is_short          ? 1
-                                                             : pass->has_left_out ? BACKOFF_POLL_MS
-                                                                                  : RETRY_MS);
-    }
-    return err;
+    err = scheduler_tell_refused(pass);
+    plan_next_pass(pass);
+    return err != ERR_OK ? err : scheduler_tell_ignored(pass);
 }
 
 static enum err run(struct pass *pass)
 {
     struct placement *placement = &pass->placement;
-    struct index_walk walk;
     enum err err;
 
-    view_find(&walk, pass->input->view, INDEX_WAITING, bytes_of(NULL, 0));
-    if (next_waiting(&walk) == NULL) {
-        unschedulable_pods_begin(&pass->memory->unschedulable_pods);
-        (void)unschedulable_pods_end(&pass->memory->unschedulable_pods);
+    if (!is_any_waiting(pass->input->view)) {
+        pod_queue_clear(&pass->memory->queue);
         return ERR_OK;
     }
     err = placement_init(placement, pass->memory->cache, pass->input->view, &pass->placement_arena);
@@ -733,7 +557,7 @@ static struct memory *remember(const struct reactor_input *input)
             free(memory);
             return NULL;
         }
-        unschedulable_pods_init(&memory->unschedulable_pods, input->chance);
+        pod_queue_init(&memory->queue, input->chance);
         *input->memory = memory;
     }
     return memory;
@@ -744,21 +568,53 @@ static void forget(void *data)
     struct memory *memory = data;
 
     node_cache_destroy(&memory->cache);
-    unschedulable_pods_deinit(&memory->unschedulable_pods);
+    pod_queue_deinit(&memory->queue);
     free(memory);
 }
 
+/* If the pass may skip pods, the first line is "@" and the start of its window. The other lines are
+ * those of device_backoff.h. */
 static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
 {
     const struct memory *memory = *input->memory;
 
-    return memory == NULL ? ERR_OK
-                          : device_backoff_write(&memory->backoff, input->now_ms, out_measured);
+    if (memory == NULL) {
+        return ERR_OK;
+    }
+    if (memory->queue.count > 0) {
+        const uint32_t first = pod_queue_first_outdated(&memory->queue);
+        /* Pods before the first one may have left the queue by now. */
+        const bool is_far = first < memory->queue.count && first >= SCHEDULER_WINDOW / 2 &&
+                            memory->queue.count > SCHEDULER_WINDOW;
+        char line[16];
+        int size = snprintf(line, sizeof line, "@%u\n", is_far ? first - SCHEDULER_WINDOW / 8 : 0);
+        enum err err = buffer_append(out_measured, line, (size_t)size);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return device_backoff_write(&memory->backoff, input->now_ms, out_measured);
+}
+
+/* Returns false if measure() wrote no window. */
+static bool read_window(struct bytes measured, uint32_t *out_window)
+{
+    struct bytes line;
+    uint64_t window;
+
+    if (!text_begins(measured, "@") || !text_next(&measured, '\n', &line) ||
+        !text_read_uint(bytes_of(line.base + 1, line.size - 1), &window)) {
+        return false;
+    }
+    *out_window = (uint32_t)window;
+    return true;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct pass *pass = arena_alloc(input->arena, sizeof *pass);
+    const bool is_first = *input->memory == NULL;
     enum err err;
 
     if (pass == NULL) {
@@ -773,20 +629,19 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass->memory == NULL) {
         return ERR_NO_MEMORY;
     }
+    pass->is_replay = read_window(input->measured, &pass->window) && is_first;
     arena_init(&pass->placement_arena, PLACEMENT_MAX);
     arena_init(&pass->reconcile, SEARCH_MAX);
-    arena_init(&pass->misfit_arena, SEARCH_MAX);
     out_reaction->is_separate = true;
     err = run(pass);
     arena_deinit(&pass->placement_arena);
     arena_deinit(&pass->reconcile);
-    arena_deinit(&pass->misfit_arena);
     return err;
 }
 
 const struct reactor scheduler_reactor = {
-    .name = "default-scheduler",
-    .version = 14,
+    .name = SCHEDULER_NAME,
+    .version = 15,
     .user = "system:kube-scheduler",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

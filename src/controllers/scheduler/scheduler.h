@@ -21,6 +21,8 @@
 
 #include "controllers/reactor.h"
 
+#define SCHEDULER_NAME "default-scheduler"
+#define SCHEDULER_LARGE_SIZE (128u << 10) /* Larger pods come after all others. */
 #define SCHEDULER_BATCH_MAX 512
 #define SCHEDULER_WORK_MAX (256u << 10) /* Nodes looked at, for all pods. */
 

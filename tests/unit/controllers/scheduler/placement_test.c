@@ -91,6 +91,7 @@ static void a_pod_that_gets_a_node_counts_for_the_next_one(void **cmocka_state)
     AUTO(view_release) struct view *view = NULL;
     AUTO(node_cache_destroy) struct node_cache *cache = node_cache_create();
     struct placement placement;
+    const struct label_selector all = {0};
     struct placement_walk walk;
     struct placement_pod pod;
     struct scheduler_rig rig;
@@ -115,9 +116,10 @@ static void a_pod_that_gets_a_node_counts_for_the_next_one(void **cmocka_state)
     placement_assign(&placement, &pod, 1);
     assert_int_equal(placement_count_owned(&placement, pod.owner, &counts), ERR_OK);
     assert_int_equal(counts[1], 2);
-    assert_int_equal(placement_walk_kins(&placement, bytes_of_string("default"), &walk), ERR_OK);
+    assert_int_equal(
+        placement_walk_kins(&placement, bytes_of_string("default"), &all, &walk), ERR_OK);
     assert_places(&walk, 2, 2);
-    assert_int_equal(placement_walk_kins(&placement, bytes_of(NULL, 0), &walk), ERR_OK);
+    assert_int_equal(placement_walk_kins(&placement, bytes_of(NULL, 0), &all, &walk), ERR_OK);
     assert_places(&walk, 2, 2);
     scheduler_rig_deinit(&rig);
 }

@@ -1,101 +1,90 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/unschedulable_pods.h"
 
-#include "unit/unit.h"
+#include "support/replayed_scheduler.h"
 
-/* Encoded pods with a status condition. The second has a different spec. */
-static const char told[] = "\x81\xa6status\x81\xaa"
-                           "conditions\x91\x01";
-static const char other[] = "\x82\xa4spec\x81\xa1"
-                            "a\x01\xa6status\x81\xaa"
-                            "conditions\x91\x01";
+#define PORT "ports: [{containerPort: 80, hostPort: 80}]"
+#define REQUIRED(kind, label)                                                                      \
+    "affinity: {" kind ": {requiredDuringSchedulingIgnoredDuringExecution: [{labelSelector: "      \
+    "{matchLabels: {" label "}}, topologyKey: kubernetes.io/hostname}]}}"
 
-static struct object *make_pod(const char *name, uint64_t revision, const char *body)
+enum { BACKLOG = POD_QUEUE_SHORT_MAX + 6 };
+
+/* Two nodes with 1 CPU. Each has a pod with a host port and 600m, and n1 has a small one too. */
+static void fill(struct scheduler_rig *rig)
 {
-    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
-    struct object_key key = object_key_of("", "pods", "default", name);
-    struct object_key_bytes encoded;
+    static const char *const large = "resources: {requests: {cpu: 600m}}, " PORT;
 
-    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
-    return object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
-        .uid = uid,
-        .created_revision = 1,
-        .revision = revision,
-        .body = bytes_of_string(body)});
+    replayed_scheduler_init(rig, 1);
+    scheduler_rig_add_node(rig, "n0", 1000, 1000, "", "");
+    scheduler_rig_add_node(rig, "n1", 1000, 1000, "", "");
+    replayed_scheduler_put_pod(rig, "run-0", "app: run", large, "nodeName: n0");
+    replayed_scheduler_put_pod(rig, "run-1", "app: run", large, "nodeName: n1");
+    replayed_scheduler_put_pod(rig, "small", "app: small", "", "nodeName: n1");
 }
 
-TEST(an_unschedulable_pod_is_retried_after_a_relevant_change)
+/* Delete a pod, and return how many pending pods the scheduler examines for that. */
+static uint64_t attempts_after_deleting(struct scheduler_rig *rig, const char *name)
 {
-    static struct node_cache cache;
-    struct object *narrow = make_pod("narrow", 1, told), *wide = make_pod("wide", 1, told);
-    struct object *again = make_pod("narrow", 2, told), *changed = make_pod("narrow", 3, other);
-    struct unschedulable_pods unschedulable_pods;
+    uint64_t before;
 
-    unschedulable_pods_init(&unschedulable_pods, 7);
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_false(unschedulable_pods_has(&unschedulable_pods, narrow, &cache));
-    unschedulable_pods_add(&unschedulable_pods, narrow, &cache, false);
-    unschedulable_pods_add(&unschedulable_pods, wide, &cache, true);
-    assert_false(unschedulable_pods_end(&unschedulable_pods));
-
-    cache.changes++;
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_true(unschedulable_pods_has(&unschedulable_pods, narrow, &cache));
-    assert_true(unschedulable_pods_has(&unschedulable_pods, again, &cache));
-    assert_false(unschedulable_pods_has(&unschedulable_pods, wide, &cache));
-    unschedulable_pods_add(&unschedulable_pods, wide, &cache, true);
-    assert_false(unschedulable_pods_end(&unschedulable_pods));
-
-    cache.openings++;
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_false(unschedulable_pods_has(&unschedulable_pods, narrow, &cache));
-    unschedulable_pods_add(&unschedulable_pods, narrow, &cache, false);
-    assert_false(unschedulable_pods_has(&unschedulable_pods, changed, &cache));
-    assert_false(unschedulable_pods_end(&unschedulable_pods));
-    assert_int_equal(unschedulable_pods.pods.count, 0); /* The other pod is no longer pending. */
-    unschedulable_pods_deinit(&unschedulable_pods);
-    object_unref(narrow);
-    object_unref(again);
-    object_unref(changed);
-    object_unref(wide);
+    replayed_scheduler_settle(rig);
+    before = replayed_scheduler_memory->queue.attempts;
+    assert_true(replayed_scheduler_delete(rig, "", "pods", name));
+    replayed_scheduler_settle(rig);
+    return replayed_scheduler_memory->queue.attempts - before;
 }
 
-/* The write of the pod's condition was lost, so the pod is retried. */
-TEST(an_unschedulable_pod_without_a_condition_is_retried)
+/* No two of the pending pods are equivalent. */
+TEST(a_pod_that_ends_retries_none_that_wait_for_something_else)
 {
-    static struct node_cache cache;
-    struct object *silent = make_pod("a", 1, "\x81\xa6status\x81\xa5phase\xa0");
-    struct unschedulable_pods unschedulable_pods;
+    static const char *const specs[] = {"nodeSelector: {pool: gpu}",
+        REQUIRED("podAntiAffinity", "app: run"), REQUIRED("podAffinity", "app: absent"),
+        "topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: "
+        "DoNotSchedule, labelSelector: {matchLabels: {app: job}}}]",
+        "volumes: [{name: v, persistentVolumeClaim: {claimName: absent}}]",
+        "resourceClaims: [{name: e, resourceClaimName: absent}]", "overhead: {cpu: 500m}"};
+    struct scheduler_rig rig;
 
-    unschedulable_pods_init(&unschedulable_pods, 7);
-    unschedulable_pods_begin(&unschedulable_pods);
-    unschedulable_pods_add(&unschedulable_pods, silent, &cache, false);
-    assert_false(unschedulable_pods_end(&unschedulable_pods));
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_false(unschedulable_pods_has(&unschedulable_pods, silent, &cache));
-    unschedulable_pods_deinit(&unschedulable_pods);
-    object_unref(silent);
+    fill(&rig);
+    for (unsigned i = 0; i < BACKLOG; i++) {
+        replayed_scheduler_put_pod(&rig, PRINTED("job-%u", i), PRINTED("job: j%u", i),
+            PRINTED("resources: {requests: {cpu: %um}}", 1 + i),
+            specs[i % (sizeof specs / sizeof specs[0])]);
+    }
+    assert_int_equal(attempts_after_deleting(&rig, "small"), 0);
+    assert_int_equal(replayed_scheduler_memory->queue.unschedulable.groups.count, BACKLOG);
+    scheduler_rig_deinit(&rig);
 }
 
-TEST(pods_are_retried_round_robin)
+TEST(a_free_slot_goes_to_the_most_important_pod_and_retries_no_other)
 {
-    static struct node_cache cache;
-    struct object *first = make_pod("a", 1, told), *second = make_pod("b", 1, told);
-    struct unschedulable_pods unschedulable_pods;
+    struct scheduler_rig rig;
 
-    unschedulable_pods_init(&unschedulable_pods, 7);
-    unschedulable_pods_begin(&unschedulable_pods);
-    unschedulable_pods_add(&unschedulable_pods, first, &cache, false);
-    /* The pass had no time for the second one. */
-    cache.openings++;
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_true(unschedulable_pods_has(&unschedulable_pods, first, &cache));
-    assert_false(unschedulable_pods_has(&unschedulable_pods, second, &cache));
-    unschedulable_pods_add(&unschedulable_pods, second, &cache, false);
-    assert_true(unschedulable_pods_end(&unschedulable_pods));
-    unschedulable_pods_begin(&unschedulable_pods);
-    assert_false(unschedulable_pods_has(&unschedulable_pods, first, &cache));
-    unschedulable_pods_deinit(&unschedulable_pods);
-    object_unref(first);
-    object_unref(second);
+    fill(&rig);
+    for (unsigned i = 0; i < BACKLOG; i++) {
+        replayed_scheduler_put_pod(&rig, PRINTED("job-%u", i), "",
+            PRINTED("resources: {requests: {cpu: %um}}", 600 + i),
+            i == 40 ? "priority: 1, preemptionPolicy: Never" : "");
+    }
+    assert_int_equal(attempts_after_deleting(&rig, "run-1"), 1);
+    scheduler_rig_assert(&rig, "job-40", "n1", NULL);
+    assert_int_equal(attempts_after_deleting(&rig, "run-0"), 1);
+    scheduler_rig_assert(&rig, "job-0", "n0", NULL);
+    scheduler_rig_deinit(&rig);
+}
+
+TEST(one_attempt_stands_for_all_equivalent_pods)
+{
+    struct scheduler_rig rig;
+
+    fill(&rig);
+    for (unsigned i = 0; i < BACKLOG; i++) {
+        replayed_scheduler_put_pod(&rig, PRINTED("job-%u", i), PRINTED("job: j%u", i), PORT, "");
+    }
+    assert_int_equal(attempts_after_deleting(&rig, "small"), 1);
+    assert_in_range(attempts_after_deleting(&rig, "run-1"), 2, 3);
+    scheduler_rig_assert(&rig, "job-0", "n1", NULL);
+    assert_int_equal(replayed_scheduler_memory->queue.unschedulable.groups.count, 1);
+    scheduler_rig_deinit(&rig);
 }
