@@ -211,6 +211,11 @@ uint64_t incidents_before_entry(struct incident_search *search, uint64_t revisio
  */
 void incidents_walk(struct incident_search *search, struct past_walk walk);
 
+/* Walk back through the last `limit` changes of the pods in the range of one namespace. It may skip
+ * those that do not belong to `workload`, which is as in incidents_pods_init(). */
+void incidents_walk_pods(
+    struct incident_search *search, struct past_walk walk, struct bytes workload, size_t limit);
+
 #define INCIDENT_PODS_HASH_SIZE 8
 
 /* Iterates in key order over all pods of a workload, and possibly other pods of its namespace. */

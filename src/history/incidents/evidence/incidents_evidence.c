@@ -467,9 +467,8 @@ static enum err on_other_change(void *data, const struct past_change *change)
     struct incident_analysis *analysis = evidence->analysis;
 
     arena_reset(&analysis->search->scratch);
-    return (change->before != NULL && belongs(analysis, change->before) &&
-               consider(evidence, change->before, valid_until(analysis, change))) ||
-                   ++evidence->changes >= CHANGES_MAX
+    return change->before != NULL && belongs(analysis, change->before) &&
+                   consider(evidence, change->before, valid_until(analysis, change))
                ? ERR_CANCELED
                : ERR_OK;
 }
@@ -497,11 +496,10 @@ static void find_baseline(struct evidence *evidence)
         incidents_walk(analysis->search, walk);
     }
     if (!analysis->baseline.is_known) {
-        evidence->changes = 0;
         walk.scope = (struct past_scope){.range = &pods};
         walk.after = analysis->holder_created;
         walk.on_change = on_other_change;
-        incidents_walk(analysis->search, walk);
+        incidents_walk_pods(analysis->search, walk, analysis->holder, CHANGES_MAX);
     }
 }
 

@@ -8,7 +8,12 @@
 #include "base/map.h"
 #include "state/origin.h"
 
-enum { STATE_INTERVAL = 64 /* Changes between two cached states. */ };
+enum {
+    STATE_INTERVAL = 64, /* Changes between two cached states. */
+    /* A walk over a range reads it object by object if it would otherwise check this many changes
+     * for each object. */
+    CHANGES_PER_KEY = 8
+};
 
 enum {
     BEFORE_GROUPS = offsetof(struct entry_header, actor.groups),
@@ -31,9 +36,10 @@ struct kept_change {
 struct change_cache {
     struct change_cache_options options;
     struct buffer all; /* Pointers to the changes, which hold references to their objects. */
-    /* Maps each object key and each resource key prefix to a buffer of the matching changes in
-     * `all`. */
+    /* Maps each object key, and the key prefix of each resource with and without a namespace, to a
+     * buffer of the matching changes in `all`. */
     struct map lists;
+    struct buffer keys;  /* Array of struct bytes: the keys of the changed objects, sorted. */
     bool has_namespaces; /* The cache has several namespaces, and `lists` has their names too. */
     /* Array of struct object_map: the state before every STATE_INTERVAL-th change. */
     struct buffer states;
@@ -135,11 +141,19 @@ static enum err add_to_indexes(struct change_cache *cache, struct past_change *k
 {
     struct object_key parts;
     struct bytes resource;
-    enum err err = add_to_list(cache, kept->key, kept);
+    enum err err = map_get(&cache->lists, kept->key) != NULL
+                       ? ERR_OK
+                       : buffer_append(&cache->keys, &kept->key, sizeof kept->key);
 
     past_scope_common(&(struct past_scope){.key = kept->key}, &parts, &resource);
     if (err == ERR_OK) {
+        err = add_to_list(cache, kept->key, kept);
+    }
+    if (err == ERR_OK) {
         err = add_to_list(cache, resource, kept);
+    }
+    if (err == ERR_OK && parts.namespace.size > 0) {
+        err = add_to_list(cache, bytes_of(kept->key.base, kept->key.size - parts.name.size), kept);
     }
     if (err == ERR_OK && cache->has_namespaces && past_scope_namespace(&parts).size > 0) {
         err = add_to_list(cache, past_scope_namespace(&parts), kept);
@@ -206,6 +220,11 @@ static enum err read_first_state(struct change_cache *cache)
     return err == ERR_OK ? keep_state(cache) : err;
 }
 
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
 enum err change_cache_create(
     const struct change_cache_options *options, struct change_cache **out_cache)
 {
@@ -219,6 +238,7 @@ enum err change_cache_create(
     cache->options = *options;
     cache->has_namespaces = options->scope.namespace.size == 0;
     cache->all.size_max = cache->states.size_max = cache->arena.size_max = options->size_max;
+    cache->keys.size_max = options->size_max;
     map_init(&cache->lists, seed, MAP_COUNT_MAX);
     err = options->has_states ? read_first_state(cache) : ERR_OK;
     if (err == ERR_OK) {
@@ -231,6 +251,10 @@ enum err change_cache_create(
     if (err != ERR_OK) {
         change_cache_destroy(&cache);
         return err;
+    }
+    if (cache->keys.size > 0) {
+        qsort(cache->keys.base, cache->keys.size / sizeof(struct bytes), sizeof(struct bytes),
+            compare_keys);
     }
     *out_cache = cache;
     return ERR_OK;
@@ -263,6 +287,7 @@ void change_cache_destroy(struct change_cache **pointer)
     object_map_deinit(&cache->latest);
     buffer_deinit(&cache->states);
     buffer_deinit(&cache->all);
+    buffer_deinit(&cache->keys);
     arena_deinit(&cache->arena);
     free(cache);
 }
@@ -413,15 +438,12 @@ static struct past_change with_header(const struct past_change *kept, struct ent
     return change;
 }
 
-enum err change_cache_walk(
-    const struct change_cache *cache, const struct past_walk *walk, uint64_t after_index)
+/* Report those of the changes from `begin` to `end` that the walk asks for. */
+static enum err walk_list(
+    const struct past_walk *walk, struct past_change *const *changes, size_t begin, size_t end)
 {
     const struct author_filter author = {
         .actor = walk->who.actor, .is_asking = walk->who.is_asking};
-    size_t count;
-    struct past_change **changes = find_list(cache, &walk->scope, &count);
-    size_t begin = count_until(changes, count, after_index, UINT64_MAX);
-    size_t end = count_until(changes, count, UINT64_MAX, walk->to);
     enum err err = ERR_OK;
 
     for (size_t i = begin; i < end && err == ERR_OK; i++) {
@@ -440,4 +462,95 @@ enum err change_cache_walk(
         }
     }
     return err;
+}
+
+static int compare_revisions(const void *left, const void *right)
+{
+    const struct past_change *a = *(struct past_change *const *)left;
+    const struct past_change *b = *(struct past_change *const *)right;
+
+    return (a->revision > b->revision) - (a->revision < b->revision);
+}
+
+/* Walk the changes of `keys` from the revision `first` on. */
+static enum err walk_keys(const struct change_cache *cache, const struct past_walk *walk,
+    uint64_t first, const struct bytes *keys, size_t keys_count)
+{
+    AUTO(buffer_deinit) struct buffer found = {.size_max = cache->all.size_max};
+    struct past_change **changes;
+    size_t count;
+
+    for (size_t i = 0; i < keys_count; i++) {
+        struct past_change **own = changes_of(map_get(&cache->lists, keys[i]), &count);
+        const size_t begin = count_until(own, count, UINT64_MAX, first - 1);
+        const size_t end = count_until(own, count, UINT64_MAX, walk->to);
+        enum err err = begin < end ? buffer_append(&found, own + begin,
+                                         (end - begin) * sizeof(struct past_change *))
+                                   : ERR_OK;
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    changes = changes_of(&found, &count);
+    if (count > 1) {
+        qsort(changes, count, sizeof(struct past_change *), compare_revisions);
+    }
+    return walk_list(walk, changes, 0, count);
+}
+
+/* How many keys of changed objects sort before `key`. */
+static size_t rank_of(const struct change_cache *cache, const struct object_key_bytes *key)
+{
+    const struct bytes *keys = (const void *)cache->keys.base;
+    size_t low = 0;
+
+    for (size_t high = cache->keys.size / sizeof *keys; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(keys[middle], object_key_bytes_of(key)) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+enum err change_cache_walk(
+    const struct change_cache *cache, const struct past_walk *walk, uint64_t after_index)
+{
+    const struct object_key_range *range = walk->scope.range;
+    size_t count;
+    struct past_change **changes = find_list(cache, &walk->scope, &count);
+    const size_t begin = count_until(changes, count, after_index, UINT64_MAX);
+    const size_t end = count_until(changes, count, UINT64_MAX, walk->to);
+
+    if (begin < end && range != NULL && walk->scope.also == NULL) {
+        const size_t low = rank_of(cache, &range->begin), high = rank_of(cache, &range->end);
+
+        if (low <= high && (high - low) * CHANGES_PER_KEY < end - begin) {
+            return walk_keys(cache, walk, changes[begin]->revision,
+                (const struct bytes *)(const void *)cache->keys.base + low, high - low);
+        }
+    }
+    return walk_list(walk, changes, begin, end);
+}
+
+enum err change_cache_walk_keys(const struct change_cache *cache, const struct past_walk *walk,
+    uint64_t after_index, const struct buffer *keys, size_t *limit)
+{
+    size_t count;
+    struct past_change **changes =
+        changes_of(map_get(&cache->lists, object_key_bytes_of(&walk->scope.range->begin)), &count);
+    const size_t begin = count_until(changes, count, after_index, UINT64_MAX);
+    const size_t end = count_until(changes, count, UINT64_MAX, walk->to);
+
+    if (begin >= end || *limit == 0) {
+        return ERR_OK;
+    }
+    count = end - begin < *limit ? end - begin : *limit;
+    *limit -= count;
+    return walk_keys(cache, walk, changes[end - count]->revision, (const void *)keys->base,
+        keys->size / sizeof(struct bytes));
 }

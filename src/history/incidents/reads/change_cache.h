@@ -43,4 +43,10 @@ MUST_USE enum err change_cache_state(const struct change_cache *cache,
 MUST_USE enum err change_cache_walk(
     const struct change_cache *cache, const struct past_walk *walk, uint64_t after_index);
 
+/* Like a walk from the newest change that ends after `*limit` changes, which it subtracts. Of these
+ * it reports only the changes of `keys`, an array of struct bytes, and costs nothing for the
+ * others. The scope must be the range of one resource in one namespace. */
+MUST_USE enum err change_cache_walk_keys(const struct change_cache *cache,
+    const struct past_walk *walk, uint64_t after_index, const struct buffer *keys, size_t *limit);
+
 #endif

@@ -8,6 +8,7 @@
  */
 #include "history/incidents/incidents_impl.h"
 
+#include "base/auto.h"
 #include "base/memory_budget.h"
 #include "history/incidents/reads/change_cache.h"
 #include "history/replay/index/log_index.h"
@@ -19,6 +20,7 @@ enum {
     PERIOD_ENTRIES_MAX = 1 << 20,
     /* Limits for caching the whole cluster. Its items are the entries and the objects. */
     CLUSTER_READS_MIN = 6,
+    KEYS_PER_READ = 8, /* A read of many objects counts as one more for each this many. */
     CLUSTER_ITEMS_PER_READ = 128,
     SMALL_ITEMS_PER_READ = 2048, /* Much of a short log has no index, so reads cost more. */
     CLUSTER_ITEMS_MAX = 1 << 17,
@@ -278,7 +280,7 @@ static void fill(struct incident_search *search, struct bucket *bucket,
 }
 
 /* Count a read, and return whether the whole cluster is cached. */
-static bool caches_cluster(struct incident_search *search)
+static bool caches_cluster(struct incident_search *search, const struct past_scope *scope)
 {
     const struct incidents_request *request = search->request;
     struct incident_tail *tail = search->tail;
@@ -287,10 +289,14 @@ static bool caches_cluster(struct incident_search *search)
     bool is_small = items <= SMALL_CLUSTER_ITEMS_MAX, is_all = request->namespace.size == 0;
     uint64_t reads =
         CLUSTER_READS_MIN + items / (is_small ? SMALL_ITEMS_PER_READ : CLUSTER_ITEMS_PER_READ);
+    const uint64_t before = tail->cluster.reads;
 
     /* The first read of all namespaces already replays most of a short log. */
-    if ((is_small || (is_all && items <= CLUSTER_ITEMS_MAX)) &&
-        ++tail->cluster.reads == (is_small && is_all ? 1 : reads)) {
+    reads = is_small && is_all ? 1 : reads;
+    if (is_small || (is_all && items <= CLUSTER_ITEMS_MAX)) {
+        tail->cluster.reads += 1 + (is_all ? scope->keys_count / KEYS_PER_READ : 0);
+    }
+    if (before < reads && tail->cluster.reads >= reads) {
         fill(search, &tail->cluster, &(struct object_key){0}, true);
     }
     return tail->cluster.period != NULL;
@@ -307,7 +313,7 @@ static const struct bucket *find_bucket(
     struct bytes name = bucket_name(scope, &parts);
     struct bucket *bucket;
 
-    if (revision <= search->request->to.revision && caches_cluster(search)) {
+    if (revision <= search->request->to.revision && caches_cluster(search, scope)) {
         return &tail->cluster;
     }
     if (name.size == 0 || revision > search->request->to.revision) {
@@ -438,18 +444,89 @@ void incidents_walk(struct incident_search *search, struct past_walk walk)
 
 /* -- The pods of a workload -------------------------------------------------------------------- */
 
-void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
-    const struct view *state, struct bytes namespace, struct bytes workload)
+/* The bucket whose index has the workload's pods at `revision`; NULL if there is none. */
+static const struct bucket *find_index(const struct incident_search *search, struct bytes namespace,
+    struct bytes workload, uint64_t revision)
 {
     const struct bucket *bucket = search->tail->cluster.period != NULL
                                       ? &search->tail->cluster
                                       : map_get(&search->tail->buckets, namespace);
 
+    return bucket != NULL && bucket->period != NULL && workload.size > 0 &&
+                   revision > search->tail->period_start.revision &&
+                   revision <= search->request->to.revision &&
+                   incidents_kind(workload) != KIND_CRON_JOB
+               ? bucket
+               : NULL;
+}
+
+/* Walk the cached changes of the workload's pods. */
+static enum err walk_indexed(struct incident_search *search, const struct bucket *bucket,
+    const struct past_walk *walk, struct bytes workload, size_t *limit)
+{
+    AUTO(buffer_deinit) struct buffer keys = {.size_max = INCIDENTS_SCRATCH_MAX};
+    const struct past_point *first = find_cached(search, (struct when){.revision = walk->after});
+    uint8_t hash[INCIDENT_PODS_HASH_SIZE];
+    struct object_map_cursor cursor;
+    const struct object *entry;
+
+    hash_workload(workload, hash);
+    object_map_seek(&cursor, &bucket->pods, bytes_of(hash, sizeof hash));
+    while ((entry = object_map_next(&cursor)) != NULL &&
+           memcmp(object_key_encoded(entry).base, hash, sizeof hash) == 0) {
+        const struct bytes key = object_body(entry);
+        enum err err = buffer_append(&keys, &key, sizeof key);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return change_cache_walk_keys(
+        bucket->period, walk, first != NULL ? first->index : 0, &keys, limit);
+}
+
+struct limited_walk {
+    struct past_walk walk;
+    size_t left;
+};
+
+static enum err on_limited_change(void *data, const struct past_change *change)
+{
+    struct limited_walk *limited = data;
+    enum err err = limited->walk.on_change(limited->walk.data, change);
+
+    return err == ERR_OK && --limited->left == 0 ? ERR_CANCELED : err;
+}
+
+void incidents_walk_pods(
+    struct incident_search *search, struct past_walk walk, struct bytes workload, size_t limit)
+{
+    const struct bytes namespace = incidents_parts(workload).namespace;
+    const struct bucket *bucket = find_index(search, namespace, workload, walk.to);
+    struct limited_walk limited = {.walk = walk, .left = limit};
+
+    if (bucket != NULL && walk.after < walk.to && search->tree.err == ERR_OK) {
+        enum err err = walk_indexed(search, bucket, &walk, workload, &limited.left);
+
+        if (err != ERR_OK || limited.left == 0) {
+            incidents_fail(search, err == ERR_CANCELED ? ERR_OK : err);
+            return;
+        }
+        walk.to = search->tail->period_start.revision;
+    }
+    walk.on_change = on_limited_change;
+    walk.data = &limited;
+    incidents_walk(search, walk);
+}
+
+void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
+    const struct view *state, struct bytes namespace, struct bytes workload)
+{
+    const struct bucket *bucket =
+        find_index(search, namespace, workload, view_stat(state)->revision);
+
     pods->state = state;
-    pods->is_indexed = bucket != NULL && bucket->period != NULL && workload.size > 0 &&
-                       view_stat(state)->revision > search->tail->period_start.revision &&
-                       view_stat(state)->revision <= search->request->to.revision &&
-                       incidents_kind(workload) != KIND_CRON_JOB;
+    pods->is_indexed = bucket != NULL;
     if (pods->is_indexed) {
         hash_workload(workload, pods->hash);
         object_map_seek(

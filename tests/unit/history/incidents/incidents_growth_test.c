@@ -54,3 +54,27 @@ TEST(the_work_per_incident_does_not_depend_on_the_others_in_its_namespace)
     assert_in_range(analysis_work(100, false), 1, 13 * analysis_work(10, false));
     assert_in_range(analysis_work(100, true), 1, 13 * analysis_work(10, true));
 }
+
+/* The work for `count` workloads that never had a working pod, and whose pods keep changing. */
+static uint64_t search_work(unsigned count)
+{
+    uint64_t work;
+
+    (void)setup(NULL);
+    history_rig_begin_batch(&past);
+    (void)put_settings("fast");
+    for (unsigned i = 0; i < 3 * count; i++) {
+        (void)put_version(i % count, 1, i < 2 * count ? "{phase: Pending}" : PULLING);
+    }
+    history_rig_end_batch(&past);
+    work = work_done();
+    assert_int_equal(tree_count(tree_at(ask(""), "items")), count);
+    work = work_done() - work;
+    (void)teardown(NULL);
+    return work;
+}
+
+TEST(the_search_for_a_working_pod_skips_the_pods_of_other_workloads)
+{
+    assert_in_range(search_work(400), 1, 13 * search_work(40));
+}

@@ -115,6 +115,7 @@ static void check_scope(const struct past_scope *scope)
 
 TEST_WITH(states_and_walks_equal_those_from_the_log, setup, teardown)
 {
+    AUTO(change_cache_destroy) struct change_cache *cache = NULL;
     struct object_key key = operation_delete("a", ANY_REVISION).key;
     struct object_key_range range;
     struct object_key_bytes encoded[sizeof names / sizeof names[0]];
@@ -130,6 +131,59 @@ TEST_WITH(states_and_walks_equal_those_from_the_log, setup, teardown)
         check_scope(&(struct past_scope){.key = keys[i]});
     }
     check_scope(&(struct past_scope){.keys = keys + 2, .keys_count = 3});
+    assert_int_equal(create(true, 1 << 20, &cache), ERR_OK);
+    for (size_t i = 1; i < sizeof names / sizeof names[0]; i++) {
+        range = (struct object_key_range){.begin = encoded[i / 2], .end = encoded[i]};
+        check_walk(cache, (struct past_walk){.scope.range = &range,
+                              .after = START + i,
+                              .to = CHANGES - i,
+                              .is_newest_first = i % 2 == 0});
+    }
+}
+
+static enum err on_counted_change(void *data, const struct past_change *change)
+{
+    uint64_t *revisions = data;
+
+    revisions[++revisions[0]] = change->revision;
+    return ERR_OK;
+}
+
+TEST_WITH(a_walk_of_some_keys_visits_only_those_among_the_last_changes, setup, teardown)
+{
+    AUTO(change_cache_destroy) struct change_cache *cache = NULL;
+    AUTO(buffer_deinit) struct buffer keys = {.size_max = 64};
+    const struct object_key key = operation_delete("b", ANY_REVISION).key;
+    uint64_t all[CHANGES + 1] = {0}, own[CHANGES + 1] = {0}, found[CHANGES + 1] = {0}, count = 0;
+    struct object_key_range range;
+    struct object_key_bytes encoded;
+    struct past_walk walk = {.scope.range = &range,
+        .after = START,
+        .to = 100,
+        .is_newest_first = true,
+        .on_change = on_counted_change,
+        .data = all};
+    size_t limit = 40;
+
+    assert_int_equal(object_key_range_of(key.group, key.resource, key.namespace, &range), ERR_OK);
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    assert_int_equal(past_changes(&past.log, &walk), ERR_OK);
+    walk.scope.key = object_key_bytes_of(&encoded);
+    walk.data = own;
+    assert_int_equal(past_changes(&past.log, &walk), ERR_OK);
+    while (own[count + 1] >= all[limit]) {
+        count++;
+    }
+    assert_int_equal(buffer_append(&keys, &walk.scope.key, sizeof walk.scope.key), ERR_OK);
+    walk.scope.key = bytes_of(NULL, 0);
+    walk.data = found;
+    assert_int_equal(create(true, 1 << 20, &cache), ERR_OK);
+    assert_int_equal(
+        change_cache_walk_keys(cache, &walk, point_at(START).index, &keys, &limit), ERR_OK);
+    assert_int_equal(limit, 0);
+    assert_in_range(count, 9, 11);
+    assert_int_equal(found[0], count);
+    assert_memory_equal(found + 1, own + 1, count * sizeof *own);
 }
 
 TEST_WITH(a_period_that_exceeds_the_limit_is_refused, setup, teardown)
