@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/admission/eviction.h"
 
+#include "base/pick.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
@@ -30,6 +31,26 @@ static enum err refuse(
     return ERR_FORBIDDEN;
 }
 
+/* Decodes only the selector, because a namespace may have many budgets. */
+static enum err selects(
+    const struct object *budget, const struct doc *pod, struct arena *arena, bool *out_selects)
+{
+    static const struct pick spec[] = {{"selector", NULL}, {NULL, NULL}};
+    static const struct pick fields[] = {{"spec", spec}, {NULL, NULL}};
+    const struct arena_mark mark = arena_mark(arena);
+    struct label_selector selector;
+    struct doc doc;
+    enum err err = pick_read(object_body(budget), fields, arena, &doc);
+
+    if (err == ERR_OK) {
+        err = label_selector_read(GET(&doc, PodDisruptionBudget.spec.selector), arena, &selector);
+    }
+    *out_selects =
+        err == ERR_OK && label_selector_matches(&selector, GET(pod, Pod.metadata.labels));
+    arena_release(arena, mark);
+    return err;
+}
+
 /* Find the budget that selects the pod; `object` stays NULL if there is none. */
 static enum err find(
     struct eviction *eviction, const struct view *view, const struct doc *pod, struct tree *tree)
@@ -41,15 +62,10 @@ static enum err find(
     enum err err = view_list_kind(&list, view, kind, namespace);
 
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        struct label_selector selector;
-        struct doc doc;
+        bool is_selected;
 
-        err = object_doc_of(object, kind, 0, tree->arena, &doc);
-        if (err == ERR_OK) {
-            err = label_selector_read(
-                GET(&doc, PodDisruptionBudget.spec.selector), tree->arena, &selector);
-        }
-        if (err != ERR_OK || !label_selector_matches(&selector, GET(pod, Pod.metadata.labels))) {
+        err = selects(object, pod, tree->arena, &is_selected);
+        if (!is_selected) {
             continue;
         }
         if (eviction->object != NULL) {
@@ -59,7 +75,7 @@ static enum err find(
             return ERR_FORBIDDEN;
         }
         eviction->object = object;
-        eviction->old = doc;
+        err = object_doc_of(object, kind, 0, tree->arena, &eviction->old);
     }
     return err;
 }

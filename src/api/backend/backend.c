@@ -9,6 +9,7 @@
 #include "schema/field/field.h"
 #include "schema/syntax.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/view_resource.h"
 
 enum { CAPACITY_MIN = 4 };
@@ -146,16 +147,16 @@ static enum err add_slices(
     enum err err = view_list_kind(&list, view, kind, service->namespace);
 
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        struct arena_mark mark = arena_mark(search->arena);
-        struct doc slice = doc_null();
+        struct bytes name;
+        struct doc slice;
 
+        if (!object_peek_label(object, bytes_of_string("kubernetes.io/service-name"), &name) ||
+            !bytes_are_equal(name, service->name)) {
+            continue;
+        }
         err = object_doc_of(object, kind, 0, search->arena, &slice);
-        if (err == ERR_OK &&
-            bytes_are_equal(service->name, tree_text(GET(&slice, EndpointSlice.metadata.labels),
-                                               "kubernetes.io/service-name"))) {
+        if (err == ERR_OK) {
             err = add_slice(search, &slice);
-        } else {
-            arena_release(search->arena, mark);
         }
     }
     return err;
