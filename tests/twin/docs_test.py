@@ -13,7 +13,7 @@ PAGE = compare.HERE.parents[1] / "docs" / "compatibility.md"
 # The heading of each table's first column, and the source of its rows.
 TABLES = {"case": "intended.yaml", "situation": "sequences/intended.yaml",
           "subject": "pods/intended.yaml", "traffic or query": "services/intended.yaml",
-          "request": "access/intended.yaml"}
+          "request": "access/intended.yaml", "event or call": "csi/intended.yaml"}
 
 
 def with_table(text, column, source):

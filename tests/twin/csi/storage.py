@@ -163,9 +163,11 @@ class Volume:
         self.api.ask("PATCH", claim, {"spec": {"resources": {"requests": size}}})
         self.api.ask("PATCH", claim + "/status", {"status": {
             "allocatedResources": size,
+            "allocatedResourceStatuses": {"storage": "ControllerResizeInProgress"}}})
+        self.api.ask("PATCH", VOLUMES + "/" + self.name, {"spec": {"capacity": size}})
+        self.api.ask("PATCH", claim + "/status", {"status": {
             "allocatedResourceStatuses": {"storage": "NodeResizePending"},
             "conditions": [{"type": "FileSystemResizePending", "status": "True"}]}})
-        self.api.ask("PATCH", VOLUMES + "/" + self.name, {"spec": {"capacity": size}})
 
     def calls(self, method=None):
         return [one for one in self.storage.calls[self.handle] if method in (None, one["method"])]
