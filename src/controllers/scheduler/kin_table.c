@@ -271,10 +271,10 @@ static enum err decode(
 
 static enum err make_filters(struct kin_table *table, struct kin_row *row)
 {
-    struct placement_kin *kin;
+    struct placement_kin *kin = NULL;
     enum err err = decode(table, row, false, &kin);
 
-    if (err != ERR_OK) {
+    if (kin == NULL) {
         return err;
     }
     row->has_filters = true;
