@@ -286,7 +286,8 @@ static void step(struct node_volume *volume, enum volume_action finished, enum c
     if (output.wake_at_ms != 0) {
         env_timer_start(volume->timer, output.wake_at_ms - input.now_ms, 0);
     }
-    if (output.has_failed || (operation != NULL && volume_life_is_ready(&volume->life))) {
+    if (output.has_failed ||
+        (finished != VOLUME_DO_NOTHING && volume_life_is_ready(&volume->life))) {
         end_waits(volume, output.has_failed ? &volume->error : &(struct error){0});
     }
     if (!input.demand.needs_attachment && volume->has_driver_object &&
@@ -405,6 +406,9 @@ enum err csi_volumes_acquire(struct csi_volumes *volumes, const struct csi_reque
     use = use != NULL ? use : add_use(volume, pod_uid, kept.name);
     use->is_leaving = false;
     follow_driver(volume, plan);
+    if (!use->is_published && needs_attachment(volume)) {
+        volume_life_request_check(&volume->life);
+    }
     err = csi_objects_set(&volume->stage, plan->volume, &plan->stage_secrets, NULL, request->pod);
     update(volume);
     if (err != ERR_OK) {
@@ -533,6 +537,7 @@ void csi_use_observe(struct csi_use *use, const struct csi_request *request)
     struct node_volume *volume = use->volume;
     const struct csi_plan *plan = request->plan;
 
+    use->is_published = true;
     follow_driver(volume, plan);
     if (request->is_read_only || GET_BOOL(plan->volume, PersistentVolume.spec.csi.readOnly)) {
         warn_read_only(volume, request);

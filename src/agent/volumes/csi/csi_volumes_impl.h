@@ -55,7 +55,7 @@ struct csi_use {
     struct list link;
     struct node_volume *volume;
     char *pod_uid, *name;
-    bool is_leaving;
+    bool is_published, is_leaving;
 };
 
 /* One driver call, with copies of all that it needs. */

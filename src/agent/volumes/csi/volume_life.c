@@ -8,7 +8,7 @@
 static const unsigned TRANSITIONS[] = {
     [VOLUME_DETACHED] = TO(RESTORED) | TO(ATTACHING),
     [VOLUME_RESTORED] = TO(ATTACHING) | TO(UNSTAGING),
-    [VOLUME_ATTACHING] = TO(STAGING) | TO(UNSTAGING) | TO(DETACHED),
+    [VOLUME_ATTACHING] = TO(STAGING) | TO(STAGED) | TO(UNSTAGING) | TO(DETACHED),
     [VOLUME_STAGING] = TO(ATTACHING) | TO(STAGED) | TO(UNSTAGING) | TO(DETACHED),
     [VOLUME_STAGED] = TO(ATTACHING) | TO(EXPANDING) | TO(UNSTAGING),
     [VOLUME_EXPANDING] = TO(STAGED),
@@ -65,7 +65,10 @@ static void finish_attach(const struct step *step)
     if (step->input->outcome != CSI_OUTCOME_DONE) {
         /* The attacher has its own back-off. */
         step->life->retry.not_before_ms = step->input->now_ms + VOLUME_RETRY_FIRST_MS;
+        step->life->is_attached = false;
         step->output->has_failed = true;
+    } else if (step->life->is_attached) {
+        move(step->life, VOLUME_STAGED);
     } else if (step->input->demand.is_used) {
         step->life->is_attached = true;
         start(step, VOLUME_STAGING, VOLUME_DO_STAGE);
@@ -159,6 +162,7 @@ static void set_up(const struct step *step)
 {
     struct volume_life *life = step->life;
     bool needs_attachment = step->input->demand.needs_attachment;
+    bool was_staged = life->phase == VOLUME_STAGED;
 
     if (life->phase != VOLUME_ATTACHING && life->phase != VOLUME_STAGING) {
         move(life, VOLUME_ATTACHING);
@@ -167,7 +171,8 @@ static void set_up(const struct step *step)
     if ((life->running == VOLUME_DO_ATTACH && needs_attachment) || !is_due(step, &life->retry)) {
         return;
     }
-    life->is_attached = false;
+    life->is_attached &= was_staged;
+    life->is_check_due = false;
     if (needs_attachment) {
         start(step, VOLUME_ATTACHING, VOLUME_DO_ATTACH);
     } else {
@@ -200,12 +205,18 @@ void volume_life_restore(struct volume_life *life)
     move(life, VOLUME_RESTORED);
 }
 
+void volume_life_request_check(struct volume_life *life)
+{
+    life->is_check_due |= volume_life_is_ready(life);
+}
+
 void volume_life_step(
     struct volume_life *life, const struct volume_input *input, struct volume_output *out_output)
 {
     const struct step step = {.life = life, .input = input, .output = out_output};
 
     *out_output = (struct volume_output){0};
+    life->is_check_due &= input->demand.needs_attachment;
     if (input->finished != VOLUME_DO_NOTHING && input->finished == life->running) {
         finish(&step);
     }
@@ -214,7 +225,7 @@ void volume_life_step(
     }
     if (!input->demand.is_used) {
         tear_down(&step);
-    } else if (life->phase == VOLUME_STAGED &&
+    } else if (life->phase == VOLUME_STAGED && !life->is_check_due &&
                (life->is_attached || !input->demand.needs_attachment)) {
         resize(&step);
     } else if (input->demand.is_requested) {
@@ -224,5 +235,5 @@ void volume_life_step(
 
 bool volume_life_is_ready(const struct volume_life *life)
 {
-    return life->phase == VOLUME_STAGED || life->phase == VOLUME_EXPANDING;
+    return (life->phase == VOLUME_STAGED || life->phase == VOLUME_EXPANDING) && !life->is_check_due;
 }

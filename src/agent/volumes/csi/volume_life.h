@@ -10,7 +10,8 @@
  *      └───────────────┘
  *
  * A volume that no pod uses and that is surely not staged goes straight to DETACHED. A STAGED one
- * returns to ATTACHING if its driver comes to need attachments.
+ * returns to ATTACHING if its driver comes to need attachments, and to check its attachment for a
+ * new pod. If that check passes at the first attempt, it is STAGED again without a driver call.
  *
  * Owner    the caller's storage; a zeroed struct is DETACHED.
  * Thread   any: pure functions.
@@ -73,6 +74,7 @@ struct volume_life {
     enum volume_action running; /* The action whose result is outstanding. */
     enum volume_staging staging;
     bool is_attached;            /* Its attachment was seen before it was staged. */
+    bool is_check_due;           /* A new pod waits for a check of the attachment. */
     struct volume_backoff retry; /* Of attaching, staging and unstaging. */
     struct volume_backoff resize_retry;
     int64_t resize_bytes;   /* The size of the last expansion. */
@@ -106,6 +108,10 @@ struct volume_output {
 
 /* Initialize the life of a volume that an earlier agent left. */
 void volume_life_restore(struct volume_life *life);
+
+/* Another pod is about to publish a volume that needs an attachment. The volume may have been
+ * detached by force since it was staged, so it is not ready until that is checked. Step next. */
+void volume_life_request_check(struct volume_life *life);
 
 void volume_life_step(
     struct volume_life *life, const struct volume_input *input, struct volume_output *out_output);

@@ -260,6 +260,21 @@ TEST_WITH(a_failing_unstage_holds_the_volume_but_no_pod, set_up, tear_down)
     assert_int_equal(rmdir(STAGED), 0);
 }
 
+TEST_WITH(a_new_pod_gets_a_staged_volume_only_while_it_is_attached, set_up, tear_down)
+{
+    assert_int_equal(prepare("a"), ERR_OK);
+    assert_int_equal(umount(STAGING), 0); /* Staging it again would show. */
+    assert_int_equal(prepare("b"), ERR_OK);
+    assert_false(volume_disk_is_mount(STAGING));
+    objects[VOLUMES_ATTACHMENT] = doc_null();
+    assert_int_equal(prepare("c"), ERR_NOT_FOUND);
+    assert_false(folder_has(CSI_ROOT "/pods/c/volumes"));
+    assert_int_equal(prepare("a"), ERR_OK);
+    objects[VOLUMES_ATTACHMENT] = doc_object();
+    assert_int_equal(prepare("c"), ERR_OK);
+    assert_true(folder_has(DATA "/volumes/c/x/rows"));
+}
+
 TEST_WITH(a_volume_of_an_older_release_is_unstaged_at_its_old_path, set_up, tear_down)
 {
     static const char record[] = "/var/lib/d.sock\nh\n" STAGED "v/globalmount\nd\n";

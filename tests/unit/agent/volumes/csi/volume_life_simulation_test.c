@@ -147,6 +147,7 @@ static void disturb(struct world *world)
     if (choice < 2) {
         world->waiting++;
         world->is_requested = true;
+        volume_life_request_check(&world->life);
     } else if (choice < 6) {
         world->published -= world->published > 0;
         world->waiting -= world->waiting > 0 && one_in(world, 2);
