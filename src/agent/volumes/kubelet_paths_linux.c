@@ -12,10 +12,10 @@ static const char *const PLUGINS[] = {
     "kubernetes.io~empty-dir", "kubernetes.io~local-volume", "kubernetes.io~nfs"};
 _Static_assert(sizeof PLUGINS / sizeof *PLUGINS == KUBELET_PLUGINS, "one name per plugin");
 
-/* Create the directories of `path` after its first `known` bytes, closed to other users. */
-static enum err make_directories(char *path, size_t known, struct error *error)
+/* Create the directories from `root` down to `path`, closed to other users. */
+static enum err make_directories(const char *root, char *path, struct error *error)
 {
-    for (char *end = strchr(path + known + 1, '/'); end != NULL; end = strchr(end + 1, '/')) {
+    for (char *end = path + strlen(root); end != NULL; end = strchr(end + 1, '/')) {
         enum err err;
 
         *end = '\0';
@@ -26,6 +26,14 @@ static enum err make_directories(char *path, size_t known, struct error *error)
         }
     }
     return volume_disk_folder(path, 0750, VOLUME_NO_GROUP, error);
+}
+
+enum err kubelet_paths_add_pod(const char *root, const char *pod_uid, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = folder_path(path, error, "%s/pods/%s", root, pod_uid);
+
+    return err == ERR_OK ? make_directories(root, path, error) : err;
 }
 
 enum err kubelet_paths_bind(
@@ -43,7 +51,7 @@ enum err kubelet_paths_bind(
     if (err != ERR_OK || volume_disk_is_mount(target)) {
         return err;
     }
-    err = make_directories(target, strlen(path->root) + strlen("/pods"), error);
+    err = make_directories(path->root, target, error);
     if (err != ERR_OK) {
         return err;
     }

@@ -336,6 +336,11 @@ static enum err run_prepare(struct volumes_call *call)
         return error_set(&call->error, ERR_NO_MEMORY, "out of memory for a pod's volumes");
     }
     err = volume_disk_folder(dir, 0750, VOLUME_NO_GROUP, &call->error);
+    if (err == ERR_OK && !call->is_refresh && call->key == NULL &&
+        kubelet_paths_add_pod(CSI_ROOT, call->pod_uid, &cause) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot create a pod's directory for backup tools: %s",
+            cause.text);
+    }
     for (size_t i = 0; i < call->plans_count && err == ERR_OK; i++) {
         struct volume_plan *plan = &call->plans[i];
 

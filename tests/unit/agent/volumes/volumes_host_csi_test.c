@@ -434,6 +434,38 @@ TEST_WITH(data_volumes_are_at_the_kubelets_paths, set_up, tear_down)
     assert_int_equal(rmdir(CSI_ROOT "/pods"), 0);
 }
 
+/* Velero's node agent exits if a running pod has no directory. */
+TEST_WITH(a_pod_without_volumes_has_a_directory_at_the_kubelets_path, set_up, tear_down)
+{
+    struct doc pod = wire_vector_json("{\"metadata\":{\"uid\":\"e\"}}", &arena);
+
+    volumes->ops->prepare(volumes, &pod, on_ready, NULL);
+    assert_int_equal(await(), ERR_OK);
+    assert_true(folder_has(CSI_ROOT "/pods/e"));
+    assert_int_equal(remove_pod("e"), ERR_OK);
+    assert_int_equal(rmdir(CSI_ROOT "/pods"), 0);
+}
+
+TEST_WITH(a_deleted_kubelet_directory_is_created_again, set_up, tear_down)
+{
+    struct doc pod = pod_with("e", "\"emptyDir\":{}");
+
+    assert_int_equal(volume_disk_remove(CSI_ROOT, &error), ERR_OK);
+    volumes->ops->prepare(volumes, &pod, on_ready, NULL);
+    assert_int_equal(await(), ERR_OK);
+    assert_true(volume_disk_is_mount(CSI_ROOT "/pods/e/volumes/kubernetes.io~empty-dir/x"));
+}
+
+TEST_WITH(a_pod_starts_although_the_kubelet_directory_is_read_only, set_up, tear_down)
+{
+    struct doc pod = pod_with("e", "\"downwardAPI\":{}");
+
+    assert_int_equal(mount("tmpfs", CSI_ROOT, "tmpfs", MS_RDONLY, NULL), 0);
+    volumes->ops->prepare(volumes, &pod, on_ready, NULL);
+    assert_int_equal(await(), ERR_OK);
+    assert_int_equal(remove_pod("e"), ERR_OK);
+}
+
 TEST_WITH(the_mounts_of_a_kubelets_pod_are_left_alone, set_up, tear_down)
 {
     static const char path[] = CSI_ROOT "/pods/k/volumes/kubernetes.io~nfs/x";
