@@ -227,7 +227,9 @@ static void on_found(void *data, const struct error *error, const struct doc *do
         return;
     }
     (void)snprintf(wait->why, sizeof wait->why, "%.*s", TEXT_OF(why));
-    if (GET_INT(status, VolumeAttachmentStatus.attachError.errorCode) != RESOURCE_EXHAUSTED) {
+    /* A detach may soon make room, and pods that fail at once are replaced twice a second. */
+    if (env_now_ms(wait->owner->options.env) < wait->end_ms ||
+        GET_INT(status, VolumeAttachmentStatus.attachError.errorCode) != RESOURCE_EXHAUSTED) {
         end_if_late(wait);
         return;
     }

@@ -38,8 +38,8 @@ MUST_USE enum err attachments_create(
 void attachments_destroy(struct attachments **attachments);
 
 /* Implements volumes_source.fetch(). Waits for a VolumeAttachment, and fails with ERR_TIMEOUT if it
- * is not attached in time, or with ERR_QUOTA if the node is at the limit of a driver that keeps
- * its limit up to date. Other kinds are passed on to the source. */
+ * is not attached in time, or with ERR_QUOTA if the node is then at the limit of a driver that
+ * keeps its limit up to date. Other kinds are passed on to the source. */
 void attachments_fetch(void *attachments, const struct volumes_ask *ask,
     volumes_answer_fn on_answered, void *answer_data);
 

@@ -178,6 +178,8 @@ TEST_WITH(a_full_node_fails_the_wait_only_if_the_driver_updates_its_limit, set_u
                 &arena);
         want("one");
         (void)tell();
+        run_for(ATTACHMENTS_WAIT_MS / 2);
+        assert_int_equal(answers, i);
         run_for(2 * ATTACHMENTS_WAIT_MS);
         assert_int_equal(answers, i + 1);
         assert_int_equal(result, cases[i].expected);
