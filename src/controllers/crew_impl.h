@@ -62,6 +62,7 @@ struct frozen_run {
     struct webhook_cache cache;
     struct view *view;                  /* NULL: the next run takes the newest. */
     struct crew_evaluation *evaluation; /* Under way, or done and not used yet; else NULL. */
+    void *key_cache;                    /* The key's cache as of `view`; may be NULL. */
     struct origin_look look;
     struct buffer measured;
     uint64_t causes[CREW_CAUSES_MAX];
@@ -275,8 +276,7 @@ bool crew_settle_run(struct task *task);
 /* Forget the task's frozen run. */
 void crew_thaw(struct task *task);
 
-/* Give the reconcile the CAs, and the memo of a finished evaluation, or else a meter that keeps the
- * turn short. */
+/* Give the reconcile the CAs, and a finished evaluation's memo or a meter for a short turn. */
 void crew_evaluation_prepare(struct crew_job *job);
 
 /* Hand the frozen run of `proposal` to ops->evaluate(). ERR_BUSY if too many are under way. */

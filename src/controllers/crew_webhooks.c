@@ -13,14 +13,24 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "controllers/cache/key_cache.h"
 
 enum { RESULTS_KEPT_MS = 60000 };
+
+static void release_view(struct frozen_run *run)
+{
+    view_release(&run->view);
+    if (run->key_cache != NULL) {
+        key_cache_forget(run->key_cache);
+        run->key_cache = NULL;
+    }
+}
 
 static void destroy_run(struct frozen_run *run)
 {
     crew_evaluation_destroy(&run->evaluation);
     webhook_cache_deinit(&run->cache);
-    view_release(&run->view);
+    release_view(run);
     buffer_deinit(&run->measured);
     free(run);
 }
@@ -50,11 +60,11 @@ struct frozen_run *crew_begin_run(struct crew_job *job)
     return task->frozen;
 }
 
-/* A repeated run does not use the controller's cache, which may already reflect a newer view. */
+/* A repeated run does not use the controller's memory, which may already reflect a newer view. */
 enum err crew_run_frozen(const struct frozen_run *run, struct reconcile *reconcile)
 {
     struct reactor_input *input = &reconcile->input;
-    void *memory = NULL;
+    void *memory = key_cache_copy(run->key_cache, input->key);
     enum err err;
 
     input->view = run->view;
@@ -115,6 +125,9 @@ static enum err freeze(struct crew_job *job)
         return ERR_OK;
     }
     run->view = view_ref(crew->seen);
+    if (task->station->reactor->forget == key_cache_forget) {
+        run->key_cache = key_cache_copy(task->station->memory, crew_task_key(task));
+    }
     run->deadline_ms = crew->ops->now(crew->data) + WEBHOOK_DEADLINE_MS;
     run->look = job->look;
     run->causes_count = task->causes_count;
@@ -202,7 +215,7 @@ bool crew_settle_run(struct task *task)
         return run != NULL;
     }
     if (task->is_conflict && !run->may_have_effect) {
-        view_release(&run->view);
+        release_view(run);
         memset(run->is_handled, 0, sizeof run->is_handled);
     } else {
         crew_thaw(task);

@@ -100,7 +100,7 @@ void owned_pods_mark(const struct change *change, const struct schema_kind *kind
     const struct object *owner = find_large_owner(view, kind, change->before);
     struct object_owner reference;
 
-    if (change->after != NULL && key_cache_is_used(touch) &&
+    if (change->after != NULL && key_cache_is_used(reactor_touch_memory(touch)) &&
         !object_peek_controller(change->after, &reference)) {
         selector_index_find(view, kind, change->after, drop_adopter,
             &(struct orphan){.pod = change->after, .touch = touch});

@@ -107,7 +107,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_POD && !is_binding(change)) {
         claims_touch(change, builtin_kind(KIND_REPLICA_SET), view, touch);
-        if (key_cache_is_used(touch)) {
+        if (key_cache_is_used(reactor_touch_memory(touch))) {
             owned_pods_mark(change, builtin_kind(KIND_REPLICA_SET), view, touch, mark_pod);
         }
     }

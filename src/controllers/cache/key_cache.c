@@ -80,75 +80,69 @@ static void destroy_cache(struct caches *caches, struct key_cache *cache)
     free(cache);
 }
 
-void key_cache_mark(struct reactor_touch *touch, struct bytes key, struct key_cache_entry mark)
+static struct key_cache *find_cache(const struct caches *caches, struct bytes key)
 {
-    struct caches *caches = reactor_touch_memory(touch);
-    struct key_cache *cache = caches == NULL ? NULL : map_get(&caches->by_key, key);
+    return caches == NULL ? NULL : map_get(&caches->by_key, key);
+}
 
-    reactor_touch(touch, key);
+void key_cache_invalidate(void *memory, struct bytes key, const struct key_cache_entry *mark)
+{
+    struct key_cache *cache = find_cache(memory, key);
+
     if (cache == NULL) {
         return;
     }
-    key_cache_put(cache, KEY_CACHE_MARKED, mark);
     /* Marks pile up while the key backs off. With this many, a rebuild costs about the same. */
-    if (cache->entries.count > 2 * cache->counted + ENTRIES_SPARE) {
-        destroy_cache(caches, cache);
+    if (mark == NULL || cache->entries.count >= 2 * cache->counted + ENTRIES_SPARE) {
+        destroy_cache(memory, cache);
+    } else {
+        key_cache_put(cache, KEY_CACHE_MARKED, *mark);
     }
 }
 
-void key_cache_drop(struct reactor_touch *touch, struct bytes key)
+bool key_cache_is_used(const void *memory)
 {
-    struct caches *caches = reactor_touch_memory(touch);
-    struct key_cache *cache = caches == NULL ? NULL : map_get(&caches->by_key, key);
-
-    reactor_touch(touch, key);
-    if (cache != NULL) {
-        destroy_cache(caches, cache);
-    }
-}
-
-bool key_cache_is_used(struct reactor_touch *touch)
-{
-    const struct caches *caches = reactor_touch_memory(touch);
+    const struct caches *caches = memory;
 
     return caches != NULL && caches->by_key.count > 0;
 }
 
-static struct caches *open_caches(const struct reactor_input *input)
+static struct caches *create_caches(const uint8_t seed[SIPHASH_KEY_SIZE])
 {
-    uint8_t seed[SIPHASH_KEY_SIZE] = {0};
-    struct caches *caches = *input->memory;
+    struct caches *caches = calloc(1, sizeof *caches);
 
     if (caches != NULL) {
-        return caches;
-    }
-    caches = calloc(1, sizeof *caches);
-    if (caches != NULL) {
-        bytes_put_key_u64(seed, input->chance);
         map_init(&caches->by_key, seed, MAP_COUNT_MAX);
     }
-    *input->memory = caches;
     return caches;
 }
 
-struct key_cache *key_cache_open(const struct reactor_input *input)
+/* Returns NULL if out of memory, as it is without `caches`. */
+static struct key_cache *create_cache(struct caches *caches, struct bytes key)
 {
-    struct caches *caches = open_caches(input);
-    struct key_cache *cache = caches == NULL ? NULL : map_get(&caches->by_key, input->key);
+    struct key_cache *cache = caches == NULL ? NULL : calloc(1, sizeof *cache);
 
-    if (caches == NULL || cache != NULL) {
-        return cache;
-    }
-    cache = calloc(1, sizeof *cache);
     if (cache == NULL) {
         return NULL;
     }
-    append(&cache->key, input->key);
+    append(&cache->key, key);
     if (map_set(&caches->by_key, object_key_bytes_of(&cache->key), cache) != ERR_OK) {
         free(cache);
         return NULL;
     }
     return cache;
+}
+
+struct key_cache *key_cache_open(const struct reactor_input *input)
+{
+    struct key_cache *cache = find_cache(*input->memory, input->key);
+    uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
+    if (*input->memory == NULL) {
+        bytes_put_key_u64(seed, input->chance);
+        *input->memory = create_caches(seed);
+    }
+    return cache != NULL ? cache : create_cache(*input->memory, input->key);
 }
 
 enum err key_cache_close(
@@ -163,6 +157,21 @@ enum err key_cache_close(
         destroy_cache(caches, cache);
     }
     return result;
+}
+
+void *key_cache_copy(const void *memory, struct bytes key)
+{
+    const struct caches *caches = memory;
+    const struct key_cache *cache = find_cache(caches, key);
+    struct caches *copies = cache == NULL ? NULL : create_caches(caches->by_key.seed);
+    struct key_cache *copy = create_cache(copies, key);
+
+    if (copy != NULL) {
+        *copy = *cache;
+        object_map_ref(&cache->entries, &copy->entries);
+        copies->entries = copy->counted;
+    }
+    return copies;
 }
 
 void key_cache_forget(void *memory)

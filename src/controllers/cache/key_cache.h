@@ -40,17 +40,29 @@ struct key_cache_entry {
 
 /* -- For change handlers ----------------------------------------------------------------------- */
 
-/* Enqueue `key`, and add `mark` to its cache, if it has one. */
-void key_cache_mark(struct reactor_touch *touch, struct bytes key, struct key_cache_entry mark);
-
-/* Enqueue `key`, and free its cache. */
-void key_cache_drop(struct reactor_touch *touch, struct bytes key);
-
-/* Whether the controller has a cache for any key. */
-bool key_cache_is_used(struct reactor_touch *touch);
-
 /* The memory of the controller whose change handler runs, or NULL. Defined in crew_touch.c. */
 void *reactor_touch_memory(struct reactor_touch *touch);
+
+/* Add `mark` to the cache of `key`, if there is one. Without a mark, free the cache. */
+void key_cache_invalidate(void *memory, struct bytes key, const struct key_cache_entry *mark);
+
+/* Enqueue `key`, and add `mark` to its cache. */
+static inline void key_cache_mark(
+    struct reactor_touch *touch, struct bytes key, struct key_cache_entry mark)
+{
+    reactor_touch(touch, key);
+    key_cache_invalidate(reactor_touch_memory(touch), key, &mark);
+}
+
+/* Enqueue `key`, and free its cache. */
+static inline void key_cache_drop(struct reactor_touch *touch, struct bytes key)
+{
+    reactor_touch(touch, key);
+    key_cache_invalidate(reactor_touch_memory(touch), key, NULL);
+}
+
+/* Whether a controller's memory, which may be NULL, has a cache for any key. */
+bool key_cache_is_used(const void *memory);
 
 /* -- For reconciles ---------------------------------------------------------------------------- */
 
@@ -61,6 +73,10 @@ struct key_cache *key_cache_open(const struct reactor_input *input);
  * be incomplete, so it is freed. */
 MUST_USE enum err key_cache_close(
     const struct reactor_input *input, struct key_cache *cache, enum err result);
+
+/* Return a new memory with only the cache of `key`, in O(1), or NULL if there is none or no room.
+ * Another thread may use the copy. */
+void *key_cache_copy(const void *memory, struct bytes key);
 
 /* Free all caches of a controller. */
 void key_cache_forget(void *memory);

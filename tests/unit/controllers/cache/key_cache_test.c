@@ -127,6 +127,24 @@ TEST_WITH(marks_do_not_pile_up, setup, teardown)
     assert_int_equal(marks, 0);
 }
 
+TEST(a_copy_does_not_see_later_changes)
+{
+    void *memory = NULL, *copy;
+    struct key_cache *cache =
+        key_cache_open(&(struct reactor_input){.key = KEY, .memory = &memory});
+
+    key_cache_put(cache, 1, ENTRY("a", "x"));
+    copy = key_cache_copy(memory, KEY);
+    assert_null(key_cache_copy(memory, bytes_of_string("other")));
+    key_cache_invalidate(memory, KEY, &ENTRY("b", "y"));
+    key_cache_remove(cache, 1, ENTRY("a", "x"));
+    key_cache_forget(memory);
+    cache = key_cache_open(&(struct reactor_input){.key = KEY, .memory = &copy});
+    assert_int_equal(key_cache_count(cache, 1), 1);
+    assert_int_equal(key_cache_count(cache, KEY_CACHE_MARKED), 0);
+    key_cache_forget(copy);
+}
+
 TEST(groups_are_sorted_and_none_is_a_prefix_of_another)
 {
     struct key_cache cache = {0};
