@@ -20,7 +20,7 @@ POD_RANGE = "100.64.0.0/10"
 WRITERS = 8
 # Processes are quiet if each uses, on average, less than this share of a core for this long.
 QUIET_SHARE, QUIET_S, PEER_QUIET_S = 0.03, 0.1, 0.25
-PATIENCE_S = 3  # Periodic work can keep them above that share.
+PATIENCE_S = 5  # Periodic work can keep them above that share.
 CLUSTER_SCOPED = (
     "APIService", "CertificateSigningRequest", "ClusterRole", "CSIDriver", "DeviceClass",
     "CustomResourceDefinition", "FlowSchema", "Namespace", "Node", "PersistentVolume",
@@ -127,14 +127,15 @@ class ControlPlane:
         return (self.server.total_cpu() - cpu) / (time.monotonic() - start)
 
     def wait_until_quiet(self) -> float:
-        """Returns the share of a core that is still in use."""
+        """Returns the share of a core that is still in use, up to the limit for a quiet one. More
+        than that is not idle time, but may be the rest of an earlier change."""
         limit, start = QUIET_SHARE * len(self.server.group.processes), time.monotonic()
         while True:
             share = self.share_during(PEER_QUIET_S if self.is_peer else QUIET_S)
             waited = time.monotonic() - start
             # Some of Kubernetes' many threads are always runnable.
             if (share < limit or waited > PATIENCE_S) and (self.is_peer or not self.is_runnable()):
-                return share
+                return min(share, limit)
             expect(waited < TIMEOUT_S, "the server becomes idle")
 
     def settle(self) -> None:
