@@ -15,11 +15,6 @@ GRACE_S = 10.5  # A pod must be unschedulable for this long to be an incident.
 QUERIES = 3  # Its cluster takes long to set up, so the incidents case repeats the query instead.
 
 
-def drop_budget(cluster: Cluster) -> None:
-    cluster.profile.opt_out(
-        "budgets", "each reconcile of a budget reads all its pods, which is quadratic", "shop")
-
-
 def plan(run: Run, cluster: Cluster, name: str, steps: int, *words: str) -> None:
     with run.timed(name, cluster):
         output = cluster.run(*words, "--dry-run", "--json")
@@ -31,7 +26,6 @@ def plan(run: Run, cluster: Cluster, name: str, steps: int, *words: str) -> None
 def applications_case(run: Run) -> None:
     """N applications are created, updated and deleted, and plans would undo that."""
     with Cluster(run.reckon) as cluster:
-        drop_budget(cluster)
         first, second = (cluster.write(applications(run.size, version)) for version in (1, 2))
         with run.timed("apply: new applications", cluster):
             cluster.apply(first)
@@ -53,7 +47,6 @@ def applications_case(run: Run) -> None:
 def adoption(run: Run) -> None:
     """N Deployments are deleted without their ReplicaSets, adopt them, and are deleted."""
     with Cluster(run.reckon) as cluster:
-        drop_budget(cluster)
         manifests = cluster.write([NAMESPACE, *map(workload, names(run.size))])
         cluster.apply(manifests)
         with run.timed("garbage collection: orphaning", cluster):
