@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
-#include "history/redact/redaction_impl.h"
 #include "history/replay/entries/command_body.h"
 #include "security/seal.h"
 
@@ -112,8 +111,8 @@ static struct span read_token(struct pack_reader *reader, uint32_t kind)
         .is_searched = type == PACK_STR || (type == PACK_BIN && kind != HEADER)};
 }
 
-/* A malformed body may hold text outside any string, and the edit of a string has only a part. */
-static bool has_whole_strings(uint32_t kind, struct bytes packed)
+/* A malformed body may hold text outside any string. */
+static bool is_well_formed(uint32_t kind, struct bytes packed)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
     struct command_reader reader;
@@ -122,9 +121,6 @@ static bool has_whole_strings(uint32_t kind, struct bytes packed)
     command_body_open(&body, kind, packed);
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
-        if (redaction_edits_text(&operation)) {
-            return false;
-        }
     }
     return command_reader_end(&reader) == ERR_OK;
 }
@@ -166,7 +162,7 @@ static bool rules_out(struct entry_filter *filter, uint32_t kind, struct bytes p
         sample->names_count == filter->names.values.count && resembles(filter, sample, packed)) {
         return true;
     }
-    return packed.size <= SAMPLE_SIZE_MAX && (kind == HEADER || has_whole_strings(kind, packed)) &&
+    return packed.size <= SAMPLE_SIZE_MAX && (kind == HEADER || is_well_formed(kind, packed)) &&
            take_sample(filter, sample, kind, packed);
 }
 

@@ -87,9 +87,6 @@ static int compare_entries(const void *a, const void *b)
 {
     const struct redaction_entry *first = a, *second = b;
 
-    if (first->is_first != second->is_first) {
-        return second->is_first - first->is_first;
-    }
     return first->is_last != second->is_last
                ? first->is_last - second->is_last
                : (first->index > second->index) - (first->index < second->index);

@@ -11,9 +11,8 @@
  * Limit    REDACTION_SIZE_MAX bytes each of values and of results. A plan covers the entries that
  *          fit into `round_size`; the others need further rounds. A round reads the log up to
  *          three times, with up to two whole states in memory.
- * Promise  the plan contains none of the values. If the `entries` with `is_first`, `masks`, the
- *          other `entries` and `source_mask` are committed in this order and the work is
- *          interrupted, the same options find the rest.
+ * Promise  the plan contains none of the values. If `masks`, `entries` and `source_mask` are
+ *          committed in this order and the work is interrupted, the same options find the rest.
  */
 #ifndef HISTORY_REDACT_REDACTION_H
 #define HISTORY_REDACT_REDACTION_H
@@ -78,14 +77,13 @@ struct redaction_entry {
     bool is_stripped;     /* The entry gets no replacement body; all its data is erased. */
     bool has_body;        /* The entry has not been purged before. */
     bool is_pending;      /* An earlier redaction lists it, and the server has yet to purge it. */
-    bool is_first;        /* It restores an object that was computed from a string to be erased. */
     bool is_last;         /* An interrupted redaction needs the entry to find the rest. */
 };
 
 struct redaction {
     struct redaction_options options;
     struct buffer copies;  /* struct redaction_copy, in the order of the log. */
-    struct buffer entries; /* struct redaction_entry, by `is_first`, `is_last`, index. */
+    struct buffer entries; /* struct redaction_entry, by `is_last` and index. */
     struct buffer masks;   /* struct tombstone_mask. */
     /* Erases the values of `fields` from the oldest state; its key is empty if none is needed. */
     struct tombstone_mask source_mask;

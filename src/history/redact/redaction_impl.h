@@ -10,18 +10,11 @@
 #include "history/redact/entry_filter.h"
 #include "history/redact/redaction.h"
 #include "history/replay/replay.h"
-#include "state/command.h"
-#include "state/delta.h"
 
 /* Whether the options name the values, which are then erased from every object. */
 static inline bool redaction_is_specific(const struct redaction *redaction)
 {
     return redaction->options.value.size > 0 || redaction->options.fields.size > 0;
-}
-
-static inline bool redaction_edits_text(const struct operation *operation)
-{
-    return operation->kind == OPERATION_DELTA && delta_edits_text(operation->payload);
 }
 
 /* -- One pass over the log (redaction_pass.c) -------------------------------------------------- */

@@ -19,7 +19,6 @@ enum {
 };
 
 static const uint8_t no_operations[] = {0x90}, no_origin[] = {0x80};
-static const uint8_t failing_delta[] = {0x81, 0xa0, 0x91, EDIT_REMOVE}; /* Of the key "". */
 
 /* An object that contains, or once contained, a value to redact. */
 struct holder {
@@ -28,13 +27,6 @@ struct holder {
     struct tombstone_mask mask;
     struct bytes fields;
     unsigned reported; /* Bit set of the kinds of copy already reported. */
-    bool is_text_base; /* A later version was computed from a string that is erased. */
-};
-
-/* Why the current entry needs a replacement. */
-struct rewrite {
-    bool is_masked;   /* An operation has a value, or a part of one. */
-    bool is_restored; /* An operation has the first version after the values, see `is_text_base`. */
 };
 
 struct scan {
@@ -126,19 +118,19 @@ static int compare_indexes(const void *a, const void *b)
     return (*first > *second) - (*first < *second);
 }
 
-static enum err add_entry(struct scan *scan, struct redaction_entry entry, bool can_wait)
+static enum err add_entry(struct scan *scan, struct redaction_entry entry)
 {
     struct redaction *redaction = scan->pass.redaction;
     const struct buffer *sources = &redaction->sources;
     struct redaction_entry *kept;
 
-    if (scan->is_full && can_wait) {
+    if (scan->is_full) {
         redaction->unlisted++;
         redaction->unlisted_stripped += entry.is_stripped;
         return ERR_OK;
     }
     scan->size += entry.remains.size;
-    entry.is_last |= can_wait && sources->size > 0 &&
+    entry.is_last |= sources->size > 0 &&
                      bsearch(&entry.index, sources->base, sources->size / sizeof entry.index,
                          sizeof entry.index, compare_indexes) != NULL;
     kept = arena_alloc(&redaction->arena, sizeof *kept);
@@ -158,7 +150,7 @@ static enum err add_bare_entry(struct scan *scan, enum redaction_copy_kind place
         .is_last = place == REDACTION_EARLIER};
     enum err err = report(scan, (struct redaction_copy){.place = place});
 
-    return err == ERR_OK ? add_entry(scan, entry, true) : err;
+    return err == ERR_OK ? add_entry(scan, entry) : err;
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -296,80 +288,36 @@ static const uint8_t *find_uid(
     return object != NULL ? object_uid(object) : NULL; /* The replay keeps the object alive. */
 }
 
-static bool is_holding(const struct holder *holder)
-{
-    return holder != NULL && holder->mask.strings.size > 0;
-}
-
-static void put_whole(struct operation *operation, const struct change *change, struct bytes masked)
-{
-    operation->kind = OPERATION_PUT;
-    operation->uid = object_uid(change->after);
-    operation->payload = masked.size > 0 ? masked : object_body(change->after);
-}
-
-/* Whether the edit of a string may hold a part of a value, without a known result that shows it. */
-static bool is_unsearchable(const struct scan *scan, struct bytes key, const struct change *change)
-{
-    const struct bytes value = scan->pass.redaction->options.value;
-
-    return may_erase(scan, key) && (change != NULL ? redacted_is(change->before)
-                                                   : value.size == 0 || text_edit_has_lines(value));
-}
-
-/* Make the first version without the values independent of the versions before it. */
-static bool restore(struct holder *holder, struct operation *operation, const struct change *change)
-{
-    if (holder == NULL || !holder->is_text_base || is_holding(holder)) {
-        return false;
-    }
-    holder->is_text_base = false;
-    if (operation->kind != OPERATION_DELTA) {
-        return false;
-    }
-    put_whole(operation, change, bytes_of(NULL, 0));
-    return true;
-}
-
 /* Mask the operation's payload. `change` is its effect; NULL: it had none, or none is known. */
-static enum err mask_operation(struct scan *scan, struct operation *operation,
-    const struct change *change, struct rewrite *rewrite)
+static enum err mask_operation(
+    struct scan *scan, struct operation *operation, const struct change *change, bool *is_masked)
 {
-    const bool is_text_edit = redaction_edits_text(operation);
     struct redaction_masking payload, after = {0};
     struct object_key_bytes encoded;
     enum err err = object_key_encode(&operation->key, &encoded);
     struct bytes key = object_key_bytes_of(&encoded);
-    struct holder *holder;
-    bool is_replayed = scan->index == replay_index(scan->pass.replay), has_part, is_restored;
+    const struct holder *holder;
+    bool is_replayed = scan->index == replay_index(scan->pass.replay);
 
     if (err != ERR_OK) {
         return err;
     }
     holder = map_get(&scan->holders, key);
-    if (change != NULL && is_text_edit && is_holding(holder)) {
-        holder->is_text_base = true;
-    }
     err = mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload);
     if (err == ERR_OK && change != NULL &&
-        (payload.masked.size > 0 || is_text_edit || is_holding(holder))) {
+        (payload.masked.size > 0 || (holder != NULL && holder->mask.strings.size > 0))) {
         err = track(scan, key, change->after, change->revision, &after);
     }
-    if (err != ERR_OK) {
+    if (err != ERR_OK || payload.masked.size == 0) {
         return err;
     }
-    has_part = is_text_edit && (after.masked.size > 0 || is_unsearchable(scan, key, change));
-    is_restored = change != NULL && restore(holder, operation, change);
-    rewrite->is_restored |= is_restored;
-    if (payload.masked.size == 0 && !has_part) {
-        return ERR_OK;
-    }
-    rewrite->is_masked = true;
-    if (change != NULL && (payload.has_key || is_text_edit || is_restored)) {
-        put_whole(operation, change, after.masked); /* The masked delta would not apply. */
-    } else {
-        operation->payload =
-            has_part ? bytes_of(failing_delta, sizeof failing_delta) : payload.masked;
+    *is_masked = true;
+    operation->payload = payload.masked;
+    /* A delta with a masked map key would not apply, so store the whole object. */
+    if (payload.has_key && change != NULL) {
+        operation->kind = OPERATION_PUT;
+        operation->uid = object_uid(change->after);
+        operation->payload = after.masked.size > 0 ? after.masked : object_body(change->after);
     }
     return report(
         scan, (struct redaction_copy){
@@ -403,7 +351,7 @@ static enum err make_replacement(
 }
 
 static enum err replace_command(struct scan *scan, const struct command_body *body,
-    struct bytes guards, struct bytes origin, struct redaction_entry entry, bool can_wait)
+    struct bytes guards, struct bytes origin, struct redaction_entry entry)
 {
     AUTO(buffer_deinit) struct buffer remains = {.size_max = COMMAND_WHOLE_MAX};
     enum err err = ERR_OK;
@@ -416,7 +364,7 @@ static enum err replace_command(struct scan *scan, const struct command_body *bo
         err = command_body_strip(body, &remains);
     }
     entry.remains = buffer_bytes(&remains);
-    return err == ERR_OK ? add_entry(scan, entry, can_wait) : err;
+    return err == ERR_OK ? add_entry(scan, entry) : err;
 }
 
 static bool has_erasable(const struct scan *scan)
@@ -440,14 +388,14 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
     struct redaction_masking origin = {.text_max = ORIGIN_TEXT_MAX};
     struct command_reader reader;
     struct operation operation;
-    struct rewrite rewrite = {0};
+    bool is_masked = false;
     enum err err = ERR_OK;
 
     buffer_clear(&scan->operations);
     command_body_read(body, &reader);
     for (uint32_t i = 0; err == ERR_OK && command_reader_next(&reader, &operation); i++) {
         err = mask_operation(
-            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &rewrite);
+            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &is_masked);
         if (err == ERR_OK) {
             err = buffer_append(&scan->operations, &operation, sizeof operation);
         }
@@ -466,13 +414,11 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
         err =
             report(scan, (struct redaction_copy){.place = REDACTION_REQUEST, .index = entry.index});
     }
-    if (err != ERR_OK || (!rewrite.is_masked && !rewrite.is_restored && origin.masked.size == 0)) {
+    if (err != ERR_OK || (!is_masked && origin.masked.size == 0)) {
         return err;
     }
-    entry.is_first = rewrite.is_restored && !rewrite.is_masked;
     return replace_command(scan, body, reader.guards,
-        reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry,
-        !rewrite.is_restored);
+        reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry);
 }
 
 /* Whether the entry's effect matters, or a payload cannot be decrypted with the state so far. */
@@ -494,7 +440,7 @@ static bool needs_state(struct scan *scan, const struct command_body *body)
         key = object_key_bytes_of(&encoded);
         holder = map_get(&scan->holders, key);
         masking.uid = find_uid(scan, &operation, key);
-        if (is_holding(holder) || redaction_edits_text(&operation) ||
+        if ((holder != NULL && holder->mask.strings.size > 0) ||
             redaction_mask(&scan->pass, operation.payload, &masking) != ERR_OK ||
             masking.is_partial || (masking.masked.size > 0 && may_erase(scan, key))) {
             return true;
@@ -587,8 +533,7 @@ static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
     for (uint32_t i = 0; err == ERR_OK && has_value && i < purge.count; i++) {
         if (!is_superseded[i] && find_entry(scan, purge.indices[i]) == NULL) {
             err = add_entry(scan,
-                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]},
-                true);
+                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]});
         }
     }
     return err == ERR_OK && has_value ? add_bare_entry(scan, REDACTION_EARLIER) : err;
@@ -720,7 +665,7 @@ static enum err report_live(struct scan *scan)
         /* Objects of later rounds were not tracked, nor values whose entry was purged. */
         err = redacted_is_stub(object) ? scan_stub(scan, key) : scan_live(scan, object);
         holder = map_get(&scan->holders, key);
-        if (err == ERR_OK && is_holding(holder)) {
+        if (err == ERR_OK && holder != NULL && holder->mask.strings.size > 0) {
             err = report(scan, (struct redaction_copy){
                                    .place = REDACTION_LIVE, .key = key, .fields = holder->fields});
         }

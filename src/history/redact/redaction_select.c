@@ -16,7 +16,6 @@ struct selection {
     struct buffer path, decoded;
     uint64_t fields_found; /* A bit for each of the options' fields. */
     bool has_version;
-    bool has_lost_text; /* A version has a placeholder, because it edits an erased string. */
 };
 
 static void selection_deinit(struct selection *selection)
@@ -147,8 +146,7 @@ static enum err on_version(struct redaction_pass *pass, const struct object *obj
     return add_values(selection, object, &selection->past);
 }
 
-/* `out_text_edit` gets the position of the operation if it edits a string. */
-static bool may_change(const struct archive_entry *entry, struct bytes key, uint32_t *out_text_edit)
+static bool may_change(const struct archive_entry *entry, struct bytes key)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
     struct object_key_bytes encoded;
@@ -160,10 +158,9 @@ static bool may_change(const struct archive_entry *entry, struct bytes key, uint
     }
     command_body_open_entry(&body, entry_header_kind(entry->entry.header), entry);
     command_body_read(&body, &reader);
-    for (uint32_t i = 0; command_reader_next(&reader, &operation); i++) {
+    while (command_reader_next(&reader, &operation)) {
         if (object_key_encode(&operation.key, &encoded) == ERR_OK &&
             bytes_are_equal(object_key_bytes_of(&encoded), key)) {
-            *out_text_edit = redaction_edits_text(&operation) ? i : *out_text_edit;
             return true;
         }
     }
@@ -172,18 +169,13 @@ static bool may_change(const struct archive_entry *entry, struct bytes key, uint
 
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
 {
-    struct selection *selection = (struct selection *)(void *)pass;
+    const struct selection *selection = (struct selection *)(void *)pass;
     const uint32_t before = selection->past.values.count;
-    uint32_t text_edit = UINT32_MAX;
-    enum err err = may_change(entry, pass->redaction->options.key, &text_edit)
-                       ? redaction_pass_catch_up(pass)
-                       : ERR_OK;
+    enum err err =
+        may_change(entry, pass->redaction->options.key) ? redaction_pass_catch_up(pass) : ERR_OK;
 
     for (uint32_t i = 0; err == ERR_OK && i < pass->changes.count; i++) {
-        const struct change *change = &pass->changes.items[i];
-
-        selection->has_lost_text |= i == text_edit && redacted_is(change->before);
-        err = on_version(pass, change->after);
+        err = on_version(pass, pass->changes.items[i].after);
     }
     if (err == ERR_OK && selection->past.values.count > before &&
         redaction_is_specific(pass->redaction)) {
@@ -243,7 +235,7 @@ static enum err choose(struct selection *selection, struct error *error)
 
     redaction->has_current = has_fields && skips_current && redaction->values.values.count > 0 &&
                              selection->current.values.count > 0;
-    if (err != ERR_OK || selection->has_lost_text) { /* The scan erases the edits of those. */
+    if (err != ERR_OK) {
         return err;
     }
     if (has_fields && redaction->values.values.count == 0 && !redaction->is_backup) {
@@ -261,9 +253,7 @@ static enum err choose(struct selection *selection, struct error *error)
                : ERR_OK;
 }
 
-/* ERR_STALE: repeat it with `is_exhaustive`, because an interrupted redaction may have erased the
- * string only from a snapshot so far. */
-static enum err select_once(struct redaction *redaction, struct error *error)
+enum err redaction_select(struct redaction *redaction, struct error *error)
 {
     const struct redaction_options *options = &redaction->options;
     AUTO(object_release) struct object *live = NULL;
@@ -282,9 +272,6 @@ static enum err select_once(struct redaction *redaction, struct error *error)
     err = redaction_pass_run(&selection.pass);
     if (err != ERR_OK) {
         return err;
-    }
-    if (selection.has_lost_text && !options->is_exhaustive) {
-        return ERR_STALE;
     }
     if (!selection.has_version) {
         return error_set(error, ERR_NOT_FOUND, "the log has no version of the object%s",
@@ -305,16 +292,4 @@ static enum err select_once(struct redaction *redaction, struct error *error)
         return err;
     }
     return choose(&selection, error);
-}
-
-enum err redaction_select(struct redaction *redaction, struct error *error)
-{
-    enum err err = select_once(redaction, error);
-
-    if (err != ERR_STALE) {
-        return err;
-    }
-    redaction->options.is_exhaustive = true;
-    buffer_clear(&redaction->sources);
-    return select_once(redaction, error);
 }

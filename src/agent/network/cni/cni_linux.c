@@ -393,7 +393,7 @@ static bool delete_with_successor(const struct cni *cni, struct run *run)
 {
     const struct doc *former = tree_at(&run->state, "network");
     struct error ignored;
-    struct doc network;
+    struct doc network = doc_null();
 
     if (load(cni, run->tree.arena, &network, &ignored) != ERR_OK ||
         doc_is_equal(&network, former)) {

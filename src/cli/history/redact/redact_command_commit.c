@@ -42,8 +42,7 @@ static enum err purge_batch(struct commit *commit, const struct buffer *all, siz
     for (; *next < count && purge.count < PURGE_MAX; ++*next) {
         size += entries[*next].remains.size;
         if (purge.count > 0 &&
-            (size > BATCH_SIZE || entries[*next].is_first != entries[first].is_first ||
-                entries[*next].is_last != entries[first].is_last)) {
+            (size > BATCH_SIZE || entries[*next].is_last != entries[first].is_last)) {
             break;
         }
         purge.indices[purge.count] = entries[*next].index;
@@ -99,20 +98,15 @@ enum err redact_command_commit(const struct redaction *redaction, struct console
         .planned = redaction->options.log->last_index,
         .error = error};
     const struct tombstone_mask *masks = (const void *)redaction->masks.base;
-    const struct redaction_entry *entries = (const void *)redaction->entries.base;
-    const size_t masks_count = redaction->masks.size / sizeof *masks;
-    const size_t count = redaction->entries.size / sizeof *entries;
-    size_t entry = 0;
+    size_t count = redaction->masks.size / sizeof *masks;
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && entry < count && entries[entry].is_first) {
-        err = purge_batch(&commit, &redaction->entries, &entry);
+    for (size_t next = 0; err == ERR_OK && next < count;) {
+        err = mask_batch(&commit, masks, count, &next);
     }
-    for (size_t mask = 0; err == ERR_OK && mask < masks_count;) {
-        err = mask_batch(&commit, masks, masks_count, &mask);
-    }
-    while (err == ERR_OK && entry < count) {
-        err = purge_batch(&commit, &redaction->entries, &entry);
+    count = redaction->entries.size / sizeof(struct redaction_entry);
+    for (size_t next = 0; err == ERR_OK && next < count;) {
+        err = purge_batch(&commit, &redaction->entries, &next);
     }
     if (err == ERR_OK && redaction->source_mask.key.size > 0) {
         err = mask_batch(&commit, &redaction->source_mask, 1, &(size_t){0});

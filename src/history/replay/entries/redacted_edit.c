@@ -78,7 +78,7 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     struct bytes key = is_member ? pack_read_str(delta, OBJECT_BODY_MAX) : bytes_of(NULL, 0);
     uint64_t index = is_member ? 0 : pack_read_uint(delta, OBJECT_BODY_MAX) - frame->removed;
     uint32_t values = pack_read_array(delta, 4);
-    uint64_t edit = pack_read_uint(delta, EDIT_TEXT);
+    uint64_t edit = pack_read_uint(delta, EDIT_ADD);
 
     if (index > OBJECT_BODY_MAX || pack_reader_result(delta) != ERR_OK) {
         pack_reader_fail(delta, ERR_MALFORMED);
@@ -93,7 +93,7 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
         frame->removed++;
         return;
     }
-    if (edit == EDIT_ADD || edit == EDIT_TEXT) { /* The result depends on an unknown value. */
+    if (edit == EDIT_ADD) { /* The sum is unknown, because the stub lacks some of the usage. */
         pack_read_skip(delta);
         target = get_or_add(&editor->tree, container, key, index, false);
         if (target != NULL) {
