@@ -476,8 +476,7 @@ static enum err check_body(struct bytes body)
 enum err delta_make(struct bytes before, struct bytes after, unsigned level, struct arena *arena,
     struct buffer *out_delta)
 {
-    struct making making = {
-        .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {.level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
 
     making.err = check_body(before);
     making.err = making.err != ERR_OK ? making.err : check_body(after);
@@ -492,8 +491,7 @@ enum err delta_make_checked(struct bytes before, struct bytes after, unsigned le
     struct arena *arena, struct buffer *out_delta, bool *out_is_usable)
 {
     AUTO(buffer_deinit) struct buffer applied = {.size_max = out_delta->size_max};
-    struct making making = {
-        .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {.level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
     struct pieces wanted = make(&making, before, after, out_delta);
     enum err err = making.err;
 

@@ -48,9 +48,8 @@ TEST(a_stub_gets_placeholders_for_the_items_that_it_lacks)
     AUTO(buffer_deinit) struct buffer stub = {.size_max = 1000}, delta = {.size_max = 1000};
     AUTO(buffer_deinit) struct buffer out = {.size_max = 1000};
 
-    assert_int_equal(
-        redacted_edit(packed(&stub, "{'l':['a']}"),
-            packed(&delta, "{'l':[3,{},['x'],[[2,1],[0,2]]]}"), &out),
+    assert_int_equal(redacted_edit(packed(&stub, "{'l':['a']}"),
+                         packed(&delta, "{'l':[3,{},['x'],[[2,1],[0,2]]]}"), &out),
         ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&out),
         packed(&stub, "{'l':['x','a','RedactedByReckon'],"
@@ -68,11 +67,9 @@ TEST(a_stored_order_gives_the_same_list)
     command_reader_init(&reader, buffer_bytes(&golden));
     assert_true(command_reader_next(&reader, &operation));
     assert_int_equal(command_reader_end(&reader), ERR_OK);
-    assert_int_equal(delta_apply(packed(&body, "{'list':['a','b','c']}"),
-                         operation.payload, &out),
-        ERR_OK);
-    assert_true(bytes_are_equal(
-        buffer_bytes(&out), packed(&body, "{'list':['c','d','a']}")));
+    assert_int_equal(
+        delta_apply(packed(&body, "{'list':['a','b','c']}"), operation.payload, &out), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&out), packed(&body, "{'list':['c','d','a']}")));
 }
 
 struct item {
