@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "history/incidents/reads/node_changes.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/execution/rollback_health.h"
 #include "state/mirror.h"
@@ -12,6 +13,7 @@ static void search_deinit(struct incident_search *search)
 {
     incidents_release(&search->list);
     incidents_release(&search->others);
+    incidents_nodes_deinit(search);
     incidents_tail_deinit(search);
     release_finder_deinit(&search->finder);
     map_deinit(&search->workloads);

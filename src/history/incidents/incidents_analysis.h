@@ -97,6 +97,7 @@ struct incident_dependency {
     /* `concerns` evaluates the actual effect of each change, so the generic checks for reverted
      * changes are skipped. */
     bool is_evaluated;
+    bool excludes_pods; /* Only the Node changes that incidents_walk_nodes() reports matter. */
     /* Optional filter for changes. May set `is_done` and the texts of `candidate`. */
     bool (*concerns)(struct incident_dependency *dependency, const struct past_change *change);
     /* Rate how well a change explains the symptom. `field` is a changed scalar or list, or NULL for

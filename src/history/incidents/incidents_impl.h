@@ -57,6 +57,9 @@ struct incident_search {
     const struct incidents_request *request;
     struct past_point oldest;
     struct incident_tail *tail;
+    struct node_changes *node_changes;
+    struct view *nodes; /* The Nodes at the revision that incidents_node() last had to read. */
+    uint64_t nodes_revision;
     struct tree tree;     /* Builds the result. */
     struct arena scratch; /* Reset for each change. */
     struct buffer list;   /* Array of struct incident *. */
@@ -192,6 +195,9 @@ struct incident_time incidents_last(
 
 void incidents_tail_init(struct incident_search *search);
 void incidents_tail_deinit(struct incident_search *search);
+
+/* Announce that `count` incidents are about to be analysed. */
+void incidents_expect(struct incident_search *search, size_t count);
 
 /* As past_find(), up to the end of the period. */
 MUST_USE enum err incidents_point(

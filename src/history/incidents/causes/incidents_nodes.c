@@ -9,6 +9,7 @@
 #include "controllers/lookup.h"
 #include "controllers/scheduler/node_match.h"
 #include "controllers/scheduler/taint.h"
+#include "history/incidents/reads/node_changes.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
@@ -21,7 +22,6 @@ enum {
 struct node_search {
     struct incident_analysis *analysis;
     struct node_match match;
-    const struct view *nodes; /* The Nodes at the time of the failure. */
 };
 
 static struct bytes name_of(const struct object *node)
@@ -46,7 +46,7 @@ static bool find_taint(
     for (uint32_t i = 0; taints.type == DOC_ARRAY && i < taints.count; i++) {
         *out = taint_of(&taints.elements[i]);
         if (out->effect != TAINT_PREFER_NO_SCHEDULE &&
-            !text_begins(out->key, "node.kubernetes.io/") &&
+            !text_begins(out->key, INCIDENTS_CONDITION_TAINT) &&
             !taint_is_tolerated(out, GET(&analysis->spec, PodSpec.tolerations))) {
             return true;
         }
@@ -78,9 +78,11 @@ static bool accepts(const struct node_search *node_search, const struct object *
 static bool concerns(struct incident_dependency *dependency, const struct past_change *change)
 {
     const struct node_search *node_search = dependency->data;
+    const struct incident_analysis *analysis = dependency->analysis;
 
     return accepts(node_search, change->before) && !accepts(node_search, change->after) &&
-           !accepts(node_search, object_map_get(view_map(node_search->nodes), change->key));
+           !accepts(
+               node_search, incidents_node(analysis->search, change->key, analysis->seen.revision));
 }
 
 static enum incident_weight weigh(struct incident_dependency *dependency,
@@ -99,7 +101,7 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
                                                                       : WEIGHT_PLAUSIBLE;
 }
 
-static void find_failure(struct incident_analysis *analysis, const struct view *nodes)
+static void find_failure(struct incident_analysis *analysis)
 {
     struct arena *scratch = &analysis->search->scratch;
 
@@ -109,7 +111,8 @@ static void find_failure(struct incident_analysis *analysis, const struct view *
         const struct doc *ready;
 
         arena_reset(scratch);
-        node = object_map_get(view_map(nodes), incidents_key(KIND_NODE, name, name, scratch));
+        node = incidents_node(analysis->search, incidents_key(KIND_NODE, name, name, scratch),
+            analysis->seen.revision);
         ready = symptom_condition(node, "Ready", scratch);
         if (ready != NULL && !TEXT_IS(ready, NodeCondition.status, "True")) {
             analysis->failed_node = name;
@@ -123,19 +126,12 @@ static void find_failure(struct incident_analysis *analysis, const struct view *
 void incidents_examine_nodes(struct incident_analysis *analysis)
 {
     struct node_search node_search = {.analysis = analysis};
-    AUTO(view_release) struct view *nodes = NULL;
-    const struct bytes none = {0};
-    struct object_key_range range;
 
-    if (object_key_range_of(none, bytes_of_string("nodes"), none, &range) == ERR_OK) {
-        nodes = incidents_state(
-            analysis->search, &(struct past_scope){.range = &range}, analysis->seen.revision);
-    }
-    if (nodes == NULL) {
+    if (analysis->seen.revision == 0 ||
+        analysis->seen.revision < analysis->search->oldest.revision) {
         return;
     }
-    node_search.nodes = nodes;
-    find_failure(analysis, nodes);
+    find_failure(analysis);
     if ((analysis->report.symptom == SYMPTOM_UNSCHEDULABLE ||
             analysis->report.symptom == SYMPTOM_NO_ENDPOINTS) &&
         !text_contains(analysis->report.message, "persistentvolumeclaim") &&
@@ -145,6 +141,7 @@ void incidents_examine_nodes(struct incident_analysis *analysis)
             .kind = KIND_NODE,
             .after = analysis->baseline.is_known ? analysis->baseline.first_created
                                                  : analysis->holder_created,
+            .excludes_pods = true,
             .concerns = concerns,
             .weigh = weigh,
             .data = &node_search,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "controllers/pod_facts.h"
+#include "history/incidents/reads/node_changes.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -14,6 +15,8 @@ enum {
     FOUND_MAX = 32,      /* The walk stops after this many candidates. */
     NET_FIELDS_MAX = 1024
 };
+
+#define OLDER_CHANGES "older changes of objects that change very often"
 
 struct examination {
     struct incident_dependency *dependency;
@@ -341,8 +344,7 @@ static enum err on_change(void *data, const struct past_change *logged)
         }
     }
     if (++examination->changes == CHANGES_MAX || examination->found == FOUND_MAX) {
-        incidents_record_gap(
-            dependency->analysis, "older changes of objects that change very often");
+        incidents_record_gap(dependency->analysis, OLDER_CHANGES);
         return ERR_CANCELED;
     }
     return dependency->is_done ? ERR_CANCELED : search->tree.err;
@@ -412,6 +414,12 @@ void incidents_examine(struct incident_dependency *dependency)
     }
     walk.after = incidents_before_entry(analysis->search, dependency->after + 1);
     examination.walk = walk;
+    if (dependency->excludes_pods) {
+        if (incidents_walk_nodes(analysis->search, walk, CHANGES_MAX)) {
+            incidents_record_gap(analysis, OLDER_CHANGES);
+        }
+        return;
+    }
     if (walk.scope.range != NULL || dependency->is_evaluated || has_identity(dependency->kind) ||
         find_net_change(&examination, walk)) {
         incidents_walk(analysis->search, walk);

@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/auto.h"
 #include "base/map.h"
+#include "history/incidents/reads/kept_change.h"
 #include "state/origin.h"
 
 enum {
@@ -13,24 +14,6 @@ enum {
     /* A walk over a range reads it object by object if it would otherwise check this many changes
      * for each object. */
     CHANGES_PER_KEY = 8
-};
-
-enum {
-    BEFORE_GROUPS = offsetof(struct entry_header, actor.groups),
-    AFTER_GROUPS = offsetof(struct entry_header, actor.groups_count)
-};
-
-/* The header and origin that the changes of one entry share. The user's groups are omitted, because
- * they take up most of a header. */
-struct author {
-    uint8_t header_start[BEFORE_GROUPS];
-    uint8_t header_end[sizeof(struct entry_header) - AFTER_GROUPS];
-    struct origin origin;
-};
-
-struct kept_change {
-    struct past_change change; /* Without a header. */
-    const struct author *author;
 };
 
 struct change_cache {
@@ -44,7 +27,7 @@ struct change_cache {
     /* Array of struct object_map: the state before every STATE_INTERVAL-th change. */
     struct buffer states;
     struct object_map latest;
-    const struct kept_change *last;
+    const struct past_change *last;
     struct arena arena;
     size_t size; /* Total bytes of the cached objects. */
 };
@@ -62,44 +45,6 @@ static void apply(struct object_map *map, const struct past_change *change)
 }
 
 /* -- Filling ----------------------------------------------------------------------------------- */
-
-/* Copies the parts of the header and origin that queries use. */
-static const struct author *keep_author(struct arena *arena, const struct past_change *change)
-{
-    struct entry_header header = *change->header;
-    struct origin origin = {0};
-    struct bytes *texts[] = {&header.actor.user, &header.actor.method, &header.actor.credential,
-        &header.actor.source, &header.actor.agent, &header.actor.command, &header.causes.reactor,
-        &origin.request.verb, &origin.request.subresource, &origin.request.session,
-        &origin.request.reason, &origin.user, &origin.annotations, &origin.look.about};
-    struct author *author = arena_alloc(arena, sizeof *author);
-
-    if (author == NULL) {
-        return NULL;
-    }
-    header.actor.groups_count = 0;
-    if (change->origin != NULL) {
-        origin = (struct origin){.has_request = change->origin->has_request,
-            .request = change->origin->request,
-            .has_look = change->origin->has_look,
-            .look = {.trigger = change->origin->look.trigger,
-                .operation = change->origin->look.operation,
-                .about = change->origin->look.about},
-            .back = change->origin->back,
-            .user = change->origin->user,
-            .annotations = change->origin->annotations};
-    }
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        texts[i]->base = texts[i]->size == 0 ? NULL : arena_copy(arena, *texts[i]);
-        if (texts[i]->size > 0 && texts[i]->base == NULL) {
-            return NULL;
-        }
-    }
-    memcpy(author->header_start, &header, sizeof author->header_start);
-    memcpy(author->header_end, (const uint8_t *)&header + AFTER_GROUPS, sizeof author->header_end);
-    author->origin = origin;
-    return author;
-}
 
 static enum err add_to_list(struct change_cache *cache, struct bytes name, struct past_change *kept)
 {
@@ -166,28 +111,25 @@ static enum err add_to_indexes(struct change_cache *cache, struct past_change *k
                                                                                 : ERR_OK;
 }
 
+static bool is_omitted(const struct change_cache *cache, struct bytes key)
+{
+    return cache->options.omitted != NULL && past_scope_has(cache->options.omitted, key);
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct change_cache *cache = data;
     const struct object *object = change->after != NULL ? change->after : change->before;
-    struct kept_change *whole = arena_alloc(&cache->arena, sizeof *whole);
     struct past_change *kept;
 
-    if (whole == NULL) {
+    if (is_omitted(cache, change->key)) {
+        return ERR_OK;
+    }
+    kept = kept_change_create(&cache->arena, change, cache->last);
+    if (kept == NULL) {
         return ERR_TOO_BIG;
     }
-    whole->author = cache->last != NULL && cache->last->change.index == change->index
-                        ? cache->last->author
-                        : keep_author(&cache->arena, change);
-    if (whole->author == NULL) {
-        return ERR_TOO_BIG;
-    }
-    cache->last = whole;
-    kept = &whole->change;
-    *kept = *change;
-    kept->key = object_key_encoded(object);
-    kept->header = NULL;
-    kept->origin = &whole->author->origin;
+    cache->last = kept;
     if (count_version(cache, object) != ERR_OK ||
         buffer_append(&cache->all, &kept, sizeof(struct past_change *)) != ERR_OK) {
         return ERR_TOO_BIG;
@@ -213,9 +155,13 @@ static enum err read_first_state(struct change_cache *cache)
         return err;
     }
     object_map_ref(view_map(view), &cache->latest);
-    object_map_seek(&cursor, &cache->latest, bytes_of(NULL, 0));
+    object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
     while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        err = count_version(cache, object);
+        if (is_omitted(cache, object_key_encoded(object))) {
+            object_unref(object_map_delete(&cache->latest, object_key_encoded(object)));
+        } else {
+            err = count_version(cache, object);
+        }
     }
     return err == ERR_OK ? keep_state(cache) : err;
 }
@@ -426,18 +372,6 @@ enum err change_cache_state(const struct change_cache *cache, const struct past_
     return ERR_OK;
 }
 
-/* The change as past_changes() gives it, with its header in `header`. */
-static struct past_change with_header(const struct past_change *kept, struct entry_header *header)
-{
-    const struct author *author = ((const struct kept_change *)(const void *)kept)->author;
-    struct past_change change = *kept;
-
-    memcpy(header, author->header_start, sizeof author->header_start);
-    memcpy((uint8_t *)header + AFTER_GROUPS, author->header_end, sizeof author->header_end);
-    change.header = header;
-    return change;
-}
-
 /* Report those of the changes from `begin` to `end` that the walk asks for. */
 static enum err walk_list(
     const struct past_walk *walk, struct past_change *const *changes, size_t begin, size_t end)
@@ -454,7 +388,7 @@ static enum err walk_list(
         if (!past_scope_has(&walk->scope, kept->key)) {
             continue;
         }
-        change = with_header(kept, &header);
+        change = kept_change_read(kept, &header);
         if (author_filter_matches(&author, &header, bytes_of(NULL, 0)) &&
             (walk->who.session.size == 0 ||
                 bytes_are_equal(walk->who.session, change.origin->request.session))) {

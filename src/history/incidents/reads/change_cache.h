@@ -16,9 +16,10 @@ struct change_cache;
 
 struct change_cache_options {
     const struct past_log *log;
-    struct past_scope scope; /* Used only during creation. */
-    struct past_point start; /* The cache covers the entries after this point ... */
-    uint64_t to;             /* ... up to this revision. */
+    struct past_scope scope;          /* Used only during creation. */
+    const struct past_scope *omitted; /* Like `scope`: objects to leave out; may be NULL. */
+    struct past_point start;          /* The cache covers the entries after this point ... */
+    uint64_t to;                      /* ... up to this revision. */
     bool has_states; /* Also keep all objects of the scope, so that states need no log reads. */
     size_t size_max;
     /* Called during creation for each version of an object in the cache; may be NULL. */

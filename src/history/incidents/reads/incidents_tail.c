@@ -4,7 +4,8 @@
  * them all, and the analysis of an ongoing incident makes hundreds of reads. The tail is therefore
  * replayed once for each namespace, or cluster-wide resource, that is read often. If many workloads
  * of a namespace are analysed, the whole period is replayed once, and all its states are kept. A
- * query that reads many namespaces, or a short log, does that for the whole cluster if it fits.
+ * query that reads many namespaces, or a short log, does that for the whole cluster if it fits,
+ * or else for all but the Nodes, which are large and change often.
  */
 #include "history/incidents/incidents_impl.h"
 
@@ -20,7 +21,8 @@ enum {
     PERIOD_ENTRIES_MAX = 1 << 20,
     /* Limits for caching the whole cluster. Its items are the entries and the objects. */
     CLUSTER_READS_MIN = 6,
-    KEYS_PER_READ = 8, /* A read of many objects counts as one more for each this many. */
+    READS_PER_INCIDENT = 4, /* The least that an analysis needs. */
+    KEYS_PER_READ = 8,      /* A read of many objects counts as one more for each this many. */
     CLUSTER_ITEMS_PER_READ = 128,
     SMALL_ITEMS_PER_READ = 2048, /* Much of a short log has no index, so reads cost more. */
     CLUSTER_ITEMS_MAX = 1 << 17,
@@ -52,9 +54,13 @@ struct incident_tail {
     struct buffer points; /* Array of struct past_point, one per entry with operations. */
     bool has_points;
     bool has_clock_step;   /* The clock went back, so `points` is not sorted by time. */
-    struct bucket cluster; /* Once it has a cache, the other buckets are not used. */
-    struct map buckets;    /* Keyed by namespace or resource. */
-    size_t size;           /* Total bytes of the cached objects. */
+    struct bucket cluster; /* Once it has a cache, the other buckets serve only what it omits. */
+    bool omits_nodes;
+    struct object_key_range nodes;
+    uint64_t reads_expected; /* Count as done, so that the cluster is cached before them. */
+    bool has_tried_cluster;
+    struct map buckets; /* Keyed by namespace or resource. */
+    size_t size;        /* Total bytes of the cached objects. */
 };
 
 /* -- Points in time ---------------------------------------------------------------------------- */
@@ -84,6 +90,7 @@ void incidents_tail_init(struct incident_search *search)
         return;
     }
     search->tail = tail;
+    tail->nodes = incidents_range(KIND_NODE, bytes_of(NULL, 0));
     tail->points.size_max = CACHED_SIZE_MAX;
     map_init(&tail->buckets, seed, MAP_COUNT_MAX);
     tail->start = index <= search->oldest.index
@@ -259,8 +266,12 @@ static void fill(struct incident_search *search, struct bucket *bucket,
         .size_max = tail->size < cached_size_max() ? cached_size_max() - tail->size : 0,
         .on_version = is_period ? on_version : NULL,
         .data = &filling};
+    const struct past_scope nodes = {.range = &tail->nodes};
     struct object_key_range range;
 
+    if (bucket == &tail->cluster && tail->omits_nodes) {
+        options.omitted = &nodes;
+    }
     if (bucket == &tail->cluster && search->request->namespace.size > 0) {
         options.size_max /= CACHED_SHARE; /* Many such queries may run at once. */
     }
@@ -279,7 +290,26 @@ static void fill(struct incident_search *search, struct bucket *bucket,
     }
 }
 
-/* Count a read, and return whether the whole cluster is cached. */
+static bool may_have_nodes(const struct incident_tail *tail, const struct past_scope *scope)
+{
+    return (scope->namespace.size == 0 || scope->also != NULL) &&
+           past_scope_overlaps(scope, object_key_bytes_of(&tail->nodes.begin),
+               object_key_bytes_of(&tail->nodes.end));
+}
+
+static void fill_cluster(struct incident_search *search)
+{
+    struct incident_tail *tail = search->tail;
+
+    tail->has_tried_cluster = true;
+    fill(search, &tail->cluster, &(struct object_key){0}, true);
+    if (tail->cluster.period == NULL && search->request->namespace.size == 0) {
+        tail->omits_nodes = true;
+        fill(search, &tail->cluster, &(struct object_key){0}, true);
+    }
+}
+
+/* Count a read, and return whether the cache of the whole cluster has `scope`. */
 static bool caches_cluster(struct incident_search *search, const struct past_scope *scope)
 {
     const struct incidents_request *request = search->request;
@@ -289,17 +319,24 @@ static bool caches_cluster(struct incident_search *search, const struct past_sco
     bool is_small = items <= SMALL_CLUSTER_ITEMS_MAX, is_all = request->namespace.size == 0;
     uint64_t reads =
         CLUSTER_READS_MIN + items / (is_small ? SMALL_ITEMS_PER_READ : CLUSTER_ITEMS_PER_READ);
-    const uint64_t before = tail->cluster.reads;
 
     /* The first read of all namespaces already replays most of a short log. */
     reads = is_small && is_all ? 1 : reads;
     if (is_small || (is_all && items <= CLUSTER_ITEMS_MAX)) {
         tail->cluster.reads += 1 + (is_all ? scope->keys_count / KEYS_PER_READ : 0);
     }
-    if (before < reads && tail->cluster.reads >= reads) {
-        fill(search, &tail->cluster, &(struct object_key){0}, true);
+    if (!tail->has_tried_cluster && tail->cluster.reads > 0 &&
+        tail->cluster.reads + tail->reads_expected >= reads) {
+        fill_cluster(search);
     }
-    return tail->cluster.period != NULL;
+    return tail->cluster.period != NULL && !(tail->omits_nodes && may_have_nodes(tail, scope));
+}
+
+void incidents_expect(struct incident_search *search, size_t count)
+{
+    if (search->request->namespace.size == 0) {
+        search->tail->reads_expected = READS_PER_INCIDENT * count;
+    }
 }
 
 /* Count a read of `scope`, and fill its bucket's caches once it has been read often enough. Returns

@@ -312,6 +312,17 @@ static size_t diagnose_ongoing(struct incident_search *search)
     return analysed;
 }
 
+static size_t count_ongoing(const struct incident_search *search)
+{
+    size_t count, ongoing = 0;
+    struct incident **list = incidents_list(search, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        ongoing += !list[i]->is_dropped && list[i]->end.revision == 0;
+    }
+    return ongoing;
+}
+
 void incidents_report(struct incident_search *search, struct doc *answer)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
@@ -329,6 +340,7 @@ void incidents_report(struct incident_search *search, struct doc *answer)
         tree_set(&search->tree, answer, "reported", doc_bool(true));
         add_chain(search, &outages, reported);
     }
+    incidents_expect(search, count_ongoing(search));
     analysed = diagnose_ongoing(search);
     for (size_t i = 0; i < count && search->tree.err == ERR_OK; i++) {
         struct incident *incident = list[i];

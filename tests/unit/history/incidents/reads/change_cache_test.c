@@ -200,3 +200,25 @@ TEST_WITH(a_change_takes_less_than_half_of_an_entry_header, setup, teardown)
 
     assert_int_equal(create(true, CHANGES * sizeof(struct entry_header) / 2, &cache), ERR_OK);
 }
+
+TEST_WITH(omitted_objects_take_no_room_and_are_in_no_state, setup, teardown)
+{
+    const struct past_point point = point_at(CHANGES);
+    const struct object_key_range all = {.end = {.size = 1, .base = {0xff}}};
+    const struct past_scope everything = {0};
+    AUTO(change_cache_destroy) struct change_cache *cache = NULL;
+    AUTO(view_release) struct view *view = NULL;
+
+    assert_int_equal(change_cache_create(&(struct change_cache_options){.log = &past.log,
+                                             .omitted = &everything,
+                                             .start = point_at(START),
+                                             .to = CHANGES,
+                                             .has_states = true,
+                                             .size_max = 1 << 20},
+                         &cache),
+        ERR_OK);
+    assert_int_equal(change_cache_size(cache), 0);
+    assert_int_equal(
+        change_cache_state(cache, &point, &(struct past_scope){.range = &all}, &view), ERR_OK);
+    assert_int_equal(view_map(view)->count, 0);
+}
