@@ -25,6 +25,7 @@ struct bridge_repair {
     struct env_timer *soon, *tick;
     struct env_job job;
     struct env_job cni_job;
+    struct cni_retries cni_retries;
     bool is_retrying_cni;
     unsigned due;     /* Checks that are pending. */
     unsigned running; /* Checks that the job is running; 0 if idle. */
@@ -182,7 +183,9 @@ void bridge_repair_set_peers(struct bridge *bridge, const struct bridge_route *r
 
 static void run_cni_retries(struct env_job *job)
 {
-    cni_retry_deletions(&LIST_ITEM(job, struct bridge_repair, cni_job)->bridge->cni);
+    struct bridge_repair *repair = LIST_ITEM(job, struct bridge_repair, cni_job);
+
+    cni_retry_deletions(&repair->bridge->cni, &repair->cni_retries);
 }
 
 static void on_cni_retried(struct env_job *job)
@@ -194,6 +197,7 @@ static void retry_cni(struct bridge_repair *repair)
 {
     if (repair->bridge->mode == BRIDGE_CNI && !repair->is_retrying_cni) {
         repair->cni_job = (struct env_job){.run = run_cni_retries, .on_done = on_cni_retried};
+        repair->cni_retries.round_ms = CNI_RETRY_ROUND_MS;
         repair->is_retrying_cni =
             cni_pool_submit(&repair->bridge->cni_pool, &repair->cni_job) == ERR_OK;
     }

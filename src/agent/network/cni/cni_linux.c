@@ -24,12 +24,7 @@
 #include "base/trace.h"
 #include "schema/field/field.h"
 
-enum {
-    ARENA_MAX = 64 << 20,
-    SHOWN_MAX = 300,
-    RETRY_ROUND_SECONDS = 10,
-    PATH_SIZE = 2 * NETWORK_PATH_MAX
-};
+enum { ARENA_MAX = 64 << 20, SHOWN_MAX = 300, PATH_SIZE = 2 * NETWORK_PATH_MAX };
 
 enum err cni_init(struct cni *cni, const char *data_dir, const char *conf_dir, const char *bin_dirs,
     struct error *error)
@@ -450,15 +445,8 @@ enum err cni_delete(
                                                          : err;
 }
 
-struct retry {
-    const struct cni *cni;
-    time_t end; /* The agent's exit waits for a round, so a slow plugin ends it. */
-};
-
-static void retry_deletion(void *data, const char *pod_uid)
+static void retry_deletion(const struct cni *cni, const char *pod_uid)
 {
-    const struct retry *retry = data;
-    const struct cni *cni = retry->cni;
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     AUTO(folder_close) int file = -1;
     struct run run = {.tree.arena = &arena, .command = "DEL", .pod_uid = pod_uid, .netns = ""};
@@ -466,9 +454,6 @@ static void retry_deletion(void *data, const char *pod_uid)
     struct error error;
     struct stat status;
 
-    if (time(NULL) > retry->end) {
-        return;
-    }
     failed_path(cni, pod_uid, path);
     file = lock_failed(path);
     if (file < 0 || fstat(file, &status) != 0 || status.st_nlink == 0 ||
@@ -487,15 +472,47 @@ static void retry_deletion(void *data, const char *pod_uid)
     }
 }
 
-void cni_retry_deletions(const struct cni *cni)
+static uint64_t now_ms(void)
 {
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* The first pass takes the pods after `start.last_uid`, and the second one the others. */
+struct round {
+    const struct cni *cni;
+    struct cni_retries start, *retries;
+    uint64_t end_ms;
+    bool is_first_pass, is_over;
+};
+
+static void visit_failed(void *data, const char *pod_uid)
+{
+    struct round *round = data;
+
+    if (round->is_over || (strcmp(pod_uid, round->start.last_uid) > 0) != round->is_first_pass) {
+        return;
+    }
+    retry_deletion(round->cni, pod_uid);
+    (void)snprintf(round->retries->last_uid, sizeof round->retries->last_uid, "%s", pod_uid);
+    round->is_over = now_ms() >= round->end_ms;
+}
+
+void cni_retry_deletions(const struct cni *cni, struct cni_retries *retries)
+{
+    struct round round = {
+        .cni = cni, .start = *retries, .retries = retries, .end_ms = now_ms() + retries->round_ms};
     char path[PATH_SIZE];
     struct error error;
-    enum err err;
+    enum err err = ERR_OK;
 
     failed_path(cni, "", path);
-    err = folder_list(
-        path, retry_deletion, &(struct retry){cni, time(NULL) + RETRY_ROUND_SECONDS}, &error);
+    for (int pass = 0; pass < 2 && err == ERR_OK; pass++) {
+        round.is_first_pass = pass == 0;
+        err = folder_list(path, visit_failed, &round, &error);
+    }
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         trace(TRACE_WARNING, "network", "cannot repeat failed CNI calls: %s", error.text);
     }

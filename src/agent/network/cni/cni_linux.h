@@ -20,6 +20,7 @@
 #define CNI_BIN_DIRS "/opt/cni/bin:/usr/lib/cni"
 #define CNI_TIMEOUT_MS 120000
 #define CNI_RETRY_SECONDS_MAX (24 * 3600)
+#define CNI_RETRY_ROUND_MS 10000
 #define CNI_FILE_MAX (1u << 20)
 
 struct cni {
@@ -29,6 +30,11 @@ struct cni {
 
 struct cni_pod {
     char namespace[64], name[254];
+};
+
+struct cni_retries {
+    uint32_t round_ms; /* The agent's exit waits for a round, so a slow plugin ends it. */
+    char last_uid[65]; /* The next round starts after this pod. */
 };
 
 /* Touches no file. NULL for the default directories. ERR_TOO_BIG. */
@@ -54,7 +60,8 @@ MUST_USE enum err cni_delete(
     const struct cni *cni, const char *pod_uid, const char *netns, struct error *error);
 
 /* Repeat each DEL that cni_delete() has left, unless its pod is connected again. One that still
- * fails after CNI_RETRY_SECONDS_MAX is given up. It may run beside all other calls. */
-void cni_retry_deletions(const struct cni *cni);
+ * fails after CNI_RETRY_SECONDS_MAX is given up. It may run beside all other calls. A round that
+ * takes too long ends early, and the next one goes on from there. */
+void cni_retry_deletions(const struct cni *cni, struct cni_retries *retries);
 
 #endif

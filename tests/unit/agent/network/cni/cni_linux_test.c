@@ -17,6 +17,7 @@
 
 static char dir[64];
 static struct cni cni;
+static struct cni_retries retries;
 static struct error error;
 static struct pod_record pod;
 static const struct cni_pod names = {"default", "web"};
@@ -45,6 +46,7 @@ static int setup(void **cmocka_state)
     (void)snprintf(dir, sizeof dir, "/tmp/reckon-cni-XXXXXX");
     assert_non_null(mkdtemp(dir));
     assert_int_equal(cni_init(&cni, dir, dir, dir, &error), ERR_OK);
+    retries = (struct cni_retries){.round_ms = CNI_RETRY_ROUND_MS};
     pod = (struct pod_record){.pod_uid = "00000000-0000-0000-0000-00000000000a"};
     put("first", NOTE "echo '{\"ips\":[{\"address\":\"10.0.0.2/24\"}]}'\n");
     put("second", NOTE "echo '{\"ips\":[{\"address\":\"10.0.0.3/24\"}]}'\n");
@@ -103,10 +105,10 @@ TEST_WITH(a_pod_of_a_broken_plugin_is_removed_only_after_its_replacement, setup,
     assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
     assert_false(cni_has_pod(&cni, pod.pod_uid));
     put("calls", "");
-    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni, &retries);
     put("first", NOTE);
-    cni_retry_deletions(&cni);
-    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni, &retries);
+    cni_retry_deletions(&cni, &retries);
     assert_calls("DEL first\nDEL first\n");
 }
 
@@ -123,10 +125,30 @@ TEST_WITH(a_failed_deletion_is_not_repeated_while_the_pod_is_connected, setup, t
     fail_to_add_and_delete();
     put("a.conflist", "{\"name\":\"n\",\"type\":\"first\"}");
     assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_OK);
-    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni, &retries);
     assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
-    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni, &retries);
     assert_calls("ADD first\nDEL first\nDEL broken\n");
+}
+
+TEST_WITH(a_slow_deletion_does_not_keep_others_from_being_repeated, setup, teardown)
+{
+    fail_to_add_and_delete();
+    put("later", NOTE "exit 1\n");
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"later\"}");
+    pod.pod_uid[0] = '1';
+    assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_IO);
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    put("calls", "");
+    retries.round_ms = 0; /* Any call uses up the round. */
+    for (int i = 0; i < 3; i++) {
+        cni_retry_deletions(&cni, &retries);
+    }
+    assert_calls("DEL broken\nDEL later\nDEL broken\n");
+    put("calls", "");
+    retries.round_ms = UINT32_MAX;
+    cni_retry_deletions(&cni, &retries);
+    assert_calls("DEL later\nDEL broken\n");
 }
 
 TEST_WITH(a_failed_deletion_is_given_up_after_a_day, setup, teardown)
@@ -137,7 +159,7 @@ TEST_WITH(a_failed_deletion_is_given_up_after_a_day, setup, teardown)
     fail_to_add_and_delete();
     (void)snprintf(path, sizeof path, "%s/cni/failed/%s", dir, pod.pod_uid);
     assert_int_equal(utimensat(AT_FDCWD, path, long_ago, 0), 0);
-    cni_retry_deletions(&cni);
-    cni_retry_deletions(&cni);
+    cni_retry_deletions(&cni, &retries);
+    cni_retry_deletions(&cni, &retries);
     assert_calls("DEL broken\n");
 }
