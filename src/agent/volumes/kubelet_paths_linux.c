@@ -59,9 +59,10 @@ enum err kubelet_paths_bind(
      * inside the volume itself. */
     if (mount(source, target, NULL, MS_BIND, NULL) != 0 ||
         mount(NULL, target, NULL, MS_PRIVATE, NULL) != 0) {
-        return folder_fail(error, "mount", target);
+        err = folder_fail(error, "mount", target);
+        (void)rmdir(target); /* A backup would take it for an empty volume. */
     }
-    return ERR_OK;
+    return err;
 }
 
 struct unbinding {

@@ -233,6 +233,7 @@ static enum err set_up_volume(
     struct kubelet_path path = {.root = CSI_ROOT, .pod_uid = call->pod_uid, .name = plan->name};
     enum err err = make_volume(call, plan, dir, error);
     const char *source;
+    struct error cause;
 
     path.plugin = plugin_of(plan, volume);
     if (err != ERR_OK || call->is_refresh || path.plugin == KUBELET_PLUGINS) {
@@ -242,8 +243,15 @@ static enum err set_up_volume(
         path.name = volume_text(volume, "metadata.name", &call->arena);
     }
     source = volumes_host_join(call, dir, plan->name);
-    return source == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory")
-                          : kubelet_paths_bind(&path, source, error);
+    if (source == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    /* The pod does not need this mount, and the kubelet's disk may be full or read-only. */
+    if (kubelet_paths_bind(&path, source, &cause) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "backup tools will not find volume \"%s\" of pod %s: %s",
+            plan->name, call->pod_uid, cause.text);
+    }
+    return ERR_OK;
 }
 
 /* The key in volume_workers.h of work that may hang. */

@@ -62,6 +62,12 @@ TEST_WITH(files_that_others_left_are_not_deleted, set_up, tear_down)
     assert_true(folder_has("./data/rows"));
 }
 
+TEST_WITH(a_failed_mount_leaves_no_directory_that_looks_like_an_empty_volume, set_up, tear_down)
+{
+    assert_int_equal(kubelet_paths_bind(&path, "./missing", &error), ERR_NOT_FOUND);
+    assert_false(folder_has(SHOWN));
+}
+
 TEST_WITH(a_name_must_be_one_path_component, set_up, tear_down)
 {
     static const char *const names[] = {NULL, "", "..", "a/b"};

@@ -458,7 +458,7 @@ TEST_WITH(a_deleted_kubelet_directory_is_created_again, set_up, tear_down)
 
 TEST_WITH(a_pod_starts_although_the_kubelet_directory_is_read_only, set_up, tear_down)
 {
-    struct doc pod = pod_with("e", "\"downwardAPI\":{}");
+    struct doc pod = pod_with("e", "\"emptyDir\":{}");
 
     assert_int_equal(mount("tmpfs", CSI_ROOT, "tmpfs", MS_RDONLY, NULL), 0);
     volumes->ops->prepare(volumes, &pod, on_ready, NULL);
