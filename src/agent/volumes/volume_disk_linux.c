@@ -273,9 +273,10 @@ static enum err make_target(const char *target, bool is_folder, struct error *er
     AUTO(close_file) int file = -1;
     struct stat about;
 
-    while (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0) {
-        continue;
-    }
+    /* Unless the mount is private, the mounts inside it are also unmounted at its source. */
+    do {
+        (void)mount(NULL, target, NULL, MS_REC | MS_PRIVATE, NULL);
+    } while (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0);
     if (lstat(target, &about) == 0 && S_ISDIR(about.st_mode) != is_folder) {
         if ((S_ISDIR(about.st_mode) ? rmdir(target) : unlink(target)) != 0) {
             return fail_errno(error, "%s", target);

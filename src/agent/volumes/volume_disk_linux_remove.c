@@ -209,20 +209,91 @@ bool volume_disk_has_nfs(const char *path)
     return realpath(path, real) != NULL && find_mount(real, " - nfs", place);
 }
 
-static enum err unmount_all(const char *path, struct error *error)
+/* A recursive bind mount shares unmounts with its source, so unmounting `place` would also unmount
+ * the host's own file system there. Make the outermost mount between `real` and `place` private. */
+static enum err isolate(const char *real, char *place, bool *is_nested, struct error *error)
+{
+    for (char *end = strchr(place + strlen(real), '/'); end != NULL; end = strchr(end + 1, '/')) {
+        int result;
+
+        *end = '\0';
+        result = mount(NULL, place, NULL, MS_REC | MS_PRIVATE, NULL);
+        *end = '/';
+        if (result == 0) {
+            *is_nested = true;
+            return ERR_OK;
+        }
+        if (errno != EINVAL) { /* EINVAL: it is no mount point. */
+            return fail(error, place);
+        }
+    }
+    return ERR_OK;
+}
+
+/* Sets `is_nested` if a mount had others inside it. */
+static enum err unmount_below(const char *real, bool *is_nested, struct error *error)
 {
     char place[VOLUMES_PATH_MAX * 4];
-    char real[PATH_MAX]; /* As the kernel calls it. */
 
-    if (realpath(path, real) == NULL) {
-        return fail(error, path);
-    }
     while (find_mount(real, "", place)) {
+        enum err err = isolate(real, place, is_nested, error);
+
+        if (err != ERR_OK) {
+            return err;
+        }
         if (umount2(place, MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
             return fail(error, place);
         }
     }
     return ERR_OK;
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat first, second;
+
+    return stat(a, &first) == 0 && stat(b, &second) == 0 && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
+/* If a parent directory is bind-mounted elsewhere, `real` has further paths. The copies of an
+ * isolated mount stay there, and would keep its mount point busy. */
+static enum err unmount_copies(const char *real, struct error *error)
+{
+    AUTO(mounts_close) struct mounts mounts = {0};
+    struct mount_search search = {0};
+    char other[PATH_MAX];
+    bool ignored;
+    enum err err = ERR_OK;
+
+    if (!locate(real, &search)) {
+        return ERR_OK;
+    }
+    mounts.file = fopen("/proc/self/mountinfo", "re");
+    while (err == ERR_OK && mounts_next(&mounts)) {
+        const char *rest = path_below(search.root, mounts.root);
+        const char *parent = strcmp(mounts.place, "/") == 0 ? "" : mounts.place;
+
+        if (strcmp(mounts.device, search.device) == 0 && rest != NULL && rest[0] != '\0' &&
+            (size_t)snprintf(other, sizeof other, "%s%s", parent, rest) < sizeof other &&
+            is_same_file(other, real)) {
+            err = unmount_below(other, &ignored, error);
+        }
+    }
+    return err;
+}
+
+static enum err unmount_all(const char *path, struct error *error)
+{
+    char real[PATH_MAX]; /* As the kernel calls it. */
+    bool is_nested = false;
+    enum err err;
+
+    if (realpath(path, real) == NULL) {
+        return fail(error, path);
+    }
+    err = unmount_below(real, &is_nested, error);
+    return err == ERR_OK && is_nested ? unmount_copies(real, error) : err;
 }
 
 /* -- Trees ------------------------------------------------------------------------------------- */

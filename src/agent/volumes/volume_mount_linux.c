@@ -59,7 +59,9 @@ static enum err bind(const struct volume_mount *mount_, const char *source, stru
         return ERR_OK;
     }
     err = fail(error, mount_->path);
-    /* Unmount, or a retry would find the writable mount and accept it. */
+    /* Unmount, or a retry would find the writable mount and accept it. Unless it is private,
+     * the mounts inside it are also unmounted at the source. */
+    (void)mount(NULL, mount_->path, NULL, MS_REC | MS_PRIVATE, NULL);
     (void)umount2(mount_->path, MNT_DETACH);
     return err;
 }

@@ -95,6 +95,43 @@ TEST_WITH(a_mount_that_cannot_be_reached_stops_the_removal, setup, teardown)
     assert_fails(volume_disk_remove(at("dir/volume"), &error), ENOENT);
 }
 
+/* Under systemd, `/` is shared, so an unmount inside a bind mount also reaches its source. */
+static void bind_host_directory(void)
+{
+    assert_int_equal(mount(NULL, tmpfs_root, NULL, MS_SHARED, NULL), 0);
+    make_tmpfs("host/disks/one");
+    assert_int_equal(folder_make(at("dir/pod/volume"), &error), ERR_OK);
+    assert_int_equal(mount(at("host"), at("dir/pod/volume"), NULL, MS_BIND | MS_REC, NULL), 0);
+}
+
+TEST_WITH(a_removal_keeps_the_hosts_mounts_inside_a_volume, setup, teardown)
+{
+    bind_host_directory();
+    assert_int_equal(volume_disk_remove(at("dir/pod"), &error), ERR_OK);
+    assert_true(volume_disk_is_mount(at("host/disks/one")));
+}
+
+TEST_WITH(a_volume_with_mounts_is_removed_from_a_directory_that_is_bound_twice, setup, teardown)
+{
+    assert_int_equal(mount(NULL, tmpfs_root, NULL, MS_SHARED, NULL), 0);
+    bind_mount("dir", "twin");
+    bind_host_directory();
+    assert_int_equal(volume_disk_remove(at("twin/pod"), &error), ERR_OK);
+    assert_true(volume_disk_is_mount(at("host/disks/one")));
+    assert_true(volume_disk_is_mount(at("twin")));
+}
+
+TEST_WITH(a_replaced_sub_path_keeps_the_hosts_mounts_inside_it, setup, teardown)
+{
+    bind_host_directory();
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(sub_path("pod/volume/disks", "dir/pod/path"), ERR_OK);
+        assert_true(volume_disk_is_mount(at("dir/pod/path/one")));
+    }
+    assert_int_equal(volume_disk_remove(at("dir/pod"), &error), ERR_OK);
+    assert_true(volume_disk_is_mount(at("host/disks/one")));
+}
+
 TEST_WITH(only_a_mount_of_the_same_data_prevents_erasure, setup, teardown)
 {
     make_tmpfs("other");
