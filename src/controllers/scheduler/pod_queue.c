@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/scheduler/node_cache.h"
 #include "controllers/scheduler/scheduler.h"
 #include "state/object_map_diff.h"
@@ -77,7 +78,7 @@ static void load(struct queued_pod *item, const struct view *view)
     CHECK(item->pod != NULL);
     item->is_foreign = !pod_queue_is_own(item->pod);
     item->is_large = object_body(item->pod).size > SCHEDULER_LARGE_SIZE;
-    item->has_conditions = object_peek_has(item->pod, "status", "conditions");
+    item->is_refused = lookup_mentions(item->pod, "status", "conditions", "Unschedulable");
 }
 
 static bool has_same_status(const struct object *a, const struct object *b, const char *field)
@@ -86,7 +87,7 @@ static bool has_same_status(const struct object *a, const struct object *b, cons
         object_peek_value(a, "status", field), object_peek_value(b, "status", field));
 }
 
-/* Move an item on to `view`. A pod without conditions has not received its message yet. */
+/* Move an item on to `view`. A pod whose refusal has not been written is tried again. */
 static void follow(struct pod_queue *queue, struct queued_pod *item, const struct view *view,
     const struct replaced_pods *replaced)
 {
@@ -101,7 +102,7 @@ static void follow(struct pod_queue *queue, struct queued_pod *item, const struc
                                        has_same_status(before, item->pod, "nominatedNodeName") &&
                                        has_same_status(before, item->pod, "resourceClaimStatuses"));
     }
-    if (!is_same || !item->has_conditions) {
+    if (!is_same || !item->is_refused) {
         unschedulable_pods_leave(&queue->unschedulable, &item->group);
     }
 }

@@ -27,8 +27,8 @@ struct queued_pod {
     struct unschedulable_group *group; /* NULL: it is tried in every pass. */
     bool is_foreign;                   /* It waits for another scheduler. */
     bool is_large;                     /* It comes after all others. */
-    bool has_conditions;
-    bool is_outdated; /* Its message must be computed again. */
+    bool is_refused;                   /* Its status says so. */
+    bool is_outdated;                  /* Its message must be computed again. */
 };
 
 struct pod_queue {

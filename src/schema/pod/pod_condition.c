@@ -14,6 +14,7 @@ void pod_condition_set(struct tree *tree, struct doc *pod, const struct pod_cond
     const char *status = condition->is_true ? "True" : "False";
     const struct doc *before = condition_find(pod, condition->type);
     const struct doc *conditions = GET(pod, Pod.status.conditions);
+    const struct doc *since = GET(before, PodCondition.lastTransitionTime);
     bool is_transition = before == NULL || !TEXT_IS(before, PodCondition.status, status);
     struct doc updated = doc_object(), list, new_status;
     struct doc *old_status = tree_member(pod, "status");
@@ -26,8 +27,9 @@ void pod_condition_set(struct tree *tree, struct doc *pod, const struct pod_cond
     SET_FIELD(tree, &updated, PodCondition.status, doc_text(status));
     SET_FIELD(tree, &updated, PodCondition.lastProbeTime, doc_null());
     SET_FIELD(tree, &updated, PodCondition.lastTransitionTime,
-        is_transition ? tree_copy_text(tree, condition->now)
-                      : doc_string(GET_TEXT(before, PodCondition.lastTransitionTime)));
+        is_transition   ? tree_copy_text(tree, condition->now)
+        : since != NULL ? *since
+                        : doc_null());
     if (condition->reason != NULL) {
         SET_FIELD(tree, &updated, PodCondition.reason, doc_text(condition->reason));
         SET_FIELD(tree, &updated, PodCondition.message, doc_string(condition->message));

@@ -183,3 +183,48 @@ TEST(the_messages_of_a_long_queue_are_refreshed_later)
     assert_int_equal(replayed_scheduler_memory->queue.refresh_ms, 0);
     scheduler_rig_deinit(&rig);
 }
+
+static void set_in_pod(
+    struct scheduler_rig *rig, const char *part, const char *field, const char *yaml)
+{
+    struct tree *tree = yaml_doc_tree();
+    struct doc pod;
+
+    assert_true(paper_cluster_get(&rig->cluster, "", "pods", "gated", &rig->arena, &pod));
+    tree_set(tree, tree_object_in(tree, &pod, part), field, *yaml_doc("%s", yaml));
+    assert_int_equal(paper_cluster_update(&rig->cluster, &pod), ERR_OK);
+}
+
+TEST(a_refusal_that_meets_a_conflict_is_written_again_although_the_pod_has_conditions)
+{
+    struct scheduler_rig rig;
+
+    replayed_scheduler_init(&rig, 1);
+    add_node(&rig, "n0", 0);
+    replayed_scheduler_put_pod(&rig, "gated", "", CPU("99"), "schedulingGates: [{name: a.io/q}]");
+    set_in_pod(&rig, "status", "conditions",
+        "[{type: PodScheduled, status: 'False', reason: SchedulingGated, "
+        "lastTransitionTime: '2027-01-15T08:00:00Z'}]");
+    replayed_scheduler_settle(&rig);
+    set_in_pod(&rig, "spec", "schedulingGates", "[]");
+    assert_true(paper_cluster_step(&rig.cluster));
+    assert_int_equal(rig.cluster.flights_count, 1);
+    set_in_pod(&rig, "metadata", "annotations", "{a: b}");
+    replayed_scheduler_settle(&rig);
+    assert_int_equal(rig.cluster.conflicts, 1);
+    scheduler_rig_assert(&rig, "gated", NULL, "0/1 nodes are available: 1 Insufficient cpu.");
+    scheduler_rig_deinit(&rig);
+}
+
+TEST(a_refusal_replaces_a_condition_that_has_no_transition_time)
+{
+    struct scheduler_rig rig;
+
+    replayed_scheduler_init(&rig, 1);
+    add_node(&rig, "n0", 0);
+    replayed_scheduler_put_pod(&rig, "gated", "", CPU("99"), "");
+    set_in_pod(&rig, "status", "conditions", "[{type: PodScheduled, status: 'False'}]");
+    replayed_scheduler_settle(&rig);
+    scheduler_rig_assert(&rig, "gated", NULL, "0/1 nodes are available: 1 Insufficient cpu.");
+    scheduler_rig_deinit(&rig);
+}
