@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "security/rbac.h"
 
+#include <stdio.h>
+
 #include "base/auto.h"
 #include "base/text.h"
 #include "support/alloc_fault.h"
@@ -150,15 +152,18 @@ TEST(namespaced_roles_take_no_part_in_aggregation)
     assert_false(allows(rbac, "bob", "", "resource: pods, namespace: a"));
 }
 
-TEST(the_number_of_bindings_is_limited)
+TEST(the_number_of_roles_is_limited)
 {
     AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
-    const struct doc binding = doc_object();
+    const struct doc role = doc_object();
 
-    for (unsigned i = 0; i < RBAC_ITEMS_MAX; i++) {
-        assert_int_equal(rbac_add_binding(rbac, bytes_of(NULL, 0), &binding), ERR_OK);
+    for (unsigned i = 0; i <= RBAC_ITEMS_MAX; i++) {
+        char namespace[16];
+
+        (void)snprintf(namespace, sizeof namespace, "n%u", i);
+        assert_int_equal(rbac_add_role(rbac, bytes_of_string(namespace), &role),
+            i < RBAC_ITEMS_MAX ? ERR_OK : ERR_TOO_MANY);
     }
-    assert_int_equal(rbac_add_binding(rbac, bytes_of(NULL, 0), &binding), ERR_TOO_MANY);
 }
 
 TEST(a_failed_allocation_never_drops_a_binding)
