@@ -49,8 +49,12 @@ static void check_walk(struct incident_search *search, uint64_t after, uint64_t 
     const struct object_key_range range = incidents_range(KIND_NODE, bytes_of(NULL, 0));
     bool seen[2 * CHANGES] = {0}, expected[2 * CHANGES] = {0};
     const bool is_limited = incidents_walk_nodes(search,
-        (struct past_walk){.scope.range = &range, .after = after, .to = to,
-            .is_newest_first = true, .on_change = on_change, .data = seen},
+        (struct past_walk){.scope.range = &range,
+            .after = after,
+            .to = to,
+            .is_newest_first = true,
+            .on_change = on_change,
+            .data = seen},
         limit);
 
     for (uint64_t revision = to; revision > after && limit > 0; revision--) {
