@@ -73,7 +73,7 @@ static enum err publish(const char *pod, const char *spec, const char **out_path
     err = csi_stage(&volume, false, &arena, &error) == CSI_OUTCOME_DONE
               ? csi_publish(&volume, &arena, &made, &error)
               : error.code;
-    *out_path = made.path;
+    *out_path = made.path != NULL ? made.path : "";
     return err;
 }
 
