@@ -4,11 +4,11 @@
  *
  * The node first lists the volume in status.volumesInUse, then waits until its VolumeAttachment is
  * attached. The entry keeps the controller from detaching the volume, and is removed after the
- * volume is unmounted.
+ * volume is unstaged. A CSI volume is its own user, so it passes its name as `pod_uid`.
  *
  * Owner    create/destroy.
  * Thread   loop thread.
- * Promise  each fetch is answered once, within ATTACHMENTS_WAIT_MS plus the time of one request.
+ * Promise  each fetch is answered once, within ATTACHMENTS_WAIT_MS plus the time of two requests.
  */
 #ifndef AGENT_VOLUMES_ATTACHMENTS_H
 #define AGENT_VOLUMES_ATTACHMENTS_H
@@ -43,10 +43,10 @@ void attachments_destroy(struct attachments **attachments);
 void attachments_fetch(void *attachments, const struct volumes_ask *ask,
     volumes_answer_fn on_answered, void *answer_data);
 
-/* The pod has a volume that an earlier agent mounted. If the Node lists it, the entry stays. */
+/* An earlier agent may have staged the volume. If the Node lists it, the entry stays. */
 void attachments_restore(void *attachments, const char *pod_uid, const char *volume);
 
-/* Call when all volumes of the pod are unmounted. */
+/* Call when the volumes of this user are unstaged. */
 void attachments_release(void *attachments, const char *pod_uid);
 
 /* Record the Node's status as stored in the API, or NULL if there is none. */

@@ -98,7 +98,7 @@ struct volumes_source {
 
 /* Errors have the text of an event of reason FailedMount: `MountVolume.SetUp failed for volume
  * "x" : configmap "y" not found`. `refresh_at_ms`, wall clock: when refresh() is due because a
- * token grows old; 0: never. */
+ * token grows old; 0: never. ERR_QUOTA: the node can attach no more volumes, so the pod fails. */
 typedef void (*volumes_ready_fn)(void *data, const struct error *error, uint64_t refresh_at_ms);
 typedef void (*volumes_done_fn)(void *data, const struct error *error);
 /* `text` lives until the callback returns. */
