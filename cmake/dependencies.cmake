@@ -7,7 +7,7 @@ find_package(Threads REQUIRED)
 # Report all missing libraries at once. The searches below would stop at the first.
 set(missing)
 foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl ldns
-        libnghttp2 libisal re2 expat)
+        libnghttp2 libisal re2 expat libseccomp)
     execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --exists ${module} RESULT_VARIABLE status)
     if(NOT status EQUAL 0)
         list(APPEND missing ${module})
@@ -43,6 +43,7 @@ set_target_properties(archive_parts PROPERTIES IMPORTED_LOCATION ${ARCHIVE_LIBRA
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl libcrypto)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 find_library(WSLAY_LIBRARY wslay REQUIRED)
+find_library(SECCOMP_LIBRARY seccomp REQUIRED)
 # Link libldns statically, because only its message parsing and encoding are used.
 pkg_check_modules(LDNS REQUIRED ldns)
 find_library(LDNS_LIBRARY NAMES libldns.a ldns HINTS ${LDNS_LIBDIR} REQUIRED)
@@ -123,7 +124,7 @@ target_link_libraries(deps_tls INTERFACE PkgConfig::SSL ${SODIUM_LIBRARY})
 add_library(deps_netlink INTERFACE)
 target_link_libraries(deps_netlink INTERFACE PkgConfig::MNL)
 add_library(deps_agent INTERFACE)
-target_link_libraries(deps_agent INTERFACE ${LDNS_LIBRARY} PkgConfig::SSL
+target_link_libraries(deps_agent INTERFACE ${LDNS_LIBRARY} ${SECCOMP_LIBRARY} PkgConfig::SSL
     PkgConfig::ZLIB)
 add_library(deps_images INTERFACE)
 target_include_directories(deps_images SYSTEM INTERFACE ${CURL_INCLUDE_DIRS})

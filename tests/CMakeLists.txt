@@ -25,7 +25,8 @@ endif()
 set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
-file(GLOB support_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
+file(GLOB support_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c
+    ${CMAKE_CURRENT_SOURCE_DIR}/support/confinement/*.c)
 if(support_sources)
     add_library(test_support STATIC ${support_sources})
     if(NOT RECKON_SANITIZE STREQUAL "thread") # No threaded test needs the command line.

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/confinement/child_linux.h"
 #include "agent/dns/dns_holder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
@@ -86,6 +87,7 @@ int main(int argc, char **argv)
     struct error error = {0};
     const char *plugin = argc > 0 ? arguments_plugin(argv[0]) : NULL;
 
+    child_dispatch(argc, argv);
     if (argc == 2 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
         dns_holder_linux_run(argv[1]);
     }

@@ -60,8 +60,14 @@ int unit_run(CMFixtureFunction setup, CMFixtureFunction teardown)
                                                                                    : EXIT_FAILURE;
 }
 
+/* Only programs that can start the agent's children have this function (child_linux.h). */
+__attribute__((weak)) void child_dispatch(int argc, char **argv);
+
 __attribute__((weak)) int main(int argc, char **argv)
 {
+    if (child_dispatch != NULL) {
+        child_dispatch(argc, argv);
+    }
     if (file_count == 0) {
         return unit_run(NULL, NULL);
     }
