@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The intended differences between the control planes, in the format of ../intended.yaml. `match` has
 # regular expressions for the lines that are not compared: "KIND/NAME PATH=VALUE", followed by
-# " (terminating)" or " (SyncFailed)" for such an object, or "KIND/NAME watch: EVENTS".
+# " (terminating)", " (SyncFailed)" or " (recreating)" for such an object, or "KIND/NAME watch: EVENTS".
 # An entry with `setup` comes from how the test starts them, and has no row.
 - case: The `generation` of a Deployment's ReplicaSets and of EndpointSlices, and the annotation `last-change-trigger-time`
   reckon: May differ
@@ -9,6 +9,11 @@
   match:
   - '^(EndpointSlice|ReplicaSet)/\S+-X \S+[gG]eneration='
   - 'last-change-trigger-time'
+- case: The condition `Progressing` during a `Recreate` rollout
+  reckon: Always reports the progress; Kubernetes sometimes keeps `NewReplicaSetAvailable`
+  reason: Kubernetes does not repeat the status update that starts the rollout if it has a conflict
+  match:
+  - '^Deployment/\S+ \.status\.conditions\[Progressing\]\.(reason|message)=.* \(recreating\)$'
 - case: An autoscaler's conditions
   reckon: Adds `reckon.dev/ScalingHistory`, and has its own messages
   reason: The history survives a change of the leader, and there is no metrics-server

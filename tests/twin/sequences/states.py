@@ -39,12 +39,18 @@ def fields(one):
         lines = flatten(json.loads(normalize(json.dumps(plain))), title(one) + " ")
         mark = " (terminating)" * is_terminating(one)
         mark += " (SyncFailed)" * any(line.endswith('"SyncFailed"') for line in lines)
+        mark += " (recreating)" * is_recreating(one)
         one["fields"] = tuple(sorted(line for line in lines if not IGNORED.search(line + mark)))
     return one["fields"]
 
 
 def is_terminating(one):
     return "deletionTimestamp" in one["metadata"]
+
+
+def is_recreating(one):
+    return (one["kind"] == "Deployment" and one["spec"]["strategy"]["type"] == "Recreate"
+            and one.get("status", {}).get("unavailableReplicas", 0) > 0)
 
 
 def faults(change, one):
