@@ -155,8 +155,10 @@ enum err confinement_load_filter(const struct confinement *confinement, struct e
     if (filter == NULL) {
         return check(-ENOMEM, error);
     }
-    TRY(check(seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1), error));
     TRY(add_rules(filter, confinement, error));
     result = seccomp_load(filter);
+    if (result == -ECANCELED) {
+        result = -errno; /* The kernel has refused. */
+    }
     return confinement_is_forbidden(-result) ? ERR_UNSUPPORTED : check(result, error);
 }
