@@ -74,13 +74,16 @@ bool ip_network_read(struct bytes text, struct ip_network *out_network)
 {
     const uint8_t *slash = text.size == 0 ? NULL : memchr(text.base, '/', text.size);
     size_t size = slash == NULL ? 0 : (size_t)(slash - text.base);
-    struct bytes number = bytes_of(text.base + size + 1, text.size - size - 1);
+    struct bytes number;
     struct ip ip;
     uint64_t bits;
 
-    if (slash == NULL || !ip_read(bytes_of(text.base, size), &ip) ||
-        !text_read_uint(number, &bits) || bits > ip.size * 8u ||
-        (number.size > 1 && number.base[0] == '0')) {
+    if (slash == NULL) {
+        return false;
+    }
+    number = bytes_of(slash + 1, text.size - size - 1);
+    if (!ip_read(bytes_of(text.base, size), &ip) || !text_read_uint(number, &bits) ||
+        bits > ip.size * 8u || (number.size > 1 && number.base[0] == '0')) {
         return false;
     }
     *out_network = (struct ip_network){.base = mask(ip, (unsigned)bits), .bits = (unsigned)bits};
