@@ -26,7 +26,8 @@ set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
 file(GLOB support_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c
-    ${CMAKE_CURRENT_SOURCE_DIR}/support/confinement/*.c)
+    ${CMAKE_CURRENT_SOURCE_DIR}/support/confinement/*.c
+    ${CMAKE_CURRENT_SOURCE_DIR}/support/fuzzing/*.c)
 if(support_sources)
     add_library(test_support STATIC ${support_sources})
     if(NOT RECKON_SANITIZE STREQUAL "thread") # No threaded test needs the command line.
@@ -76,12 +77,15 @@ foreach(source ${fuzz_sources})
                 security schema base ${CMOCKA_LIBRARY})
         endif()
         target_link_options(${stem}_fuzz PRIVATE -fsanitize=fuzzer)
+        if(stem STREQUAL "node_server")
+            target_link_options(${stem}_fuzz PRIVATE -Wl,--wrap=pod_dial)
+        endif()
     endif()
     if(RECKON_CHECK)
         add_test(NAME fuzz/${stem} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run
             ${PROJECT_SOURCE_DIR}/build/clang/tests/${stem}_fuzz ${RECKON_FUZZ_SECONDS})
         set_tests_properties(fuzz/${stem} PROPERTIES LABELS fuzz ${computes} TIMEOUT ${fuzz_timeout}
-            COST -3 ENVIRONMENT "${sanitizer_environment}")
+            COST -3 ENVIRONMENT "${sanitizer_environment}" SKIP_RETURN_CODE 77)
     endif()
 endforeach()
 

@@ -5,37 +5,11 @@
 #include <openssl/rand.h>
 #include <stdio.h>
 
-#include "base/env_ops.h"
 #include "base/trace.h"
+#include "support/real_files.h"
 
 static struct env *disk;
-static const struct env *full;
 static struct env_sim *simulation;
-
-static enum err file_open(struct env *env, const char *path, unsigned flags,
-    struct env_file **out_file, struct error *error)
-{
-    return env == full && (flags & ENV_FILE_CREATE) != 0
-               ? error_set(error, ERR_NO_SPACE, "%s: the disk is full", path)
-               : env_file_open(disk, path, flags, out_file, error);
-}
-
-/* The POSIX functions for paths do not use their env. */
-static struct env *use_real_files(struct env *env)
-{
-    static struct env_ops ops;
-
-    ops = *env->ops;
-    ops.file_open = file_open;
-    ops.path_rename = disk->ops->path_rename;
-    ops.path_remove = disk->ops->path_remove;
-    ops.path_room = disk->ops->path_room;
-    ops.dir_make = disk->ops->dir_make;
-    ops.dir_sync = disk->ops->dir_sync;
-    ops.dir_list = disk->ops->dir_list;
-    env->ops = &ops;
-    return env;
-}
 
 /* The size of a signature depends on its nonce, and would change the order of events. */
 static int draw_bytes(unsigned char *out, int size)
@@ -64,12 +38,12 @@ void aged_open(struct aged *aged, uint64_t seed, bool is_verbose)
     RAND_set_rand_method(&seeded);
     trace_set_sink(on_trace, rig->sim);
     trace_set_level(is_verbose ? TRACE_INFO : TRACE_ERROR);
-    rig->world.env = use_real_files(env_sim_host_env(env_sim_host_create(rig->sim, "admin")));
+    rig->world.env = real_files_use(env_sim_host_env(env_sim_host_create(rig->sim, "admin")), disk);
     for (int i = 0; i < AGED_SERVERS; i++) {
         const char name[] = {(char)('a' + i), '\0'};
 
         aged->hosts[i] = env_sim_host_create(rig->sim, name);
-        rig->places[i].env = use_real_files(env_sim_host_env(aged->hosts[i]));
+        rig->places[i].env = real_files_use(env_sim_host_env(aged->hosts[i]), disk);
         snprintf(rig->places[i].listen, sizeof rig->places[i].listen, "%s:7000", name);
     }
     snprintf(rig->dir, sizeof rig->dir, "/dev/shm/reckon-aged-XXXXXX");
@@ -97,7 +71,7 @@ unsigned aged_random(struct aged *aged, unsigned bound)
 
 void aged_fill_disk(const struct env *env)
 {
-    full = env;
+    real_files_fill(env);
 }
 
 struct call {

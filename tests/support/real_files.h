@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Real files for simulated machines. A whole server needs them, because LMDB does not use struct
+ * env.
+ */
+#ifndef SUPPORT_REAL_FILES_H
+#define SUPPORT_REAL_FILES_H
+
+#include "base/env.h"
+
+/* Give the simulated `env` the files of the POSIX env `disk`, which is the same for all. Returns
+ * `env`. */
+struct env *real_files_use(struct env *env, struct env *disk);
+
+/* From now on `env` cannot create files, as if its disk were full. NULL: all can. */
+void real_files_fill(const struct env *env);
+
+#endif
