@@ -104,6 +104,11 @@ if(RECKON_CHECK)
         --reckon ${PROJECT_SOURCE_DIR}/build/release/reckon)
     set_tests_properties(bench/instructions PROPERTIES LABELS bench ${cluster_load}
         SKIP_RETURN_CODE 77)
+    add_test(NAME release/hardening COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/release/hardening_test.py
+        ${PROJECT_SOURCE_DIR}/build/release/reckon)
+    set_tests_properties(release/hardening PROPERTIES LABELS release ${computes}
+        SKIP_RETURN_CODE 77)
 endif()
 
 # Check that docs/reference/api-resources.md matches the schema tables.

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 #include "security/rotation/retired_peer.h"
 
 /*
@@ -359,7 +360,7 @@ struct exchange *front_connection_exchange(
     struct front_connection *connection, const struct exchange_sink *of, void *data)
 {
     struct exchange *exchange = exchange_create(&connection->front->shared, of, data);
-    struct pki_identity identity;
+    UNINITIALIZED struct pki_identity identity;
     enum err err;
 
     if (exchange == NULL) {

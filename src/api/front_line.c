@@ -5,6 +5,7 @@
 
 #include "api/exchange.h"
 #include "base/check.h"
+#include "base/uninitialized.h"
 
 enum {
     READ_SIZE = 32 << 10,
@@ -48,7 +49,7 @@ enum err front_line_decrypt(struct front_line *line, struct bytes chunk, struct 
     line->has_heard = true;
     tls_session_feed(line->tls, chunk);
     while (err == ERR_OK && size > 0) {
-        uint8_t piece[READ_SIZE];
+        UNINITIALIZED uint8_t piece[READ_SIZE];
         err = tls_session_read(line->tls, piece, sizeof piece, &size);
         err = err == ERR_OK ? buffer_append(input, piece, size) : err;
     }

@@ -9,6 +9,7 @@
 #include "base/doc_impl.h"
 #include "base/doc_walk.h"
 #include "base/short_text.h"
+#include "base/uninitialized.h"
 
 /* The first capacity of a container that grows. */
 enum { CAPACITY_LOG2_FIRST = 2 };
@@ -193,7 +194,7 @@ static bool step_pair(struct pair *pair, const struct doc **out_a, const struct 
 
 bool doc_is_equal(const struct doc *a, const struct doc *b)
 {
-    struct pair open[DOC_DEPTH_MAX];
+    UNINITIALIZED struct pair open[DOC_DEPTH_MAX];
     int depth = 0;
 
     if (a == NULL || b == NULL) {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/pack_fast.h"
 #include "base/short_text.h"
+#include "base/uninitialized.h"
 #include "base/utf8.h"
 
 /* First bytes of the forms, named as the specification does. */
@@ -409,7 +410,7 @@ static const uint8_t short_sizes[256] = {
 int pack_read_depth(struct pack_reader *reader)
 {
     /* The values still to come in the innermost container, and in those around it. */
-    uint64_t left = 1, outer[PACK_DEPTH_MAX];
+    UNINITIALIZED uint64_t left = 1, outer[PACK_DEPTH_MAX];
     const uint8_t *base = reader->base;
     size_t at = reader->at, size = reader->err == ERR_OK ? reader->size : 0;
     ptrdiff_t depth = 0, deepest = 0;

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 #include "log/health/replica_health.h"
 #include "log/replica_change.h"
 #include "log/replica_history.h"
@@ -120,7 +121,7 @@ static void tell_start(struct replica *replica)
 
 static void tell_role(struct replica *replica)
 {
-    struct replica_status status;
+    UNINITIALIZED struct replica_status status;
 
     if (!replica->is_start_told ||
         (replica->told_term == replica->term && replica->told_leader == replica->leader_id &&

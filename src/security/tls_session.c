@@ -13,6 +13,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/uninitialized.h"
 
 enum {
     /* The maximum overhead of a record: header, explicit nonce (TLS 1.2), inner type and tag. */
@@ -371,7 +372,7 @@ static enum err write_record(struct tls_session *session, const uint8_t *base, s
 /* Small parts are coalesced into full records; large ones are encrypted without copying. */
 static enum err write_parts(struct tls_session *session, const struct bytes *parts, size_t count)
 {
-    uint8_t staged[TLS_RECORD_SIZE_MAX];
+    UNINITIALIZED uint8_t staged[TLS_RECORD_SIZE_MAX];
     size_t staged_size = 0;
     enum err err = ERR_OK;
 

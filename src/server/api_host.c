@@ -14,6 +14,7 @@
 #include "base/ip.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 #include "log/client.h"
 #include "log/entry.h"
 #include "schema/builtin.h"
@@ -450,7 +451,7 @@ static struct view *view_of_leader(void *data)
 {
     const struct api_host *host = data;
     struct view *view = state_view(state_machine_state(host->options.machine));
-    struct replica_status status;
+    UNINITIALIZED struct replica_status status;
 
     replica_status(host->options.replica, &status);
     if (status.role != REPLICA_LEADER || view_is_copy(view)) {

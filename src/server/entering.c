@@ -6,6 +6,7 @@
 
 #include "base/pack.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 
 enum { LOOK_MS = 500, ALONE_MS = 3000, ASK_TIMEOUT_MS = 90000 };
 
@@ -31,7 +32,7 @@ struct entering {
  * be told. */
 static bool is_settled(struct entering *entering)
 {
-    struct replica_status status;
+    UNINITIALIZED struct replica_status status;
     uint64_t now_ms = env_now_ms(entering->options.env);
 
     replica_status(entering->options.replica, &status);

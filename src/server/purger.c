@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crash/activity.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 #include "history/replay/entries/marker.h"
 #include "log/erasure/snapshot_hold.h"
 #include "log/store_scrub.h"
@@ -345,7 +346,7 @@ static void choose(struct purger *purger, uint64_t limit)
 
 static void go_on(struct purger *purger)
 {
-    struct replica_status status;
+    UNINITIALIZED struct replica_status status;
     uint64_t wanted = 0;
     uint64_t limit;
 

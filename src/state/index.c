@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "base/siphash.h"
 #include "base/text.h"
+#include "base/uninitialized.h"
 #include "state/index_order.h"
 #include "state/object_key.h"
 #include "state/object_peek.h"
@@ -359,7 +360,7 @@ static void change_pod(
     struct index *index, struct bytes namespace, const struct object *before, struct object *after)
 {
     struct pod_glance glances[2], *old = NULL, *new = NULL;
-    struct places from, to;
+    UNINITIALIZED struct places from, to;
 
     if (before != NULL) {
         old = &glances[0];
@@ -385,7 +386,7 @@ static void change_pod(
 void index_change(struct index *index, const struct object *before, struct object *after)
 {
     const struct object *either = after != NULL ? after : before;
-    struct places from, to;
+    UNINITIALIZED struct places from, to;
     struct object_key key;
 
     if (either != NULL && read_key(either, "\0pods", 6, &key)) {

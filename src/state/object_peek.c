@@ -5,6 +5,7 @@
 #include "base/pack_fast.h"
 #include "base/short_text.h"
 #include "base/text.h"
+#include "base/uninitialized.h"
 #include "base/uuid.h"
 
 enum { PLACES_MAX = 64 };
@@ -296,7 +297,7 @@ uint32_t object_peek_owners(
 
 bool object_peek_controller(const struct object *object, struct object_owner *out_owner)
 {
-    struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
+    UNINITIALIZED struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
     uint32_t count = object_peek_owners(object, owners);
 
     for (uint32_t i = 0; i < count; i++) {
