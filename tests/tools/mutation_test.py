@@ -56,6 +56,31 @@ int main(void)
 """
 EXPECTED_CALLS = {'store("a") => dropped': "bc", 'store("b") => dropped': "ac",
                   'store("c") => dropped': "ab"}
+EARLY_RETURNS = """#include "base/try.h"
+
+static enum err store(const char *text)
+{
+    return fputs(text, stdout) < 0;
+}
+
+static enum err check_size(int size)
+{
+    return size;
+}
+
+static enum err store_all(void)
+{
+    TRY(store("a"));
+    TRY(check_size(1));
+    return store("b");
+}
+
+int main(void)
+{
+    return store_all() > 1;
+}
+"""
+EXPECTED_EARLY_RETURNS = {'store("a") => dropped': "", "check_size(1) => ERR_OK": "ab"}
 TABLES = """enum { READ, WRITE, RESTART };
 static const char *const names[] = {"x", "y", NULL};
 
@@ -107,6 +132,7 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as directory:
         check_mutants(pathlib.Path(directory), PROGRAM, "11110111", EXPECTED)
         check_mutants(pathlib.Path(directory), CALLS, "abc", EXPECTED_CALLS)
+        check_mutants(pathlib.Path(directory), EARLY_RETURNS, "a", EXPECTED_EARLY_RETURNS)
         check_mutants(pathlib.Path(directory), TABLES, "get put put xy 1 3", EXPECTED_TABLES)
         if os.geteuid() != 0:
             print("not tested: the sandbox needs root")

@@ -14,14 +14,14 @@ INCLUDE = '#include "../tools/mutation/mutant.h"\n'
 NOT_CODE = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"""
                       r"|^#(?:\\\n|[^\n])*", re.S | re.M)
 FUNCTION = re.compile(r"^\w[^;{}]*?[ *](\w+)\([^;{}]*\)\n(\{\n.*?^\})", re.S | re.M)
-STATEMENT = re.compile(r"\b(if|for) \(|\breturn\s|\s=\s")
+STATEMENT = re.compile(r"\b(if|for) \(|\breturn\s|\s=\s|\bTRY\(")
 # These pass on an earlier error or a failed allocation, and decide nothing.
 NO_GUARD = re.compile(r"(?:[\w.>*-]*err|buffer_(?:append|reserve)\w*\(.*\)) [!=]= ERR_OK", re.S)
 ALLOCATION = re.compile(r"([\w.>-]+) =\s+(?:\w*alloc\w*|arena_copy|buffer_reserve|strdup)\(")
 REFUSAL = re.compile(r"\b(?:return|continue|break|goto)\b|ERR_|error|fail|refuse|forbid|den[yi]")
 CHECK_CALL = re.compile(r"\w*(?:check|verify|authorize|admit|validate|judge|require|refuse)\w*\(")
 CALL = re.compile(r"(?:(?:[;{}]|\bcase \w+:|\bdefault:) *\n\s*(?P<void>\(void\))?"
-                  r"|(?P<err> err =\s+))(?P<name>[a-z]\w*)\(")
+                  r"|(?P<err> err =\s+|(?P<macro> TRY\()))(?P<name>[a-z]\w*)\(")
 # Without sanitizers, a leak or an uninitialized value goes unnoticed. The others log or exit.
 NOT_DROPPED = re.compile(r"(?:^|_)(?:init|deinit|free|unref|release|destroy|trace|assert|abort|exit"
                          r"|va)(?:_|$)")
@@ -130,7 +130,7 @@ class Source:
         choices = self.code[question:end]
         if "ERR_NO_MEMORY" in choices:
             return
-        if self.code[:start].endswith("err = ") and CHECK_CALL.match(self.code, start):
+        if self.code[:start].endswith(("err = ", "TRY(")) and CHECK_CALL.match(self.code, start):
             mutant = self.add(start, end, "check", "ERR_OK")
             self.insertions += [(start, f"mutant_result({mutant}, "), (end, ")")]
         else:
@@ -160,11 +160,13 @@ class Source:
             self.insertions += [(start, f"mutant_clause({pair}, {value}, ("), (end, "))")]
 
     def scan_calls(self, start: int, end: int) -> None:
-        """Calls that are a statement, or whose result is only assigned to `err`."""
+        """Calls that are a statement, or whose result is only assigned to `err` or given to TRY."""
         for call in CALL.finditer(self.code, start, end):
             first, last = call.start("name"), self.find(call.end(), ")") + 1
-            is_in_for = self.code.count("(", start, first) > self.code.count(")", start, first)
-            if self.code[last] != ";" or is_in_for or NOT_DROPPED.search(call["name"]):
+            before = self.code[start:call.start()]
+            is_in_for = before.count("(") > before.count(")")
+            is_whole = self.code.startswith(");" if call["macro"] else ";", last)
+            if not is_whole or is_in_for or NOT_DROPPED.search(call["name"]):
                 continue
             if call["err"] is None:
                 mutant = self.add(first, last, "call", "dropped")
