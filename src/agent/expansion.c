@@ -7,17 +7,18 @@
 const char *expansion_find(struct bytes name, const char *const *env, size_t count)
 {
     for (size_t i = count; i > 0; i--) {
-        if (strncmp(env[i - 1], (const char *)name.base, name.size) == 0 &&
-            env[i - 1][name.size] == '=') {
+        if (strnlen(env[i - 1], name.size) == name.size &&
+            memcmp(env[i - 1], name.base, name.size) == 0 && env[i - 1][name.size] == '=') {
             return env[i - 1] + name.size + 1;
         }
     }
     return NULL;
 }
 
-/* Append what stands at `text`, and say how many bytes of it are used up. */
-static size_t append_next(
-    struct buffer *out, struct bytes text, const char *const *env, size_t count, enum err *err)
+/* Append what stands at `text`, and say how many bytes of it are used up. Without `has_close`,
+ * `text` contains no ")": searching again for each "$(" would take quadratic time. */
+static size_t append_next(struct buffer *out, struct bytes text, bool has_close,
+    const char *const *env, size_t count, enum err *err)
 {
     const uint8_t *dollar = memchr(text.base, '$', text.size);
     const uint8_t *close;
@@ -33,7 +34,8 @@ static size_t append_next(
         *err = buffer_append(out, "$", 1);
         return 2;
     }
-    close = text.size >= 2 && text.base[1] == '(' ? memchr(text.base, ')', text.size) : NULL;
+    close = has_close && text.size >= 2 && text.base[1] == '(' ? memchr(text.base, ')', text.size)
+                                                               : NULL;
     if (close == NULL) {
         *err = buffer_append(out, "$", 1);
         return 1;
@@ -48,13 +50,15 @@ static size_t append_next(
 const char *expansion_make(
     struct arena *arena, struct bytes text, const char *const *env, size_t count)
 {
+    const uint8_t *last_close = text.size == 0 ? NULL : memrchr(text.base, ')', text.size);
     struct buffer out;
     enum err err = ERR_OK;
     const char *copy;
 
     buffer_init(&out, EXPANSION_TEXT_MAX);
     while (text.size > 0 && err == ERR_OK) {
-        size_t used = append_next(&out, text, env, count, &err);
+        bool has_close = last_close != NULL && last_close >= text.base;
+        size_t used = append_next(&out, text, has_close, env, count, &err);
         text = bytes_of(text.base + used, text.size - used);
     }
     copy = c_string_of(arena, buffer_bytes(&out));

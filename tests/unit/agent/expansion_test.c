@@ -36,6 +36,7 @@ static void what_is_no_reference_stays(void **cmocka_state)
     assert_expands("$A $", "$A $");
     assert_expands("$(A", "$(A");
     assert_expands("$$$(A)", "$two");
+    assert_expands("$(A)$(A$$", "two$(A$");
 }
 
 static void the_last_value_of_a_name_counts(void **cmocka_state)
@@ -44,6 +45,7 @@ static void the_last_value_of_a_name_counts(void **cmocka_state)
     assert_string_equal(expansion_find(bytes_of_string("A"), env, 4), "two");
     assert_string_equal(expansion_find(bytes_of_string("A"), env, 2), "one");
     assert_null(expansion_find(bytes_of_string("LON"), env, 4));
+    assert_null(expansion_find(bytes_of("A=two\0past the end", 18), env, 4));
 }
 
 int main(void)
