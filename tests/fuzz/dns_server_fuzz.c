@@ -127,6 +127,11 @@ static void run_step(struct rig *rig, struct bytes step)
     case 'b': /* ... or sends any bytes. */
         fuzz_stream_send(rig->resolver_stream, step);
         break;
+    case 'e': /* An empty datagram is how a closed port shows. */
+        if (rig->is_asked) {
+            env_udp_send(rig->resolver_udp, &rig->asker, bytes_of_string(""));
+        }
+        break;
     case 'x':
         env_stream_destroy(&rig->resolver_stream);
         break;
