@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/confinement/child_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
@@ -231,6 +232,7 @@ int main(int argc, char **argv)
 {
     struct error error = {0};
 
+    child_dispatch(argc, argv);
     if (report_options_parse(&options, argc, argv, &error) != ERR_OK) {
         fprintf(stderr, "container_bench: %s\n", error.text);
         return 2;

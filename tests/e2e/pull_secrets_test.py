@@ -9,8 +9,11 @@ One server, one node and real containers, in a network namespace of its own. Nee
 kubectl; exits 77 (ctest: skipped) without.
 """
 
+import contextlib
 import json
 import os
+import pathlib
+import signal
 import sys
 import tempfile
 
@@ -87,6 +90,29 @@ def keep_it_from_others(here):
     expect_waiting(here, "never-asks", "other", ["ErrImageNeverPull"])
 
 
+def kill_child(parent, name):
+    """Returns whether there was such a child."""
+    for path in pathlib.Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):
+            lines = path.read_text(errors="replace").splitlines()
+            if "Name:\t" + name in lines and "PPid:\t%d" % parent in lines:
+                os.kill(int(path.parent.name), signal.SIGKILL)
+                return True
+    return False
+
+
+def repeat_a_killed_pull(here):
+    agent = here.agent(1)
+    here.registry.send_signal(signal.SIGSTOP)
+    create(here, "killed")
+    here.until(lambda: kill_child(agent, "reckon-pull"), "the agent has started a pull")
+    here.registry.send_signal(signal.SIGCONT)
+    here.await_output("describe", "pod", "killed", expect=r"Failed to pull image .*reckon-pull")
+    expect_ready(here, "killed")
+    for pod in here.get("pods"):
+        assert pod["status"]["containerStatuses"][0]["restartCount"] == 0, pod
+
+
 def run_on_without_the_registry(here):
     here.stop_registry()
     create(here, "present", policy="IfNotPresent")
@@ -106,6 +132,7 @@ def main():
         here.guard_registry()
         pull_with_the_pods_secret(here)
         pull_with_the_accounts_secret(here)
+        repeat_a_killed_pull(here)
         keep_it_from_others(here)
         run_on_without_the_registry(here)
     return 0

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "support/fuzzing/fuzz_input.h"
 #include "support/fuzzing/fuzz_sandbox.h"
+#include "support/fuzzing/fuzz_unpack.h"
 
 #define STORE FUZZ_SCRATCH "/store"
 #define ARCHIVE FUZZ_SCRATCH "/archive.tar"
@@ -31,6 +32,12 @@ int LLVMFuzzerInitialize(int *count, char ***arguments)
 {
     fuzz_sandbox_enter(*count, *arguments);
     return 0;
+}
+
+/* The linker takes this in place of the function that starts children. */
+enum err unpack_proxy_run(struct unpack_job *job, struct error *error)
+{
+    return fuzz_unpack(job, error);
 }
 
 static void expand(struct bytes text, const struct blob *blobs, size_t count, struct buffer *out)

@@ -2,17 +2,16 @@
 /* Image layers are unpacked on top of each other, and none changes anything outside its directory.
  * Each part is a tar entry (fuzz_input.h), "!" and raw bytes, or "=" to begin the next layer. */
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
-#include "agent/images/unpack_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "support/fuzzing/fuzz_input.h"
 #include "support/fuzzing/fuzz_sandbox.h"
+#include "support/fuzzing/fuzz_unpack.h"
 
 #define LAYERS FUZZ_SCRATCH "/layers"
 #define OUTSIDE FUZZ_SCRATCH "/layers/outside"
@@ -82,19 +81,27 @@ static void check_unchanged(const char *path, const struct stat *before)
     CHECK(now.st_mtime == before->st_mtime);
 }
 
-static void unpack(int fd, const char *dir, struct unpack_below *below)
+static void unpack(int fd, size_t place)
 {
+    static const char *const dirs[LAYERS_MAX] = {LAYERS "/0", LAYERS "/1", LAYERS "/2"};
     static const char *const watched[] = {FUZZ_SCRATCH, LAYERS, OUTSIDE, LAYERS "/0"};
-    const size_t count = sizeof watched / sizeof watched[0] - (below->count == 0);
+    const size_t count = sizeof watched / sizeof watched[0] - (place == 0);
     struct stat before[sizeof watched / sizeof watched[0]];
     uint64_t written = 0;
     const struct unpack_progress progress = {.on_writing = on_writing, .data = &written};
+    struct unpack_job job = {.fd = fd,
+        .dir = dirs[place],
+        .diff_id = "",
+        .lower = dirs,
+        .lower_count = place,
+        .progress = &progress};
     struct error error = {0};
 
+    CHECK(folder_make(job.dir, &error) == ERR_OK);
     for (size_t i = 0; i < count; i++) {
         before[i] = mark(watched[i]);
     }
-    if (unpack_layer(fd, dir, below, NULL, &progress, &error) != ERR_OK) {
+    if (fuzz_unpack(&job, &error) != ERR_OK) {
         CHECK(error.text[0] != '\0');
     }
     for (size_t i = 0; i < count; i++) {
@@ -102,30 +109,21 @@ static void unpack(int fd, const char *dir, struct unpack_below *below)
     }
     written = 0;
     CHECK(lseek(fd, 0, SEEK_SET) == 0);
-    (void)unpack_dry_run(fd, &progress);
+    job.dir = NULL;
+    (void)!fuzz_unpack(&job, &error);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
     struct bytes rest = bytes_of(base, size);
-    int layers[LAYERS_MAX];
-    struct unpack_below below = {.layers = layers};
     struct error error = {0};
 
     CHECK(folder_make(LAYERS, &error) == ERR_OK);
     CHECK(folder_write(OUTSIDE, bytes_of_string("x"), 0600, false, &error) == ERR_OK);
-    for (; below.count < LAYERS_MAX && rest.size > 0; below.count++) {
+    for (size_t place = 0; place < LAYERS_MAX && rest.size > 0; place++) {
         AUTO(folder_close) int fd = make_archive(&rest);
-        char dir[64];
 
-        (void)snprintf(dir, sizeof dir, LAYERS "/%zu", below.count);
-        CHECK(folder_make(dir, &error) == ERR_OK);
-        unpack(fd, dir, &below);
-        layers[below.count] = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-        CHECK(layers[below.count] >= 0);
-    }
-    while (below.count > 0) {
-        folder_close(&layers[--below.count]);
+        unpack(fd, place);
     }
     CHECK(folder_remove(LAYERS, &error) == ERR_OK);
     return 0;

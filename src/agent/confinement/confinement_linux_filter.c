@@ -47,7 +47,7 @@ static const int file_calls[] = {SCMP_SYS(openat2), SCMP_SYS(mkdir), SCMP_SYS(mk
     SCMP_SYS(renameat), SCMP_SYS(renameat2), SCMP_SYS(fchown), SCMP_SYS(fchownat), SCMP_SYS(fchmod),
     SCMP_SYS(fchmodat), SCMP_SYS(utimensat), SCMP_SYS(ftruncate), SCMP_SYS(fsetxattr),
     SCMP_SYS(fgetxattr), SCMP_SYS(flistxattr), SCMP_SYS(fsync), SCMP_SYS(fdatasync),
-    SCMP_SYS(umask)};
+    SCMP_SYS(sync_file_range), SCMP_SYS(umask), SCMP_SYS(fchdir), SCMP_SYS(getcwd)};
 
 /* Calls that are allowed if one argument, under a mask, has a value. */
 struct limited_call {
@@ -115,6 +115,7 @@ static enum err allow_network(scmp_filter_ctx filter, struct error *error)
     static const int kinds[][2] = {
         {SOCK_STREAM, 0}, {SOCK_STREAM, IPPROTO_TCP}, {SOCK_DGRAM, 0}, {SOCK_DGRAM, IPPROTO_UDP}};
     const uint64_t type_mask = INT_MASK & ~(uint64_t)(SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const struct limited_call stream_pair = {SCMP_SYS(socketpair), 1, type_mask, SOCK_STREAM};
 
     for (size_t i = 0; i < COUNT(families) * COUNT(kinds); i++) {
         const int *kind = kinds[i % COUNT(kinds)];
@@ -125,6 +126,8 @@ static enum err allow_network(scmp_filter_ctx filter, struct error *error)
                 SCMP_A1(SCMP_CMP_MASKED_EQ, type_mask, kind[0]), SCMP_A2(SCMP_CMP_EQ, kind[1])),
             error));
     }
+    /* libcurl's resolver needs one. A connected stream socket cannot be connected again. */
+    TRY(allow_limited(filter, &stream_pair, error));
     return allow_all(filter, network_calls, COUNT(network_calls), error);
 }
 

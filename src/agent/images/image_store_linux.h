@@ -20,11 +20,11 @@
 #ifndef AGENT_IMAGES_IMAGE_STORE_LINUX_H
 #define AGENT_IMAGES_IMAGE_STORE_LINUX_H
 
+#include "agent/images/children/unpack_proxy_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/images/image_config.h"
 #include "agent/images/image_index.h"
 #include "agent/images/manifest.h"
-#include "agent/images/unpack_linux.h"
 
 #define IMAGE_STORE_IDLE_MS 120000 /* As the kubelet's default. */
 
@@ -121,7 +121,7 @@ MUST_USE enum err image_store_layer_path(struct image_store *store, const char *
     size_t place, char out_path[FOLDER_PATH_MAX], struct error *error);
 
 /* Unpack what is read from `fd` on as the layer `diff_ids[place]`, above those before it; success
- * where it is there already. Errors as of unpack_layer(). */
+ * where it is there already. Errors as of unpack_proxy_run(). */
 MUST_USE enum err image_store_add_layer(struct image_lease *lease, int fd,
     const char *const *diff_ids, size_t place, const struct unpack_progress *progress,
     struct error *error);

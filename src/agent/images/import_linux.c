@@ -14,7 +14,6 @@
 #include "agent/images/content/digest_linux.h"
 #include "agent/images/content/image_reader.h"
 #include "agent/images/plain_text.h"
-#include "agent/images/unpack_linux.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -390,7 +389,7 @@ static enum err take_archive(struct import *import, const char *path, const char
     if (fd < 0) {
         return folder_fail(import->error, "open", path);
     }
-    err = unpack_layer(fd, work, NULL, NULL, NULL, import->error);
+    err = unpack_proxy_run(&(struct unpack_job){.fd = fd, .dir = work}, import->error);
     if (err == ERR_CORRUPT) {
         *import->error = (struct error){0};
         return error_set(import->error, err, "not a tar archive, or an empty or damaged one");

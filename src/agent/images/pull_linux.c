@@ -31,10 +31,9 @@ static enum err read_document(void *data, const char *name, bool is_manifest, st
         enum err err;
 
         buffer_clear(out);
-        err = is_manifest ? registry_get_manifest(pull->registry, name, out, pull->error)
-                          : registry_get_config(pull->registry, name, out, pull->error);
+        err = registry_proxy_get_document(&pull->registry, name, is_manifest, out, pull->error);
         if (err == ERR_OK || err == ERR_TIMEOUT || err == ERR_CONNECTION ||
-            (is_mirror && failures > 1) || !pull_back_off(pull, pull->registry, err, failures)) {
+            (is_mirror && failures > 1) || !pull_back_off(pull, &pull->registry, err, failures)) {
             return err;
         }
     }
@@ -111,7 +110,7 @@ static enum err check_present(
     if (digest == NULL) {
         return ERR_OK;
     }
-    err = registry_find_digest(pull->registry,
+    err = registry_proxy_find_digest(&pull->registry,
         pull->reference.digest[0] != '\0' ? pull->reference.digest : pull->reference.tag, now,
         &error);
     if (err == ERR_CONNECTION || err == ERR_TIMEOUT || err == ERR_TLS || err == ERR_CANCELED) {
@@ -144,14 +143,14 @@ static enum err pull_in_turn(struct pull *pull, const struct registry_endpoint *
     do {
         own->credential = next;
         *pull->error = (struct error){0};
-        err = registry_create(remote, own, &pull->registry, pull->error);
+        err = registry_proxy_start(&pull->registry, own, pull->error);
         if (err == ERR_OK) {
             err = check_present(pull, &present, &is_present);
         }
         if (err == ERR_OK && !is_present) {
             err = pull_all(pull, next == NULL ? NULL : next->secret, wall_ms, out);
         }
-        registry_destroy(&pull->registry);
+        registry_proxy_deinit(&pull->registry);
         is_refused = err == ERR_UNAUTHORIZED || err == ERR_FORBIDDEN;
         next = next == NULL ? NULL : keyring_next(all, count, remote, next);
         /* Some registries do not know an image that they do not give. */

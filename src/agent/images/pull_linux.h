@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Images from a registry into the store.
+ * Images from a registry into the store. Confined child processes talk to the registry and unpack
+ * the layers, so the program's main() must call child_dispatch().
  *
  * Owner    nothing is kept between calls.
  * Thread   any; it blocks. The same image pulled twice at a time is transferred once.

@@ -7,6 +7,7 @@
 #ifndef AGENT_IMAGES_PULL_LINUX_IMPL_H
 #define AGENT_IMAGES_PULL_LINUX_IMPL_H
 
+#include "agent/images/children/registry_proxy_linux.h"
 #include "agent/images/content/image_reader.h"
 #include "agent/images/pull_linux.h"
 
@@ -18,7 +19,7 @@ struct pull {
     const struct runtime_image_request *request;
     const struct registry_options *options; /* The caller's. */
     struct registry_options connection;     /* For the current endpoint and credential. */
-    struct registry *registry;
+    struct registry_proxy registry;
     struct reference reference;
     struct arena arena;
     struct image_reader reader;
@@ -32,7 +33,7 @@ struct pull {
 struct pull_download {
     struct pull *pull;
     struct registry_options options;
-    struct registry *registry;
+    struct registry_proxy registry;
     struct env_task *task;
     size_t place;
     int fd;            /* The verified blob; -1 after a failure, or if the store has the layer. */
@@ -47,7 +48,8 @@ bool pull_is_canceled(void *data);
 bool pull_wait(struct pull *pull, uint64_t wait_ms);
 
 /* Wait before the next attempt. Returns false if there should be none. */
-bool pull_back_off(struct pull *pull, struct registry *registry, enum err err, unsigned failures);
+bool pull_back_off(
+    struct pull *pull, const struct registry_proxy *registry, enum err err, unsigned failures);
 
 /* Start downloading a layer on its own thread. The download is zeroed, or was joined. */
 void pull_download_start(struct pull_download *download, struct pull *pull, size_t place);
@@ -58,8 +60,8 @@ MUST_USE enum err pull_layers(struct pull *pull);
 /* Check that `bytes` more fit, after pruning the store if necessary. ERR_NO_SPACE. */
 MUST_USE enum err pull_space_require(struct pull *pull, uint64_t bytes, struct error *error);
 
-/* Account for bytes that are about to be written; `data` is the pull. ERR_NO_SPACE, ERR_CANCELED.
- */
+/* Account for bytes that are about to be written; `data` is the pull. With 0, only check
+ * whether the pull may go on. ERR_NO_SPACE, ERR_CANCELED. */
 MUST_USE enum err pull_space_claim(void *data, uint64_t bytes, struct error *error);
 
 /* Account for bytes without a check. */

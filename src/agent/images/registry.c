@@ -6,12 +6,14 @@
 #include <strings.h>
 
 #include "agent/images/challenge.h"
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/libcurl.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum {
     URL_MAX = 4096,
@@ -23,19 +25,27 @@ enum {
     REDIRECTS_MAX = 10,
     RECEIVE_SIZE = 256 << 10,
     ATTEMPTS_MAX = 3,
+    TLS_FILE_MAX = 16 << 20,
+};
+
+/* The contents of a struct registry_tls. A confined process cannot read the files later. */
+struct tls_files {
+    struct buffer ca, cert, key;
 };
 
 struct registry {
     struct libcurl lib;
     struct reference reference;
     const struct registry_options *options;
+    struct tls_files own_tls; /* Empty in a clone. */
+    const struct tls_files *tls;
     CURL *curl;
     bool has_warned;
-    bool is_plain;                      /* HTTP without TLS. */
-    struct buffer header;               /* "Authorization: ...", with a NUL; empty at first. */
-    char scheme_host[300];              /* "https://registry-1.docker.io" */
-    char root[URL_MAX / 2];             /* With the path of the API: "/v2". */
-    char query[REFERENCE_NAME_MAX + 8]; /* Tells a mirror which registry is meant. */
+    bool is_plain;                          /* HTTP without TLS. */
+    struct buffer header;                   /* "Authorization: ...", with a NUL; empty at first. */
+    char scheme_host[REGISTRY_ORIGIN_SIZE]; /* "https://registry-1.docker.io" */
+    char root[URL_MAX / 2];                 /* With the path of the API: "/v2". */
+    char query[REFERENCE_NAME_MAX + 8];     /* Tells a mirror which registry is meant. */
 };
 
 /* One exchange. */
@@ -71,11 +81,32 @@ static bool has_tls(const struct registry_options *options)
     return endpoint != NULL && (endpoint->tls.ca_file != NULL || endpoint->tls.cert_file != NULL);
 }
 
-enum err registry_create(const struct reference *reference, const struct registry_options *options,
+static bool uses_http(const struct reference *reference, const struct registry_options *options)
+{
+    const char *url = options->endpoint != NULL ? options->endpoint->url : NULL;
+
+    return url != NULL ? text_begins(bytes_of_string(url), "http://")
+                       : !has_tls(options) && is_plain(options, reference->domain);
+}
+
+void registry_write_origin(const struct reference *reference,
+    const struct registry_options *options, char out_origin[REGISTRY_ORIGIN_SIZE])
+{
+    (void)snprintf(out_origin, REGISTRY_ORIGIN_SIZE, "http%s://%s",
+        uses_http(reference, options) ? "" : "s",
+        strcmp(reference->domain, "docker.io") == 0 ? "registry-1.docker.io" : reference->domain);
+}
+
+void registry_trace_warning(const struct reference *reference, const char *text)
+{
+    trace(TRACE_WARNING, "images", "registry %s warns about %s: %s", reference->domain,
+        reference->path, text);
+}
+
+static enum err create(const struct reference *reference, const struct registry_options *options,
     struct registry **out_registry, struct error *error)
 {
     struct registry *registry = calloc(1, sizeof *registry);
-    bool is_docker = strcmp(reference->domain, "docker.io") == 0;
     const char *url = options->endpoint != NULL ? options->endpoint->url : NULL;
     enum err err;
 
@@ -89,11 +120,10 @@ enum err registry_create(const struct reference *reference, const struct registr
     }
     registry->reference = *reference;
     registry->options = options;
-    registry->is_plain = url != NULL ? text_begins(bytes_of_string(url), "http://")
-                                     : !has_tls(options) && is_plain(options, reference->domain);
+    registry->tls = &registry->own_tls;
+    registry->is_plain = uses_http(reference, options);
     buffer_init(&registry->header, TOKEN_MAX);
-    (void)snprintf(registry->scheme_host, sizeof registry->scheme_host, "http%s://%s",
-        registry->is_plain ? "" : "s", is_docker ? "registry-1.docker.io" : reference->domain);
+    registry_write_origin(reference, options, registry->scheme_host);
     (void)snprintf(registry->root, sizeof registry->root, "%s%s",
         url != NULL ? url : registry->scheme_host, url != NULL ? "" : "/v2");
     if (url != NULL) {
@@ -109,12 +139,45 @@ enum err registry_create(const struct reference *reference, const struct registr
     return ERR_OK;
 }
 
+static enum err read_tls_file(const char *path, struct buffer *out, struct error *error)
+{
+    struct error cause = {0};
+
+    buffer_init(out, TLS_FILE_MAX);
+    if (path == NULL) {
+        return ERR_OK;
+    }
+    if (folder_read(path, out, &cause) != ERR_OK) {
+        return error_set(error, ERR_TLS, "%s", cause.text);
+    }
+    return out->size > 0 ? ERR_OK : error_set(error, ERR_TLS, "%s is empty", path);
+}
+
+enum err registry_create(const struct reference *reference, const struct registry_options *options,
+    struct registry **out_registry, struct error *error)
+{
+    AUTO(registry_destroy) struct registry *registry = NULL;
+
+    TRY(create(reference, options, &registry, error));
+    if (options->endpoint != NULL) {
+        const struct registry_tls *tls = &options->endpoint->tls;
+
+        TRY(read_tls_file(tls->ca_file, &registry->own_tls.ca, error));
+        TRY(read_tls_file(tls->cert_file, &registry->own_tls.cert, error));
+        TRY(read_tls_file(tls->key_file, &registry->own_tls.key, error));
+    }
+    *out_registry = registry;
+    registry = NULL;
+    return ERR_OK;
+}
+
 enum err registry_clone(const struct registry *registry, const struct registry_options *options,
     struct registry **out_registry, struct error *error)
 {
-    enum err err = registry_create(&registry->reference, options, out_registry, error);
+    enum err err = create(&registry->reference, options, out_registry, error);
 
     if (err == ERR_OK) {
+        (*out_registry)->tls = registry->tls;
         (*out_registry)->has_warned = registry->has_warned;
         /* Without the token, the clone fetches its own. */
         (void)!buffer_append(
@@ -133,6 +196,9 @@ void registry_destroy(struct registry **registry)
     old->lib.curl_easy_cleanup(old->curl);
     old->lib.curl_global_cleanup();
     buffer_deinit(&old->header);
+    buffer_deinit(&old->own_tls.ca);
+    buffer_deinit(&old->own_tls.cert);
+    buffer_deinit(&old->own_tls.key);
     free(old);
     *registry = NULL;
 }
@@ -222,18 +288,23 @@ static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, cur
 
 /* -- One request ------------------------------------------------------------------------------- */
 
+static void use_file(struct registry *registry, CURLoption option, const struct buffer *content)
+{
+    struct curl_blob blob = {.data = content->base, .len = content->size, .flags = CURL_BLOB_COPY};
+
+    if (content->size > 0) {
+        (void)registry->lib.curl_easy_setopt(registry->curl, option, &blob);
+    }
+}
+
 /* libcurl still reads the system's directory of CAs, which a redirection may need. */
 static void use_tls(struct registry *registry, const struct registry_tls *tls)
 {
     typeof(curl_easy_setopt) *set = registry->lib.curl_easy_setopt;
 
-    if (tls->ca_file != NULL) {
-        (void)set(registry->curl, CURLOPT_CAINFO, tls->ca_file);
-    }
-    if (tls->cert_file != NULL) {
-        (void)set(registry->curl, CURLOPT_SSLCERT, tls->cert_file);
-        (void)set(registry->curl, CURLOPT_SSLKEY, tls->key_file);
-    }
+    use_file(registry, CURLOPT_CAINFO_BLOB, &registry->tls->ca);
+    use_file(registry, CURLOPT_SSLCERT_BLOB, &registry->tls->cert);
+    use_file(registry, CURLOPT_SSLKEY_BLOB, &registry->tls->key);
     if (tls->skips_verification) {
         (void)set(registry->curl, CURLOPT_SSL_VERIFYPEER, 0L);
         (void)set(registry->curl, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -308,6 +379,21 @@ static enum err code_of_curl(CURLcode code)
     }
 }
 
+/* libcurl does not know the names of the files that it was given. */
+static void name_tls_files(const struct registry *registry, CURLcode code, struct error *error)
+{
+    const struct registry_endpoint *endpoint = registry->options->endpoint;
+
+    if (endpoint == NULL) {
+        return;
+    }
+    if (code == CURLE_SSL_CACERT_BADFILE && endpoint->tls.ca_file != NULL) {
+        error_prefix(error, "%s", endpoint->tls.ca_file);
+    } else if (code == CURLE_SSL_CERTPROBLEM && endpoint->tls.cert_file != NULL) {
+        error_prefix(error, "%s or its key", endpoint->tls.cert_file);
+    }
+}
+
 /* Perform what is prepared. ERR_OK: an answer came, whatever its code. */
 static enum err perform(struct registry *registry, struct exchange *exchange, struct error *error)
 {
@@ -324,8 +410,10 @@ static enum err perform(struct registry *registry, struct exchange *exchange, st
             err_text(exchange->sink_err));
     }
     if (code != CURLE_OK) {
-        return error_set(error, code_of_curl(code), "%s: %s", registry->scheme_host,
+        (void)error_set(error, code_of_curl(code), "%s: %s", registry->scheme_host,
             why[0] != '\0' ? why : registry->lib.curl_easy_strerror(code));
+        name_tls_files(registry, code, error);
+        return code_of_curl(code);
     }
     return ERR_OK;
 }
@@ -603,8 +691,11 @@ static enum err request(struct registry *registry, const char *url, const char *
     }
     if (exchange->warning[0] != '\0' && !registry->has_warned) {
         registry->has_warned = true;
-        trace(TRACE_WARNING, "images", "registry %s warns about %s: %s", registry->reference.domain,
-            registry->reference.path, exchange->warning);
+        if (registry->options->on_warning != NULL) {
+            registry->options->on_warning(registry->options->data, exchange->warning);
+        } else {
+            registry_trace_warning(&registry->reference, exchange->warning);
+        }
     }
     if (err == ERR_OK && code != 200 && !(code == 206 && exchange->offset > 0)) {
         err = refuse(exchange, error);

@@ -21,6 +21,7 @@
 #include "base/buffer.h"
 
 #define REGISTRY_STALL_SECONDS 30
+#define REGISTRY_ORIGIN_SIZE 300
 
 struct registry;
 
@@ -31,6 +32,8 @@ struct registry_options {
     struct image_sources *sources;            /* For pull_image(); NULL: none. */
     /* Whether to give up, asked several times a second from any thread; NULL: never. */
     bool (*is_canceled)(void *data);
+    /* Gets the registry's first Warning header. With NULL, it is traced. */
+    void (*on_warning)(void *data, const char *text);
     /* For pull_image(): prune the store until `bytes_free` are free. May be NULL. */
     void (*prune)(void *data, uint64_t bytes_free);
     void *data;
@@ -44,11 +47,19 @@ struct registry_sink {
     void *data;
 };
 
-/* `options` and what they point to must live as long. ERR_NO_MEMORY. */
+/* The scheme, host and port with which errors name the registry. */
+void registry_write_origin(const struct reference *reference,
+    const struct registry_options *options, char out_origin[REGISTRY_ORIGIN_SIZE]);
+
+void registry_trace_warning(const struct reference *reference, const char *text);
+
+/* Load libcurl and read the endpoint's TLS files. `options` and what they point to must live as
+ * long as the client. ERR_NO_MEMORY, ERR_UNSUPPORTED, ERR_TLS. */
 MUST_USE enum err registry_create(const struct reference *reference,
     const struct registry_options *options, struct registry **out_registry, struct error *error);
 
-/* A client of the same repository for another thread. It starts with the same token. */
+/* A client of the same repository for another thread. It starts with the same token, and uses
+ * the TLS files of `registry`, which must outlive it. */
 MUST_USE enum err registry_clone(const struct registry *registry,
     const struct registry_options *options, struct registry **out_registry, struct error *error);
 

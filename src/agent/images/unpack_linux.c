@@ -31,7 +31,6 @@ enum {
     WRITEBACK_SIZE = 4 << 20,
     ATTRIBUTES_SIZE_MAX = 64 << 10,
     ARENA_MAX = 256 << 20,
-    FD_PATH_MAX = 32,
     STEPS_MAX = FOLDER_PATH_MAX
 };
 
@@ -111,9 +110,24 @@ static int open_inside(int root, const char *path)
     return (int)syscall(SYS_openat2, root, path[0] == '\0' ? "." : path, &how, sizeof how);
 }
 
-static void path_of_fd(int fd, char out_path[FD_PATH_MAX])
+/* Write the path of the open `folder` below the root, without links: ".." behind one leads from its
+ * target up. A confined process has no /proc to ask. */
+static bool write_real_path(int root, int folder, char out_path[FOLDER_PATH_MAX])
 {
-    (void)snprintf(out_path, FD_PATH_MAX, "/proc/self/fd/%d", fd);
+    char top[FOLDER_PATH_MAX], whole[2 * FOLDER_PATH_MAX];
+    size_t size;
+
+    if (fchdir(root) != 0 || getcwd(top, sizeof top) == NULL || fchdir(folder) != 0 ||
+        getcwd(whole, sizeof whole) == NULL) {
+        return false;
+    }
+    size = strlen(top);
+    if (strncmp(top, whole, size) != 0 || strlen(whole + size) >= FOLDER_PATH_MAX - 1) {
+        errno = ENAMETOOLONG;
+        return false;
+    }
+    memcpy(out_path, whole + size, strlen(whole + size) + 1);
+    return true;
 }
 
 /* Take the whiteout of `name` away: the archive brings something new in its place. */
@@ -125,12 +139,18 @@ static bool lift_whiteout(int folder, const char *name)
            status.st_rdev == makedev(0, 0) && unlinkat(folder, name, 0) == 0;
 }
 
-static bool mark_opaque(int folder)
+static bool mark_opaque(const struct unpack *unpack, int folder)
 {
-    char path[FD_PATH_MAX];
+    const struct unpack_host *host = unpack->input.host;
+    char path[1 + FOLDER_PATH_MAX] = ".";
+    int code;
 
-    path_of_fd(folder, path);
-    return setxattr(path, "trusted.overlay.opaque", "y", 1, 0) == 0;
+    if (!write_real_path(unpack->root, folder, path + 1)) {
+        return false;
+    }
+    code = host->mark_opaque(host->data, path);
+    errno = code;
+    return code == 0;
 }
 
 /* Others could change how overlayfs reads the layer, or are of the host's security module. */
@@ -142,13 +162,12 @@ static bool is_kept(const char *attribute)
 
 static bool copy_attributes(int source, int fd)
 {
-    char names[ATTRIBUTES_SIZE_MAX], value[ATTRIBUTES_SIZE_MAX], path[FD_PATH_MAX];
-    ssize_t size;
+    char names[ATTRIBUTES_SIZE_MAX], value[ATTRIBUTES_SIZE_MAX];
+    AUTO(folder_close) int opened = openat(source, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    ssize_t size = opened < 0 ? -1 : flistxattr(opened, names, sizeof names);
 
-    path_of_fd(source, path);
-    size = listxattr(path, names, sizeof names);
     for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
-        ssize_t count = getxattr(path, names + at, value, sizeof value);
+        ssize_t count = fgetxattr(opened, names + at, value, sizeof value);
 
         if (is_kept(names + at) &&
             (count < 0 || fsetxattr(fd, names + at, value, (size_t)count, 0) != 0)) {
@@ -169,7 +188,10 @@ static bool find_below(const struct unpack *unpack, const char *path, struct sta
     if (unpack->below == NULL) {
         return false;
     }
-    unpack->below->is_used = true;
+    if (!unpack->below->is_used) {
+        unpack->below->is_used = true;
+        unpack->input.host->on_lower_used(unpack->input.host->data);
+    }
     for (size_t i = unpack->below->count; i > 0; i--) {
         int fd = (int)syscall(SYS_openat2, unpack->below->layers[i - 1], path, &how, sizeof how);
         ssize_t size = 0;
@@ -188,31 +210,6 @@ static bool find_below(const struct unpack *unpack, const char *path, struct sta
         return is_found;
     }
     return false;
-}
-
-/* Write the path of the open `folder` below the root, without links: ".." behind one leads from its
- * target up. */
-static bool write_real_path(int root, int folder, char out_path[FOLDER_PATH_MAX])
-{
-    const int fds[] = {root, folder};
-    char whole[2][FOLDER_PATH_MAX];
-    ssize_t sizes[2];
-
-    for (int i = 0; i < 2; i++) {
-        char link[FD_PATH_MAX];
-
-        path_of_fd(fds[i], link);
-        sizes[i] = readlink(link, whole[i], FOLDER_PATH_MAX - 1);
-        if (sizes[i] < 0) {
-            return false;
-        }
-        whole[i][sizes[i]] = '\0';
-    }
-    if (sizes[1] < sizes[0] || memcmp(whole[0], whole[1], (size_t)sizes[0]) != 0) {
-        return false;
-    }
-    (void)snprintf(out_path, FOLDER_PATH_MAX, "%s", whole[1] + sizes[0]);
-    return true;
 }
 
 /* Write where `target` leads from the folder `path`, and `rest` behind it; false: too long. */
@@ -263,7 +260,7 @@ static bool make_missing(const struct unpack *unpack, int folder, const char *pa
         return false;
     }
     fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || (was_hidden && !mark_opaque(fd))) {
+    if (fd < 0 || (was_hidden && !mark_opaque(unpack, fd))) {
         return false;
     }
     if (!is_below || !S_ISDIR(below.st_mode)) {
@@ -371,7 +368,7 @@ static enum err make_whiteout(struct unpack *unpack)
     struct stat status;
 
     if (strcmp(unpack->name, OPAQUE) == 0) {
-        return mark_opaque(unpack->parent)
+        return mark_opaque(unpack, unpack->parent)
                    ? ERR_OK
                    : fail_entry(unpack, "mark as opaque the parent directory of");
     }
@@ -388,7 +385,7 @@ static enum err make_whiteout(struct unpack *unpack)
     }
     if (S_ISDIR(status.st_mode)) {
         own = openat(unpack->parent, hidden, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        return own >= 0 && mark_opaque(own) ? ERR_OK : fail_entry(unpack, "mark as opaque");
+        return own >= 0 && mark_opaque(unpack, own) ? ERR_OK : fail_entry(unpack, "mark as opaque");
     }
     return ERR_OK;
 }
@@ -507,7 +504,7 @@ static enum err make_folder(struct unpack *unpack, struct archive_entry *entry)
         return fail_entry(unpack, "create");
     }
     fd = openat(unpack->parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || (was_hidden && !mark_opaque(fd))) {
+    if (fd < 0 || (was_hidden && !mark_opaque(unpack, fd))) {
         return fail_entry(unpack, "open");
     }
     err = set_metadata(unpack, entry, fd);
@@ -665,11 +662,9 @@ static void set_folder_times(struct unpack *unpack)
     for (struct list *link = unpack->dated.next; link != &unpack->dated; link = link->next) {
         struct dated *dated = LIST_ITEM(link, struct dated, link);
         AUTO(folder_close) int fd = open_inside(unpack->root, dated->path);
-        char path[FD_PATH_MAX];
 
         if (fd >= 0) {
-            path_of_fd(fd, path);
-            (void)utimensat(AT_FDCWD, path, dated->times, 0);
+            (void)utimensat(fd, ".", dated->times, 0);
         }
     }
 }
@@ -682,8 +677,8 @@ static void unpack_deinit(struct unpack *unpack)
     arena_deinit(&unpack->arena);
 }
 
-enum err unpack_layer(int fd, const char *dir, struct unpack_below *below, const char *diff_id,
-    const struct unpack_progress *progress, struct error *error)
+enum err unpack_archive(const struct unpack_host *host, const char *dir, struct unpack_below *below,
+    struct error *error)
 {
     AUTO(unpack_deinit)
     struct unpack unpack = {.below = below, .root = -1, .parent = -1, .error = error};
@@ -704,12 +699,12 @@ enum err unpack_layer(int fd, const char *dir, struct unpack_below *below, const
         return error_set(error, ERR_NO_MEMORY, "layer: out of memory");
     }
     before = uselocale(ascii);
-    err = unpack_input_init(&unpack.input, fd, progress, error);
+    err = unpack_input_init(&unpack.input, host, error);
     if (err == ERR_OK) {
         err = make_entries(&unpack);
     }
     if (err == ERR_OK) {
-        err = unpack_input_verify(&unpack.input, diff_id, error);
+        err = unpack_input_finish(&unpack.input, error);
     }
     if (err == ERR_OK) {
         set_folder_times(&unpack);

@@ -7,7 +7,8 @@
  * anybody: no name in it leads out of the folder, whatever links it makes first.
  *
  * Owner    nothing is kept between calls.
- * Thread   any; it blocks.
+ * Thread   the only one of a confined child (children/unpack_child_linux.h). It blocks, and changes
+ *          the working directory.
  * Limit    UNPACK_SIZE_MAX bytes, UNPACK_ENTRIES_MAX entries of an archive.
  */
 #ifndef AGENT_IMAGES_UNPACK_LINUX_H
@@ -28,23 +29,28 @@ struct unpack_below {
     bool is_used; /* Set if the result depends on the lower layers. */
 };
 
-/* Called before about `bytes` more of the disk are used. An error stops the unpacking. */
-struct unpack_progress {
-    enum err (*on_writing)(void *data, uint64_t bytes, struct error *error);
+/* What the unpacking needs from the process that it works for. */
+struct unpack_host {
+    /* The next bytes of the tar archive, valid until the next call; empty at the end. `entries`
+     * have been read so far. */
+    enum err (*read)(void *data, uint64_t entries, struct bytes *out_bytes, struct error *error);
+    /* Set trusted.overlay.opaque, which needs CAP_SYS_ADMIN. The path is relative to the layer and
+     * has no links. Returns 0 or an errno value. */
+    int (*mark_opaque)(void *data, const char *path);
+    /* Called once, before the lower layers are first read. */
+    void (*on_lower_used)(void *data);
     void *data;
 };
 
-/* Unpack the tar archive that is read from `fd` on, compressed by gzip, zstd or not at all, into
- * the empty folder `dir`. `below` may be NULL: nothing is known of other layers. `diff_id` is the
- * digest ("sha256:...") that the archive must have when it is not compressed; NULL: any.
- * ERR_CORRUPT: the archive is damaged, or another one. ERR_INVALID: an entry has no place in a
- * layer. ERR_TOO_BIG, ERR_NO_SPACE, ... After a failure the folder holds a part.
- * `progress` may be NULL. */
-MUST_USE enum err unpack_layer(int fd, const char *dir, struct unpack_below *below,
-    const char *diff_id, const struct unpack_progress *progress, struct error *error);
-
-/* Report the progress of unpacking without writing anything. Returns whether the end was reached.
+/* Unpack the host's archive into the empty folder `dir`, and read it to its end. `below` may be
+ * NULL: nothing is known of other layers. ERR_CORRUPT: the archive is damaged. ERR_INVALID: an
+ * entry has no place in a layer. ERR_TOO_BIG, ERR_NO_SPACE, ... After a failure the folder holds a
+ * part.
  */
-bool unpack_dry_run(int fd, const struct unpack_progress *progress);
+MUST_USE enum err unpack_archive(const struct unpack_host *host, const char *dir,
+    struct unpack_below *below, struct error *error);
+
+/* Read the archive without writing anything. */
+MUST_USE enum err unpack_dry_run(const struct unpack_host *host, struct error *error);
 
 #endif

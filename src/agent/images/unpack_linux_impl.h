@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The tar archive that unpack_linux.c reads: decompressed, hashed and accounted for.
+ * The tar archive that unpack_linux.c reads.
  *
  * Owner    unpack_linux.h.
  */
@@ -9,22 +9,18 @@
 
 #include <archive.h>
 
-#include "agent/images/content/digest_linux.h"
-#include "agent/images/content/layer_stream_linux.h"
 #include "agent/images/unpack_linux.h"
 
 struct unpack_input {
     struct archive *tar;
-    struct layer_stream *stream;
-    struct digest digest; /* Of the tar archive. */
-    const struct unpack_progress *progress;
-    uint64_t entries;
+    const struct unpack_host *host;
+    uint64_t size, entries; /* Read so far. */
     bool has_ended;
     struct error failure; /* Why the read callback failed. */
 };
 
-MUST_USE enum err unpack_input_init(struct unpack_input *input, int fd,
-    const struct unpack_progress *progress, struct error *error);
+MUST_USE enum err unpack_input_init(
+    struct unpack_input *input, const struct unpack_host *host, struct error *error);
 void unpack_input_deinit(struct unpack_input *input);
 
 /* Sets `*out_entry` to NULL after the last entry. */
@@ -34,8 +30,7 @@ MUST_USE enum err unpack_input_next(
 /* Report why a call of libarchive failed. */
 enum err unpack_input_fail(const struct unpack_input *input, struct error *error);
 
-/* Read the rest of the file, and compare its digest with `diff_id` unless that is NULL. */
-MUST_USE enum err unpack_input_verify(
-    struct unpack_input *input, const char *diff_id, struct error *error);
+/* Read what follows the last entry. */
+MUST_USE enum err unpack_input_finish(struct unpack_input *input, struct error *error);
 
 #endif

@@ -2,15 +2,9 @@
 #include "agent/images/unpack_linux_impl.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 
-enum { TAR_BLOCK = 512, ENTRY_COST = 4096 /* An inode and a partly used block. */ };
-
-static enum err report_progress(struct unpack_input *input, uint64_t bytes, struct error *error)
-{
-    const struct unpack_progress *progress = input->progress;
-
-    return progress == NULL ? ERR_OK : progress->on_writing(progress->data, bytes, error);
-}
+enum { TAR_BLOCK = 512 };
 
 static ssize_t on_data_wanted(struct archive *tar, void *data, const void **out_base)
 {
@@ -23,30 +17,24 @@ static ssize_t on_data_wanted(struct archive *tar, void *data, const void **out_
         return 0;
     }
     if (input->failure.code != ERR_OK ||
-        layer_stream_read(input->stream, &bytes, &input->failure) != ERR_OK ||
-        report_progress(input, bytes.size, &input->failure) != ERR_OK) {
+        input->host->read(input->host->data, input->entries, &bytes, &input->failure) != ERR_OK) {
         return -1;
     }
     /* Many archives lack their last padding and the trailer, because Go's reader accepts that. */
     if (bytes.size == 0) {
         input->has_ended = true;
         *out_base = trailer;
-        return (ssize_t)(sizeof trailer - 1 - (input->digest.size + TAR_BLOCK - 1) % TAR_BLOCK);
+        return (ssize_t)(sizeof trailer - 1 - (input->size + TAR_BLOCK - 1) % TAR_BLOCK);
     }
-    digest_update(&input->digest, bytes);
-    if (input->digest.size > UNPACK_SIZE_MAX) {
-        (void)error_set(&input->failure, ERR_TOO_BIG, "the archive is too large");
-        return -1;
-    }
+    input->size += bytes.size;
     *out_base = bytes.base;
     return (ssize_t)bytes.size;
 }
 
 enum err unpack_input_init(
-    struct unpack_input *input, int fd, const struct unpack_progress *progress, struct error *error)
+    struct unpack_input *input, const struct unpack_host *host, struct error *error)
 {
-    *input = (struct unpack_input){
-        .tar = archive_read_new(), .stream = layer_stream_create(fd), .progress = progress};
+    *input = (struct unpack_input){.tar = archive_read_new(), .host = host};
     if (input->tar == NULL) {
         return error_set(error, ERR_NO_MEMORY, "layer: out of memory");
     }
@@ -60,8 +48,6 @@ enum err unpack_input_init(
 void unpack_input_deinit(struct unpack_input *input)
 {
     (void)archive_read_free(input->tar);
-    layer_stream_destroy(&input->stream);
-    digest_deinit(&input->digest);
 }
 
 enum err unpack_input_next(
@@ -80,7 +66,7 @@ enum err unpack_input_next(
         return error_set(error, ERR_TOO_BIG, "layer: more than %llu entries",
             (unsigned long long)UNPACK_ENTRIES_MAX);
     }
-    return report_progress(input, ENTRY_COST, error);
+    return ERR_OK;
 }
 
 enum err unpack_input_fail(const struct unpack_input *input, struct error *error)
@@ -93,7 +79,7 @@ enum err unpack_input_fail(const struct unpack_input *input, struct error *error
     return error_set(error, ERR_CORRUPT, "layer: %s", why == NULL ? "damaged" : why);
 }
 
-enum err unpack_input_verify(struct unpack_input *input, const char *diff_id, struct error *error)
+enum err unpack_input_finish(struct unpack_input *input, struct error *error)
 {
     const void *base;
 
@@ -102,23 +88,17 @@ enum err unpack_input_verify(struct unpack_input *input, const char *diff_id, st
             return unpack_input_fail(input, error);
         }
     }
-    if (diff_id == NULL) {
-        return input->digest.size > 0 ? ERR_OK : error_set(error, ERR_CORRUPT, "the file is empty");
-    }
-    return digest_verify(&input->digest, diff_id, error);
+    return ERR_OK;
 }
 
-bool unpack_dry_run(int fd, const struct unpack_progress *progress)
+enum err unpack_dry_run(const struct unpack_host *host, struct error *error)
 {
     AUTO(unpack_input_deinit) struct unpack_input input = {0};
     struct archive_entry *entry = NULL;
-    struct error error;
-    enum err err = unpack_input_init(&input, fd, progress, &error);
 
-    while (err == ERR_OK && unpack_input_next(&input, &entry, &error) == ERR_OK) {
-        if (entry == NULL) {
-            return true;
-        }
-    }
-    return false;
+    TRY(unpack_input_init(&input, host, error));
+    do {
+        TRY(unpack_input_next(&input, &entry, error));
+    } while (entry != NULL);
+    return unpack_input_finish(&input, error);
 }

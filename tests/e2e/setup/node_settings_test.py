@@ -32,7 +32,10 @@ mirrors:
     rewrite: {"^library/(.*)": "$1"}
 configs:
   "%(registry)s":
-    tls: {ca_file: %(folder)s/registry.crt}
+    tls:
+      ca_file: %(folder)s/registry.crt
+      cert_file: %(folder)s/registry.crt
+      key_file: %(folder)s/registry.key
 """
 PASSWORD = "    auth: {username: user, password: secret}\n"
 PROVIDERS = """
@@ -56,7 +59,8 @@ def secure_registry(here):
         "-subj /CN=registry -addext subjectAltName=IP:%s -keyout registry.key -out registry.crt "
         "2>/dev/null" % (here.folder, ROUTER))
     os.environ.update(REGISTRY_HTTP_TLS_CERTIFICATE=here.folder + "/registry.crt",
-                      REGISTRY_HTTP_TLS_KEY=here.folder + "/registry.key")
+                      REGISTRY_HTTP_TLS_KEY=here.folder + "/registry.key",
+                      REGISTRY_HTTP_TLS_CLIENTCAS="[%s/registry.crt]" % here.folder)
     here.guard_registry()
 
 

@@ -12,12 +12,14 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/c_string.h"
 #include "agent/images/content/digest_linux.h"
 #include "base/auto.h"
+#include "base/try.h"
 
 static const char CHAIN_ATTRIBUTE[] = "trusted.reckon.chain";
 
-enum { LAYER_MODE = 0755 };
+enum { LAYER_MODE = 0755, PATHS_SIZE_MAX = 8 << 20 };
 
 static enum err path_of(struct image_store *store, const char *directory, const char *digest,
     char out_path[FOLDER_PATH_MAX], struct error *error)
@@ -118,42 +120,35 @@ static enum err commit(struct image_lease *lease, const char *work, const char *
     return err == ERR_OK ? move_unless_present(work, path, error) : err;
 }
 
-struct lower_layers {
-    int fds[MANIFEST_LAYERS_MAX];
-    size_t count;
-};
-
-static void close_lower_layers(struct lower_layers *lower)
+static enum err unpack_and_commit(struct image_lease *lease, struct unpack_job job,
+    const char *const *diff_ids, struct error *error)
 {
-    while (lower->count > 0) {
-        folder_close(&lower->fds[--lower->count]);
-    }
-}
+    AUTO(arena_deinit) struct arena arena = {.size_max = PATHS_SIZE_MAX};
+    const char *lower[MANIFEST_LAYERS_MAX];
 
-static enum err open_lower_layers(struct image_store *store, const char *const *diff_ids,
-    size_t place, struct lower_layers *lower, struct error *error)
-{
-    for (; lower->count < place; lower->count++) {
+    for (size_t i = 0; i < job.lower_count; i++) {
         char path[FOLDER_PATH_MAX];
-        enum err err = image_store_layer_path(store, diff_ids, lower->count, path, error);
 
-        if (err != ERR_OK) {
-            return err;
-        }
-        lower->fds[lower->count] = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-        if (lower->fds[lower->count] < 0) {
-            return folder_fail(error, "open", path);
+        TRY(image_store_layer_path(lease->store, diff_ids, i, path, error));
+        lower[i] = c_string_of(&arena, bytes_of_string(path));
+        if (lower[i] == NULL) {
+            return error_set(error, ERR_NO_MEMORY, "layer: out of memory");
         }
     }
-    return ERR_OK;
+    job.lower = lower;
+    TRY(unpack_proxy_run(&job, error));
+    return commit(lease, job.dir, diff_ids, job.lower_count, job.uses_lower, error);
 }
 
 enum err image_store_add_layer(struct image_lease *lease, int fd, const char *const *diff_ids,
     size_t place, const struct unpack_progress *progress, struct error *error)
 {
-    AUTO(close_lower_layers) struct lower_layers lower = {0};
-    struct unpack_below below = {.layers = lower.fds, .count = place};
     char work[FOLDER_PATH_MAX];
+    const struct unpack_job job = {.fd = fd,
+        .dir = work,
+        .diff_id = diff_ids[place],
+        .lower_count = place,
+        .progress = progress};
     enum err err = folder_path(work, error, "%s/XXXXXX", lease->dir);
 
     if (err != ERR_OK || image_store_has_layer(lease->store, diff_ids, place)) {
@@ -162,13 +157,7 @@ enum err image_store_add_layer(struct image_lease *lease, int fd, const char *co
     if (mkdtemp(work) == NULL || chmod(work, LAYER_MODE) != 0) {
         return folder_fail(error, "create", work);
     }
-    err = open_lower_layers(lease->store, diff_ids, place, &lower, error);
-    if (err == ERR_OK) {
-        err = unpack_layer(fd, work, &below, diff_ids[place], progress, error);
-    }
-    if (err == ERR_OK) {
-        err = commit(lease, work, diff_ids, place, below.is_used, error);
-    }
+    err = unpack_and_commit(lease, job, diff_ids, error);
     (void)!folder_remove(work, NULL); /* The end of the lease tries again. */
     return err;
 }

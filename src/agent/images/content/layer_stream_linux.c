@@ -10,7 +10,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/check.h"
 
-enum { BLOCK_SIZE = 256 << 10, HEADER_MAX = 80 << 10, WINDOW_LOG_MAX = 29 };
+enum { BLOCK_SIZE = LAYER_STREAM_BLOCK_MAX, HEADER_MAX = 80 << 10, WINDOW_LOG_MAX = 29 };
 
 enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_GZIP, FORMAT_ZSTD };
 

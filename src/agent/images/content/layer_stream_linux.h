@@ -13,6 +13,8 @@
 #include "base/bytes.h"
 #include "base/error.h"
 
+#define LAYER_STREAM_BLOCK_MAX (256 << 10) /* Bytes that one read returns. */
+
 struct layer_stream;
 
 /* Reads from the descriptor's current position. It may be a pipe. */

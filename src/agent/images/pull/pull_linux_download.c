@@ -34,15 +34,16 @@ bool pull_wait(struct pull *pull, uint64_t wait_ms)
     return true;
 }
 
-bool pull_back_off(struct pull *pull, struct registry *registry, enum err err, unsigned failures)
+bool pull_back_off(
+    struct pull *pull, const struct registry_proxy *registry, enum err err, unsigned failures)
 {
-    uint64_t asked_s = registry_retry_after_s(registry);
+    uint64_t asked_s = registry->retry_after_s;
 
     if (err == ERR_TIMEOUT && failures > 0 && pull->connection.endpoint->url != NULL) {
         return false; /* A mirror that hangs must not delay the next endpoint again. */
     }
     if (failures >= PULL_ATTEMPTS_MAX || asked_s > RETRY_AFTER_MAX_S ||
-        (err != ERR_CONNECTION && err != ERR_TIMEOUT && !registry_is_overloaded(registry))) {
+        (err != ERR_CONNECTION && err != ERR_TIMEOUT && !registry->is_overloaded)) {
         return false;
     }
     return pull_wait(pull, asked_s > 0 ? asked_s * 1000 : ((uint64_t)BACK_OFF_MS << failures) / 2);
@@ -108,7 +109,7 @@ static enum err receive(struct transfer *transfer)
     uint64_t furthest = transfer->digest.size;
 
     for (unsigned failures = 0; transfer->digest.size < transfer->blob->size;) {
-        enum err err = registry_get_blob(download->registry, transfer->blob->digest,
+        enum err err = registry_proxy_get_blob(&download->registry, transfer->blob->digest,
             failures + 1 < PULL_ATTEMPTS_MAX ? transfer->digest.size : 0, &sink, &download->error);
 
         if (err == ERR_OK) {
@@ -119,7 +120,7 @@ static enum err receive(struct transfer *transfer)
             furthest = transfer->digest.size;
             failures = 0;
         }
-        if (!pull_back_off(download->pull, download->registry, err, failures)) {
+        if (!pull_back_off(download->pull, &download->registry, err, failures)) {
             return err;
         }
     }
@@ -205,8 +206,8 @@ void pull_download_start(struct pull_download *download, struct pull *pull, size
         image_store_has_layer(pull->store, pull->reader.config.diff_ids, place)) {
         return;
     }
-    if (download->registry != NULL || registry_clone(pull->registry, &download->options,
-                                          &download->registry, &download->error) == ERR_OK) {
-        download->task = env_task_start("download", run, download);
+    if (download->registry.parent == NULL) {
+        download->registry = registry_proxy_clone(&pull->registry, &download->options);
     }
+    download->task = env_task_start("download", run, download);
 }

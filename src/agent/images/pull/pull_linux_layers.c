@@ -97,7 +97,7 @@ static enum err run(struct pipeline *pipeline)
     beacon_show(&pull->stop, 1);
     for (size_t i = 0; i < DOWNLOADS_MAX; i++) {
         env_task_join(&pipeline->downloads[i].task);
-        registry_destroy(&pipeline->downloads[i].registry);
+        registry_proxy_deinit(&pipeline->downloads[i].registry);
     }
     beacon_show(&pull->stop, 0);
     for (size_t i = 0; i < DOWNLOADS_MAX; i++) {

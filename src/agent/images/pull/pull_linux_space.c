@@ -63,7 +63,7 @@ enum err pull_space_claim(void *data, uint64_t bytes, struct error *error)
     struct pull *pull = data;
 
     pull_space_add(pull, bytes);
-    if (beacon_see(&pull->written) % CHECK_SIZE >= bytes) {
+    if (bytes > 0 && beacon_see(&pull->written) % CHECK_SIZE >= bytes) {
         return ERR_OK;
     }
     return pull_is_canceled(pull) ? error_set(error, ERR_CANCELED, "the pull was cancelled")
@@ -103,9 +103,11 @@ uint64_t pull_space_measure(struct pull *pull, int fd)
 {
     struct measurement measurement = {.pull = pull, .size_max = read_space(pull).size};
     const struct unpack_progress progress = {.on_writing = on_measured, .data = &measurement};
+    struct unpack_job dry_run = {.fd = fd, .progress = &progress};
+    struct error ignored = {0};
 
     (void)lseek(fd, 0, SEEK_SET);
-    return unpack_dry_run(fd, &progress) ? measurement.size : measurement.size_max;
+    return unpack_proxy_run(&dry_run, &ignored) == ERR_OK ? measurement.size : measurement.size_max;
 }
 
 void pull_space_give_up(struct pull *pull, uint64_t compressed, uint64_t needed)

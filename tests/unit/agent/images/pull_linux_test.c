@@ -342,20 +342,17 @@ static void a_guarded_image_is_for_those_who_may_pull_it(void **cmocka_state)
 
 static void a_mirror_that_hangs_without_progress_is_given_up(void **cmocka_state)
 {
-    struct scene *scene = *cmocka_state;
     const struct runtime_image_request request = {0};
     struct registry_endpoint endpoint = {0};
     struct pull job = {
         .request = &request, .options = &job.connection, .connection.endpoint = &endpoint};
 
-    assert_int_equal(
-        registry_create(&job.reference, job.options, &job.registry, &scene->error), ERR_OK);
-    assert_true(pull_back_off(&job, job.registry, ERR_TIMEOUT, 1));
+    (void)cmocka_state;
+    assert_true(pull_back_off(&job, &job.registry, ERR_TIMEOUT, 1));
     endpoint.url = "https://mirror.example/v2";
-    assert_false(pull_back_off(&job, job.registry, ERR_TIMEOUT, 1));
-    assert_true(pull_back_off(&job, job.registry, ERR_TIMEOUT, 0));
-    assert_true(pull_back_off(&job, job.registry, ERR_CONNECTION, 1));
-    registry_destroy(&job.registry);
+    assert_false(pull_back_off(&job, &job.registry, ERR_TIMEOUT, 1));
+    assert_true(pull_back_off(&job, &job.registry, ERR_TIMEOUT, 0));
+    assert_true(pull_back_off(&job, &job.registry, ERR_CONNECTION, 1));
 }
 
 int main(void)

@@ -17,8 +17,9 @@
 
 #include <cmocka.h>
 
+#include "agent/images/children/unpack_proxy_linux.h"
+#include "agent/images/content/digest_linux.h"
 #include "agent/images/folder_linux.h"
-#include "agent/images/unpack_linux.h"
 #include "base/auto.h"
 
 /* An archive in memory, and the folder it is unpacked into. */
@@ -87,7 +88,28 @@ static enum err unpack(struct scene *scene, const char *diff_id)
 {
     assert_int_equal(archive_write_close(scene->archive), ARCHIVE_OK);
     assert_int_equal(lseek(scene->fd, 0, SEEK_SET), 0);
-    return unpack_layer(scene->fd, scene->dir, NULL, diff_id, NULL, &scene->error);
+    return unpack_proxy_run(
+        &(struct unpack_job){.fd = scene->fd, .dir = scene->dir, .diff_id = diff_id},
+        &scene->error);
+}
+
+/* The archive is not compressed. */
+static enum err unpack_above(struct scene *scene, const char *lower)
+{
+    AUTO(buffer_deinit) struct buffer archive = {.size_max = 1 << 20};
+    char path[32], diff_id[REFERENCE_DIGEST_SIZE + 1];
+    struct unpack_job job = {
+        .fd = scene->fd, .dir = scene->dir, .diff_id = diff_id, .lower = &lower, .lower_count = 1};
+    enum err err;
+
+    assert_int_equal(archive_write_close(scene->archive), ARCHIVE_OK);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", scene->fd);
+    assert_int_equal(folder_read(path, &archive, NULL), ERR_OK);
+    digest_of(buffer_bytes(&archive), diff_id);
+    assert_int_equal(lseek(scene->fd, 0, SEEK_SET), 0);
+    err = unpack_proxy_run(&job, &scene->error);
+    assert_true(job.uses_lower);
+    return err;
 }
 
 static void end(struct scene *scene)
@@ -210,8 +232,6 @@ static void folders_without_an_entry_are_as_in_the_layers_below(void **cmocka_st
 {
     struct archive_entry *entry = entry_of("tmp/", AE_IFDIR, 01777);
     struct scene below, above;
-    struct unpack_below layers = {.count = 1};
-    int fd;
     (void)cmocka_state;
 
     begin(&below, ARCHIVE_FILTER_NONE);
@@ -223,18 +243,13 @@ static void folders_without_an_entry_are_as_in_the_layers_below(void **cmocka_st
     put_symlink(&below, "usr/lib/side", "../share");
     put_symlink(&below, "round", "round/x");
     assert_int_equal(unpack(&below, NULL), ERR_OK);
-    fd = open(below.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    assert_true(fd >= 0);
-    layers.layers = &fd;
 
     begin(&above, ARCHIVE_FILTER_NONE);
     put_file(&above, "tmp/file", "new");
     put_file(&above, "lib/deep/file", "new");
     put_file(&above, "lib/up/more", "new");
     put_file(&above, "lib/side/more", "new");
-    assert_int_equal(archive_write_close(above.archive), ARCHIVE_OK);
-    assert_int_equal(lseek(above.fd, 0, SEEK_SET), 0);
-    assert_int_equal(unpack_layer(above.fd, above.dir, &layers, NULL, NULL, &above.error), ERR_OK);
+    assert_int_equal(unpack_above(&above, below.dir), ERR_OK);
     assert_int_equal(look(&above, "tmp").st_mode, S_IFDIR | 01777);
     assert_int_equal(look(&above, "tmp").st_uid, 12);
     assert_true(S_ISLNK(look(&above, "lib").st_mode)); /* Else it would hide all that is there. */
@@ -247,12 +262,8 @@ static void folders_without_an_entry_are_as_in_the_layers_below(void **cmocka_st
 
     begin(&above, ARCHIVE_FILTER_NONE);
     put_file(&above, "round/file", "x");
-    assert_int_equal(archive_write_close(above.archive), ARCHIVE_OK);
-    assert_int_equal(lseek(above.fd, 0, SEEK_SET), 0);
-    assert_int_not_equal(
-        unpack_layer(above.fd, above.dir, &layers, NULL, NULL, &above.error), ERR_OK);
+    assert_int_not_equal(unpack_above(&above, below.dir), ERR_OK);
     end(&above);
-    close(fd);
     end(&below);
 }
 
@@ -352,8 +363,7 @@ static void another_content_is_refused(void **cmocka_state)
     put_file(&scene, "a", "a content that is longer");
     assert_int_equal(archive_write_close(scene.archive), ARCHIVE_OK);
     assert_int_equal(ftruncate(scene.fd, 512 + 10), 0);
-    assert_int_equal(lseek(scene.fd, 0, SEEK_SET), 0);
-    (void)!unpack_layer(scene.fd, scene.dir, NULL, NULL, NULL, &scene.error);
+    (void)!unpack(&scene, NULL);
     end(&scene);
     begin(&scene, ARCHIVE_FILTER_NONE);
     assert_int_equal(write(scene.fd, "this is no archive at all, it is a text", 39), 39);
@@ -361,7 +371,7 @@ static void another_content_is_refused(void **cmocka_state)
     end(&scene);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_layer_is_unpacked_as_it_says),
@@ -374,6 +384,7 @@ int main(void)
         cmocka_unit_test(another_content_is_refused),
     };
 
+    child_dispatch(argc, argv);
     assert_non_null(setlocale(LC_CTYPE, "C.UTF-8")); /* For the archives that are written. */
     if (geteuid() != 0) {
         fprintf(stderr, "not root: owners and devices cannot be set, skipped\n");

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the confined children that pull and unpack images have in common
+ * (docs/internals/decisions/0441-confined-pulls.md).
+ *
+ * Owner    image_child_start() and image_child_stop().
+ * Thread   any; these functions block. Threads may share a process, with a channel for each.
+ * Promise  a child that ends early or sends an invalid message causes ERR_IO.
+ */
+#ifndef AGENT_IMAGES_CHILDREN_IMAGE_CHILD_LINUX_H
+#define AGENT_IMAGES_CHILDREN_IMAGE_CHILD_LINUX_H
+
+#include "agent/confinement/child_linux.h"
+
+/* A result ends a job. It has an error code (1 byte) and the error's text. */
+enum { IMAGE_CHILD_RESULT = CHILD_FIRST_TYPE, IMAGE_CHILD_FIRST_TYPE };
+
+struct image_child {
+    const char *name;
+    struct child process;
+};
+
+/* -- In the agent ------------------------------------------------------------------------------ */
+
+MUST_USE enum err image_child_start(
+    struct image_child *child, const struct child_options *options, struct error *error);
+
+/* Wait until the child is confined. */
+MUST_USE enum err image_child_await_ready(struct image_child *child, struct error *error);
+
+/* Kill the child and wait for it. Accepts a zeroed struct. */
+void image_child_stop(struct image_child *child);
+
+MUST_USE enum err image_child_send(
+    const struct image_child *child, uint8_t type, struct bytes content, struct error *error);
+
+/* Returns ERR_TIMEOUT, without setting `error`, if no message begins within 100 ms. */
+MUST_USE enum err image_child_receive(
+    const struct image_child *child, struct child_message *out_message, struct error *error);
+
+/* Kill a child whose channel has closed, and report how it ended. */
+enum err image_child_lose(const struct image_child *child, struct error *error);
+
+/* Kill a child that has sent an invalid message. */
+enum err image_child_refuse(const struct image_child *child, struct error *error);
+
+/* Return the code of a result, and set `error` unless it is ERR_OK. */
+MUST_USE enum err image_child_read_result(
+    const struct image_child *child, const struct child_message *message, struct error *error);
+
+/* Copy a child's text as valid UTF-8 without control characters. A long text is cut. */
+void image_child_read_text(struct bytes text, char out_text[ERROR_TEXT_MAX]);
+
+/* -- In the child ------------------------------------------------------------------------------ */
+
+/* Like child_confine(). The child also gives up its standard streams and its OOM protection. */
+void image_child_confine(const struct confinement *confinement);
+
+/* Send a message. This waits without a limit, because the agent may be busy freeing disk space. */
+MUST_USE enum err image_child_tell(int channel, uint8_t type, struct bytes content);
+
+MUST_USE enum err image_child_report(int channel, enum err result, const struct error *error);
+
+#endif
