@@ -20,6 +20,7 @@
 void confined_process_require_root(void)
 {
     if (geteuid() != 0) {
+        print_message("not tested: needs root\n");
         skip();
     }
 }
